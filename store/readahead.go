@@ -30,7 +30,7 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end
 		switch {
 		case run.segment == 0:
 			most := s.segments.readAheadFor(next)
-			if most == 0 {
+			if most == 0 || (to-from > 2*object.ChunkBytes && s.reader.isUnmixed(hash, v, from, most)) {
 				return from
 			}
 			run, to = next, object.ChunkEnd(from+most-1, to)
@@ -43,6 +43,15 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end
 	}
 	s.segments.request(run)
 	return from
+}
+
+// isUnmixed reports whether the chunks from an offset on follow each other in one file, for several times the disk's
+// read-ahead. The kernel then wastes little, and is faster, because its own read-ahead uses larger pages.
+func (r *reader) isUnmixed(hash object.Hash, v object.Version, from, readAhead int64) bool {
+	chunks := max(8, 4*readAhead/object.ChunkBytes)
+	first, _ := r.indexed(hash, v, uint32(object.ChunkOf(from)))
+	last, ok := r.indexed(hash, v, uint32(object.ChunkOf(from)+chunks))
+	return ok && last.segment == first.segment && (int64(last.offset)-int64(first.offset))/object.ChunkBytes == chunks
 }
 
 // fileRange is the bytes [from, to) of a segment's file.

@@ -52,3 +52,25 @@ func TestReadAheadRequestsOnlyTheObjectsPagesAndDistrustsThem(t *testing.T) {
 		t.Errorf("the kernel may send %d bytes that have come from the disk unverified, want none", got)
 	}
 }
+
+func TestOnlyLongRunsOfChunksAreLeftToTheKernel(t *testing.T) {
+	opt := small(t.TempDir(), newClock())
+	opt.Capacity, opt.SegmentBytes = 256<<20, 32<<20
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	o, other := newThing("wanted", "v", 11<<20), newThing("other", "v", 2<<20)
+	for n := range int64(11) {
+		testkit.Must(t, s.PutChunk(o.key(), o.version(), o.Size, n, o.purgeIndex(), o.chunk(n)))
+		if n == 0 {
+			other.put(t, s)
+		}
+	}
+	for _, c := range []struct {
+		chunk, readAhead int64
+		want             bool
+	}{{0, 128 << 10, false}, {1, 128 << 10, true}, {1, 4 << 20, false}, {3, 128 << 10, false}} {
+		if got := s.reader.isUnmixed(o.key().Hash(), o.version(), c.chunk<<20, c.readAhead); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
