@@ -12,6 +12,8 @@ const (
 	handOverGap = 5 * time.Second
 	// unknownFor is how long the segments of an earlier process count as read. Their read marks are lost.
 	unknownFor = 10 * time.Minute
+	// That ends sooner for a segment without any read, once the store has had readsToKnow requests for each segment.
+	readsToKnow = 8
 	// leastUnread is how many unread segments a full store needs to accept a record. Accepted records may still be on
 	// their way.
 	leastUnread = 2
@@ -62,8 +64,9 @@ func (h *handOver) replaceable() func(*segment) bool {
 	isUnderWay, began := now.Sub(h.last) <= handOverGap, h.began
 	h.mu.Unlock()
 	hasJustOpened := now.Sub(h.opened) < unknownFor
+	hasFewReads := h.popularity.now() < readsToKnow*h.popularity.inherited.Load()
 	return func(seg *segment) bool {
-		isUnknown := seg.isInherited && hasJustOpened
+		isUnknown := seg.isInherited && hasJustOpened && (hasFewReads || seg.isRead.Load())
 		return isUnderWay && !isUnknown && !seg.isOpen.Load() && !seg.isReserved.Load() &&
 			h.popularity.policy.IsUnread(&seg.use, began)
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -10,12 +11,14 @@ func TestAHandOverEvictsOnlyWhatWasNotRead(t *testing.T) {
 	const size = 200 << 10
 	for name, c := range map[string]struct {
 		unread, read int
+		again        int // further passes over the objects that are read
 		restartedAgo time.Duration
 		least, most  int // of the offered objects that are admitted
 	}{
 		"half is unread":       {unread: 70, read: 70, least: 50, most: 90},
 		"all is read":          {read: 140, most: 20},
 		"just after a restart": {unread: 70, read: 70, restartedAgo: time.Second, most: 20},
+		"busy after a restart": {unread: 70, read: 70, again: 4, restartedAgo: time.Second, least: 40, most: 90},
 		"long after a restart": {unread: 70, read: 70, restartedAgo: time.Hour, least: 40, most: 90},
 		"the disk is not full": {read: 20, least: 100, most: 100},
 	} {
@@ -35,7 +38,7 @@ func TestAHandOverEvictsOnlyWhatWasNotRead(t *testing.T) {
 				s = mustOpen(t, opt)
 				clock.Advance(c.restartedAgo)
 			}
-			for _, o := range own[:c.read] {
+			for _, o := range slices.Repeat(own[:c.read], 1+c.again) {
 				o.mustHave(t, s)
 			}
 			var admitted []thing

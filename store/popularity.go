@@ -21,7 +21,8 @@ type popularity struct {
 	_       [64]byte // every hit writes the clock, so it is not in the cache line of the pointers
 
 	// clock is the number of chunks that were read, or were missing and then stored.
-	clock atomic.Int64
+	clock     atomic.Int64
+	inherited atomic.Int64 // the number of segments from an earlier process
 }
 
 // newPopularity returns the counts for a disk of capacity bytes. The policy's ghosts use at most memory bytes.
@@ -38,6 +39,7 @@ func (p *popularity) now() int64 { return p.clock.Load() }
 // inherit tells the policy about the segments of an earlier process. All are on probation, in the order of their last
 // writes.
 func (p *popularity) inherit(all []*segment) {
+	p.inherited.Add(int64(len(all)))
 	slices.SortFunc(all, func(a, b *segment) int {
 		return cmp.Or(a.modified.Compare(b.modified), cmp.Compare(a.id, b.id))
 	})
