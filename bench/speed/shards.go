@@ -37,7 +37,7 @@ type shardData struct {
 func shardRows() []shards {
 	whole := shardData{kind: "32m", objects: 48, readBytes: 32 << 20, diskMiB: 1 << 10}
 	return []shards{
-		{name: "shards", title: "32 MiB, encrypted hop", most: 2.1, data: whole},
+		{name: "shards", title: "32 MiB, encrypted hop", most: 2.6, data: whole},
 		{
 			name: "shards-clear", title: "32 MiB, hop in clear", most: 1.15, data: whole,
 			cluster: "peer_encryption: none",

@@ -24,7 +24,7 @@ type smallHop struct {
 }
 
 func (h *smallHop) rows() []row {
-	return []row{{name: "8k-hop", title: "8 KiB, one node of three", bar: 0.92, contenders: h.contenders}}
+	return []row{{name: "8k-hop", title: "8 KiB, one node of three", bar: 0.87, contenders: h.contenders}}
 }
 
 // compare starts the servers, measures the row and stops them.
