@@ -22,6 +22,7 @@ type Peer struct {
 	name    string
 	waiting [kinds]atomic.Int64
 	until   atomic.Pointer[time.Time] // the end of the last back-off; nil if there was none
+	stalled atomic.Pointer[time.Time] // when it was last slower than S3 for longer than S3Response
 
 	mu        sync.Mutex
 	address   string
@@ -65,6 +66,11 @@ func (p *Peer) isSlow(now time.Time) bool {
 	defer p.mu.Unlock()
 	hasDebt := max(p.histories[Response].debt, p.histories[Stream].debt) > maxStep
 	return hasDebt && p.IsPassedOver(now.Add(-recentFor))
+}
+
+func (p *Peer) hasStalled(now time.Time) bool {
+	at := p.stalled.Load()
+	return at != nil && now.Sub(*at) < stalledFor
 }
 
 func (p *Peer) distance() time.Duration {

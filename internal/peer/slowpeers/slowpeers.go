@@ -28,6 +28,9 @@ const (
 	// crowdedPace, in nanoseconds for a byte, is 8 MB/s. Peers that are slower prove nothing: on full links, a single
 	// connection may stall for seconds after it has lost packets.
 	crowdedPace = 125
+	// stalledFor is how long a peer that has stalled proves nothing. If all links lose packets, some transfers on each
+	// are fast, and others take seconds.
+	stalledFor = 5 * time.Second
 	// recentFor is how long a transfer counts.
 	recentFor = 30 * time.Second
 	// nearby is a difference between round trips that does not matter.
@@ -97,7 +100,11 @@ func (d *Detector) SetMembers(count int, isMember func(name string) bool) {
 
 // Record counts a measurement of a node.
 func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
-	isLate := s.isSlowerThanS3(d.nodes.Load()) && d.isOutpaced(p, &s, now)
+	isSlow := s.isSlowerThanS3(d.nodes.Load())
+	if isSlow && s.Waited > S3Response {
+		p.stalled.Store(new(now))
+	}
+	isLate := isSlow && d.isOutpaced(p, &s, now)
 	if isDue := p.record(&s, isLate, now); !isDue {
 		return
 	}
@@ -127,7 +134,7 @@ func (d *Detector) isOutpaced(p *Peer, s *Sample, now time.Time) bool {
 		}
 		compared++
 		isCrowded := s.Kind == Stream && pace > crowdedPace
-		if factor*pace < own && !isCrowded {
+		if factor*pace < own && !isCrowded && !other.hasStalled(now) {
 			faster++
 		}
 	}

@@ -121,3 +121,19 @@ func TestLateResponsesMakeANodeSlow(t *testing.T) {
 		}
 	}
 }
+
+func TestLossOnAllLinksPassesNobodyOver(t *testing.T) {
+	s := newScene()
+	for i := range 60 {
+		s.now = s.now.Add(time.Second)
+		for name, took := range map[string]time.Duration{"unlucky": time.Second, "lucky": time.Millisecond} {
+			if i%3 == 0 {
+				took = time.Second
+			}
+			s.Record(s.Peer(name), Sample{Kind: Response, Units: 1, Waited: took, Share: took, Elapsed: took}, s.now)
+		}
+		if got := s.Slow(s.now); got != nil {
+			t.Fatalf("after %d s, %q are slow, want none", i, got)
+		}
+	}
+}
