@@ -75,7 +75,7 @@ func (p *prefetching) Done(e *serve.Event) {
 	if !isWanted || !isPlainDownload(e) {
 		return
 	}
-	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: e.Header, Validated: e.Started}
+	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: *e.Header, Validated: e.Started}
 	if b != nil && hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
 		p.all.Report(&prefetch.Read{
 			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Sent,

@@ -67,8 +67,8 @@ type Event struct {
 	Source, OwnerSource object.Source
 	Owner               string // the node that gave the bytes, if it is another one
 	Outcome             object.Outcome
-	// Header is the object's, as in its info.
-	Header []object.Field
+	// Header is the object's, as in its info. It is a pointer so that events stay comparable.
+	Header *[]object.Field
 
 	Forwarded bool  // the request was passed on to S3, which accepted it
 	Received  int64 // bytes of its body

@@ -106,11 +106,11 @@ func variantID(description string) uint64 {
 
 // setResult records a result of the node.
 func (o *Objects) setResult(found *object.Result) {
-	o.response.found = found
+	o.response.found, o.response.foundHeader = found, found.Info.Header
 	e := o.event
 	e.Cached, e.Made, e.Size = true, found.Made, found.Info.Size
 	e.Changed, e.Requested, e.Collapsed = found.Changed, found.Requested, found.Collapsed
-	e.Offset, e.Header = found.Offset, found.Info.Header
+	e.Offset, e.Header = found.Offset, &o.response.foundHeader
 	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.ShownSource(), found.OwnerSource, found.Owner, found.Outcome
 }
 

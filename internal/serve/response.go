@@ -27,12 +27,13 @@ type Response struct {
 	length    int64         // bytes that Send will write
 	sentEarly int64         // bytes of the body that an EarlyWriter has sent
 
-	found     *object.Result // the node's result; nil if there is none
-	page      *object.Result // the error document that replaces the XML of an error; nil for none
-	selection selection      // for responses with an object; else zero
-	overrides []object.Field
-	checksums bool // the client asked for them
-	signed    bool // the request has an AWS signature, checked or not
+	found       *object.Result // the node's result; nil if there is none
+	foundHeader []object.Field // of found, for Event.Header
+	page        *object.Result // the error document that replaces the XML of an error; nil for none
+	selection   selection      // for responses with an object; else zero
+	overrides   []object.Field
+	checksums   bool // the client asked for them
+	signed      bool // the request has an AWS signature, checked or not
 
 	failed bool // the response is an error, although an object may have been selected before
 	edits  HeaderEdits
