@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestEveryRouteAgainstEveryKindOfToken replaces the handlers, so that the status only shows who is admitted.
+// TestEveryRouteAgainstEveryKindOfToken replaces the handlers, so that the status only shows which tokens are admitted.
 func TestEveryRouteAgainstEveryKindOfToken(t *testing.T) {
 	const anybody, nobody = "none wrong view purge warm", ""
 	alsoOpenTo := map[string]string{ // beside the admin token and operators
