@@ -32,16 +32,15 @@ func (f *AccessFilter) keys() keys {
 		key("buckets", oneOrMore(&f.Buckets, named).as("", "all"), "[public, thumbnails]",
 			"Only requests to these buckets"),
 		key("paths", oneOrMore(&f.Paths, pathStart).as("", "all"), "/public/images/",
-			"Only requests whose decoded path begins with one of these"),
+			"Prefixes of decoded paths to log"),
 		key("except_paths", oneOrMore(&f.Except, pathStart), "[/public/icons/]",
-			"No requests whose decoded path begins with one of these"),
+			"Prefixes to leave out"),
 		key("statuses", statuses(&f.Statuses).as("", "all"), "[404, 5xx]",
-			"Only answers with one of these codes. `5xx` stands for 500 to 599"),
+			"Only responses with these statuses"),
 		key("slower_than", duration(&f.Slower, 0, 0, time.Hour), "200ms",
-			"Only requests that took longer, from their arrival to the last byte"),
+			"Only requests that took longer in total"),
 		key("sampling_ratio", ratio(&f.Ratio, 1), "0.01",
-			"Share of the requests that are logged. It does not apply to answers with "+
-				"a code from 400 on and to bodies that broke off: these are all logged"),
+			"Share of requests to log. Statuses from 400 and aborted bodies bypass sampling"),
 	}
 }
 

@@ -27,16 +27,14 @@ type ACME struct {
 func (a *ACME) keys() keys {
 	return keys{
 		key("domains", texts(&a.Domains, certifiedName).must(), "[cdn.example.com]",
-			"Names for a certificate that the nodes [order and renew](../features/acme.md), "+
-				"in place of `cert` and `key`. Port 443 of each name must reach the nodes. At most 100, "+
-				"and no wildcards"),
+			"Up to 100 names, without wildcards, for an [automatic certificate](../features/acme.md)"),
 		key("accept_terms", boolean(&a.AcceptTerms, false).must(), "true",
-			"Must be `true`: you agree to the CA's terms of service"),
-		key("email", text(&a.Email, emailAddress, ""), "ops@example.com", "Address at which the CA can reach you"),
+			"Must be `true`: you accept the CA's terms"),
+		key("email", text(&a.Email, emailAddress, ""), "ops@example.com", "Your contact address"),
 		key("directory", text(&a.Directory, directoryURL, letsEncrypt), "https://ca.internal/acme/directory",
 			"The CA's directory"),
 		key("ca_file", text(&a.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/ca.pem",
-			"PEM file of the CAs for the certificate of `directory` itself. It is read for each order"),
+			"CAs (PEM) that verify `directory`"),
 	}
 }
 

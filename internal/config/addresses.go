@@ -12,9 +12,9 @@ type IPFilter struct{ Allow, Block []netip.Prefix }
 func (f *IPFilter) keys() keys {
 	return keys{
 		key("allowlist", networks(&f.Allow), `[192.0.2.0/24, "2001:db8::/32"]`,
-			"Addresses that requests may come from; all others are refused. `/health` and `/ready` answer everybody"),
+			"Other addresses are refused, except for `/health` and `/ready`"),
 		key("blocklist", networks(&f.Block), "[192.0.2.66]",
-			"Addresses that requests may not come from, even if `allowlist` has them"),
+			"Refused addresses. Overrides `allowlist`"),
 	}
 }
 

@@ -38,8 +38,8 @@ func (a *Admin) keys() keys {
 		"Opens all of `/admin/`. Visible ASCII without spaces")
 	return slices.Concat(keys{
 		key("address", text(&a.Address, host, "127.0.0.1"), "10.0.0.1",
-			"Address of the listener for health, metrics and the admin API. It is not for clients"),
-		key("port", integer(&a.Port, 9080, maxPort), "9081", "Port of that listener"),
+			"Listening address for health, metrics and the admin API"),
+		key("port", integer(&a.Port, 9080, maxPort), "9081", "Listening port"),
 	}, orFile(token, &a.TokenFile, "/secrets/admin-token"), keys{
 		nested("tokens", list(&a.Tokens, (*AdminToken).keys, a.checkToken).live()),
 		nested("tls", optional(&a.TLS, (*AdminTLS).keys, a.checkTLS)),
@@ -49,12 +49,10 @@ func (a *Admin) keys() keys {
 func (t *AdminTLS) keys() keys {
 	return keys{
 		key("cert", text(&t.Cert, filePath, ""), "/tls/admin.crt",
-			"PEM file of the certificate. With `cert` and `key` the listener speaks TLS 1.3 alone. "+
-				"Changed files are used while the node runs"),
-		key("key", text(&t.Key, filePath, ""), "/tls/admin.key", "PEM file of the certificate's private key"),
+			"PEM certificate. Needs `key`. The port then requires TLS 1.3"),
+		key("key", text(&t.Key, filePath, ""), "/tls/admin.key", "PEM private key"),
 		key("client_ca", text(&t.ClientCA, filePath, ""), "/tls/operators.crt",
-			"PEM file of CAs. "+
-				"Clients without a certificate of these CAs are refused, health checks and collectors of metrics too"),
+			"CAs (PEM) from which every client needs a certificate"),
 	}
 }
 

@@ -21,13 +21,12 @@ func (t *AdminToken) keys() keys {
 	token := key("token", secret(&t.Token, inHeader).must(), "${CI_TOKEN}", "The token. Visible ASCII without spaces")
 	return slices.Concat(keys{
 		key("name", text(&t.Name, keyID, "").must(), "ci",
-			"Name of a [token with limited rights](security.md#tokens-with-limited-rights), "+
-				"for the audit log and the history of purges"),
+			"Name of a [limited token](security.md#tokens-with-limited-rights), for the audit log and purge history"),
 	}, orFile(token, &t.TokenFile, "/secrets/ci-token"), keys{
 		key("actions", texts(&t.Actions, adminAction).must(), "[purge, warm]",
-			"What the token allows: `view`, `purge` and `warm`"),
+			"Any of `view`, `purge` and `warm`"),
 		key("buckets", texts(&t.Buckets, plainText).as("", "all"), "[products]",
-			"The buckets in which it allows that, by the names that clients use"),
+			"The `name` of each allowed bucket"),
 	})
 }
 

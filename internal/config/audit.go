@@ -56,8 +56,7 @@ func (a *AuditLog) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false).after(off), "true", "Required in an `audit_log` section"),
 		key("outputs", a.outputs(), "[file, stderr]",
-			"Where each entry is written: one or more of `file`, `stderr`, `syslog` and `s3`. "+
-				"See [outputs](../features/audit.md#outputs)"),
+			"[Where](../features/audit.md#outputs) entries are written"),
 		nested("file", part(a.File.keys()).shownIf(func() bool { return a.File.Path != "" })),
 		nested("syslog", part(a.Syslog.keys(), a.Syslog.check).shownIf(func() bool { return a.Syslog.Address != "" })),
 		nested("s3_export", part(a.S3.keys(), a.S3.check).shownIf(func() bool { return a.S3.Bucket != "" })),
@@ -69,10 +68,10 @@ func (f *AuditFile) keys() keys {
 		key("path", text(&f.Path, filePath, "").as("", "required for `file`"), "/var/log/rookery/audit.log",
 			"Its directory must exist. Only the file's owner can read it"),
 		key("max_file_size_mb", units(&f.MaxBytes, mib, 50, 1, mostUnits), "100",
-			"Size in MiB at which the file is renamed, with the time in its name, and a new one begins"),
-		key("max_backup_files", integer(&f.Backups, 5, 10_000), "10", "How many renamed files are kept"),
+			"MiB at which the file is rotated"),
+		key("max_backup_files", integer(&f.Backups, 5, 10_000), "10", "Rotated files to keep"),
 		key("rotation_policy", choice(&f.Daily, false, word[bool]{"size", false}, word[bool]{"daily", true}), "daily",
-			"`daily` begins a new file with each day (UTC) as well"),
+			"`daily` also rotates each day (UTC)"),
 	}
 }
 
@@ -89,11 +88,11 @@ func (l *AuditSyslog) keys() keys {
 	})
 	return keys{
 		key("address", text(&l.Address, address, "").as("", "required for `syslog`"), `"syslog.internal:514"`,
-			"The server, or the path of a unix socket for datagrams, such as `/dev/log`"),
+			"A server, or a unix datagram socket such as `/dev/log`"),
 		key("protocol", choice(&l.Network, "udp", oneOf("udp", "tcp")...).shownIf(func() bool {
 			return l.Network != "unixgram"
-		}), "tcp", "Not for a unix socket. Over `tcp` each message begins with its length (RFC 6587)"),
-		key("facility", choice(&l.Facility, 16, facilities...), "local3", "The facility of the messages"),
+		}), "tcp", "Not for unix sockets. `tcp` uses length prefixes (RFC 6587)"),
+		key("facility", choice(&l.Facility, 16, facilities...), "local3", "The messages' facility"),
 	}
 }
 
@@ -110,25 +109,24 @@ func (l *AuditSyslog) check(s *section) {
 func (e *AuditS3) keys() keys {
 	return keys{
 		key("bucket", text(&e.Bucket, plainText, "").as("", "required for `s3`"), "acme-audit",
-			"The bucket for the objects"),
+			"The target bucket"),
 		key("region", text(&e.Region, plainText, "us-east-1"), "eu-central-1", "The bucket's region"),
 		key("endpoint", text(&e.Endpoint, endpoint, "").as("", "AWS").after(func(*section) { e.PathStyle = true }),
 			"https://minio.internal:9000", "An S3 that is not AWS"),
 		key("access_key", secret(&e.AccessKey, anyText).as("", "the SDK's default chain"), "${ACCESS_KEY}",
-			"Credentials with the right to put objects (`s3:PutObject`). Give both keys or none"),
+			"Needs `s3:PutObject`. Give both keys or none"),
 		key("secret_key", secret(&e.SecretKey, anyText).as("", "the SDK's default chain"), "${SECRET_KEY}",
-			"The secret key of these credentials"),
+			"The matching secret key"),
 		key("path_style", boolean(&e.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true",
-			"Send `/<bucket>/<name>` to S3 instead of `<bucket>.<host>`"),
+			"As in `buckets[].s3`"),
 		key("ca_file", text(&e.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
-			"PEM file of the CAs for the certificate of `endpoint`"),
+			"CAs (PEM) that verify `endpoint`"),
 		key("path_prefix", text(&e.Prefix, plainText, ""), "audit/",
-			"Text before the time and the node in the objects' names"),
+			"Prefix of the objects' names"),
 		key("export_interval_seconds", units(&e.Interval, time.Second, 60, 1, 24*3600), "300",
-			"How long entries are collected in memory before they are stored as an object"),
+			"Time between uploads"),
 		key("max_object_size_mb", units(&e.MaxBytes, mib, 1, 1, 64), "8",
-			"Size in MiB at which an object is stored earlier. "+
-				"While S3 does not answer, entries for eight such objects, and at least 8 MiB, stay in memory"),
+			"MiB that trigger an earlier upload. While S3 fails, eight times as much waits in memory"),
 	}
 }
 

@@ -36,8 +36,7 @@ func (c *Challenge) key(initial bool, doc string) keySpec {
 func (c *Challenge) section() value {
 	return part(append(keys{
 		c.key(false,
-			"Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with "+
-				"`WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](credentials.md#401-instead-of-403)"),
+			"Without a valid token, `s3` gives 403 and `bearer` gives [401](credentials.md#401-instead-of-403)"),
 	}, obsolete("auth")...))
 }
 
@@ -76,17 +75,13 @@ type SignedURLKey struct {
 func (a *BucketAuth) keys(c *Config) keys {
 	on := func() bool { return a.Enabled }
 	challenge := a.Challenge.key(c.Auth.BearerChallenge,
-		"As `auth.challenge`, for this bucket alone. `bearer` needs tokens")
+		"Overrides `auth.challenge`. `bearer` needs tokens")
 	challenge.value = challenge.as("", "that of `auth`").shownIf(on)
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"Clients must prove who they are; others get 403. "+
-				"The node does not start without a way to prove it: "+
-				"`jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
+			"Require credentials. Needs `jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
 		key("public", boolean(&a.Public, false).shownIf(on), "true",
-			"Clients without credentials may read too. Credentials that are sent are checked, so they can "+
-				"[sign the parameters of images](../features/images.md#sign-the-parameters), "+
-				"lift watermarks or allow writes"),
+			"Anonymous clients may read too"),
 		challenge,
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
 		a.sessionsKey(),
@@ -104,10 +99,9 @@ func (t *BucketJWT) section(a *BucketAuth, c *Config) value {
 		"Accept tokens")
 	own := append(t.keys().describedIn("jwt"),
 		key("claims", conditions(&t.Claims, 0), "[{claim: role, operator: equals, value: admin}]",
-			"[Conditions](#conditions) that tokens must meet for this bucket, in addition to `jwt.claims`"),
+			"[Conditions](#conditions) on tokens, besides `jwt.claims`"),
 		key("write_claims", conditions(&t.WriteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
-			"[Conditions](#conditions) that a token must meet in addition to upload and change objects. "+
-				"Without any, no token may. See [who may write](../guide/writes.md#who-may-write)"),
+			"Further conditions for [writing](../guide/writes.md#who-may-write). Without any, no token may write"),
 		key("delete_claims", conditions(&t.DeleteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
 			"The same for deleting objects"))
 	own = append(own, obsolete("buckets.auth.jwt")...)
@@ -138,15 +132,12 @@ func (k *SigV4Key) keys() keys {
 	return append(keys{
 		key("access_key",
 			text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
-			"Clients sign requests and URLs with these credentials, and never hold those of S3. "+
-				"3 to 128 letters, digits and `._+@-`. See [signatures](../guide/access.md#signatures)"),
+			"A client's key for [signatures](../guide/access.md#signatures): 3–128 letters, digits and `._+@-`"),
 		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop",
-			"Who holds the credentials, for logs and limits"),
+			"The client's name in logs and limits"),
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
-			"What the credentials allow: `read`, `list`, `write`, `delete` and `original`. "+
-				"`write` and `delete` need `writes` in the bucket. "+
-				"With `original` beside `read`, objects come without [watermarks](../features/images.md#watermarks) "+
-				"and without the transforms that hooks enforce"),
+			"Any of `read`, `list`, `write`, `delete` and `original`, which lifts "+
+				"[watermarks](../features/images.md#watermarks) and enforced transforms"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
 
@@ -154,18 +145,16 @@ func (a *BucketAuth) signedURLKeys() keys {
 	return keys{
 		nested("keys", list(&a.SignedURLs.Keys, (*SignedURLKey).keys, a.checkSignedURLKey)),
 		key("max_expiry", duration(&a.SignedURLs.MaxExpiry, 24*time.Hour, time.Second, longest), "1h",
-			"No URL is valid for longer than this from now"),
+			"A URL's longest remaining validity"),
 		key("sizes", boolean(&a.SignedURLs.Sizes, false).shownIf(func() bool { return a.SignedURLs.Sizes }), "true",
-			"Also accept [signatures of an image's parameters](../features/images.md#sign-the-parameters), "+
-				"which do not expire and give no right to read"),
+			"Also accept [signed image parameters](../features/images.md#sign-the-parameters)"),
 	}
 }
 
 func (k *SignedURLKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
-			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. "+
-				"Several keys let you change them. See [signed URLs](../guide/access.md#signed-urls)"),
+			"Name of a key for [signed URLs](../guide/access.md#signed-urls)"),
 	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SIGN_SECRET}", "32 characters or more"),
 		&k.SecretFile, "/secrets/url-key")...)
 }

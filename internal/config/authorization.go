@@ -45,9 +45,7 @@ type OpenFGA struct {
 func (a *Authorization) section() value {
 	kind := ""
 	own := key("type", choice(&kind, "", oneOf("opa", "openfga")...).must(), "opa",
-		"The server that decides on every read, in addition to `auth` or alone: "+
-			"an [Open Policy Agent](../features/policy-servers.md#open-policy-agent) or "+
-			"[OpenFGA](../features/policy-servers.md#openfga)")
+		"The kind of [policy server](../features/policy-servers.md)")
 	opa, openFGA := new(OPA).ownKeys(), new(OpenFGA).ownKeys()
 	return value{
 		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"),
@@ -106,10 +104,10 @@ func (s *section) refuseAll(others keys, why string) {
 
 func (p *PolicyServer) keys() keys {
 	token := key("token", secret(&p.Token, inHeader), "${ADMIN_TOKEN}",
-		"The server's bearer token, sent with every question. Visible ASCII without spaces")
+		"The server's bearer token. Visible ASCII without spaces")
 	return append(keys{
 		key("ca_file", text(&p.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/opa-ca.pem",
-			"PEM file of the CAs for the server's certificate. Read at the start and at each reload"),
+			"CAs (PEM) that verify the server, reread at each reload"),
 	}, orFile(token, &p.TokenFile, "/secrets/opa-token")...)
 }
 
@@ -124,9 +122,7 @@ func (p *PolicyServer) failMode(name string) keySpec {
 	}
 	return key(name,
 		choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
-		"While the server does not answer, `closed` refuses all reads. "+
-			"`open` allows them, and gives a warning. "+
-			"See [without an answer](../features/policy-servers.md#without-an-answer)")
+		"`open` allows reads [while the server fails](../features/policy-servers.md#without-an-answer)")
 }
 
 func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...) }
@@ -137,12 +133,11 @@ func (o *OPA) ownKeys() keys {
 		key("opa_policy_path", text(&o.PolicyPath, policyPath, "").must(), "authz/allow",
 			"Package and rule, as after `/v1/data/`"),
 		key("opa_path", choice(&o.FullPath, false, word[bool]{"key", false}, word[bool]{"request", true}), "request",
-			"`input.path`: `key` is a slash and the object's name; "+
-				"`request` has the bucket's `path_prefix` before it, however the client addressed the bucket"),
+			"`request` puts the bucket's `path_prefix` before the object's name in `input.path`"),
 		key("opa_timeout_ms", units(&o.Timeout, time.Millisecond, 100, 1, 60_000), "250",
-			"How long one decision may take"),
+			"Time limit per decision"),
 		key("opa_cache_ttl_seconds", units(&o.CacheTTL, time.Second, 60, 0, 24*3600), "0",
-			"How long a decision is cached"),
+			"TTL of decisions"),
 		o.failMode("opa_fail_mode"),
 	}
 }
@@ -152,23 +147,22 @@ func (f *OpenFGA) keys() keys { return append(f.ownKeys(), f.PolicyServer.keys()
 func (f *OpenFGA) ownKeys() keys {
 	return append(keys{
 		key("openfga_url", text(&f.URL, policyURL, "").must(), "http://127.0.0.1:8080",
-			"The address of OpenFGA's HTTP API"),
+			"OpenFGA's HTTP API"),
 		key("openfga_store", text(&f.Store, openFGAID, "").must(), "01H0H015178Y2V4CX10C2KGHF4", "The store's id"),
 		key("openfga_model", text(&f.Model, openFGAID, "").as("", "the latest"), "01GXSA8YR785C4FYS3C0RTG7B1",
 			"The authorization model's id"),
 		key("openfga_user", template(&f.User, "user:${sub}", checkOpenFGAName), `"user:${email}"`,
-			"The client: `${…}` is a claim of its token (nothing comes from the environment here). "+
-				"Clients without the claim are refused"),
+			"The tuple's user. `${…}` is a required claim, not an environment variable"),
 		key("openfga_relation", template(&f.Relation, "viewer", checkRelation, "action"), `"can_${action}"`,
-			"What the client must be to the object. `${action}` is `read`, `list`, `write`, `delete`, "+
-				"or `buckets` for a question about the bucket itself. A bucket with `writes` needs it"),
+			"The tuple's relation. With `writes` it needs `${action}`: `read`, `list`, `write`, `delete`, or "+
+				"`buckets` for the bucket itself"),
 		key("openfga_object", template(&f.Object, "${type}:${bucket}/${key}",
 			checkOpenFGAObject, "type", "bucket", "key"), `"document:${key}"`,
-			"The object. `${type}` is `folder` for lists and for keys that end with a slash, otherwise `file`"),
+			"The [tuple's](../features/policy-servers.md#openfga) object"),
 		key("openfga_timeout", duration(&f.Timeout, 100*time.Millisecond, time.Millisecond, time.Minute), "250ms",
-			"How long one decision may take"),
+			"Time limit per decision"),
 		key("openfga_cache_ttl", duration(&f.CacheTTL, time.Minute, 0, 24*time.Hour), "0s",
-			"How long a decision is cached"),
+			"TTL of decisions"),
 		f.failMode("openfga_fail_mode"),
 	}, obsolete("buckets.authorization")...)
 }

@@ -113,27 +113,20 @@ func (c *Config) Views() (all object.Views) {
 func (b *Bucket) keys(c *Config) keys {
 	return append(keys{
 		key("name", text(&b.Name, labelledOrEvery, "").must().after(b.setPrefix), "products",
-			"`/<name>/<key>` and the virtual host select the bucket; operators write `name:key`. "+
-				"1–63 letters, digits, dots, dashes or underscores. "+
-				"`\"*\"` shows [every bucket of an endpoint](#every-bucket-of-an-account) under its own name"),
+			"The name that clients use: 1–63 letters, digits, dots, dashes or underscores, or "+
+				"[`\"*\"`](#every-bucket-of-an-account)"),
 		key("path_prefix", text(&b.PathPrefix, pathPrefix, "/").as("", "a slash and the name"), "/shop/products",
-			"A path that also selects the bucket, in whole segments. The longest prefix wins. "+
-				"`/` selects the bucket for all paths that select no other"),
+			"A path that also selects the bucket, in whole segments. The longest wins; `/` catches the rest"),
 		key("name_in_path",
 			boolean(&b.NameInPath, true).shownIf(func() bool { return b.Name != object.Every }), "false",
-			"`/<name>/<key>` selects the bucket, as S3's path style does. "+
-				"`false`: in paths, only `path_prefix` selects it"),
+			"With `false`, `/<name>/<key>` does not select the bucket, but `path_prefix` still does"),
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
-			"Read `+` in paths and copy sources as a space, as AWS does. "+
-				"Clients then write a plus sign as `%2B`. `false`: `+` is a plus sign"),
+			"Read `+` in paths and copy sources as a space, as AWS does"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
-			"In a bucket without `auth`, clients may list objects without credentials too. "+
-				"Otherwise they can read its objects, and each list gets 403"),
+			"Allow listings in a bucket without `auth`"),
 		key("anonymous_versions",
 			boolean(&b.AnonymousVersions, true).shownIf(func() bool { return !b.AnonymousVersions }), "false",
-			"Clients without credentials may name a `versionId`, and so read objects that were replaced or deleted. "+
-				"`false`: such requests and lists of versions get 403. "+
-				"See [old versions](../guide/access.md#old-versions)"),
+			"Anonymous clients may read [old versions](../guide/access.md#old-versions)"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
 		nested("s3",
 			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
@@ -141,34 +134,31 @@ func (b *Bucket) keys(c *Config) keys {
 		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),
 		key("writes", boolean(&b.Writes, false), "true",
-			"Accept uploads, deletions and the other requests that change the bucket, "+
-				"from clients with [the right to do so](../guide/writes.md#who-may-write)"),
+			"Accept changes from [authorised clients](../guide/writes.md#who-may-write)"),
 		key("passthrough",
 			choice(&b.Passthrough, 0, word[int]{"none", 0}, word[int]{"list", 1}, word[int]{"all", 2}), "list",
-			"Other requests that go to S3 and are never cached: "+
-				"`list` is ListObjectVersions and ListMultipartUploads, `all` is everything that S3 understands. "+
-				"See [Other requests](write-requests.md#other-requests)"),
+			"[Other requests](write-requests.md#other-requests) to forward uncached. "+
+				"`list` is ListObjectVersions and ListMultipartUploads"),
 		key("index_document",
 			text(&b.IndexDocument, matching("name", func(name string) bool { return !strings.Contains(name, "/") },
 				"%q: want a name without a slash: it is looked for in each folder"), ""), "index.html",
-			"The object that browsers get for the path of a folder: `docs/index.html` for `/docs/`. "+
-				"See [websites](../guide/clients.md#websites)"),
+			"A [website's](../guide/clients.md#websites) page for a folder"),
 		key("error_document", text(&b.ErrorDocument, plainText, ""), "errors/404.html",
-			"The object that browsers get with a 404 or 403, in place of S3's XML"),
+			"A website's page for 404 and 403"),
 		nested("cors", list(&b.CORS, (*CORSRule).keys, (*CORSRule).check)),
 		key("s3_cors", boolean(&b.S3CORS, false).after(func(s *section) {
 			if b.S3CORS && len(b.CORS) > 0 {
 				s.fail("s3_cors", "cors has other rules: give one of them")
 			}
-		}), "true", "Answer web pages with S3's own CORS rules instead of `cors`. See [CORS](#cors)"),
+		}), "true", "Use S3's [CORS](#cors) rules instead of `cors`"),
 		key("max_concurrent_requests", integer(&b.MaxConcurrentRequests, 0,
 			mostPerSecond).as("", "as many as `server.max_concurrent_requests`"), "100",
-			"The bucket's requests under way at once. Further ones get 503 with `Retry-After`"),
+			"Further requests to the bucket get 503"),
 		nested("rate_limits", part(b.RateLimits.keys())),
 		nested("uploads", part(b.Uploads.keys("to the bucket", 0))),
 		key("audit", choice(&b.AuditReads, false, word[bool]{"denied", false},
 			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
-			"`reads`: the audit log has every read of the bucket, not only refused ones"),
+			"`reads` also records allowed reads. It needs `audit_log`"),
 		nested("ip_filter", part(b.IPFilter.keys())),
 	}, b.featureKeys()...)
 }
@@ -177,7 +167,7 @@ func (b *Bucket) keys(c *Config) keys {
 func (b *Bucket) featureKeys() keys {
 	return append(keys{
 		key("events", boolean(&b.Events, false), "true",
-			"Clients with the right to list may follow the bucket's changes as a stream of events"),
+			"Stream changes to clients that may list"),
 		nested("hooks", b.hooksSection()),
 		nested("images", b.imagesSection()),
 		nested("video", b.Video.section()),
@@ -229,39 +219,29 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("profile", choice(&b.Profile, "",
 			oneOf(exclusiveProfile, immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile),
 			"lakehouse",
-			"A [named set](../guide/freshness.md#profiles) of freshness settings and rules. "+
-				"It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
+			"A [named set](../guide/freshness.md#profiles) of freshness settings"),
 		key("freshness", freshness.shownIf(b.isOfS3), "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("tiers", tiers(&b.Tiers, func() bool { return c.Cache.Redis != nil }), "[memory]",
-			"Where the bucket's objects and variants are cached. "+
-				"Without `disk`, none of their bytes is written to a disk"),
+			"[Where](../features/tiers.md) objects and variants are cached"),
 		nested("reserves",
 			list(&b.Reserves, (*Reserve).keys, func(r *Reserve, s *section) { b.checkReserve(c, r, s) })),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",
-			"Serve cached objects while cut off from the council, though the node may have missed a purge"),
+			"Serve possibly purged objects while cut off from the council"),
 		key("tag_header", b.tagHeaders(), "[x-amz-meta-tags]",
-			"Headers of S3's answers that carry an object's tags, "+
-				"separated by commas or spaces, up to 1,024 of them. `[]` turns tags off"),
+			"S3's headers with up to 1,024 cache tags, separated by commas or spaces. `[]` turns tags off"),
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
-			"Follow a client's Cache-Control (`no-cache`, `no-store`, `max-age`, `max-stale`, "+
-				"`min-fresh`, `only-if-cached`). Clients can then cause requests to S3, which cost money"),
+			"Honour [Cache-Control in requests](http.md#cache-control-in-requests)"),
 		key("lists", b.listsLifetime(), "5s",
-			"How long a page of names (ListObjects) is kept in memory. One node fetches it for the cluster or zone. "+
-				"A write or purge of a name with its prefix drops it, and without a lease S3 is asked. "+
-				"`0s`: S3 is asked each time. More than `5m` needs `profile: exclusive`"),
+			"TTL of [listings](../guide/freshness.md#cached-lists). More than `5m` needs `profile: exclusive`"),
 		key("on_write", onWrite(&b.OnWrite), "lazy",
-			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB, with `writes: true`. "+
-				"`true`: each upload costs a HEAD, and its first read no request. "+
-				"`lazy`: the first read costs that HEAD, in place of a GET"),
+			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB"),
 		key("prefetch", boolean(&b.Prefetch, false), "true",
-			"[Fetch ahead](../features/prefetch.md) of clients that read objects or ranges in order, "+
-				"and renew expired folders by a list"),
+			"[Fetch ahead](../features/prefetch.md) of sequential readers, and revalidate folders by listing them"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
-			"Name of the bucket's cached objects. Nothing stored under one identity is served under another; "+
-				"nodes with the same identity share what they cache. Set it where nodes reach one "+
-				"S3 bucket by different endpoints, or to keep the cache when the endpoint moves"),
+			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+
+				"keep it when the endpoint moves"),
 		key("ttl_seconds", moved(".freshness.default",
 			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "600", ""),
 	}, obsolete("buckets.cache")...)
@@ -273,9 +253,7 @@ func (b *Bucket) ruleKeys(r *object.FreshnessRule) keys {
 	freshness.reset = func() { r.Freshness = b.Freshness }
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"*.m3u8"`,
-			"Names of objects, in which `*` stands for any text, slashes included. "+
-				"The first rule that matches applies: "+
-				"its `freshness` has the keys of [`cache.freshness`](#cache), and those of the bucket as defaults"),
+			"Name pattern. The first matching rule's [`freshness`](#cachefreshness) overrides the bucket's"),
 		key("freshness", freshness, "", ""),
 	}
 }

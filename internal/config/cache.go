@@ -36,19 +36,16 @@ const longest = 365 * 24 * time.Hour
 func (c *Cache) keys(n *Node) keys {
 	return append(keys{
 		key("memory", size(&c.MemoryBytes, 512*mib, minMemoryBytes, math.MaxInt64).orSection(c.oldMemoryKeys()), "2GiB",
-			"Memory for popular objects, fetches under way, buffers and the index together. "+
-				"The process needs up to 128 MiB more"),
+			"[Memory](../guide/capacity.md#memory) for popular objects, fetches, buffers and the index"),
 		key("memory_max_object",
 			size(&c.MemoryObjectBytes, leastMemoryObject, leastMemoryObject, largestMemoryObject), "10MiB",
-			"The largest object that is kept in memory. A bucket without the disk in its `cache.tiers` "+
-				"gets larger ones from Redis or S3"),
+			"Largest object kept in memory"),
 		key("disk", size(&c.DiskBytes, 10*gib, minDiskBytes, math.MaxInt64).orSection(c.oldDiskKeys(n)), "200GiB",
 			"Disk for everything under the data directory"),
 		nested("disks", list(&c.Disks, (*Disk).keys, c.checkDisk)),
 		key("finish_abandoned", size(&c.FinishAbandonedBytes, 8*mib, 0, math.MaxInt64), "0",
-			"A fetch goes on to its end if no more than this is left of it, also when its readers pause or leave. "+
-				"Other fetches then store one more MiB, unless this is less. `0` saves bytes if clients ask for "+
-				"`bytes=N-` and read little"),
+			"A fetch whose readers pause or leave finishes if at most this much remains. Otherwise it stores one "+
+				"more MiB, or this much if less. Use `0` if clients request `bytes=N-` and read little"),
 		nested("freshness", part(freshnessKeys(&c.Freshness)).live()),
 		nested("redis", c.redisSection()),
 	}, obsolete("cache")...)
@@ -66,38 +63,36 @@ func freshnessKeys(f *Freshness) keys {
 				f.StaleWhileRevalidate = 0 // ask S3 each time, unless the next key is set too
 			}
 		}), "10m",
-			"How long an object is fresh if S3 sends no lifetime in Cache-Control or Expires"),
+			"[TTL](../guide/freshness.md#set-lifetimes) if S3 sends none"),
 		key("stale_while_revalidate", lifetime(&f.StaleWhileRevalidate, time.Minute), "0s",
-			"How long a stale object is still served while the node asks S3 about it, if S3 sends no lifetime. "+
-				"If S3 sends one, only Cache-Control counts. `0s` if `default` is `0s`"),
+			"How long a stale object is served during revalidation, if S3 sends no TTL. `0s` if `default` is `0s`"),
 		key("stale_if_error", lifetime(&f.StaleIfError, 24*time.Hour), "1h",
-			"How long a stale object is still served while S3 fails, unless Cache-Control says otherwise"),
+			"How long a stale object is served while S3 fails, unless Cache-Control says otherwise"),
 		key("negative", lifetime(&f.NotFound, 0).input().as("", "those of the next two").
 			after(func(*section) { f.Forbidden = f.NotFound }), "1s",
-			"How long a 404 or 403 of S3 is cached"),
+			"TTL of a 404 or 403"),
 		key("negative_404", lifetime(&f.NotFound, 10*time.Second), "1s",
-			"How long a 404 is cached, if not as long as `negative`"),
+			"Overrides `negative` for 404"),
 		key("negative_403", lifetime(&f.Forbidden, 10*time.Second), "0s",
-			"How long a 403 is cached, if not as long as `negative`"),
+			"Overrides `negative` for 403"),
 		key("ignore_origin", boolean(&f.IgnoreOrigin, false), "true",
 			"Ignore S3's Cache-Control, CDN-Cache-Control and Expires, even `no-store` and `private`"),
 		key("ignore_lifetimes", boolean(&f.IgnoreLifetimes, false), "true",
 			"As `ignore_origin`, but `no-store` and `private` still apply"),
 		key("on_head", choice(&f.OnHead, object.ConfirmPartial, onHeadWords...), "always",
-			"When S3 confirms a client's HEAD of a fresh object. `partial`: if the object is only partly cached, "+
-				"or expires soon. See [ranges and HEADs](consistency.md#ranges-and-heads)"),
+			"When [a HEAD](consistency.md#ranges-and-heads) revalidates a fresh object. "+
+				"`partial`: if it is partly cached, or expires soon"),
 		key("immutable", boolean(&f.Immutable, false), "true",
-			"Treat objects as if S3 sent `Cache-Control: immutable`: "+
-				"while they are fresh, neither `on_head` nor a client's `max-age` causes a request to S3"),
+			"Neither `on_head` nor a client's `max-age` revalidates a fresh object"),
 		key("no_store", boolean(&f.Unstored, false), "true",
-			"Keep nothing in the cache. Each read gets the object from S3"),
+			"Cache nothing"),
 		key("max_size", size(&f.MaxSize, 0, 0, math.MaxInt64).as("", "no limit"), "10GiB",
-			"Larger objects are not stored, as with `no_store`"),
+			"Larger objects are not cached"),
 		nested("override",
 			part(windowKeys(&f.Override, "Replaces what S3 says, even `no-cache`, but not `no-store` and `private`",
 				"Replaces what S3 says, even `must-revalidate`"))),
 		nested("max", part(windowKeys(&f.Max,
-			"No answer is fresh for longer, whatever S3 or this file says", "No answer is served stale for longer"))),
+			"Caps every TTL", "Caps stale serving"))),
 	}
 }
 

@@ -22,27 +22,22 @@ type Certificates struct {
 func (c *ClientCAs) keys() keys {
 	return keys{
 		key("client_ca", text(&c.ClientCA, filePath, ""), "/tls/clients.crt",
-			"PEM file of the CAs that issue [certificates of clients](../features/certificates.md). "+
-				"The node then requests one, but clients without one can still connect"),
+			"CAs (PEM) that issue [client certificates](../features/certificates.md)"),
 		key("client_crl", text(&c.ClientCRL, filePath, ""), "/tls/clients.crl",
-			"File of these CAs' [revocation lists](../features/certificates.md#revoke-a-certificate), as PEM or DER. "+
-				"Changes of both files are used within 5 s, also on open connections"),
+			"The CAs' [revocation lists](../features/certificates.md#revoke-a-certificate), as PEM or DER"),
 		key("client_hosts", texts(&c.ClientHosts, hostName).as("", "all"), "[internal.example.com]",
-			"Host names on which the node requests a certificate. On other names, browsers show no dialog"),
+			"Hosts on which the node requests a certificate"),
 	}
 }
 
 func (c *Certificates) keys() keys {
 	return keys{
 		key("required", boolean(&c.Required, false), "true",
-			"`false`: a [certificate](../features/certificates.md) identifies a client that has no other credential. "+
-				"`true`: every request needs one, in addition to the bucket's other credentials"),
+			"Require a [certificate](../features/certificates.md) in addition to other credentials"),
 		key("claims", conditions(&c.Claims, 0), "[{claim: ou, operator: contains, value: render}]",
-			"[Conditions](#conditions) that the [fields of a certificate](../features/certificates.md#claims) must "+
-				"meet"),
+			"[Conditions](#conditions) on a [certificate's fields](../features/certificates.md#claims)"),
 		key("write_claims", orEmpty(conditions(&c.WriteClaims, 0)), `[{path: "/hosts/${cn}/**"}]`,
-			"Conditions that a certificate must meet in addition to upload and change objects. "+
-				"Without any, a certificate alone allows no write"),
+			"Further conditions for writing. Without any, a certificate alone allows no write"),
 		key("delete_claims", orEmpty(conditions(&c.DeleteClaims, 0)), "[{claim: cn, operator: equals, value: janitor}]",
 			"The same for deleting objects"),
 	}

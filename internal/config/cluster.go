@@ -67,44 +67,29 @@ func (c *Cluster) keys() keys {
 		key("peer_bind", text(&c.PeerBind, hostPort, "0.0.0.0:7947"), "10.0.0.1:7947",
 			"Where reads between nodes arrive, TCP"),
 		key("join", texts(&c.Join, joinAddress), `["dns+rook:7946", "10.0.0.2:7946"]`,
-			"Nodes through which this node finds the others, again and again. "+
-				"`dns+` takes every address of the name. Needs `gossip_key` or `gossip_key_file`"),
+			"Nodes to contact, repeatedly. `dns+` uses every address of the name. Needs a gossip key"),
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
-			"The same on every node: `openssl rand -base64 32`. "+
-				"It encrypts gossip, and the certificates between nodes derive from it"),
+			"Shared secret that protects [traffic between nodes](../guide/access.md#between-nodes)"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
-			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. "+
-				"Changes are used while the node runs, "+
-				"so keys can be [changed](../guide/access.md#change-the-gossip-key) without a restart"),
+			"Reads [changeable keys](../guide/access.md#change-the-gossip-key) from a file instead, one per line"),
 		key("label", text(&c.Label, named, ""), "prod",
-			"Name of the cluster, the same on every node. "+
-				"Nodes with another label, or none, never join, whatever keys they have"),
+			"The cluster's name. Only nodes with the same label can join"),
 	}, c.councilKeys(), keys{
 		key("peer_timeout", duration(&c.PeerTimeout, 3*time.Second, time.Second, time.Minute), "2s",
-			"How long an owner may be silent, before its answer and within it; then the next owner is asked. "+
-				"An owner that waits for S3 says so every 250 ms"),
+			"How long an owner may be silent before the next is asked. "+
+				"An owner that waits for S3 reports that every 250 ms"),
 		key("weight", number(&c.Weight, 1, "number that is 0, or from 0.001 to 1000000", isWeight), "8",
-			"The node's share of the objects, in proportion to the other nodes' weights. "+
-				"Set it [by the size of its disks](../guide/capacity.md#disks-of-different-sizes), "+
-				"once all nodes have 0.5.0. With `0` it owns nothing, and "+
-				"[keeps what its own clients read](../features/fanout.md#a-node-on-each-gpu-machine)"),
+			"The node's relative [share of the objects](../guide/capacity.md#disks-of-different-sizes)"),
 		key("copies", notNegative(&c.Copies, 0.2).as("number from 0 to 0.5", "").after(c.checkCopies), "0.1",
-			"Share of the disks for copies of other nodes' popular large objects, "+
-				"so that a node answers its readers itself. `0`: no copies"),
+			"Share of the disks for copies of other nodes' popular large objects"),
 		key("spread", choice(&c.Spread, "cluster", oneOf("cluster", "zone", "auto")...), "zone",
-			"`cluster`: each object has one owner in the cluster. "+
-				"`zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, "+
-				"and no object travels between zones. `auto`: what costs less by `prices`, for the object's size; "+
-				"on a node without a zone it acts as `cluster`, with a warning. "+
-				"See [zones](../guide/savings.md#zones)"),
+			"Whether an object has one owner per cluster or [per zone](../guide/savings.md#zones). "+
+				"`auto` chooses by size and `prices`"),
 		key("peer_encryption", choice(&c.PeerEncryption, "tls", oneOf("tls", "none")...), "none",
-			"`none` is for networks that are encrypted already: objects then travel between nodes in clear, "+
-				"if both nodes say so. Everything else stays encrypted, and nodes still prove who they are"),
+			"With `none` on both nodes, objects [travel unencrypted](resources.md#large-objects-between-nodes) "+
+				"between them"),
 		key("peer_checksums", boolean(&c.PeerChecksums, true), "false",
-			"`false` needs `peer_encryption: none`, and takes effect if both nodes say so. A node then passes large "+
-				"objects on to clients without TLS unread, and only TCP's checksum protects them between the nodes. "+
-				"Bytes that a node keeps always have checksums. "+
-				"See [large objects](resources.md#large-objects-between-nodes)"),
+			"With `false` on both nodes, large objects are relayed unchecked. Needs `peer_encryption: none`"),
 		nested("peer_tls", optional(&c.PeerTLS, (*PeerTLS).keys, c.checkPeerTLS)),
 	})
 }
@@ -112,11 +97,9 @@ func (c *Cluster) keys() keys {
 func (t *PeerTLS) keys() keys {
 	return keys{
 		key("cert", text(&t.Cert, filePath, ""), "/tls/tls.crt",
-			"PEM file of a certificate of your own PKI, for reads between nodes. "+
-				"It is for servers and clients, and has `node.name` among its DNS names. "+
-				"`rookery certs` makes such files. Changed files are used while the node runs"),
-		key("key", text(&t.Key, filePath, ""), "/tls/tls.key", "PEM file of the certificate's private key"),
-		key("ca", text(&t.CA, filePath, ""), "/tls/ca.crt", "PEM file of the CAs of all nodes' certificates"),
+			"PEM certificate for server and client use, with `node.name` among its DNS names"),
+		key("key", text(&t.Key, filePath, ""), "/tls/tls.key", "PEM private key"),
+		key("ca", text(&t.CA, filePath, ""), "/tls/ca.crt", "CAs (PEM) that verify all nodes"),
 	}
 }
 

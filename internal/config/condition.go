@@ -58,21 +58,18 @@ func conditions(to *[]Condition, depth int) value {
 func (c *Condition) keys(depth int) keys {
 	return keys{
 		key("claim", c.claim(), "realm_access.roles",
-			"The claim to compare. Dots go into nested claims, but a name with `/` or `:` in it is one name, "+
-				"dots and all. A list gives the names one by one, as they are: `[kubernetes.io, namespace]`"),
+			"The [claim](../guide/access.md#claims) to compare. "+
+				"A list or dots select nested claims, but a name with `/` or `:` is never split"),
 		key("operator", choice(&c.Operator, "", oneOf(operators...)...), "contains",
-			"Needed with `claim`. `contains`: the value is in the array, or the text in the text. "+
-				"`regex` must match the whole text (RE2)"),
+			"`contains` finds an element or substring. `regex` (RE2) must match the whole text"),
 		key("value", c.value(), "admin", "What the claim is compared with"),
 		key("path", c.path(), `"/users/${sub}/**"`,
-			"The object's name matches the pattern, or one of the list. `${…}` is a claim, written as in `claim` "+
-				"(nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. "+
-				"See [JWT](../guide/access.md#jwt)"),
+			"[Patterns](../guide/access.md#claims), one of which the object's name must match. "+
+				"`${…}` is a claim, not an environment variable"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),
 		key("not", c.not(depth), "{claim: guest, operator: exists}",
-			"The condition is not met. "+
-				"If a claim is missing or of another kind, only `exists` can be met, with `not` or without"),
+			"Negates a condition. A missing or mistyped claim still fails, except with `exists`"),
 	}
 }
 

@@ -59,9 +59,8 @@ func (c *Config) sections() keys {
 		nested("derive", part(c.Derive.keys()).live()),
 		nested("events", part(c.Events.keys())),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
-			"Let S3, Redis, JWKS, policy servers and the images of watermarks be at link-local addresses "+
-				"(169.254.0.0/16, fe80::/10), "+
-				"where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
+			"Allow S3, Redis, JWKS, policy servers and watermark images at 169.254.0.0/16 and fe80::/10, where "+
+				"clouds have metadata services")})),
 		nested("audit_log", part(c.AuditLog.keys(), c.AuditLog.check)),
 		nested("log", part(c.Log.keys())),
 		nested("observability",
@@ -70,7 +69,7 @@ func (c *Config) sections() keys {
 					part(c.Tracing.keys(), c.Tracing.check).shownIf(func() bool { return c.Tracing.Enabled })),
 			}, c.Log.oldKeys()...))),
 		nested("reload", part(keys{key("watch", boolean(&c.Reload.Watch, true), "false",
-			"Reload the file when it changes. SIGHUP and `POST /admin/reload` reload it in any case")})),
+			"Reload the file when it changes")})),
 		nested("prices", part(c.Prices.keys()).live()),
 		nested("savings", part(c.Savings.keys())),
 		nested("jwt", c.JWT.section().live()),

@@ -23,19 +23,17 @@ func (r *CORSRule) keys() keys {
 	return keys{
 		key("allowed_origins", oneOrMore(&r.AllowedOrigins, quoted("text", originProblem)).as("", "required"),
 			`["https://app.example.com", "https://*.example.org"]`,
-			"Origins whose pages may read the bucket, as browsers send them. "+
-				"Each may have one `*` for any text; `*` alone is every origin. See [CORS](#cors)"),
+			"Origins that may read. Each may have one `*`"),
 		key("allowed_methods", oneOrMore(&r.AllowedMethods, quoted("GET, HEAD", methodProblem)).as("", "required"),
-			"[GET, HEAD]", "Methods that these pages may use"),
+			"[GET, HEAD]", "Methods that pages may use"),
 		key("allowed_headers", oneOrMore(&r.AllowedHeaders, quoted("header name", headerPatternProblem)),
 			`[Authorization, "x-amz-*"]`,
-			"Request headers that a page may send, in addition to those that browsers always allow. "+
-				"Each may have one `*`"),
+			"Extra headers that pages may send. Each may have one `*`"),
 		key("expose_headers", oneOrMore(&r.ExposeHeaders, quoted("header name", headerProblem)),
 			"[ETag, x-amz-meta-colour]",
-			"Response headers that a page may read, in addition to those that browsers always allow"),
+			"Extra headers that pages may read"),
 		key("max_age", seconds(&r.MaxAge, 0, 0, longestCORS), "10m",
-			"How long a browser may remember a preflight. `0s` sends no limit, and browsers take 5 s"),
+			"How long browsers cache a preflight. With `0s` they choose 5 s"),
 	}
 }
 

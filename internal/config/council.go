@@ -10,26 +10,20 @@ func (c *Cluster) councilKeys() keys {
 	return keys{
 		key("founder", text(&c.Founder, named,
 			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
-			"The node that starts the council, which keeps the order of purges. The same on every node. "+
-				"If it is not set and the default is not there, the nodes [choose one](council.md#the-first-council)"),
+			"The node that starts [the first council](council.md#the-first-council)"),
 		key("expect", integer(&c.Expect, 1, 10000), "3",
-			"How many nodes the cluster has. A founder that would not wait for others gets a warning. "+
-				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
-				"the council starts only when they are there. Without `founder` it must be above half of the nodes. "+
-				"More than 1 needs `gossip_key` or `gossip_key_file`"),
+			"Nodes needed to start the council. Without `founder`, it must exceed half of all nodes. "+
+				"More than 1 needs a gossip key"),
 		key("voter", boolean(&c.Voter, true), "false",
-			"`false` keeps the node from voting in the council, and from founding it. "+
-				"It is for spot and GPU machines. At least three other nodes should be able to vote. "+
-				"See [fleets](../guide/operations.md#keep-the-vote-on-stable-machines)"),
+			"`false`: the node [never votes](../guide/operations.md#keep-the-vote-on-stable-machines) or founds a "+
+				"council"),
 		key("recover_after", duration(&c.RecoverAfter, 0, 10*time.Second, longest), "5m",
-			"If `expect` nodes that may vote have had no leader for this long, and most voters are gone, "+
-				"they found a new council. **Purges are then not guaranteed during a longer partition.** "+
-				"The same on every node. See [automatic recovery](../guide/operations.md#recover-automatically)"),
+			"Time without a leader before [automatic recovery](../guide/operations.md#recover-automatically). "+
+				"**A longer partition suspends the guarantee of purges**"),
 		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
-			"How long a node without contact to the council serves cached objects without asking S3. "+
-				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),
+			"How long a node that is cut off serves hits without asking S3. The leader's value applies"),
 		key("forget_after", duration(&c.ForgetAfter, time.Hour, time.Minute, longest), "2h",
-			"A member that is gone for so long is removed from the council. It is a new member when it comes back"),
+			"Time until the council removes an absent member, which can return as a new one"),
 	}
 }
 

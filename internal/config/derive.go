@@ -17,14 +17,13 @@ type Derive struct {
 func (d *Derive) keys() keys {
 	return keys{
 		key("memory", size(&d.MemoryBytes, 512*mib, 64*mib, math.MaxInt64), "1GiB",
-			"Memory of all workers together, in addition to `cache.memory`. A job reserves its estimated need first, "+
-				"and one that can never fit gets 413. Used only while a bucket has derived objects"),
+			"Memory of all workers, besides `cache.memory`. A job that can never fit gets 413"),
 		key("workers", integer(&d.Workers, 0, 1024).as("", "one for each CPU"), "2",
-			"Worker processes, each with one job at a time. They start on demand and have a low priority"),
+			"Low-priority processes, started on demand, each running one job"),
 		key("queue", integer(&d.Queue, 128, 65536), "32",
-			"Jobs that may wait for a worker or for memory. Further ones get 503 with `Retry-After`"),
+			"Jobs that may wait. Further ones get 503"),
 		key("timeout", duration(&d.Timeout, 30*time.Second, 100*time.Millisecond, time.Hour), "1m",
-			"A worker that needs longer for one job is ended, and the request fails"),
+			"Time limit for one job"),
 	}
 }
 
@@ -43,13 +42,12 @@ type Compress struct {
 }
 
 func (c *Compress) section() value {
-	const doc = "Compress text and fonts for clients that send `Accept-Encoding`, once for the cluster. " +
-		"See [compression](../features/compression.md)"
+	const doc = "[Compress](../features/compression.md) text and fonts"
 	return switched(c, &c.Enabled, doc, keys{
 		key("encodings", someOf(&c.Encodings, "br", "zstd", "gzip"), "[gzip]",
-			"The encodings on offer. Of those that a client accepts equally, it gets the first"),
-		key("min_size", size(&c.MinSize, 1024, 0, gib), "4KiB", "Smaller objects are sent as they are"),
-		key("max_size", size(&c.MaxSize, 16*mib, 1, gib), "64MiB", "Larger objects are sent as they are"),
+			"Offered encodings. Their order breaks ties"),
+		key("min_size", size(&c.MinSize, 1024, 0, gib), "4KiB", "Smallest object to compress"),
+		key("max_size", size(&c.MaxSize, 16*mib, 1, gib), "64MiB", "Largest object to compress"),
 	}, func(s *section) {
 		if c.MinSize > c.MaxSize {
 			s.fail("min_size", "is above max_size, so nothing would be compressed")

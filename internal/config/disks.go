@@ -31,10 +31,9 @@ func (c *Cache) TotalDiskBytes() int64 {
 func (d *Disk) keys() keys {
 	return keys{
 		key("path", text(&d.Path, filePath, "").must(), "/mnt/nvme1",
-			"A directory on a further disk for cached objects. "+
-				"See [several disks](../guide/capacity.md#several-disks)"),
+			"Directory on an [additional disk](../guide/capacity.md#several-disks)"),
 		key("size", size(&d.Bytes, 0, minDiskBytes, largestDisk).must(), "3TiB",
-			"Disk for the cached objects in that directory, in addition to `cache.disk`"),
+			"Space to use there, besides `cache.disk`"),
 	}
 }
 

@@ -19,16 +19,15 @@ type Events struct {
 func (e *Events) keys() keys {
 	return keys{
 		key("keep", duration(&e.Keep, 24*time.Hour, time.Second, 30*24*time.Hour).live(), "1h",
-			"How long each node keeps events for clients that resume. Used only while a bucket has `events`"),
+			"How long clients can resume"),
 		key("disk", size(&e.DiskBytes, 256*mib, 64<<10, math.MaxInt64).live(), "1GiB",
-			"Disk space for these events; the oldest make room. "+
-				"It is a part of the cache's disk, and at most an eighth"),
+			"The journal's part of the cache's disk, at most an eighth"),
 		key("max_streams", integer(&e.MaxStreams, 5000, 1_000_000).live(), "20000",
-			"Streams of events that one node serves at once. Further ones get 503 with `Retry-After`"),
+			"Streams per node. Further ones get 503"),
 		e.queuesKey(),
 		nested("webhook", part(keys{
 			key("endpoint", text(&e.WebhookEndpoint, notifyingStore, "").as("", "unknown").live(), "aws",
-				"The same for `POST /admin/events/s3`. A call can name another store with `?endpoint=`"),
+				"The store that sends to `POST /admin/events/s3`, unless the call has `?endpoint=`"),
 		})),
 	}
 }

@@ -10,14 +10,12 @@ type GraphQL struct {
 
 func (b *Bucket) graphQLSection() value {
 	g := &b.GraphQL
-	return switched(g, &g.Enabled, "Answer queries at `/<name>?graphql`. See [GraphQL](../features/graphql.md)", keys{
+	return switched(g, &g.Enabled, "Serve [GraphQL](../features/graphql.md) at `/<name>?graphql`", keys{
 		key("max_cost", units(&g.MaxCost, 1, 1000, 1, 100_000), "2500",
-			"The most [points](../features/graphql.md#cost) of one query: 13 for a list, "+
-				"1 for an object's metadata or its tags"),
-		key("max_answer", size(&g.MaxAnswer, 4*mib, 1024, 64*mib), "1MiB", "The greatest size of an answer"),
+			"Most [points](../features/graphql.md#cost) per query"),
+		key("max_answer", size(&g.MaxAnswer, 4*mib, 1024, 64*mib), "1MiB", "Largest response"),
 		key("sign_urls", boolean(&g.SignURLs, false), "true",
-			"Sign the field `url` with the first key in `auth.signed_urls`. "+
-				"Whoever gets such a URL can read the object until it expires"),
+			"Sign the field `url` with the first key in `auth.signed_urls`. Anybody with that URL can read the object"),
 	}, func(s *section) {
 		if g.SignURLs && len(b.Auth.SignedURLs.Keys) == 0 {
 			s.fail("sign_urls", "needs a key in auth.signed_urls.keys")

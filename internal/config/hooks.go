@@ -56,32 +56,30 @@ func (b *Bucket) hooksSection() value {
 func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 	return keys{
 		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"old/*"`,
-			"Names of objects as the client sent them, in which `*` stands for any text, slashes included. "+
-				"The first hook that matches applies. See [hooks](../features/hooks.md)"),
+			"Name pattern for the requested object. The first matching [hook](../features/hooks.md) applies"),
 		key("deny", boolean(&h.Deny, false).shownIf(func() bool { return h.Deny }), "true",
-			"Refuse the request, with 403 or `status`"),
+			"Refuse the request"),
 		key("when", b.expression(&h.When, func() expr.Kind {
 			if h.Deny {
 				return expr.DenyCondition
 			}
 			return expr.RequestCondition
-		}), `"key.endsWith('.png')"`, "A condition that must hold too"),
+		}), `"key.endsWith('.png')"`, "A further condition, in CEL"),
 		key("rewrite", b.expression(&h.Rewrite, always(expr.Name)), `"'new/' + key.substring(4)"`,
-			"The name of the object to read instead. The access rules apply to it"),
+			"The object to read instead"),
 		key("redirect", b.expression(&h.Redirect, always(expr.Location)), `"'/new/' + key.substring(4)"`,
-			"The path or URL to send the client to"),
+			"The target path or URL"),
 		key("status", units(&h.Status, 1, http.StatusFound, 301, 410).as("301 to 410", "302; 403 for `deny`").
 			shownIf(func() bool { return h.Redirect != "" || h.Status >= http.StatusForbidden }), "308",
-			"For `redirect` 301, 302, 303, 307 or 308. For the reads that `deny` refuses 403, 404 or 410"),
+			"`redirect`: 301, 302, 303, 307 or 308. Denied reads: 403, 404 or 410"),
 		key("keep_query", boolean(&h.KeepQuery, false).shownIf(func() bool { return h.KeepQuery }), "true",
-			"`redirect` adds the request's query to its target"),
+			"`redirect` keeps the query"),
 		key("if_missing", b.expression(&h.IfMissing, always(expr.Name)), `"'index.html'"`,
-			"The name of the object to read if the bucket does not have the requested one"),
+			"The fallback for a missing object"),
 		key("transform", text(&h.Transform, named, ""), "redact",
-			"One of the bucket's `transforms`, whose result clients get in place of the object"),
+			"The entry of `transforms` to enforce"),
 		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Hide }), "true",
-			"For a `deny` or `transform` with `match` and without `when`: the hook holds for the requested and the "+
-				"final name wherever it stands, and lists, GraphQL and events leave out its names"),
+			"[Hide the names](../features/hooks.md#hidden-names) that a `deny` or `transform` matches"),
 	}
 }
 
@@ -124,16 +122,16 @@ func checkHide(h *RequestHook, s *section) {
 func (b *Bucket) responseHookKeys(h *ResponseHook) keys {
 	return keys{
 		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"*.html"`,
-			"Final names of objects. All hooks that match apply in their order, to errors too"),
+			"Pattern for the final name. All matching hooks apply"),
 		key("when", b.expression(&h.When, always(expr.ResponseCondition)), `"status < 400"`,
-			"A condition that must hold too"),
+			"A further condition, in CEL"),
 		key("set", headerMap(&h.Set, "text", func(to *string) value { return text(to, plainText, "") }),
 			`{X-Frame-Options: DENY}`, "Headers to add or replace"),
 		key("compute", headerMap(&h.Compute, "expression", func(to *string) value {
 			return b.expression(to, always(expr.HeaderValue))
-		}), `{X-Object: key}`, "Headers whose values are computed. An empty result changes nothing"),
+		}), `{X-Object: key}`, "Headers with computed values"),
 		key("remove", texts(&h.Remove, quoted("header name", expr.CheckRemove)), `["x-amz-meta-*"]`,
-			"Headers to leave out. A name may end in `*`"),
+			"Headers to remove. Names may end in `*`"),
 	}
 }
 

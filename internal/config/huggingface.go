@@ -32,25 +32,23 @@ type HuggingFace struct {
 
 func (h *HuggingFace) keys() keys {
 	token := key("token", secret(&h.Token, checkHubToken).as("", "none"), "${HF_TOKEN}",
-		"The node's token at the Hub, for private and gated repositories. "+
-			"Every client that may read the bucket can read what this token can")
+		"Opens private and gated repositories to every reader of the bucket")
 	return slices.Concat(keys{
 		key("endpoint", text(&h.Endpoint, hubEndpoint, DefaultHub), "https://hub.example.com",
-			"The Hub, or another mirror of it. See [Hugging Face](../features/huggingface.md)"),
+			"The [Hub](../features/huggingface.md), or another mirror"),
 	}, orFile(token, &h.TokenFile, "/secrets/hf/token"), keys{
 		key("repos", oneOrMore(&h.Repos, repoPattern).as("", "all; required with a token"), `["models/acme/*"]`,
-			"The repositories of the mirror, as `models/`, `datasets/`, `spaces/` or `kernels/` and the id, in which "+
-				"`*` stands for any text. Others get 404"),
+			"Repositories to mirror: `models/`, `datasets/`, `spaces/` or `kernels/`, then a name pattern. "+
+				"Others get 404"),
 		key("refresh", duration(&h.Refresh, time.Minute, time.Second, 30*24*time.Hour), "10m",
-			"How long the commit of a branch or tag, and a document that can change, is used "+
-				"before the Hub is asked again"),
+			"TTL of branches, tags and changeable documents"),
 		key("ca_file", text(&h.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/hub-ca.pem",
-			"PEM file of the CAs for the certificates of `endpoint` and of its CDN"),
+			"CAs (PEM) that verify `endpoint` and its CDN"),
 		key("timeout", seconds(&h.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "1m",
-			"How long the Hub may take until a file begins or a document is complete, and for each wait within a file"),
+			"Longest wait for a whole document, or a file's next bytes"),
 		key("connection_pool_size", integer(&h.MaxConns, 50, 10000), "200",
-			"Reads at once from the Hub, and as many from its CDN, as in `s3`. The keys `retry`, `circuit_breaker`, "+
-				"`rate_limit`, `hedge` and `parallel` of `s3` apply here too"),
+			"Concurrent reads from the Hub, and as many from its CDN. "+
+				"`retry`, `circuit_breaker`, `rate_limit`, `hedge` and `parallel` work as in `s3`"),
 		countsBodiesKey(&h.CountsBodies),
 	}, h.Protection.keys().describedIn("buckets[].s3"))
 }

@@ -64,40 +64,35 @@ const longestSide = 65535
 
 func (b *Bucket) imagesSection() value {
 	m := &b.Images
-	return switched(m, &m.Enabled, "Resize, convert and mark images on request, once for the cluster. "+
-		"See [images](../features/images.md)", keys{
+	return switched(m, &m.Enabled, "Resize, convert and watermark [images](../features/images.md)", keys{
 		key("allow", choice(&m.Allow, AllowPresets, oneOf(AllowPresets, AllowSigned, AllowAny)...), "signed",
-			"What clients may ask for. `presets`: only presets. `signed`: also parameters in "+
-				"[signed URLs](../features/images.md#sign-the-parameters). `any`: all parameters"),
+			"Whether clients may use only presets, also [signed "+
+				"parameters](../features/images.md#sign-the-parameters), or any"),
 		key("presets", presetMap(&m.Presets), `{thumb: {w: 200, h: 200}, hero: "w=1600&fmt=auto"}`,
-			"Named sets of [parameters](../features/images.md#parameters), each a map or a query. "+
-				"Clients write `?preset=thumb`"),
+			"Named sets of [parameters](../features/images.md#parameters), for `?preset=thumb`"),
 		key("engine", choice(&m.Engine, EngineGo, oneOf(EngineGo, EngineVips)...), "vips",
 			"`go` is built in. `vips` needs the program [`rookery-vips`](../features/images.md#engines)"),
 		key("quality", integer(&m.Quality, spec.DefaultJPEGQuality, 100), "70",
-			"The quality for requests without `q`. If it is set, it also applies to AVIF. "+
-				"A format's own key comes first"),
+			"Quality for requests without `q`"),
 		qualityKey("jpeg_quality", &m.Qualities.JPEG, spec.DefaultJPEGQuality, "JPEG"),
 		qualityKey("webp_quality", &m.Qualities.WebP, spec.DefaultWebPQuality, "WebP"),
 		qualityKey("avif_quality", &m.Qualities.AVIF, spec.DefaultAVIFQuality, "AVIF"),
 		key("keep_copyright", boolean(&m.KeepCopyright, false), "true",
-			"Results keep the source's "+
-				"[creator, copyright notice and credit](../features/images.md#keep-the-copyright)"),
+			"Keep the [creator, copyright and credit](../features/images.md#keep-the-copyright)"),
 		key("formats", someOf(&m.Formats, "jpeg", "png", "webp", "avif"), "[jpeg, png, webp]",
-			"The formats that `fmt` may name. WebP and AVIF are written only if they are listed"),
-		key("max_width", integer(&m.MaxWidth, 4096, spec.MaxSide), "2000", "The greatest width of a result, in pixels"),
-		key("max_height", integer(&m.MaxHeight, 4096, spec.MaxSide), "2000", "The greatest height of a result"),
-		key("max_bytes", size(&m.MaxBytes, 50*mib, 1, gib), "20MiB", "The greatest size of a source"),
+			"Allowed values of `fmt`. Unlisted WebP or AVIF is never written"),
+		key("max_width", integer(&m.MaxWidth, 4096, spec.MaxSide), "2000", "Widest result, in pixels"),
+		key("max_height", integer(&m.MaxHeight, 4096, spec.MaxSide), "2000", "Tallest result"),
+		key("max_bytes", size(&m.MaxBytes, 50*mib, 1, gib), "20MiB", "Largest source"),
 		key("max_pixels", units(&m.MaxPixels, 1, 50_000_000, 1, math.MaxInt32), "25000000",
-			"The most pixels of a source, summed over its frames"),
-		key("max_side", integer(&m.MaxSide, 16384, longestSide), "10000", "The greatest width and height of a source"),
-		key("max_frames", integer(&m.MaxFrames, 300, 65536), "50", "The most frames of an animated source"),
+			"Most pixels in all of a source's frames"),
+		key("max_side", integer(&m.MaxSide, 16384, longestSide), "10000", "Longest side of a source"),
+		key("max_frames", integer(&m.MaxFrames, 300, 65536), "50", "Most frames of a source"),
 		key("max_variants", integer(&m.MaxVariants, 100, mostPerSecond), "20",
-			"With `allow: any`, the most variants of one source that clients choose freely"),
+			"Freely chosen variants per source, with `allow: any`"),
 		nested("new_variants", part(keys{
 			key("per_second", integer(&m.NewVariants.PerSecond, 10, mostPerSecond), "2",
-				"How often one client may cause an image to be made with parameters of its choice, or with a "+
-					"private watermark. Beyond it the client gets 429 with `Retry-After`"),
+				"New images per client with freely chosen parameters or a private watermark. Further ones get 429"),
 			key("burst", integer(&m.NewVariants.Burst, 100, mostPerSecond), "20", "Such images at once after a pause"),
 		})),
 		nested("watermarks", list(&m.Watermarks, b.watermarkKeys, b.checkWatermark)),
@@ -113,7 +108,7 @@ func (m *Images) defaultAVIFQuality(s *section) {
 
 func qualityKey(name string, to *int, initial int, format string) keySpec {
 	return key(name, integer(to, 0, 100).as("", fmt.Sprintf("`quality`, or else %d", initial)), "70",
-		"The quality of "+format+" for requests without `q`")
+		"Overrides `quality` for "+format)
 }
 
 // checkImages refuses settings that look like a protection and are none.

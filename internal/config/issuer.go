@@ -58,7 +58,7 @@ func (i *Issuer) keys() keys {
 			oneOrMore(&i.Algorithms, algorithm).as("text or list", "those of `keys`").after(func(*section) {
 				i.Algorithms = unique(i.Algorithms)
 			}), "HS256",
-			"What the issuer signs with; no other algorithm is accepted. One of "+strings.Join(tokenAlgorithms, ", ")+
+			"Accepted algorithms, among "+strings.Join(tokenAlgorithms, ", ")+
 				". An issuer has either HS… or others"),
 		key("audience", oneOrMore(&i.Audience, plainText).as("text or list", "any"), "[shop, app]",
 			"A token must be for one of them"),
@@ -66,23 +66,21 @@ func (i *Issuer) keys() keys {
 		key("leeway", duration(&i.Leeway, 30*time.Second, 0, 10*time.Minute), "0s",
 			"How far clocks may differ for `exp`, `nbf` and `iat`"),
 		key("short_secrets", boolean(&i.ShortSecrets, false), "true",
-			"Accept secrets that are shorter than their algorithm wants. A client that has a token can guess them, "+
-				"and then sign tokens for everybody. It is for keys that cannot be changed at once"),
+			"Accept short secrets, which a token's holder could guess to forge tokens"),
 		key("secret", i.given("secret", "HS", func(k *TokenKey) value { return secret(&k.Secret, anyText) }),
 			"${JWT_SECRET}",
-			"For the one HS… in `algorithm`: 32, 48 or 64 bytes at least, as it is (no base64)"),
+			"For HS256, HS384 or HS512: at least 32, 48 or 64 bytes, not base64-decoded"),
 		key("secret_file", i.given("secret_file", "HS", func(k *TokenKey) value { return k.secretKeys()[1].value }),
 			"/secrets/jwt-secret",
-			"A file with `secret` alone, in place of that key. "+
-				"A changed file is [used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
+			"Reads `secret` from a file instead"),
 		key("rsa_public_key_path", i.given("rsa_public_key_path", "RS PS", keyPath), "/keys/rsa.pem",
-			"PEM file of a public key or a certificate, for the one RS… or PS… in `algorithm`. 2048 bits at least"),
+			"PEM public key or certificate for the one RS… or PS… in `algorithm`"),
 		key("ecdsa_public_key_path", i.given("ecdsa_public_key_path", "ES", keyPath), "/keys/ecdsa.pem",
 			"PEM file for the one ES… in `algorithm`"),
 		nested("keys", list(&i.Keys, (*TokenKey).keys, i.checkKey)),
 		key("jwks_url", text(&published.URL, jwksURL, "").after(func(*section) { i.JWKS = published }),
 			"https://issuer.example.com/keys",
-			"Where the issuer publishes its keys. https; http only to 127.0.0.1 and ::1"),
+			"The issuer's [published keys](credentials.md#published-keys). Needs https, except to 127.0.0.1 and ::1"),
 	}, published.keys()...)
 }
 
@@ -91,23 +89,23 @@ func (j *JWKS) keys() keys {
 		key("jwks_refresh_interval_secs", units(&j.Refresh, time.Second, 3600, 10, 7*24*3600), "600",
 			"Seconds between two fetches"),
 		key("jwks_keep", duration(&j.Keep, 24*time.Hour, time.Minute, 30*24*time.Hour), "2h",
-			"How long the last keys are used while no new ones can be fetched. Then tokens are refused"),
+			"How long keys stay valid while fetches fail"),
 		key("jwks_ca_path", text(&j.CA, filePath, "").as("", "the system's"), "/keys/ca.pem",
-			"PEM file of the CAs for the server's certificate"),
+			"CAs (PEM) that verify `jwks_url`"),
 		key("jwks_token_file", text(&j.TokenFile, filePath, ""), "/var/run/secrets/kubernetes.io/serviceaccount/token",
-			"A file with a bearer token for `jwks_url`, which Kubernetes requires. It is read for each fetch"),
+			"File with a bearer token for `jwks_url`"),
 	}
 }
 
 func (k *TokenKey) keys() keys {
 	return slices.Concat(keys{
 		key("id", text(&k.ID, plainText, "").as("", "none: for tokens whose `kid` names no other key"), "k1",
-			"`kid` of the tokens that the key is for"),
+			"The tokens' `kid`"),
 		key("algorithm", choice(&k.Algorithm, "",
 			oneOf(tokenAlgorithms...)...).as("one of those of `algorithm` above", "the one in `algorithm`"), "HS512",
-			"The only algorithm that the key is used with"),
+			"The key's only algorithm"),
 	}, k.secretKeys(), keys{
-		key("path", keyPath(k), "/keys/ed25519.pem", "PEM file of a public key, for all other algorithms"),
+		key("path", keyPath(k), "/keys/ed25519.pem", "PEM public key, for other algorithms"),
 	})
 }
 

@@ -12,14 +12,14 @@ type JWT struct {
 func (j *JWT) section() value {
 	own := append(keys{
 		key("enabled", boolean(&j.Enabled, false), "true",
-			"Required in a `jwt` section. `buckets[].auth.enabled` says which buckets want tokens"),
+			"Required in a `jwt` section"),
 	}, j.keys()...)
 	own = append(own,
 		key("claims", conditions(&j.Claims, 0), "[{claim: role, operator: in, value: [reader, admin]}]",
-			"[Conditions](#conditions) that every token must meet, whatever bucket it is for"),
+			"[Conditions](#conditions) on tokens in every bucket"),
 		key("admin_claims", conditions(&j.AdminClaims, 0), "[{claim: role, operator: equals, value: admin}]",
-			"[Conditions](#conditions) that make a bearer token an operator's. "+
-				"Without any, no token is. `path` is refused: operators read no objects"))
+			"[Conditions](#conditions), except `path`, that open the admin API to a bearer token. "+
+				"Without any, no token qualifies"))
 	v := part(append(own, onlyIssuer()...))
 	v.read = func(s *section, key string) {
 		s = s.section(key)

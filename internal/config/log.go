@@ -16,14 +16,13 @@ type Log struct {
 
 func (l *Log) keys() keys {
 	return keys{
-		key("level", l.level(), "warn", "The least severe messages that are logged"),
+		key("level", l.level(), "warn", "Lowest logged severity"),
 		key("format", l.format(), "json", "Format of the log's lines"),
 		key("access", boolean(&l.Access, true).live(), "false",
-			"Log a line for each request of a client that `log.access_filter` selects"),
+			"Log the requests that `log.access_filter` selects"),
 		nested("access_filter", part(l.Filter.keys()).live()),
 		key("slow", duration(&l.Slow, 0, 0, time.Hour).live(), "2s",
-			"Log a warning for each request that takes longer, "+
-				"from its arrival to its last byte, even if only the client is slow. `0s`: none"),
+			"Warn of [requests that take longer](logs.md#slow-requests). `0s`: never"),
 	}
 }
 

@@ -51,12 +51,12 @@ func (m *Mark) keys() keys {
 	return keys{
 		key("type", choice(&m.Type, "", oneOf(MarkText, MarkImage)...).must(), "text", "What is drawn"),
 		key("position", choice(&m.Position, "", positions...).must(), "bottom-right",
-			"`tiled` covers the image with a grid, and `diagonal-band` is one row from top left to bottom right"),
-		key("opacity", share(&m.Opacity, mark.DefaultOpacity), "0.8", "1 hides what is under the mark"),
+			"`tiled` is a grid; `diagonal-band` runs from top left to bottom right"),
+		key("opacity", share(&m.Opacity, mark.DefaultOpacity), "0.8", "1 is opaque"),
 		key("margin", units(&m.Margin, 1, mark.DefaultMargin, 0, longestSide), "24",
-			"Pixels between the mark and the image's edges"),
+			"Pixels from the image's edges"),
 		key("scale", share(&m.Scale, 0).as("", "none").shownIf(func() bool { return m.Scale > 0 }), "0.25",
-			"The mark's width as a share of the image's, instead of `font_size`, `width` and `height`"),
+			"Share of the image's width. Replaces `font_size`, `width` and `height`"),
 		key("rotation", degrees(&m.Rotation), "-30", "Degrees, clockwise"),
 		key("tile_spacing", units(&m.TileSpacing, 1, mark.DefaultTileSpacing, 0, longestSide), "40",
 			"Pixels between repeated marks"),
@@ -67,9 +67,9 @@ func (m *Mark) keys() keys {
 		key("color", text(&m.Color, colour, mark.DefaultColor).shownIf(isText), `"#FC0"`, "The text's colour"),
 		key("source", text(&m.Source, quoted("URL", markSourceProblem), "").as("", "required for `image`"),
 			"https://example.com/logo.png",
-			"The mark's image: `s3://NAME/key` with the `name` of a bucket of this file, or an `https://` URL"),
+			"An `https://` URL, or `s3://NAME/key` in a configured bucket"),
 		key("width", integer(&m.Width, 0, 4096).as("", "the image's own"), "120",
-			"The width of the mark's image in pixels. One side alone keeps the aspect ratio"),
+			"Width in pixels. One side alone keeps the aspect ratio"),
 		key("height", integer(&m.Height, 0, 4096).as("", "the image's own"), "40", "Its height"),
 	}
 }

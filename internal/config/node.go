@@ -15,13 +15,11 @@ func (n *Node) keys() keys {
 		key("name", text(&n.Name, named, "").as("", "the host's name"), "rook-0",
 			"Unique in the cluster. 1–63 letters, digits, dots, dashes or underscores"),
 		key("zone", zoneName(&n.Zone).shownIf(func() bool { return n.ZoneFile == "" }), "eu-1a",
-			"The zone of the cloud that the node runs in. Empty: it is unknown. "+
-				"With `cluster.spread: zone` or `auto` each zone has its own owners"),
+			"The node's availability zone"),
 		key("zone_file", text(&n.ZoneFile, filePath, "").after(n.readZoneFile), "/zone/name",
-			"In place of `zone`: a file with the zone's name alone. "+
-				"If the file is empty or missing, the zone is unknown. Another zone needs a restart"),
+			"Reads `zone` from a file. If that is empty or missing, the zone is unknown"),
 		key("data_dir", text(&n.DataDir, filePath, defaultDataDir), "/data",
-			"Directory of the cache, in its subdirectory `cache`. Each node needs its own"),
+			"Holds the directory `cache`. Each node needs its own"),
 	}
 }
 

@@ -35,26 +35,23 @@ func (p *Prices) keys() keys {
 	return keys{
 		key("preset", choice(&p.Preset, preset, names...).after(usePreset),
 			"internet",
-			"[Where nodes and readers are](../guide/savings.md#your-prices), seen from S3. "+
-				"It sets `egress_per_gb`, `fetch_per_gb` and `serve_per_gb`"),
-		key("currency", text(&p.Currency, plainText, "USD"), "EUR", "A label. Give all prices in this currency"),
+			"[Sets](../guide/savings.md#your-prices) `egress_per_gb`, `fetch_per_gb` and `serve_per_gb`"),
+		key("currency", text(&p.Currency, plainText, "USD"), "EUR", "A label for all prices"),
 		price("get_per_1000", &p.GetPer1000, 0.0004, "0.00043", "1,000 GETs and HEADs of S3"),
 		price("list_per_1000", &p.ListPer1000, 0.005, "0.0054", "1,000 lists of S3"),
 		price("kms_per_10000", &p.KMSPer10000, 0, "0.03",
-			"10,000 requests to KMS, if the objects are encrypted with it and without bucket keys. "+
-				"S3 sends one for each GET and HEAD"),
-		price("egress_per_gb", &p.EgressPerGB, 0, "0.05", "A GB from S3 to the readers, if they read without Rookery"),
-		price("fetch_per_gb", &p.FetchPerGB, 0, "0.02", "A GB from S3 to the nodes"),
-		price("serve_per_gb", &p.ServePerGB, 0, "0.09", "A GB from the nodes to the readers"),
+			"10,000 KMS requests. SSE-KMS without bucket keys costs one per GET and HEAD"),
+		price("egress_per_gb", &p.EgressPerGB, 0, "0.05", "From S3 to readers, without Rookery"),
+		price("fetch_per_gb", &p.FetchPerGB, 0, "0.02", "From S3 to nodes"),
+		price("serve_per_gb", &p.ServePerGB, 0, "0.09", "From nodes to readers"),
 		price("balancer_per_gb", &p.BalancerPerGB, 0, "0.006",
-			"A GB through a load balancer: 0.006 for a Network Load Balancer, 0.008 for an Application Load Balancer"),
+			"Through a Network (0.006) or Application (0.008) Load Balancer"),
 		key("cross_zone_readers", number(&p.CrossZoneReaders, 0, "number from 0 to 1", isShare), "0.67",
-			"The share of the bytes that readers get from a node in another zone: 0.67 if any of three zones answers"),
+			"Share of bytes that readers get from another zone"),
 		price("gateway_per_gb", &p.GatewayPerGB, 0, "0.045",
-			"A GB from S3 through a NAT gateway (0.045) or "+
-				"an interface endpoint (0.01). Gateway endpoints cost nothing"),
+			"From S3 through a NAT gateway (0.045) or interface endpoint (0.01). Gateway endpoints are free"),
 		price("cross_zone_per_gb", &p.CrossZonePerGB, 0.02, "0.01",
-			"A GB between zones, for both directions together"),
+			"Between zones, both directions together"),
 		price("node_per_hour", &p.NodePerHour, 0, "0.34", "An hour of a node"),
 	}
 }
@@ -71,7 +68,6 @@ type Savings struct {
 func (s *Savings) keys() keys {
 	return keys{
 		key("prefix_depth", integer(&s.PrefixDepth, 1, 8), "2",
-			"How many directories of an object's name belong to the prefix that it is counted in: "+
-				"with 2, `img/2026/a/b.png` counts for `img/2026/`"),
+			"Folder levels by which savings are grouped: with 2, `img/2026/a/b.png` counts for `img/2026/`"),
 	}
 }

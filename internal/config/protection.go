@@ -38,27 +38,23 @@ func (c *Protection) keys() keys {
 		nested("retry", part(c.Retry.keys(), c.Retry.check)),
 		nested("circuit_breaker", part(c.Breaker.keys())),
 		nested("rate_limit", part(keys{key("requests_per_second", integer(&c.RequestsPerSecond, 0, 1_000_000), "500",
-			"Requests to S3 in a second. Requests that would wait for more than 10 s get 503 with `Retry-After`")})),
+			"Limit towards S3. Requests that would wait over 10 s get 503")})),
 		nested("hedge", part(c.Hedge.keys())),
 		key("parallel", integer(&c.Parallel, 8, 64), "4",
-			"How many parts of 8 MiB are fetched at once while the client of a large object waits for S3. "+
-				"`1` turns it off"),
+			"Parts of 8 MiB fetched at once for a waiting client"),
 	}
 }
 
 func (r *Retry) keys() keys {
 	return keys{
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
-			"How often a request is sent in all if S3 answers with 5xx or not at all. "+
-				"Second attempts are at most a fifth of the bucket's requests, and ten. "+
-				"A [download that has begun](s3-failures.md#downloads-that-have-begun) gets more, unless this is `1`"),
+			"Total attempts after a 5xx or no response. "+
+				"[Retries](s3-failures.md) are limited to a fifth of the bucket's requests, plus ten"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
-			"The longest wait before the second attempt. "+
-				"The wait is random, and its limit doubles with each attempt. "+
-				"The node also waits for a `Retry-After` of up to 3 s; a longer one goes to the client at once"),
+			"Longest random wait before the first retry; it then doubles. "+
+				"The node obeys a `Retry-After` of up to 3 s, and forwards a longer one"),
 		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500",
-			"No random wait is longer. "+
-				"Only a download that has begun waits up to 2 s once it has spent `max_attempts`"),
+			"Caps the random wait, except for [resumed downloads](s3-failures.md#downloads-that-have-begun)"),
 	}
 }
 
@@ -77,18 +73,14 @@ func (r *Retry) check(s *section) {
 func (b *Breaker) keys() keys {
 	return keys{
 		key("failure_threshold", integer(&b.FailureThreshold, 5, 10000), "10",
-			"After failures of so many different keys in a row (5xx, silence, "+
-				"broken bodies) the node stops asking S3 for a while. "+
-				"A prefix that S3 throttles counts as one key, and a failed probe as another. "+
-				"Meanwhile the node serves hits, and stale objects within `stale_if_error`; "+
-				"other reads get 503 with `Retry-After`"),
+			"Different keys that must fail in a row to [open the breaker](../guide/operations.md#when-s3-fails). "+
+				"A throttled prefix or failed probe counts as one key"),
 		key("success_threshold", integer(&b.SuccessThreshold, 2, 10000), "1",
-			"After so many successful trials all requests go to S3 again"),
+			"Successful trials that close the breaker"),
 		key("timeout_seconds", units(&b.Timeout, time.Second, 60, 1, 3600), "30",
-			"How long the node waits before it tries S3 again. Probes, one a second, may end the wait earlier"),
+			"Wait before the trials. Probes, one a second, may shorten it"),
 		key("half_open_max_requests", integer(&b.HalfOpenRequests, 3, 10000), "1",
-			"How many requests at once then try S3. One failure, and the wait begins again. "+
-				"Keys that have failed before are not tried"),
+			"Concurrent trials, with keys that have not failed. One failure reopens the breaker"),
 	}
 }
 
@@ -99,11 +91,10 @@ func (h *Hedge) keys() keys {
 	}
 	return keys{
 		key("enabled", enabled, "true",
-			"Send a request a second time if its headers take long (see `quantile`), "+
-				"and use the answer that comes first. A `hedge` section without this key means `true`"),
+			"Duplicate a request whose headers are late. A `hedge` section implies `true`"),
 		key("quantile", share(&h.Quantile, 0.95), "0.99",
-			"A request is sent again if it takes longer than this share of the last 128 requests"),
+			"A request is duplicated once it is slower than this share of the last 128"),
 		key("max_extra", share(&h.MaxExtra, 0.05), "0.02",
-			"Second requests are at most this share of all: they cost money"),
+			"Largest share of duplicated requests"),
 	}
 }

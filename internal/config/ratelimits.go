@@ -26,27 +26,24 @@ func (l *RateLimits) keys() keys {
 	return keys{
 		nested("total", part(l.Total.keys("all clients together"), l.Total.check)),
 		nested("per_address",
-			part(l.PerAddress.keys("each address (an IPv4 address, or a /64 of IPv6)"), l.PerAddress.check)),
+			part(l.PerAddress.keys("each IPv4 address or IPv6 /64"), l.PerAddress.check)),
 		nested("per_subject",
-			part(
-				l.PerSubject.keys("each subject that has proved who it is, "+
-					"but not holders of Rookery's signed URLs, which many may share"), l.PerSubject.check,
-			)),
+			part(l.PerSubject.keys("each authenticated client, except with Rookery's signed URLs"),
+				l.PerSubject.check)),
 	}
 }
 
 func (l *RateLimit) keys(whose string) keys {
 	return keys{
 		key("requests_per_second", integer(&l.Requests, 0, mostPerSecond), "500",
-			"Requests of "+whose+". Beyond it clients get 429 with `Retry-After`"),
+			"Requests of "+whose+". Further ones get 429"),
 		key("burst", integer(&l.Burst, 0, mostPerSecond).as("", "as many as a second's"), "1000",
 			"Requests at once after a pause"),
 		key("window", duration(&l.Window, 0, time.Second, time.Hour), "10s",
-			"A sliding window instead of bursts: "+
-				"no period of this length has more than `requests_per_second` times its seconds"),
+			"Replaces `burst`: the rate must hold over every period of this length"),
 		key("bytes_per_second", size(&l.Bytes, 0, 1, math.MaxInt64), "50MiB",
-			"Bytes of answers to "+whose+", and of their uploads. A body is sent whole at full speed; then "+
-				"requests are refused until the rate allows more. The debt may be one second's bytes, or a `window`'s"),
+			"Bytes of responses and uploads. Bodies go at full speed, but new requests are refused "+
+				"while the excess is above one second's bytes, or one `window`'s"),
 	}
 }
 

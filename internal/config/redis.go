@@ -89,37 +89,35 @@ func (s *section) isBlank(key string) bool {
 func (r *Redis) keys() keys {
 	return slices.Concat(keys{
 		key("url", redisURL(&r.URL), "rediss://cache.internal:6379/0",
-			"A Redis or Valkey server as a [third tier](../features/tiers.md). `rediss` is TLS, "+
-				"and the path is the database. It may have a user and a password. An empty text turns the tier off"),
+			"The server, optionally with user, password and database. `rediss` is TLS. Empty turns Redis off"),
 	}, redisUser(&r.Username, &r.Password, &r.PasswordFile, "Redis. It replaces the one in `url`"), keys{
 		key("ca_file", text(&r.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
-			"PEM file of the CAs for the servers' certificates. It is read for each new connection"),
+			"CAs (PEM) that verify Redis"),
 		key("cluster", boolean(&r.Cluster, false), "true", "`url` names a node of a Redis Cluster"),
 		key("addresses", texts(&r.Addresses, hostPort), `["redis-1:6379", "redis-2:6379"]`,
-			"With `cluster`: further nodes, for a start while the one in `url` is down"),
+			"Further Redis Cluster nodes to try at startup"),
 		nested("sentinel", optional(&r.Sentinel, (*Sentinel).keys, func(_ *Sentinel, s *section) {
 			s.wantOne("addresses")
 		})),
 	}, orFile(key("secret", secret(&r.Secret, longEnough(32)), "${REDIS_SECRET}",
-		"Seals the records, so that Redis can neither read nor forge them. 32 characters or more, the same on all "+
-			"nodes that share records. Without it, "+
-			"only [open buckets](../features/tiers.md#without-a-secret) use Redis"),
+		"Encrypts and authenticates records. 32 characters or more. "+
+			"Without it, only [open buckets](../features/tiers.md#without-a-secret) use Redis"),
 		&r.SecretFile, "/secrets/redis-secret"), keys{
-		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "The beginning of each name in Redis"),
+		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "Prefix of Redis keys"),
 		key("ttl", duration(&r.TTL, 24*time.Hour, time.Second, longest), "7d",
-			"How long Redis keeps a record after it was written. It has no influence on freshness"),
-		key("max_size", size(&r.MaxSize, mib, 1, 16*mib), "4MiB", "Larger objects are not stored in Redis"),
+			"How long Redis keeps a record, fresh or not"),
+		key("max_size", size(&r.MaxSize, mib, 1, 16*mib), "4MiB", "Largest object stored in Redis"),
 		key("timeout", duration(&r.Timeout, 50*time.Millisecond, time.Millisecond, 30*time.Second), "200ms",
-			"How long a read waits for Redis before it asks S3"),
+			"How long a read waits for Redis"),
 	})
 }
 
 func (t *Sentinel) keys() keys {
 	return append(keys{
 		key("master", text(&t.Master, plainText, "").must(), "mymaster",
-			"The name of the master at the sentinels. `url` is then optional, and no connection goes to its host"),
+			"The master's name. `url` is then optional, and its host is not contacted"),
 		key("addresses", texts(&t.Addresses, hostPort).as("", "required"), `["sentinel-0:26379", "sentinel-1:26379"]`,
-			"The sentinels. They are asked with TLS if `url` says so"),
+			"The sentinels. `url` decides on TLS"),
 	}, redisUser(&t.Username, &t.Password, &t.PasswordFile, "the sentinels")...)
 }
 

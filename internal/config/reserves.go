@@ -20,13 +20,11 @@ type Reserve struct {
 func (r *Reserve) keys() keys {
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"models/llama/*"`,
-			"Names of the objects that a [reserve](../guide/capacity.md#reserves) keeps on the disk. "+
-				"`*` stands for any text, slashes included. The first reserve that matches applies"),
+			"Name pattern of a [reserve](../guide/capacity.md#reserves). The first match applies"),
 		key("size", size(&r.Bytes, 0, 1, math.MaxInt64).as("", "required"), "5GiB",
-			"How many of their bytes each node keeps. Further bytes are cached like all others. "+
-				"All reserves together may have 80 % of what the disks hold"),
+			"Bytes that each node keeps. All reserves may total 80 % of the disks"),
 		key("idle", duration(&r.Idle, 24*time.Hour, time.Second, longest), "72h",
-			"While the reserve is full, bytes that nobody has read for this long give their place to newer ones"),
+			"A full reserve replaces bytes unread for this long"),
 	}
 }
 

@@ -19,17 +19,15 @@ type Choice struct {
 func (o *S3) routingKey() keySpec {
 	return key("routing", choice(&o.Routing, ByPriority, word[Routing]{"priority", ByPriority},
 		word[Routing]{"latency", ByLatency}, word[Routing]{"weighted", ByWeight}), "latency",
-		"Which replica sends the bytes of objects: the first one that works (`priority`), the fastest (`latency`), "+
-			"or each in the proportion of its `weight` (`weighted`). See [regions](../features/regions.md)")
+		"How to [choose the replica](../features/regions.md) for a read")
 }
 
 func (c *Choice) keys() keys {
 	return keys{
 		key("weight", integer(&c.Weight, 0, 1000).as("", "`1`"), "3",
-			"The replica's share of the reads with `routing: weighted`, in proportion to the other weights"),
+			"Relative share of reads with `routing: weighted`"),
 		key("zone", text(&c.Zone, named, ""), "eu-1a",
-			"Nodes with this `node.zone` read bytes from the replica as long as it works, whatever `routing` says. "+
-				"See [zones](../features/regions.md#replicas-in-a-zone)"),
+			"Nodes in this zone [prefer this replica](../features/regions.md#replicas-in-a-zone)"),
 	}
 }
 

@@ -78,19 +78,14 @@ func (o Location) withoutSecretsOfFile() Location {
 func (o *S3) keys() keys {
 	own := keys{
 		key("prefix", text(&o.Prefix, keyPrefix, ""), "team-a/",
-			"Show only the objects whose keys at S3 begin with this text. "+
-				"Clients see and write names without it, and reach no other key. "+
-				"See [one S3 bucket for several teams](../guide/access.md#one-s3-bucket-for-several-teams)"),
+			"Serve [only this folder](../guide/access.md#one-s3-bucket-for-several-teams), as the bucket's root"),
 		key("web_server", boolean(&o.WebServer, false), "true",
-			"The origin is [a plain web server](origins.md#a-web-server). Names with a segment `..` get 400, "+
-				"and checks accept its error pages"),
+			"The origin is [a plain web server](origins.md#a-web-server)"),
 		key("literal_names", boolean(&o.LiteralNames, false), "true",
-			"The store and its replicas use each key exactly as it is spelled, as AWS does. Otherwise a node assumes "+
-				"that a store other than AWS may [read keys as paths](origins.md#stores-that-read-keys-as-paths)"),
+			"The store does not [read keys as paths](origins.md#stores-that-read-keys-as-paths)"),
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
-			"Reads from S3 at once, and as many writes, unless the pool grows. "+
-				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`. "+
-				"See [requests at once](origins.md#requests-at-once)"),
+			"Slots for [concurrent reads](origins.md#requests-at-once), and as many for writes unless the pool "+
+				"grows. Twenty times as many requests may wait; further ones get 503"),
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
 			"true", "The pool doubles while reads wait and S3 keeps its speed, and does not bound writes"),
@@ -104,8 +99,7 @@ const countsBodies = "connection_pool_counts_bodies"
 
 func countsBodiesKey(to *bool) keySpec {
 	return key(countsBodies, boolean(to, false).as("", "true if `connection_pool_size` is set"), "false",
-		"A read counts against `connection_pool_size` until its body ends. "+
-			"Otherwise a long read counts only until its headers arrive")
+		"A long read keeps its slot until its body ends")
 }
 
 // defaultCountsBodies sets the default of S3.CountsBodies: a pool size that a file gives is a limit for all reads.
@@ -133,29 +127,23 @@ func (o *Location) keys() keys {
 		key("access_key", secret(&o.AccessKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
 			"${ACCESS_KEY}", "Credentials for S3. Give both keys or none"),
 		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
-			"${SECRET_KEY}", "The secret key of these credentials"),
+			"${SECRET_KEY}", "The matching secret key"),
 		key("credentials_file", credentialsFile(&o.Credentials, &o.AccessKey, &o.SecretKey), "/secrets/s3/credentials",
-			"A file with the credentials, in place of both keys: "+
-				"AWS's shared credentials file with the profile `default` or a single one, "+
-				"or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, "+
-				"if there is one, `aws_session_token`. "+
-				"A changed file is [used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
+			"Replaces both keys: AWS's shared credentials file (its `default` or only profile), or a directory "+
+				"with the files `aws_access_key_id`, `aws_secret_access_key` and optionally `aws_session_token`"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true",
-			"Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
+			"Request `/<bucket>/<key>` instead of `<bucket>.<host>`"),
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",
-			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. "+
-				"The same header from a client is ignored, unless the client signs it for S3 (`auth.s3`)"),
+			"Send `x-amz-request-payer`, so that the node's account pays"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
-			"PEM file of the CAs for the certificate of `endpoint`. A changed file counts for new connections, "+
-				"without a reload. `AWS_CA_BUNDLE` counts where this is not set"),
+			"CAs (PEM) that verify `endpoint`. Overrides `AWS_CA_BUNDLE`"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
-			"How long S3 may take until the headers of its answer, and for each wait within a body. "+
-				"While another replica is healthy, none may be silent for more than 2 s"),
+			"Longest wait for headers, or within a body. At most 2 s while another replica is healthy"),
 		key("long_timeout", duration(&o.LongTimeout, 10*time.Minute, 100*time.Millisecond, time.Hour).
 			as("", "`10m`, or `timeout` if that is set"), "30m",
-			"Replaces a shorter `timeout` once S3 has received a list, a copy, CompleteMultipartUpload "+
-				"or DeleteObjects. Such a request is not repeated after this time"),
+			"Replaces a shorter `timeout` for lists, copies, CompleteMultipartUpload and DeleteObjects. "+
+				"No retry follows it"),
 	}, o.Choice.keys()...)
 }
 

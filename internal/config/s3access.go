@@ -21,17 +21,14 @@ type S3Access struct {
 func (a *S3Access) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. "+
-				"See [clients with credentials of S3](../features/s3-credentials.md#clients-with-credentials-of-s3)"),
+			"Let S3 check [clients' own credentials](../features/s3-credentials.md#clients-with-credentials-of-s3)"),
 		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"),
 			"s3.example.com",
-			"Names of the endpoint for which clients sign, if the node itself reaches S3 under another one"),
+			"Hosts for which clients sign"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
-			"How long S3's permission counts for the identical request, such as a presigned URL. "+
-				"`0s`: S3 is asked each time"),
+			"TTL of S3's permission for an identical request"),
 		key("other_buckets", boolean(&a.OtherBuckets, false), "true",
-			"With `name: \"*\"`, also pass on requests for buckets that S3 does not list for the node's credentials, "+
-				"without caching. The node then relays to any bucket of the store, whoever owns it"),
+			"With `name: \"*\"`, also relay requests for anybody else's buckets, uncached"),
 	}
 }
 

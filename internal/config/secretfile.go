@@ -49,9 +49,7 @@ func orFile(k keySpec, path *string, example string) keys {
 	k.value = k.shownIf(func() bool { return *path == "" })
 	return keys{
 		k, key(name, v, example,
-			"A file with `"+k.name+
-				"` alone, in place of that key. A changed file is "+
-				"[used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
+			"Reads `"+k.name+"` from a file instead"),
 	}
 }
 

@@ -66,30 +66,22 @@ func (s *Server) keys() keys {
 // listenerKeys say where the node listens, which names it serves, and how it stops.
 func (s *Server) listenerKeys() keys {
 	return keys{
-		key("address", text(&s.Address, host, "0.0.0.0"), "127.0.0.1", "Address of the clients' listener"),
-		key("port", integer(&s.Port, 8080, maxPort), "80", "Port of that listener"),
+		key("address", text(&s.Address, host, "0.0.0.0"), "127.0.0.1", "Listening address"),
+		key("port", integer(&s.Port, 8080, maxPort), "80", "Listening port"),
 		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com",
 			"Turns virtual hosts on: `<name>.<domain>` selects a bucket"),
 		key("allowed_hosts", texts(&s.AllowedHosts, hostName).as("", "all").live(), "[localhost, cache.internal]",
-			"Names that clients may use for the node, besides IP addresses and virtual hosts. "+
-				"Requests with another `Host` get 403. "+
-				"This keeps web pages from reading an open bucket in a private network (DNS rebinding)"),
+			"Accepted `Host` names, besides IP addresses and virtual hosts. Others get 403"),
 		key("probes", text(&s.Probes, probes, "/").live(), "/-/",
-			"Directory of `/health` and `/ready`: `/-/health` and `/-/ready` in the example. "+
-				"A bucket at `/` then shows its own objects of these names"),
+			"Directory of `/health` and `/ready`. Move them if a bucket at `/` has objects with these names"),
 		key("refuse_parents", boolean(&s.RefuseParents, false).live(), "true",
-			"Answer a name with a segment `..` with 400: in a path, a form, a copy source, "+
-				"DeleteObjects or the prefix of a list. For S3 such a segment is part of a name, "+
-				"but a server behind Rookery that resolves it could send another bucket's object"),
+			"Respond with 400 to any name or list prefix with a `..` segment, which a store could resolve into "+
+				"another bucket"),
 		key("drain", duration(&s.Drain, 5*time.Second, 0, 10*time.Minute).live(), "15s",
-			"How long a node that is told to end goes on serving, out of the ring and not ready, "+
-				"before its port closes. Set it to the time that your balancer takes to notice. "+
-				"Other nodes take over the node's objects meanwhile: "+
-				"before you scale down, allow enough time for that"),
+			"How long a [stopping node](../guide/operations.md#how-long-a-stop-takes) keeps serving before its "+
+				"port closes"),
 		key("body_drain", duration(&s.BodyDrain, 30*time.Second, 0, time.Hour).live(), "5m",
-			"How long answers under way may take after `server.drain`, when the port is closed. "+
-				"Then the node cuts them off and ends. "+
-				"See [how long a stop takes](../guide/operations.md#how-long-a-stop-takes)"),
+			"How long responses may continue after `server.drain`"),
 	}
 }
 
@@ -99,30 +91,21 @@ func (s *Server) limitKeys() keys {
 		key("max_concurrent_requests", integer(&s.MaxConcurrentRequests, 0, mostConnections).live().readLater().
 			as("number from 1 to one for each 32 KiB of `cache.memory`", "one for each 64 KiB of `cache.memory`: "+
 				"8192 for 512 MiB"), "1000",
-			"Requests under way at once. Further ones get 503 with `Retry-After`. "+
-				"The node accepts as many reads of other nodes in addition. At most seven eighths of the "+
-				"requests may wait for S3 or another node, so that hits are served when misses are not"),
+			"Client requests at once; further ones get 503. Other nodes may send as many again. "+
+				"At most seven eighths may wait for S3 or another node, leaving room for hits"),
 		nested("security_limits", part(s.SecurityLimits.keys(), s.SecurityLimits.check)),
 		nested("timeouts", part(s.Timeouts.keys())),
 		key("min_rate", size(&s.MinRate, 2*kib, 0, gib), "16KiB",
-			"Bytes a second that a client must read while an answer waits for it, "+
-				"or send in an [upload](../guide/writes.md#limits-on-uploads). "+
-				"It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. "+
-				"`0`: the client must read each 128 KiB within `stall`. "+
-				"See [slow clients](../features/throttling.md#slow-clients-and-large-requests)"),
+			"Bytes a second that a [slow client](../features/throttling.md#slow-clients-and-large-requests) must "+
+				"read or upload. `0`: it must read each 128 KiB within `timeouts.stall`"),
 		key("max_connections", integer(&s.MaxConnections, 0, mostConnections).live().
 			as("", "a quarter more than `server.max_concurrent_requests`: "+
 				"10240 for 512 MiB; less if the process may open few files"), "20000",
-			"Connections of clients at once. "+
-				"Beyond it the connection that has been idle longest is closed for the new one. "+
-				"A connection takes about 20 KiB, which is not part of `cache.memory`. "+
-				"See [many connections](../features/throttling.md#many-connections)"),
+			"Limit on [client connections](../features/throttling.md#many-connections)"),
 		key("max_connections_per_address", integer(&s.MaxConnectionsPerAddress, 0, mostConnections).live(), "200",
-			"Connections from one IPv4 address or /64 of IPv6; further ones are closed. Connections of "+
-				"`server.trusted_proxies`, and the balancers' own of `server.proxy_protocol`, do not count"),
+			"Limit for each IPv4 address or IPv6 /64, except trusted proxies and PROXY protocol balancers"),
 		key("request_timeout", seconds(&s.RequestTimeout, 0, time.Second, time.Hour).live(), "30",
-			"How long a request may take until its answer begins, with all timeouts and retries of S3; "+
-				"then the client gets 504. It does not bound the body"),
+			"Time until the response must begin, including retries. Then the client gets 504"),
 	}
 }
 
@@ -130,20 +113,17 @@ func (s *Server) limitKeys() keys {
 func (s *Server) clientKeys() keys {
 	return keys{
 		key("client_cert_header", boolean(&s.ClientCertHeader, false).live(), "true",
-			"Take the certificates of clients from the header `Client-Cert` (RFC 9440) of `trusted_proxies`. "+
-				"`server.tls` may then have only the CAs, and the port speaks plain HTTP. "+
-				"See [behind a proxy](../features/certificates.md#behind-a-proxy)"),
+			"Accept client certificates [in a header](../features/certificates.md#behind-a-proxy) from "+
+				"`trusted_proxies`"),
 		key("client_cert_header_name",
 			text(&s.ClientCertHeaderName, quoted("header name", headerProblem), "").as("", "`Client-Cert`").live(),
-			"X-Amzn-Mtls-Clientcert", "The header that `client_cert_header` reads in place of `Client-Cert`"),
+			"X-Amzn-Mtls-Clientcert", "The header for `client_cert_header`"),
 		nested("tls", optional(&s.TLS, (*TLS).keys, s.checkOwnCertificate, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
-			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
-				"Connections without one are closed. See [the PROXY protocol](../guide/access.md#the-proxy-protocol)"),
+			"Balancers that must use [the PROXY protocol](../guide/access.md#the-proxy-protocol)"),
 		key("trusted_proxies", networks(&s.TrustedProxies).live(), "[10.0.0.0/8]",
-			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: "+
-				"the client is the last address in them that is not one of these. "+
-				"See [addresses](../guide/access.md#addresses)"),
+			"[Proxies](../guide/access.md#addresses) whose `Forwarded`, `X-Forwarded-For`, `X-Forwarded-Proto` and "+
+				"`X-Forwarded-Host` are trusted"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),
@@ -153,15 +133,11 @@ func (s *Server) clientKeys() keys {
 func (l *SecurityLimits) keys() keys {
 	return keys{
 		key("max_header_size", size(&l.MaxHeaderBytes, 64*kib, kib, mib), "32KB",
-			"Size of a request line and its header fields, as HTTP/1.1 writes them. "+
-				"Beyond it the client gets 431. See "+
-				"[large requests](../features/throttling.md#slow-clients-and-large-requests)"),
+			"A larger request line with its headers gets 431"),
 		key("max_uri_length", size(&l.MaxURIBytes, 8*kib, 256, 64*kib), "16KiB",
-			"Length of a path and its query, as they are sent. Beyond it the client gets 414. "+
-				"It is part of `max_header_size`, and no larger where only that is given"),
+			"A longer path with its query gets 414. It counts towards `max_header_size`, which also caps the default"),
 		key("max_body_size", size(&l.MaxBodyBytes, 10*mib, 1, math.MaxInt64), "20MB",
-			"Size of a request's body. Reads have none, so a request with a body gets 400, "+
-				"and one with a larger body 413. See [one request](../features/throttling.md#request-smuggling)"),
+			"A read with a larger body gets 413 instead of 400"),
 	}
 }
 
@@ -179,14 +155,11 @@ func (l *SecurityLimits) check(s *section) {
 func (t *Timeouts) keys() keys {
 	return keys{
 		key("header", duration(&t.Header, 10*time.Second, time.Second, 5*time.Minute), "5s",
-			"For a TLS handshake, and for a request line and its header from the first byte on. "+
-				"Then the connection is closed"),
+			"Time for a TLS handshake, and for a request's headers"),
 		key("idle", duration(&t.Idle, 2*time.Minute, time.Second, time.Hour), "65s",
-			"How long a connection without a request stays open. Set it longer than your balancer keeps connections"),
+			"How long an idle connection stays open. Make it longer than your balancer's timeout"),
 		key("stall", duration(&t.Stall, time.Minute, time.Second, time.Hour), "30s",
-			"How far a client may be behind in reading its answer. "+
-				"With this and `server.min_rate` at their defaults, "+
-				"slow clients are cut off only when connections, requests or memory run short, the slowest first"),
+			"How far a client may lag behind `server.min_rate`"),
 	}
 }
 

@@ -30,11 +30,10 @@ func (c *Sessions) section(tokens *JWT) value {
 func (k *SessionKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
-			"Name of a key that seals [sessions](../features/sessions.md): "+
-				"S3 credentials that clients get for a token of `jwt`. The first key issues sessions, "+
-				"and all are accepted. Every node needs the same keys"),
+			"Name of a key for [sessions](../features/sessions.md). The first issues them, and all are accepted. "+
+				"Every node needs the same keys"),
 	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SESSION_SECRET}",
-		"32 characters or more, and used for nothing else: whoever has it can make a session with any claims"),
+		"32 characters or more. Use it nowhere else: it can forge any session"),
 		&k.SecretFile, "/secrets/session-key")...)
 }
 
@@ -59,8 +58,7 @@ func (c *Sessions) check(s *section, tokens *JWT) {
 // sessionsKey declares a bucket's auth.sessions.
 func (a *BucketAuth) sessionsKey() keySpec {
 	return key("sessions", boolean(&a.Sessions, false).shownIf(func() bool { return a.Sessions }), "true",
-		"Accept [sessions](../features/sessions.md). Each has the rights of its token in this bucket. "+
-			"Needs `sessions.keys`")
+		"Accept [sessions](../features/sessions.md). Needs `sessions.keys`")
 }
 
 // warnSharedSecrets gives a warning if a secret that a bucket's clients hold also seals sessions.

@@ -35,22 +35,20 @@ func (q *Queue) keys() keys {
 	return keys{
 		key("url", text(&q.URL, queueURL, "").must().live(),
 			"https://sqs.eu-central-1.amazonaws.com/111122223333/rookery",
-			"A queue with [S3's notifications](../guide/purge.md#read-the-events-from-sqs). "+
-				"Requests go to the URL's host. Each cluster needs its own queue"),
+			"A queue with [S3's notifications](../guide/purge.md#read-the-events-from-sqs)"),
 		key("region", text(&q.Region, plainText, "").as("", "that in `url`, or else `us-east-1`").live(),
 			"eu-central-1", "The queue's region"),
 		key("access_key", secret(&q.AccessKey, anyText).as("", "the SDK's default chain").shownIf(givesKeys).live(),
 			"${ACCESS_KEY}", "Credentials for SQS. Give both keys or none"),
 		key("secret_key", secret(&q.SecretKey, anyText).as("", "the SDK's default chain").shownIf(givesKeys).live(),
-			"${SECRET_KEY}", "The secret key of these credentials"),
+			"${SECRET_KEY}", "The matching secret key"),
 		key("credentials_file", credentialsFile(&q.Credentials, &q.AccessKey, &q.SecretKey).live(),
-			"/secrets/s3/credentials", "A file with the credentials, as for a bucket's `s3`"),
+			"/secrets/s3/credentials", "As in `buckets[].s3`"),
 		key("ca_file", text(&q.CAFile, filePath, "").as("", "the system's").live(), "/etc/rookery/minio-ca.pem",
-			"PEM file of the CAs for the host's certificate, as for a bucket's `s3`"),
+			"CAs (PEM) that verify `url`"),
 		key("endpoint", text(&q.Endpoint, notifyingStore, "").as("", "unknown").live(), "https://minio.internal:9000",
-			"The store that sends to this queue: a bucket's `s3.endpoint`, or `aws`. "+
-				"Streams need it to show names if several stores could be meant"),
-		key("warm", boolean(&q.Warm, false).live(), "true", "Fetch each new object into the cache after its purge"),
+			"The store that sends to this queue. Event streams need it if several stores could be meant"),
+		key("warm", boolean(&q.Warm, false).live(), "true", "Prewarm each new object"),
 	}
 }
 

@@ -18,14 +18,12 @@ type TLS struct {
 func (t *TLS) keys() keys {
 	return append(keys{
 		key("cert", text(&t.Cert, filePath, "").with("key").as("", "required without `acme`"), "/tls/tls.crt",
-			"PEM file of the certificate, and its chain after it. "+
-				"With `server.tls` the port speaks TLS alone, with HTTP/2 and HTTP/1.1. "+
-				"Changed files are used within 5 s; the node logs a pair that does not fit, and does not use it"),
+			"PEM certificate, followed by its chain. The port then requires TLS, with HTTP/2 or HTTP/1.1"),
 		key("key", text(&t.Key, filePath, "").with("cert").as("", "required without `acme`"), "/tls/tls.key",
-			"PEM file of the certificate's private key"),
+			"PEM private key"),
 		key("min_version", choice(&t.MinVersion, tls.VersionTLS12,
 			word[uint16]{"1.2", tls.VersionTLS12}, word[uint16]{"1.3", tls.VersionTLS13}), `"1.3"`,
-			"The oldest version of TLS that clients may speak"),
+			"Oldest accepted TLS version"),
 		nested("acme", optional(&t.ACME, (*ACME).keys, checkACME)),
 	}, t.ClientCAs.keys()...)
 }

@@ -69,11 +69,11 @@ func (s *section) takeAll(known keys) {
 func (t *TokenSource) keys() keys {
 	return keys{
 		key("type", choice(&t.Type, "", oneOf("bearer", "header", "query", "cookie")...).must(), "bearer",
-			"Where a token may be; without `token_sources`, `bearer`. A request with different tokens is refused"),
+			"Where to find tokens. Without `token_sources`: `bearer`"),
 		key("name", text(&t.Name, plainText, "").as("", "required, but not for `bearer`"), "X-Token",
-			"Name of the header, the query parameter or the cookie"),
+			"The header, parameter or cookie"),
 		key("prefix", text(&t.Prefix, plainText, ""), `"Token "`,
-			"Text before the token in a header. A value without it is no token"),
+			"Required text before the token in a header"),
 	}
 }
 

@@ -25,12 +25,10 @@ func (t *Tracing) keys() keys {
 	return append(keys{
 		key("enabled", boolean(&t.Enabled, false).after(off), "true", "Required in a `tracing` section"),
 		key("endpoint", text(&t.Endpoint, receiver, "").as("", "required"), "http://otel-collector:4318",
-			"A receiver of OTLP over HTTP, which gets [traces](logs.md#traces). "+
-				"`/v1/traces` is added if it is missing"),
+			"OTLP/HTTP receiver of [traces](logs.md#traces). A missing `/v1/traces` is added"),
 		nested("headers", list(&t.Headers, (*TracingHeader).keys)),
 		key("sampling_ratio", ratio(&t.Ratio, 0.01), "1",
-			"Share of the requests that are traced. "+
-				"The sampled flag of `traceparent` decides instead if a proxy of `server.trusted_proxies` sends it"),
+			"Share of requests to trace"),
 		key("service_name", text(&t.Service, plainText, "rookery"), "images-cache", "`service.name` of the traces"),
 	}, oldTracingKeys()...)
 }
@@ -39,7 +37,7 @@ func (h *TracingHeader) keys() keys {
 	return keys{
 		key("name", text(&h.Name, matching("header name", headerName.MatchString, "%q is not a header's name"),
 			"").must(), "Authorization",
-			"A header field for the receiver, such as its credentials"),
+			"A header for the receiver, such as credentials"),
 		key("value", secret(&h.Value, anyText).must(), `"Bearer ${ADMIN_TOKEN}"`, "The field's value"),
 	}
 }

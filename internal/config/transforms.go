@@ -29,20 +29,19 @@ const mostParams = 8
 func (t *Transform) keys() keys {
 	return keys{
 		key("url", secret(&t.URL, checkServiceURL).must(), "http://redact:8000/",
-			"The service, which gets each object in a POST. The URL may contain a secret: it is never printed. "+
-				"See [hooks](../features/hooks.md)"),
+			"The [service](../features/hooks.md#transforms) that gets each object"),
 		key("version", text(&t.Version, named, "1"), `"3"`,
-			"Change it when the service gives other results. Stored results of other versions and URLs are not used"),
+			"Changing this or `url` invalidates cached results"),
 		key("params", mapOf(&t.Params, readParam, showParam).described("map of lists",
 			schema{"additionalProperties": listOf(schema{"type": "string"})}).after(t.checkParams), "{lang: [en, de]}",
-			"Up to 8 query parameters, each with the values that clients may choose. The first value is the default"),
+			"Up to 8 query parameters with their allowed values, the default first"),
 		key("max_input", size(&t.MaxInput, 64*mib, 1, 64*gib), "1GiB", "Larger objects get 413"),
 		key("max_output", size(&t.MaxOutput, 64*mib, 1, gib), "8MiB",
-			"A larger result is a failure, and the client gets 502. Results count in `derive.memory`"),
+			"Larger results give 502"),
 		key("timeout", duration(&t.Timeout, 30*time.Second, 100*time.Millisecond, time.Hour), "1m",
-			"Limit on one call, from connecting to the last byte, and again on the wait for its turn"),
+			"Limit on a whole call, and separately on queueing"),
 		key("max_concurrent", integer(&t.MaxConcurrent, 8, 1024), "2",
-			"Calls that each node makes at once. Up to `derive.queue` more wait, and further ones get 503"),
+			"Calls per node. Up to `derive.queue` more wait"),
 	}
 }
 

@@ -16,8 +16,7 @@ const mostUploads = 500
 func (u *Uploads) keys(whose string, most int) keys {
 	return keys{
 		key("max_size", size(&u.MaxBytes, 0, 1, math.MaxInt64).as("", "S3's"), "1GiB",
-			"Size of one upload "+whose+": an object, or a part of one. "+
-				"Beyond it the client gets 413 `EntityTooLarge`"),
+			"Largest object or part uploaded "+whose+". Larger ones get 413"),
 		key("max_concurrent", integer(&u.MaxConcurrent, most, mostConnections), "100",
 			"Uploads "+whose+" at once, parts included. Further ones get 503 `SlowDown` with `Retry-After`"),
 	}

@@ -43,22 +43,19 @@ const (
 )
 
 func (v *Video) section() value {
-	return switched(v, &v.Enabled, "Serve MP4 and MOV files as HLS with `?hls`, and their frames with `?poster`. "+
-		"See [video](../features/video.md)", keys{
+	return switched(v, &v.Enabled, "Serve MP4 and MOV [videos](../features/video.md) as HLS and posters", keys{
 		key("renditions", renditionList(&v.Renditions), "[360, {height: 720, bitrate: 2500k}]",
 			"Sizes that ffmpeg transcodes to, beside the source. Each is a height, or a map of the keys below. "+
 				"A video is not offered in a size above its own"),
 		key("ahead", units(&v.Ahead, 1, 2, 0, 16), "4",
-			"Transcoded segments that are made before a player asks for them, while workers are free"),
+			"Segments that idle workers transcode in advance"),
 		key("max_index", size(&v.MaxIndexBytes, 32*mib, 1024, 256*mib), "64MiB",
-			"The greatest size of a video's index, its `moov` and `moof` boxes. "+
-				"Two hours at 30 frames a second need about 6 MiB"),
+			"Limit on `moov` and `moof` boxes. Two hours at 30 fps need about 6 MiB"),
 		key("addresses", choice(&v.Addresses, AddressesOfName, oneOf(AddressesOfName, AddressesOfQuery)...), "query",
-			"How the addresses in a playlist begin: with the file's name, or with the query as in 0.3.0. "+
-				"`query` is for proxies that change the last segment of a path; VLC and GStreamer cannot play it"),
+			"How a playlist's addresses begin. "+
+				"`query` suits proxies that rename the file, but breaks VLC and GStreamer"),
 		key("ladder", texts(&v.Ladder, ladderSuffix), "[_360, _720]",
-			"Suffixes of files that are encoded already. With these, `film.mp4?hls` is one playlist of "+
-				"`film_360.mp4` and `film_720.mp4`, if they exist. The client needs the right to each"),
+			"Suffixes of pre-encoded files, such as `film_360.mp4`, for one playlist. The client needs access to each"),
 	}, v.check)
 }
 
@@ -90,7 +87,7 @@ func (r *Rendition) keys() keys {
 		key("height", units(&r.Height, 1, 0, lowestRendition, highestRendition).must(), "720",
 			"The shorter side in pixels, an even number"),
 		key("bitrate", bitrate(&r.Bitrate, 16_000, 100_000_000).as("", "by the height: 3M for 720"), "2500k",
-			"The most bits per second. Simple scenes use fewer"),
+			"Maximum bits per second"),
 	}
 }
 

@@ -34,13 +34,12 @@ const mostMarks = 8
 func (b *Bucket) watermarkKeys(w *Watermark) keys {
 	return keys{
 		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
-			"Names of objects, in which `*` stands for any text, slashes included. "+
-				"The first rule that matches applies. See [watermarks](../features/images.md#watermarks)"),
+			"Name pattern for [watermarks](../features/images.md#watermarks). The first match applies"),
 		key("glob", oneOrMore(&w.Globs, namePattern), `["previews/**/*.jpg", "*.pn?"]`,
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
 		key("original_claims", conditions(&w.OriginalClaims, 0), "[{claim: plan, operator: equals, value: paid}]",
-			"Clients whose claims meet these [conditions](#conditions) get no marks. Without any, no claims do"),
+			"[Conditions](#conditions) that exempt a client from the marks"),
 	}
 }
 
