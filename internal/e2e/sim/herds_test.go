@@ -290,6 +290,39 @@ func TestARangeDoesNotWaitForADownloadOnItsNode(t *testing.T) {
 
 func TestASlowClientDoesNotSetThePaceOfOthers(t *testing.T) {
 	testkit.Slow(t)
+	for _, c := range []struct {
+		slow  int
+		rate  int64
+		apart time.Duration
+	}{
+		{slow: 2, rate: linkRate / 100, apart: time.Second},
+		{slow: 2, rate: linkRate / 30, apart: 12 * time.Second},
+		{slow: 3, rate: linkRate / 100, apart: 3 * time.Second},
+		{slow: 4, rate: linkRate / 30, apart: time.Second},
+		{slow: 5, rate: linkRate / 100, apart: 10 * time.Millisecond},
+	} {
+		inHerd(t, equalWeights(), func(h *herd) {
+			var crawlers sync.WaitGroup
+			defer crawlers.Wait()
+			for _, reader := range h.readers[:c.slow] {
+				x := read{file: h.file, method: http.MethodGet, form: whole, rate: c.rate, leaveAfter: time.Minute}
+				crawlers.Go(func() { h.read(reader.process.Load(), x) })
+				time.Sleep(c.apart)
+			}
+			time.Sleep(3 * time.Second)
+			before := h.owner.link.sent.Load()
+			took := h.readAll(h.readers[c.slow].process.Load(), h.file)
+			sent := max(h.owner.link.sent.Load()-before, herdBytes) // the slow clients use the owner's link too
+			if most := time.Duration(sent)*time.Second/linkRate + 250*time.Millisecond; took > most {
+				h.t.Errorf("%+v: the fast client took %v, want at most %v", c, took, most)
+			}
+		})
+	}
+}
+
+// A client that is slow from the start looks like one that pauses, so it may hold up the others once.
+func TestASlowClientThatHasJustBegunIsDropped(t *testing.T) {
+	testkit.Slow(t)
 	for _, slow := range []int{2, 3, 4} {
 		inHerd(t, equalWeights(), func(h *herd) {
 			var crawlers sync.WaitGroup
@@ -297,7 +330,7 @@ func TestASlowClientDoesNotSetThePaceOfOthers(t *testing.T) {
 			for _, reader := range h.readers[:slow] {
 				x := read{file: h.file, method: http.MethodGet, form: whole, rate: linkRate / 30, leaveAfter: time.Minute}
 				crawlers.Go(func() { h.read(reader.process.Load(), x) })
-				time.Sleep(time.Second)
+				time.Sleep(100 * time.Millisecond)
 			}
 			if took, most := h.readAll(h.readers[slow].process.Load(), h.file), 2*oneTransfer; took > most {
 				h.t.Errorf("beside %d slow clients a fast one took %v, want at most %v", slow, took, most)

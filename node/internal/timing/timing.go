@@ -120,6 +120,8 @@ const (
 	ParentWait = 3 * time.Second
 	// LagCredit is how long a reader may hold up the other readers of a relay. A busy machine causes shorter pauses.
 	LagCredit = 1500 * time.Millisecond
+	// CrawlAfter is how long a relay must have waited for all of its readers before it refuses new ones.
+	CrawlAfter = 500 * time.Millisecond
 	// Linger is how long a relay keeps its last bytes in memory after its end, for children that come late.
 	Linger = 2 * time.Second
 	// LoadedFor is how long a node that has dropped a child asks to get no new ones. Its own link may be the cause.

@@ -97,9 +97,10 @@ func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {
 // awaitFastest waits until a reader has got further. It returns false if all have paused for so long that the relay
 // should free its parent and its memory.
 func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
-	before, began, deadline := r.lead(), time.Now(), idleSince.Add(timing.LagCredit)
+	before, deadline := r.lead(), idleSince.Add(timing.LagCredit)
+	r.waitBegan = time.Now()
 	r.all.await(&r.consumed, ctx.Done(), deadline)
-	r.countIdle(time.Since(began))
+	r.countIdle()
 	if r.lead() < before {
 		*idleSince = time.Now()
 		return true

@@ -68,7 +68,7 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 }
 
 // attach returns a reader of the newest relay that offers the first byte of a part, or nil. If mayWait is set and no
-// relay has had that byte, it waits a moment for one.
+// relay has had that byte, it waits a moment for one. It skips relays whose readers would hold up the new one.
 func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) *reader {
 	e, deadline := extentOf(p.Key, p.Pin.Version, p.From), time.Now().Add(timing.RelayWait)
 	s.mu.Lock()
@@ -76,6 +76,10 @@ func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bo
 	for {
 		known, _ := s.byExtent.Get(e)
 		for _, r := range slices.Backward(known) {
+			if r.has(p.From) && r.isCrawling() {
+				mayWait = false
+				continue
+			}
 			if r.offers(p.From) && !purge.DeadUnder(r.part.Floor, p.Floor) {
 				return r.newReader(ctx, span{p.From, min(p.To, r.to)}, isChild)
 			}

@@ -61,8 +61,9 @@ type relay struct {
 	readers []*cursor
 	storer  *cursor
 
-	hasEnded bool
-	err      error // why it has ended before its last byte
+	hasEnded   bool
+	err        error // why it has ended before its last byte
+	hasCrawled bool  // the result of isCrawling at its end
 
 	began          time.Time
 	receivedBefore int64 // relays.received at that time
@@ -70,6 +71,8 @@ type relay struct {
 	// first waited for its slowest reader, or had waited mostly for its fastest one. It is 0 until then.
 	perByte float64
 	idle    time.Duration // how long it has waited for its fastest reader
+	// waitBegan is the start of such a wait that idle does not include yet; zero if there is none.
+	waitBegan time.Time
 	// shared is the most relays that have run beside this one, itself included. They share the node's link.
 	shared int64
 
@@ -92,6 +95,23 @@ func (r *relay) offers(offset int64) bool {
 	isOnDisk := offset < r.stored
 	isInMemoryOrComing := offset >= r.first() && (offset < r.end || !r.hasEnded)
 	return isOnDisk || isInMemoryOrComing
+}
+
+// isCrawling reports whether all readers are much slower than the source, and would hold up a new one. They hold up
+// nobody while the bytes go to the disk, or once all have arrived.
+func (r *relay) isCrawling() bool {
+	if r.hasEnded {
+		return r.hasCrawled
+	}
+	if r.storer != nil || r.end == r.to {
+		return false
+	}
+	idle := r.idle
+	if !r.waitBegan.IsZero() {
+		idle += time.Since(r.waitBegan)
+	}
+	busy := time.Since(r.began) - idle
+	return idle > max(timing.CrawlAfter, busy)
 }
 
 // slowest returns the reader that needs the oldest byte in memory, and that byte. It returns nil if none needs any.
@@ -149,9 +169,11 @@ func (r *relay) pace() float64 {
 // measure sets perByte, unless it is set.
 func (r *relay) measure() { r.perByte = r.pace() }
 
-// countIdle counts a wait for the fastest reader. No reader has held up another in that time. Once such waits are most
+// countIdle ends a wait for the fastest reader. No reader has held up another in that time. Once such waits are most
 // of the relay's life, its speed is that of a slow client, so the speed without them is kept.
-func (r *relay) countIdle(waited time.Duration) {
+func (r *relay) countIdle() {
+	waited := time.Since(r.waitBegan)
+	r.waitBegan = time.Time{}
 	for _, reader := range r.readers {
 		reader.idle += waited
 		reader.perByte = float64(reader.idle) / float64(max(reader.pos-reader.from, r.all.pieceBytes))
@@ -222,6 +244,7 @@ func (r *relay) stop(err error) {
 	if r.hasEnded {
 		return
 	}
+	r.hasCrawled = r.isCrawling()
 	r.hasEnded, r.err = true, err
 	r.all.running--
 	r.measure()
