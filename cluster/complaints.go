@@ -7,6 +7,8 @@ import "github.com/zeebo/xxh3"
 type Complaints struct {
 	Buckets NameSet // those whose S3 the node cannot use
 	Nodes   NameSet // those that it passes over because they are slow
+	// Offered has the buckets that another node cannot use, and whose S3 has responded to this node since.
+	Offered NameSet
 }
 
 // NameSet is a Bloom filter of a few names, which fits into a node's metadata. A set of one name also has one in 10,000

@@ -8,7 +8,7 @@ import (
 )
 
 func TestComplaintsAreSentIfTheyFit(t *testing.T) {
-	said := Complaints{Buckets: NameSetOf("images", "logs"), Nodes: NameSetOf("rookery-2")}
+	said := Complaints{Buckets: NameSetOf("images", "logs"), Nodes: NameSetOf("rookery-2"), Offered: NameSetOf("videos")}
 	for length := range memberlist.MetaMaxSize {
 		m := meta{zone: strings.Repeat("z", length), weight: 1}
 		room := memberlist.MetaMaxSize - len(m.encode())

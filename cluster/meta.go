@@ -63,7 +63,7 @@ const metaFixedBytes = 1 + 1 + 2 + 2 + 16
 const weightBytes = 8 + 8
 
 // complaintsBytes is the length of the field complaints.
-const complaintsBytes = 8 + 8
+const complaintsBytes = 3 * 8
 
 // encode encodes the metadata. It stays within the limit that Start has checked: the strings never change, and
 // complaints are left out if they are empty or do not fit. A later field needs them in any case.
@@ -87,7 +87,8 @@ func (m *meta) encode() []byte {
 		return b
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Buckets))
-	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Nodes))
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Nodes))
+	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Offered))
 }
 
 // decodeMeta decodes metadata from another node. It accepts any input.
@@ -142,6 +143,7 @@ func (m *meta) decodeAdditions(b []byte) error {
 	if rest := b[1+weightBytes:]; len(rest) >= complaintsBytes {
 		m.complaints.Buckets = NameSet(binary.LittleEndian.Uint64(rest))
 		m.complaints.Nodes = NameSet(binary.LittleEndian.Uint64(rest[8:]))
+		m.complaints.Offered = NameSet(binary.LittleEndian.Uint64(rest[16:]))
 	}
 	return nil
 }

@@ -73,7 +73,9 @@ func assemble(o *Options) *Node {
 	})
 	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}
 	owner.rechecks.last.Max = maxRechecks
-	router := &router{base: b, replaced: replaced, lists: queries, owner: owner, lacksS3: o.LacksS3}
+	router := &router{
+		base: b, replaced: replaced, lists: queries, owner: owner, lacksS3: o.LacksS3, offersS3: o.OffersS3,
+	}
 	derived := variants.New(b.Host, b.validity, b.entries, b.flights, b.remote, router.read)
 	derived.UseDeriver(o.Deriver)
 

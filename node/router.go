@@ -24,6 +24,7 @@ type router struct {
 	lists    *lists.Cache
 	owner    *owner
 	lacksS3  func(node, bucket string) bool // see Options.LacksS3
+	offersS3 func(node, bucket string) bool
 }
 
 // read implements Buckets.Open for a key that has the origin ID of b. It treats a variant like any object.

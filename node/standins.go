@@ -57,7 +57,7 @@ func (r *router) standIns(node string, req *object.ReadRequest) (names []string)
 	}
 	inAnyZone := r.Rings.Far.Load().Owners(req.Key, extent)
 	for _, name := range slices.Concat(r.Rings.Owners(req.Key, extent, size), inAnyZone) {
-		if !r.lacksS3(name, req.Key.Bucket) && !slices.Contains(names, name) {
+		if r.offersS3(name, req.Key.Bucket) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -72,6 +72,15 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	return signal != good
 }
 
+// Responds sends a probe to each replica until one succeeds, and reports whether one has. It skips replicas that are
+// being probed after a failure. The result does not count for the breakers.
+func (o *Origin) Responds(ctx context.Context) bool {
+	return slices.ContainsFunc(o.replicas, func(m *replica) bool {
+		isSuspect := m.breaker.doubted() || m.client.Refused() != ""
+		return !isSuspect && signalOf(ctx, m.client.Probe(ctx)) == good
+	})
+}
+
 // maxPardons limits how often in a row a probe keeps the breaker closed. An S3 may fail all requests but probes.
 const maxPardons = 20
 

@@ -59,7 +59,7 @@ func openCache(
 	}
 	if others.objects != nil {
 		o.Peers, o.Announcer, o.ListOwners = others.objects, others.lists, fastListOwners{others.lists, others.sick}
-		o.LacksS3 = others.sick.LacksS3
+		o.LacksS3, o.OffersS3 = others.sick.LacksS3, others.sick.OffersS3
 	}
 	o.Announcer = ownLists{watch.prefetching, o.Announcer}
 	if e.cfg.Cluster.Spread == "auto" {

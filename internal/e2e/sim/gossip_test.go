@@ -33,7 +33,7 @@ func (p *process) updateMembers() {
 	var all []cluster.Member
 	var ready []ring.Member
 	for _, h := range p.world.hosts {
-		m, other := cluster.Member{Name: h.Name, PeerAddress: h.Name + ":" + peerPort}, h.process.Load()
+		m, other := cluster.Member{Name: h.Name, PeerAddress: h.Name + ":" + peerPort, Weight: h.weight}, h.process.Load()
 		if h == p.host {
 			other = p
 		}

@@ -31,7 +31,7 @@ func (p *process) openNode() error {
 	p.sick = p.newSickNodes()
 	objects, lists := p.openClients(identity, between)
 	p.node, err = node.New(node.Options{
-		OwnsNothing: p.weight == 0, Outsiders: p.world.plan.outsiders, LacksS3: p.sick.LacksS3,
+		OwnsNothing: p.weight == 0, Outsiders: p.world.plan.outsiders, LacksS3: p.sick.LacksS3, OffersS3: p.sick.OffersS3,
 		Name: p.Name, Store: p.store, Ring: &p.ring, Purges: p.state, Buckets: buckets, Now: p.Now, Metrics: p.metrics,
 		Peers: objects, Announcer: lists, ListOwners: lists, Purge: p.purgeReplaced, Transitions: p.world.transitions,
 		FlightBytes: p.world.plan.flightBytes, FinishBytes: p.world.config.Cache.FinishAbandonedBytes, DocumentBytes: 4 * mib,

@@ -124,6 +124,10 @@ func (w *world) respond(q s3test.Request) s3test.Stub {
 	if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.hasWrongSecret.Load() && strings.HasPrefix(q.Remote, h.Name) }) {
 		refusal = s3test.Stub{Status: http.StatusForbidden, Code: "SignatureDoesNotMatch"}
 	}
+	outage := w.outage.Load()
+	if outage != nil {
+		refusal = *outage
+	}
 	if f == nil {
 		_ = pause.For(context.Background(), w.plan.s3Takes)
 		return refusal
@@ -132,7 +136,10 @@ func (w *world) respond(q s3test.Request) s3test.Stub {
 	f.requests++
 	r := w.plan.random(uint64(crc32.ChecksumIEEE([]byte(q.Key)))<<32 | f.requests)
 	name, stub, delay := w.chooseFault(r)
-	if refusal.Status != 0 {
+	if outage != nil {
+		name, stub = "is down", *outage
+		w.log.count("S3: down for " + strings.Split(q.Remote, ":")[0])
+	} else if refusal.Status != 0 {
 		name, stub = "refuses the signature", refusal
 	}
 	if stub.Silent || stub.Rate > 0 || stub.End != nil && stub.End.How == s3test.Stall {

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/purge"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/s3test"
 )
 
 // This file has fixed schedules with a node that limps or cannot use S3, and with nodes that are only busy.
@@ -212,4 +213,27 @@ func TestARefusalForAllNodesIsNotRepeated(t *testing.T) {
 			w.t.Errorf("S3 got %d requests, want at most the %d of the owners", got, most)
 		}
 	})
+}
+
+func TestOnlyTheOwnerAsksAnS3ThatIsDownForAll(t *testing.T) {
+	for name, outage := range map[string]*s3test.Stub{
+		"it hangs":             {Silent: true},
+		"it drops connections": {Drop: true},
+		"its proxy fails":      {Status: http.StatusBadGateway},
+		"it fails":             {Status: http.StatusInternalServerError, Code: "InternalError"},
+	} {
+		inTrio(t, func(w *world, nodes []*process) {
+			owner := nodes[2]
+			files := w.filesOf(owner, 150, 1)
+			w.outage.Store(outage)
+			var reads sync.WaitGroup
+			w.keepReading(&reads, nodes[0], files)
+			reads.Wait()
+			w.outage.Store(nil)
+			time.Sleep(time.Minute)
+			if got, want := requestsFor(files), w.log.counts["S3: down for "+owner.Name]; got != want || want == 0 {
+				w.t.Errorf("%s: S3 got %d requests for objects, want only the %d of their owner", name, got, want)
+			}
+		})
+	}
 }

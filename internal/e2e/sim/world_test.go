@@ -37,8 +37,9 @@ type world struct {
 	files     []*file
 
 	areFaultsOn atomic.Bool
-	isRefusing  atomic.Int32              // above 0 while S3 refuses all requests
-	lastOutage  atomic.Pointer[time.Time] // when S3 last was out of some node's reach, or will be
+	isRefusing  atomic.Int32                // above 0 while S3 refuses all requests
+	outage      atomic.Pointer[s3test.Stub] // the response to all requests, probes included; nil for none
+	lastOutage  atomic.Pointer[time.Time]   // when S3 last was out of some node's reach, or will be
 	failures    atomic.Int32
 }
 

@@ -41,8 +41,9 @@ type Watcher struct {
 	// Speeds gets the measurements of the client for other nodes.
 	Speeds slowpeers.Detector
 
-	o    Options
-	view atomic.Pointer[view]
+	o      Options
+	view   atomic.Pointer[view]
+	offers offers
 }
 
 // view is the result of one check. It never changes.
@@ -50,6 +51,7 @@ type view struct {
 	slow     []string                   // by this node's measurements
 	reported []cluster.NameSet          // by each other node's, without repetitions
 	unusable map[string]cluster.NameSet // buckets, by node
+	offered  map[string]cluster.NameSet // buckets, by node
 }
 
 // New returns a Watcher that knows of no sick node.
@@ -67,6 +69,11 @@ func (w *Watcher) Slow() []string { return w.view.Load().slow }
 func (w *Watcher) LacksS3(node, bucket string) bool {
 	buckets := w.view.Load().unusable[node]
 	return buckets != 0 && buckets.Has(w.o.Configured(bucket))
+}
+
+// OffersS3 reports whether a node, which may be this one, has reached the S3 of a bucket that an owner cannot use.
+func (w *Watcher) OffersS3(node, bucket string) bool {
+	return w.view.Load().offered[node].Has(w.o.Configured(bucket))
 }
 
 // PassesOver implements peer.ClientOptions.PassesOver. For a copy, another node's report is enough: a successor that
@@ -96,9 +103,10 @@ func (w *Watcher) unreachable() cluster.NameSet {
 
 // Run watches the nodes until ctx ends. Call it once.
 func (w *Watcher) Run(ctx context.Context) {
+	defer w.offers.probers.Wait()
 	var announced cluster.Complaints
 	for pause.For(ctx, checkEvery) == nil {
-		if own := w.check(); own != announced {
+		if own := w.check(ctx); own != announced {
 			announced = own
 			_ = w.o.Announce(own) // fails only if the node is closing
 		}
@@ -106,25 +114,45 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 // check replaces the view, and returns this node's complaints.
-func (w *Watcher) check() cluster.Complaints {
+func (w *Watcher) check(ctx context.Context) cluster.Complaints {
 	members, _ := w.o.Members.All()
 	w.Speeds.SetMembers(len(members), func(name string) bool {
 		isListed, _ := w.o.Members.Known(name)
 		return isListed
 	})
-	v := &view{slow: w.Speeds.Slow(w.o.Now()), unusable: map[string]cluster.NameSet{}}
+	v := &view{
+		slow: w.Speeds.Slow(w.o.Now()), unusable: map[string]cluster.NameSet{}, offered: map[string]cluster.NameSet{},
+	}
 	for i := range members {
 		if m := &members[i]; m.Name != w.o.Name && m.State != cluster.Failed {
 			v.add(m.Name, m.Complaints)
 		}
 	}
-	buckets := w.unreachable()
-	v.add(w.o.Name, cluster.Complaints{Buckets: buckets})
+	own := cluster.Complaints{Buckets: w.unreachable(), Offered: w.offers.update(ctx, w.o.Origins(), w.wanted(members))}
+	v.add(w.o.Name, own)
 	w.report(w.view.Swap(v).slow, v.slow)
-	return cluster.Complaints{Buckets: buckets, Nodes: cluster.NameSetOf(v.slow...)}
+	own.Nodes = cluster.NameSetOf(v.slow...)
+	return own
+}
+
+// wanted returns the buckets that other owners cannot use. Nodes with the weight 0 take no part.
+func (w *Watcher) wanted(members []cluster.Member) (buckets cluster.NameSet) {
+	for i := range members {
+		m := &members[i]
+		if m.Name == w.o.Name && m.Weight == 0 {
+			return 0
+		}
+		if m.Name != w.o.Name && m.State != cluster.Failed && m.Weight > 0 {
+			buckets |= m.Complaints.Buckets
+		}
+	}
+	return buckets
 }
 
 func (v *view) add(node string, said cluster.Complaints) {
+	if said.Offered != 0 {
+		v.offered[node] = said.Offered
+	}
 	if said.Buckets != 0 {
 		v.unusable[node] = said.Buckets
 	}
