@@ -74,8 +74,8 @@ func TestThreeMachines(t *testing.T) {
 		})
 	}
 	testkit.Must(t, all[1].follow(steps[2:]...))
-	if _, sent := w.s3.Bytes("acme-products", "img/a.jpg"); sent != 2*300_000 {
-		t.Errorf("S3 has sent %d bytes, want the object before and after the purge", sent)
+	if _, sent := w.s3.Bytes("acme-products", "img/a.jpg"); sent != 2*300_000+3 {
+		t.Errorf("S3 has sent %d bytes, want the object before and after the purge, and one byte for each check", sent)
 	}
 }
 
