@@ -57,6 +57,9 @@ func priceText(price float64) string {
 
 // Money formats an amount. It shows at least cents, and enough digits for small amounts: a GET costs 0.0000004 dollars.
 func Money(x float64) string {
+	if math.Abs(x) < 0.5e-9 { // zero with a sign, or a rounding error
+		return "0.00"
+	}
 	digits := 2
 	for shown := math.Abs(x) * 100; shown > 0 && shown < 10 && digits < 9; shown *= 10 {
 		digits++
