@@ -25,6 +25,7 @@ type Node struct {
 	purges      *purges
 	feed        *events.Feed
 	ledger      *status.LedgerKeeper
+	byClient    *status.LedgerKeeper
 	savings     *status.Savings
 	clients     *clients
 	adminServer *http.Server
@@ -69,15 +70,15 @@ func (n *Node) Reload(ctx context.Context) error { return n.reloader.reloadInTur
 // refusal, so it is neither logged nor counted.
 func AutoReload(ctx context.Context, n *Node) error { return n.reloader.autoReload(ctx) }
 
-// ReplaySynthetic puts synthetic hours into the savings ledger of a node whose data directory is new and temporary.
+// ReplaySynthetic puts synthetic hours into both ledgers of a node whose data directory is new and temporary.
 // Until the node closes, its reports of savings say that they are synthetic. A ledger with a past of its own is
 // not changed: then the error is savings.ErrNotEmpty.
-func (n *Node) ReplaySynthetic(ctx context.Context, hours []savings.PastHour) error {
-	err := n.ledger.Backfill(ctx, hours)
-	if err == nil {
-		n.savings.MarkSynthetic()
+func (n *Node) ReplaySynthetic(ctx context.Context, byPrefix, byClient []savings.PastHour) error {
+	if err := n.ledger.Backfill(ctx, byPrefix); err != nil {
+		return err
 	}
-	return err
+	n.savings.MarkSynthetic()
+	return n.byClient.Backfill(ctx, byClient)
 }
 
 // Drain removes the node from the ring and reports it as not ready. The node still serves

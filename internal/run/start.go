@@ -240,6 +240,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 
 	return &Node{
 		life: e.life, live: live, reloader: reloader, ports: ports, disk: disk, cache: cache, membership: membership,
-		purges: purges, feed: feed, ledger: ledger, savings: views.savings, clients: clients, adminServer: adminServer,
+		purges: purges, feed: feed, ledger: ledger, byClient: clientLedger, savings: views.savings,
+		clients: clients, adminServer: adminServer,
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"rookery/internal/cli/s3demo"
 	"rookery/internal/cost/savings"
 	"rookery/internal/object"
 	"rookery/internal/run"
@@ -44,7 +45,7 @@ var shop = []workload{
 func replayMonth(ctx context.Context, nodes []*run.Node) error {
 	hours := syntheticMonth(time.Now(), len(nodes))
 	for i, n := range nodes {
-		if err := n.ReplaySynthetic(ctx, hours); err != nil {
+		if err := n.ReplaySynthetic(ctx, hours, byClient(hours)); err != nil {
 			return fmt.Errorf("replay the synthetic month on node %s: %w", nodeName(i), err)
 		}
 	}
@@ -75,6 +76,32 @@ func syntheticMonth(now time.Time, nodes int) []savings.PastHour {
 		hours = append(hours, savings.PastHour{Start: at, Counts: counts})
 	}
 	return hours
+}
+
+// byClient returns the same reads for the ledger of clients. The shop's visitors are anonymous, and two users share the
+// private bucket.
+func byClient(hours []savings.PastHour) (all []savings.PastHour) {
+	for _, hour := range hours {
+		var visitors, first, second savings.Counts
+		for account, counts := range hour.Counts {
+			switch account.Bucket {
+			case "shop":
+				visitors.Add(&counts)
+			case "private":
+				first.Add(&counts)
+			}
+		}
+		for figure := range first {
+			second[figure] = first[figure] / 3
+			first[figure] -= second[figure]
+		}
+		all = append(all, savings.PastHour{Start: hour.Start, Counts: map[savings.Account]savings.Counts{
+			{Bucket: "shop"}: visitors,
+			{Bucket: "private", Prefix: s3demo.Subject}: first,
+			{Bucket: "private", Prefix: secondUser}:     second,
+		}})
+	}
+	return all
 }
 
 // counts divides a node's reads among the sources. missRatio is the part that S3 answers.

@@ -34,6 +34,22 @@ func TestTheSyntheticMonthAddsUp(t *testing.T) {
 	}
 }
 
+func TestEachReadOfTheMonthHasAClient(t *testing.T) {
+	hours := syntheticMonth(time.Date(2026, 3, 31, 23, 30, 0, 0, time.UTC), 3)
+	readsOf := func(hour savings.PastHour) (reads uint64) {
+		for _, counts := range hour.Counts {
+			reads += counts.Reads()
+		}
+		return reads
+	}
+	clients := byClient(hours)
+	for i, hour := range hours {
+		if got, want := readsOf(clients[i]), readsOf(hour); got != want {
+			t.Fatalf("at %v the clients have %d reads, want %d", hour.Start, got, want)
+		}
+	}
+}
+
 // onGreeting calls a function when the demo has printed its greeting.
 type onGreeting func()
 

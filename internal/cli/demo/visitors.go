@@ -12,6 +12,9 @@ import (
 	"rookery/internal/cli/s3demo"
 )
 
+// secondUser is the subject that may read s3demo.Others.
+const secondUser = "bob"
+
 // visitInterval is the time between two reads of the visitors.
 const visitInterval = 100 * time.Millisecond
 
@@ -32,7 +35,7 @@ func visit(ctx context.Context, o Options) {
 		case 0, 1:
 			readAs(ctx, client, node+"/private/"+s3demo.Own, s3demo.Subject)
 		case 2:
-			readAs(ctx, client, node+"/private/"+s3demo.Others, "bob")
+			readAs(ctx, client, node+"/private/"+s3demo.Others, secondUser)
 		}
 		select {
 		case <-tick.C:
