@@ -122,6 +122,8 @@ const (
 	LagCredit = 1500 * time.Millisecond
 	// CrawlAfter is how long a relay must have waited for all of its readers before it refuses new ones.
 	CrawlAfter = 500 * time.Millisecond
+	// CrawledFor is how long such a relay still refuses readers after its end, of which the owner is not told.
+	CrawledFor = time.Minute
 	// Linger is how long a relay keeps its last bytes in memory after its end, for children that come late.
 	Linger = 2 * time.Second
 	// LoadedFor is how long a node that has dropped a child asks to get no new ones. Its own link may be the cause.

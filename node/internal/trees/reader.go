@@ -44,7 +44,7 @@ func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Re
 func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body io.ReadCloser, end int64, err error) {
 	stored := *p
 	stored.To, stored.OnlyStored = s.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, p.To), true
-	r := s.attach(ctx, p, isChild, stored.To == p.From && s.mayBeReferred(p.Key))
+	r, whyNone := s.attach(ctx, p, isChild, stored.To == p.From && s.mayBeReferred(p.Key))
 	switch {
 	case r != nil && !isChild && r.isFarAhead():
 		r.leave()
@@ -56,7 +56,7 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 		}
 		return r, r.to, nil
 	case stored.To == p.From:
-		return nil, 0, errLacked
+		return nil, 0, whyNone
 	}
 	if body, err = s.flights.Open(ctx, stored); err != nil {
 		return nil, 0, err
@@ -67,26 +67,26 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 	return body, stored.To, nil
 }
 
-// attach returns a reader of the newest relay that offers the first byte of a part, or nil. If mayWait is set and no
-// relay has had that byte, it waits a moment for one. It skips relays whose readers would hold up the new one.
-func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) *reader {
+// attach returns a reader of the newest relay that offers the first byte of a part. If mayWait is set and no relay has
+// had that byte, it waits a moment for one. It skips relays whose readers would hold up the new one.
+func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) (*reader, error) {
 	e, deadline := extentOf(p.Key, p.Pin.Version, p.From), time.Now().Add(timing.RelayWait)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for {
+	for whyNone := errLacked; ; {
 		known, _ := s.byExtent.Get(e)
 		for _, r := range slices.Backward(known) {
 			if r.has(p.From) && r.isCrawling() {
-				mayWait = false
+				mayWait, whyNone = false, errCrawling
 				continue
 			}
 			if r.offers(p.From) && !purge.DeadUnder(r.part.Floor, p.Floor) {
-				return r.newReader(ctx, span{p.From, min(p.To, r.to)}, isChild)
+				return r.newReader(ctx, span{p.From, min(p.To, r.to)}, isChild), nil
 			}
 			mayWait = mayWait && (!r.has(p.From) || r.err != nil || time.Since(r.began) > timing.TreeFor)
 		}
 		if !mayWait || ctx.Err() != nil || !time.Now().Before(deadline) {
-			return nil
+			return nil, whyNone
 		}
 		s.await(&s.added, ctx.Done(), deadline)
 	}

@@ -24,6 +24,7 @@ var (
 	// errDropped ends a reader that has held up the others, or has paused.
 	errDropped  = fmt.Errorf("the relay has dropped its reader: %w", object.ErrBusy)
 	errNoMemory = fmt.Errorf("other relays have all of the memory: %w", errDropped)
+	errCrawling = fmt.Errorf("the relay has only slow readers: %w", errDropped)
 	errFarAhead = fmt.Errorf("the relay is far from the reader's first byte: %w", errDropped)
 )
 
@@ -61,9 +62,9 @@ type relay struct {
 	readers []*cursor
 	storer  *cursor
 
-	hasEnded   bool
-	err        error // why it has ended before its last byte
-	hasCrawled bool  // the result of isCrawling at its end
+	hasEnded  bool
+	err       error     // why it has ended before its last byte
+	crawledAt time.Time // its end, if it was crawling then
 
 	began          time.Time
 	receivedBefore int64 // relays.received at that time
@@ -101,7 +102,7 @@ func (r *relay) offers(offset int64) bool {
 // nobody while the bytes go to the disk, or once all have arrived.
 func (r *relay) isCrawling() bool {
 	if r.hasEnded {
-		return r.hasCrawled
+		return time.Since(r.crawledAt) < timing.CrawledFor
 	}
 	if r.storer != nil || r.end == r.to {
 		return false
@@ -244,7 +245,9 @@ func (r *relay) stop(err error) {
 	if r.hasEnded {
 		return
 	}
-	r.hasCrawled = r.isCrawling()
+	if r.isCrawling() {
+		r.crawledAt = time.Now()
+	}
 	r.hasEnded, r.err = true, err
 	r.all.running--
 	r.measure()
