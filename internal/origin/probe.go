@@ -73,11 +73,10 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 }
 
 // Responds sends a probe to each replica until one succeeds, and reports whether one has. It skips replicas that are
-// being probed after a failure. The result does not count for the breakers.
+// known to fail. The result does not count for the breakers.
 func (o *Origin) Responds(ctx context.Context) bool {
 	return slices.ContainsFunc(o.replicas, func(m *replica) bool {
-		isSuspect := m.breaker.doubted() || m.client.Refused() != ""
-		return !isSuspect && signalOf(ctx, m.client.Probe(ctx)) == good
+		return m.isHealthy() && m.client.Refused() == "" && signalOf(ctx, m.client.Probe(ctx)) == good
 	})
 }
 

@@ -237,3 +237,29 @@ func TestOnlyTheOwnerAsksAnS3ThatIsDownForAll(t *testing.T) {
 		})
 	}
 }
+
+func TestSuccessorsStandInAfterAnOutageForAll(t *testing.T) {
+	for _, lasts := range []time.Duration{0, 70 * time.Second} {
+		inTrio(t, func(w *world, nodes []*process) {
+			sick := nodes[2]
+			during := slices.Concat(w.filesOf(nodes[0], 1, 1), w.filesOf(nodes[1], 1, 1))
+			if lasts > 0 { // only the sick node notices this outage
+				during = w.filesOf(sick, 20, 1)
+			}
+			meanwhile, cold := w.filesOf(sick, 2*int(noticed.Seconds()), 1), w.filesOf(sick, 3, 1)
+			var reads sync.WaitGroup
+			w.outage.Store(&s3test.Stub{Status: http.StatusBadGateway})
+			w.keepReading(&reads, nodes[0], during)
+			reads.Wait()
+			time.Sleep(lasts)
+			w.network.Split([]string{sick.Name}, []string{w.s3Machine.Name})
+			w.outage.Store(nil)
+			w.keepReading(&reads, nodes[0], meanwhile)
+			before := w.served()
+			if took := w.readAll(nodes[0], cold...); w.served() < before+len(cold) || took > 2*time.Second {
+				w.t.Errorf("after an outage of %v: got %d bodies in up to %v, want 3 at once", lasts, w.served()-before, took)
+			}
+			reads.Wait()
+		})
+	}
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // The pause after a failed probe doubles from the first of these times to the second.
-const firstProbePause, lastProbePause = 2 * time.Second, time.Minute
+const firstProbePause, lastProbePause = 2 * time.Second, 8 * time.Second
 
 // offers finds the buckets whose misses this node can fetch for others. A node without recent misses has not noticed
 // an outage for all, so it sends a probe before it makes an offer. Only one goroutine may use it.
