@@ -109,8 +109,16 @@ func (p *Policy) IsUnread(s *Segment, at int64) bool {
 	}
 	fill := p.fill.Load()
 	isOld := fill > 0 && at-max(s.wrote.Load(), s.readAt.Load()) > latelyFills*fill
-	isHardlyRead := !s.isMain.Load() && !s.wasRead(unreadShare)
+	isHardlyRead := !s.isMain.Load() && !s.wasRead(unreadShare) && !p.isReadQuickly(s, at)
 	return isOld || isHardlyRead
+}
+
+// isReadQuickly reports whether more than 1/unreadShare of a segment would be read, at its rate so far, within as many
+// requests as the disk has chunks.
+func (p *Policy) isReadQuickly(s *Segment, at int64) bool {
+	fill := p.fill.Load()
+	age := at - s.wrote.Load() - fill/loops.NewShare // earlier reads are not recorded
+	return float64(s.read.Load())*float64(fill)*unreadShare > float64(s.bytes)*float64(age)
 }
 
 // Miss counts the request for a chunk that is stored now, and reports whether it goes to a main segment.
