@@ -84,9 +84,15 @@ func (o *owner) accept(ctx context.Context, offered *remote.Offer) (*object.Resu
 	if offered.IsSpare && !o.Store.Filling() { // a spare copy must not displace other objects
 		return nil, object.ErrNotHeld
 	}
+	refusal := object.ErrNotHeld // stops the other node from trying the successors
+	isHandOver, isEarly := o.remote.IsHandOver(offered)
+	if isEarly {
+		// Until this node is the owner, its reserves do not apply, and it waits only briefly for the bytes.
+		refusal = object.ErrBusy // the other node tries again
+	}
 	chunk := object.ChunkOf(offered.Bytes.First)
-	if o.remote.IsHandOver(offered) && !o.Store.AdmitsHandOver(offered.Key, chunk, offered.Pin.Size) {
-		return nil, object.ErrNotHeld
+	if isHandOver && !o.Store.AdmitsHandOver(offered.Key, chunk, offered.Pin.Size) {
+		return nil, refusal
 	}
 	accept := o.remote.AcceptChunk
 	if offered.Bytes.Kind == object.Whole {
@@ -95,8 +101,8 @@ func (o *owner) accept(ctx context.Context, offered *remote.Offer) (*object.Resu
 	switch err := accept(ctx, offered); {
 	case errors.Is(err, object.ErrBusy):
 		return nil, err
-	case err != nil: // ErrNotHeld stops the other node from trying the successors
-		return nil, fmt.Errorf("%w: %w", object.ErrNotHeld, err)
+	case err != nil: // err is not wrapped, because only one kind of error reaches the other node
+		return nil, fmt.Errorf("%w: %s", refusal, err.Error())
 	}
 	return pinnedResult(&offered.Pin), nil
 }

@@ -55,14 +55,15 @@ func (r *Nodes) HandOver(ctx context.Context) {
 		"all", ctx.Err() == nil, "after", r.Now().Sub(began).Round(time.Millisecond).String())
 }
 
-// IsHandOver reports whether an offer comes from a node that is leaving the ring. It may arrive before the news of
-// that, and then comes from the owner.
-func (r *Nodes) IsHandOver(o *Offer) bool {
+// IsHandOver reports whether an offer comes from a node that is leaving the ring. An early offer has arrived before the
+// news of that, so it comes from the owner.
+func (r *Nodes) IsHandOver(o *Offer) (isHandOver, isEarly bool) {
 	in := r.Rings.RingFor(o.Key, o.Pin.Size)
 	if now := in.Load(); now.Has(o.From) {
-		return now.Owners(o.Key, object.ExtentOf(o.Bytes.First))[0] == o.From
+		isOwner := now.Owners(o.Key, object.ExtentOf(o.Bytes.First))[0] == o.From
+		return isOwner, isOwner
 	}
-	return slices.ContainsFunc(in.Former(), func(former *ring.Snapshot) bool { return former.Has(o.From) })
+	return slices.ContainsFunc(in.Former(), func(former *ring.Snapshot) bool { return former.Has(o.From) }), false
 }
 
 // leftRings returns the former states of the rings that this node has left, as far as they had this node.
