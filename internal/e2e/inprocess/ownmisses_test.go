@@ -124,6 +124,43 @@ func TestOnlyTheClientsOfS3GetWhatTheNodeMayNotRead(t *testing.T) {
 	}
 }
 
+// The anonymous requests ask for no checksums, because a node would then turn to S3 in any case.
+func TestWhatAClientHasCachedIsNotServedWithoutAuthS3(t *testing.T) {
+	t.Parallel()
+	c := newDelegating(t)
+	var anonymous []*http.Request
+	for name, read := range map[string]struct {
+		method string
+		header http.Header
+	}{
+		"get":         {http.MethodGet, http.Header{}},
+		"head":        {http.MethodHead, http.Header{}},
+		"range":       {http.MethodGet, http.Header{"Range": {"bytes=5-99"}}},
+		"conditional": {http.MethodGet, http.Header{"If-None-Match": {"*"}}},
+		"stale":       {http.MethodGet, cacheControl("max-stale")},
+	} {
+		for n := range 2 * len(c.nodes) { // each request has its own object, because a 403 removes that from the cache
+			i, size := n/2, []int64{1000, mib}[n%2]
+			o := c.put(fmt.Sprint("secret/", name, n), size, s3test.Meta{})
+			for range 4 { // repeated hits can leave copies in memory
+				testkit.Until(t, o.Key+" is a hit", func() bool { return c.readOwn(i, o, ownRead{}).Get("X-Cache") == "HIT" })
+			}
+			anonymous = append(anonymous, &http.Request{Method: read.method, URL: c.target(i, o.Key), Header: read.header})
+		}
+	}
+	for i := range c.nodes {
+		c.reload(i, changeBucket(func(b *config.Bucket) { b.Auth = config.BucketAuth{} }))
+	}
+	for _, r := range anonymous {
+		res, err := c.client.Do(r.WithContext(t.Context()))
+		testkit.Must(t, err)
+		res.Body.Close()
+		if res.StatusCode != http.StatusForbidden {
+			t.Errorf("%s: got %s, want 403", r.URL, res.Status)
+		}
+	}
+}
+
 func TestAPurgeCoversAClientsResponseOnItsWay(t *testing.T) {
 	t.Parallel()
 	c := newDelegating(t)
