@@ -127,6 +127,36 @@ func TestRequestBodyEndsItsConnection(t *testing.T) {
 	}
 }
 
+// A client that is still sending its body needs time to read the refusal. A slow machine only adds to that time.
+func TestARefusalIsNotFollowedByAResetAtOnce(t *testing.T) {
+	t.Parallel()
+	for name, head := range map[string]string{
+		"keep-alive":   "PUT /public/o HTTP/1.1\r\nContent-Length: 200000",
+		"close":        "PUT /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
+		"a large body": "POST /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 9000000",
+		"a GET":        "GET /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
+		"version 1.0":  "PUT /public/o HTTP/1.0\r\nContent-Length: 200000",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			conn, err := net.Dial("tcp", gatewaytest.Start(t, nil).Server.Listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			began := time.Now()
+			_ = conn.SetDeadline(began.Add(20 * time.Second))
+			_, err = io.WriteString(conn, head+"\r\nHost: h\r\n\r\n")
+			for dribble := time.Tick(10 * time.Millisecond); err == nil; <-dribble {
+				_, err = io.WriteString(conn, "1")
+			}
+			if took := time.Since(began); took < 400*time.Millisecond {
+				t.Errorf("sending failed after only %v: %v", took, err)
+			}
+		})
+	}
+}
+
 // In HTTP/2 only the stream ends, not the connection.
 func TestBodiesOfStreams(t *testing.T) {
 	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.MaxBodyBytes = 1 << 20 })

@@ -155,6 +155,9 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	// net/http decides with the header whether it closes the connection, so the body must have ended before.
 	isRead := r.ContentLength == 0 || body != nil && body.isRead.Load()
 	c.respond(w, r, x, early)
+	if r.Close && !isRead {
+		delayClose(w)
+	}
 	isDone = r.ProtoMajor == 1 && isRead && !early.HasBegun() && isComplete(w.Header(), x.Status)
 	if !serve.IsWrite(r.Method) && x.IsReusable() { // a write's body may still be read
 		*x = serve.Exchange{}
@@ -253,6 +256,13 @@ func leaveBody(w http.ResponseWriter) {
 	if w, ok := w.(interface{ SetReadDeadline(time.Time) error }); ok {
 		_ = w.SetReadDeadline(time.Now().Add(bodyTimeout)) // fails only on a dead connection
 	}
+}
+
+// delayClose makes net/http wait half a second before it closes the connection. If the client has sent
+// "Connection: close", net/http would close it at once, and the unread body would cause a reset that can overtake the
+// response (RFC 9112 §9.6). The only way to ask for the delay is to exceed the limit of a MaxBytesReader.
+func delayClose(w http.ResponseWriter) {
+	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
 }
 
 // headerBytes is the size of a request line and header as HTTP/1.1 writes them, each line with a colon,
