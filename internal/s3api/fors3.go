@@ -14,7 +14,7 @@ import (
 // keeps the parameters in its rule, any other one all but the client's credentials.
 func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 	var kept []object.Field
-	values := map[string]string{}
+	values, isV2Link := map[string]string{}, r.isV2Link()
 	for p := range Parameters(r.Query) {
 		value, ok := p.Value()
 		_, again := values[p.Name]
@@ -23,7 +23,7 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 			o.fail(ErrInvalidURI)
 		// SDKs name the operation in x-id.
 		case p.Name == "", p.Name == "x-id", isCredential(p.Name), slices.Contains(r.Tokens, p.Name):
-		case r.isHeaderField(p.Name):
+		case isHeaderField(p.Name, isV2Link):
 			o.addSetting(p.Name, value)
 		case again:
 			o.fail(errRepeatedParameter)
@@ -49,10 +49,15 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 
 // isHeaderField reports whether a parameter stands for a header field. Links with Signature Version 2 have two more of
 // them.
-func (r *Request) isHeaderField(name string) bool {
-	if !strings.EqualFold(name, "content-type") && !strings.EqualFold(name, "content-md5") {
-		return IsAmz(name)
+func isHeaderField(name string, isV2Link bool) bool {
+	if strings.EqualFold(name, "content-type") || strings.EqualFold(name, "content-md5") {
+		return isV2Link
 	}
+	return IsAmz(name)
+}
+
+// isV2Link reports whether the query is signed with Signature Version 2.
+func (r *Request) isV2Link() bool {
 	for p := range Parameters(r.Query) {
 		if p.Name == "AWSAccessKeyId" {
 			return true

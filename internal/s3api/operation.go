@@ -101,11 +101,12 @@ func ReadOf(name string) Operation {
 // looks like a sub-resource of another store, such as Ceph's ?append. Without it the write would do something else.
 func (o *Operation) findResource(r *Request) (resource string, isForeign bool) {
 	isWrite := r.Method != get && r.Method != http.MethodHead
+	isV2Write := isWrite && r.isV2Link()
 	for p := range Parameters(r.Query) {
 		switch {
 		case slices.Contains(r.Tokens, p.Name):
 		case !isResource(p.Name):
-			isForeign = isForeign || isWrite && p.isFlag() && isForeignName(p.Name)
+			isForeign = isForeign || isWrite && p.isFlag() && isForeignName(p.Name, isV2Write)
 		case resource != "":
 			o.fail(errTwoResources)
 		default:
@@ -116,12 +117,12 @@ func (o *Operation) findResource(r *Request) (resource string, isForeign bool) {
 }
 
 // isForeignName reports whether no listed write takes a parameter of that name.
-func isForeignName(name string) bool {
+func isForeignName(name string, isV2Link bool) bool {
 	switch name {
 	case "", "versionId", "partNumber", "id", "x-id", "select-type":
 		return false
 	}
-	return !IsAmz(name)
+	return !isHeaderField(name, isV2Link) && !isCredential(name)
 }
 
 // IsAmz reports whether the name of a parameter or a header field begins with "x-amz-", in any case.

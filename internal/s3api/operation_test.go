@@ -32,6 +32,9 @@ func TestOperationsForS3(t *testing.T) {
 	}{
 		{"PUT k", ChangeObject, `[write] "k"`, true, ""},
 		{"PUT k?x-id=PutObject&v=3&token=t&X-Amz-Signature=s&rk-key=k", ChangeObject, `[write] "k"`, true, ""},
+		{"PUT k?Signature=&Expires&AWSAccessKeyId=", ChangeObject, `[write] "k"`, true, ""},
+		{"PUT k?content-type=&Content-MD5=&AWSAccessKeyId=a", ChangeObject, `[write] "k"`, true, ""},
+		{"DELETE k?rk-ip=&rk-key", ChangeObject, `[delete] "k"`, true, ""},
 		{"PUT k?uploadId=a;b+c&partNumber=2", ChangeObject, `[write] "k"`, false, "partNumber=2&uploadId=a%3Bb%20c"},
 		{"PUT k?tagging=;&versionId=a+b", ChangeObject, `[write] "k"`, true, "tagging=&versionId=a%2Bb"},
 		{"POST k?%75ploads", ChangeObject, `[write] "k"`, false, "uploads="},
