@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"rookery/admin"
 	"rookery/internal/config"
@@ -45,6 +46,18 @@ func TestAGuessUsesWhatARangeHasFetched(t *testing.T) {
 	}
 }
 
+// isGuessedSoon waits about a second for S3 to answer a request for a key. A fast reader is ahead of its guesses.
+func isGuessedSoon(c *testCluster, key string) bool {
+	tick := time.Tick(10 * time.Millisecond)
+	for range 100 {
+		if slices.ContainsFunc(c.s3.Requests(), func(r s3test.Request) bool { return r.Key == key && r.Done }) {
+			return true
+		}
+		<-tick
+	}
+	return false
+}
+
 func TestAGuessLeavesNo404(t *testing.T) {
 	c, objects := newPrefetching(t, 1)
 	for some := range slices.Chunk(objects, 30) { // a machine that stalls for seconds needs another run
@@ -53,7 +66,7 @@ func TestAGuessLeavesNo404(t *testing.T) {
 		for _, o := range some[:29] {
 			c.read(0, o)
 		}
-		if slices.ContainsFunc(c.s3.Requests(), func(r s3test.Request) bool { return r.Key == gone.Key && r.Done }) {
+		if isGuessedSoon(c, gone.Key) {
 			c.s3.Put(gone, s3test.Meta{})
 			testkit.Until(t, "the new object is served long before a 404 would expire", func() bool {
 				response, _ := c.do(0, http.MethodGet, c.target(0, gone.Key), nil)
