@@ -93,6 +93,12 @@ func (n *Node) HeldRecords() int {
 	return held
 }
 
+// RecordWrites returns how many records are being written.
+func (n *Node) RecordWrites() int {
+	_, writing := n.parts.tiers.Load()
+	return writing
+}
+
 // BucketSettings returns the origin, the freshness and the tier of a bucket in use.
 func (n *Node) BucketSettings(name string) Bucket {
 	b := n.Buckets().set.Configured(name)

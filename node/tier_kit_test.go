@@ -103,6 +103,7 @@ func (c *tieredCluster) rest() {
 	elapse(timing.Hesitation) // a write reads like a client, so it may pause at a chunk that has yet to arrive
 	c.settle(c.t)
 	for _, n := range c.nodes {
+		expectAtRest(c.t, "no record is being written", func() bool { return n.RecordWrites() == 0 })
 		expectAtRest(c.t, "no record is held", func() bool { return n.HeldRecords() == 0 })
 	}
 }

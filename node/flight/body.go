@@ -222,9 +222,6 @@ func (b *Body) locate() error {
 		if b.part.OnlyStored {
 			return object.ErrNotHeld
 		}
-		if err := b.hesitate(); err != nil {
-			return err
-		}
 		if !b.admitted {
 			if err := b.table.gate.Enter(); err != nil {
 				return err
@@ -236,7 +233,10 @@ func (b *Body) locate() error {
 			if b.openDirect() {
 				return nil
 			}
-			var err error
+			err := b.hesitate()
+			if err != nil {
+				return err
+			}
 			if b.fill, err = b.awaitFetch(); b.isFinal(err) {
 				return err
 			}
