@@ -162,35 +162,46 @@ func (c *Client) head(ctx context.Context, k kind, key object.Key, ifNoneMatch s
 	if err != nil {
 		return nil, err
 	}
-	reply := &object.Reply{Key: key}
-	if key, err = c.view.keyOf(key); err != nil {
+	f := object.Fetch{IfNoneMatch: ifNoneMatch}
+	if f.Key, err = c.view.keyOf(key); err != nil {
 		return nil, err
 	}
-	ctx, x := c.begin(ctx, k, key.Name)
+	info, err := c.sendHead(ctx, k, f, &object.Reply{Key: key})
+	if err != nil {
+		if err = c.explain(ctx, f.Key, err); err == nil {
+			info, err = c.sendHead(ctx, k, f, &object.Reply{Key: key})
+		}
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case info.Size < 0:
+		return c.sized(ctx, f.Key, info)
+	}
+	return info, nil
+}
+
+// sendHead sends one HEAD for a key at S3, and completes reply.
+func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *object.Reply) (*object.Info, error) {
+	ctx, x := c.begin(ctx, k, f.Key.Name)
 	x.reply = reply
-	res, err := c.objects.send(ctx, &request{http.MethodHead, object.Fetch{Key: key, IfNoneMatch: ifNoneMatch}})
+	res, err := c.objects.send(ctx, &request{http.MethodHead, f})
 	if err != nil {
 		return nil, x.unanswered(err)
 	}
 	defer res.Body.Close()
 	var info *object.Info
-	if key.Part == 0 {
-		info, err = c.responses.head(res, ifNoneMatch, x.start)
+	if f.Key.Part == 0 {
+		info, err = c.responses.head(res, f.IfNoneMatch, x.start)
 	} else {
-		info, err = c.responses.partHead(res, key.Part, x.start)
+		info, err = c.responses.partHead(res, f.Key.Part, x.start)
 	}
 	if err == nil {
 		err, reply.Info = checkInfoSize(info), info
 	}
 	x.answered(err)
 	x.cancel(nil)
-	switch {
-	case err != nil:
-		return nil, c.explain(x.caller, key, err)
-	case info.Size < 0:
-		return c.sized(x.caller, key, info)
-	}
-	return info, nil
+	return info, err
 }
 
 // Get gets an object or a range of it. To read a part of a multipart upload, use the range in the

@@ -59,7 +59,8 @@ func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return
 func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
 
 // explain repeats a refused HEAD as a GET. The answer to a HEAD has no error code, and the code
-// shows whether S3 refuses the object or the node. It returns the more specific error.
+// shows whether S3 refuses the object or the node. It returns the more specific error, or nil if S3 accepts the GET.
+// Then the HEAD is worth repeating, because the node's credentials or rights may have changed since.
 func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
 	var refused *object.OriginError
 	if !c.standing.signed || !errors.As(err, &refused) || refused.Code != "" {
@@ -86,5 +87,9 @@ func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
 	if because, ok := errors.AsType[*object.OriginError](told); ok && because.Status == refused.Status {
 		return told
 	}
-	return err // S3 returned the object's bytes or another status, so the credentials are accepted
+	switch res.StatusCode {
+	case http.StatusOK, http.StatusPartialContent, http.StatusNotFound, http.StatusRequestedRangeNotSatisfiable:
+		return nil
+	}
+	return err
 }
