@@ -157,8 +157,10 @@ func (w *world) write(r *rand.Rand, f *file) {
 	use := f.beginUse()
 	header, _, ok := w.call(p, f, request)
 	use.end()
-	f.noteConfirmation()
 	v, _, isStored := f.find(s3test.ETag(o))
+	if isStored {
+		f.noteConfirmation(v.created) // other clients may get the uploaded bytes before this one has its response
+	}
 	switch {
 	case !ok:
 		return

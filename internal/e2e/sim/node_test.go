@@ -89,7 +89,7 @@ func (p *process) serveMesh(between *mesh.Mesh) {
 // purgeReplaced implements node.Options.Purge.
 func (p *process) purgeReplaced(ctx context.Context, o purge.Order, wait time.Duration) error {
 	p.world.log.add(o.Scopes[0].Name, "%s finds %s replaced, and purges it", p.Name, o.Scopes[0].Name)
-	p.world.fileOf(o.Scopes[0].Name).noteConfirmation()
+	p.world.fileOf(o.Scopes[0].Name).noteConfirmation(time.Now())
 	_, err := p.council.PurgeMany(ctx, []purge.Order{o}, wait)
 	if errors.Is(err, council.ErrNoCouncil) {
 		return nil

@@ -38,8 +38,8 @@ type file struct {
 	uses     []*use
 
 	deliveries []delivery
-	purges     []period    // those of clients that were complete
-	confirmed  []time.Time // see noteConfirmation
+	purges     []period // those of clients that were complete
+	confirmed  []period // see noteConfirmation
 }
 
 type version struct {

@@ -13,7 +13,7 @@ import (
 // inFlight is more than the time between S3's look at an object and a node's receipt of the response, without faults.
 const inFlight = time.Second
 
-// period is the time of a purge or of a read.
+// period is the time of a purge, an upload or a read.
 type period struct{ began, ended time.Time }
 
 // delivery is the bytes [from, to) that a client has received.
@@ -87,18 +87,18 @@ func (f *file) lastPurgeBefore(d delivery) (began time.Time) {
 			began = p.began
 		}
 	}
-	isNear := func(at time.Time) bool { return at.After(began.Add(-inFlight)) && !at.After(d.ended) }
+	isNear := func(p period) bool { return p.ended.After(began.Add(-inFlight)) && !p.began.After(d.ended) }
 	if slices.ContainsFunc(f.confirmed, isNear) {
 		return time.Time{}
 	}
 	return began
 }
 
-// noteConfirmation records that a node may cache bytes now for which it sends only a HEAD.
-func (f *file) noteConfirmation() {
+// noteConfirmation records that a node may have cached bytes, between since and now, for which it sends only a HEAD.
+func (f *file) noteConfirmation(since time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.confirmed = append(f.confirmed, time.Now())
+	f.confirmed = append(f.confirmed, period{since, time.Now()})
 }
 
 // firstUnfetched returns the first byte of a delivery that none of the accepted GETs has brought, or its end. The
