@@ -95,6 +95,8 @@ type transfer struct {
 	ctx      context.Context
 	watchdog *time.Timer // ends ctx if the node lets the client wait for too long
 	use      *use
+	// lostBefore is the result of lostRecords when the read began.
+	lostBefore uint64
 
 	version  version
 	first    int64 // the offset of the body in the object
@@ -122,7 +124,7 @@ func (w *world) read(p *process, plan read) {
 	defer p.working.Done()
 	ctx, cancel := context.WithCancelCause(p.life)
 	defer cancel(nil)
-	x := &transfer{read: plan, process: p, ctx: ctx, use: plan.file.beginUse()}
+	x := &transfer{read: plan, process: p, ctx: ctx, use: plan.file.beginUse(), lostBefore: w.lostRecords()}
 	defer x.use.end()
 	x.watchdog = time.AfterFunc(w.patience(), func() {
 		w.fail(x.file, "%v has waited %v after %d bytes, want progress or an error", x, w.patience(), x.received)

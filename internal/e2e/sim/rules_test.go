@@ -92,8 +92,18 @@ func (x *transfer) whyVersionIsGone() string {
 		return "another client's GET or purge met the check of an overwritten object"
 	case x.world.areFaultsOn.Load():
 		return "a fault or an eviction met the check of an overwritten object"
+	case x.world.lostRecords() > x.lostBefore:
+		return "a crash has damaged a block of an overwritten object"
 	}
 	return ""
+}
+
+// lostRecords returns how many records the running nodes have found damaged by a crash.
+func (w *world) lostRecords() (count uint64) {
+	for _, p := range w.processes() {
+		count += p.metrics.GetOrCreateCounter("rookery_lost_records_total").Get()
+	}
+	return count
 }
 
 // mayHaveStalled reports whether S3 can have sent nearly nothing for as long as docs/reference/s3-failures.md requires for a cut.
