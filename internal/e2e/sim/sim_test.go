@@ -41,6 +41,7 @@ func TestFixedSeeds(t *testing.T) {
 // TestRareSchedules runs those schedules of long runs that reach a case which the fixed ones lack.
 func TestRareSchedules(t *testing.T) {
 	runSchedule(t, 1798818912010, tally{}) // S3 fails between the stored and the missing bytes of a relay
+	runSchedule(t, 161, tally{})           // a purge arrives while S3 answers a cold range
 }
 
 // TestLongRun runs the schedules of consecutive seeds, until the time is over or five have failed.
