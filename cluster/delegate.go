@@ -21,7 +21,7 @@ func (o *Options) introduction(gossip netip.Addr) (*meta, error) {
 	m := &meta{
 		protocol: o.PeerProtocol, protocolMin: o.PeerProtocolMin,
 		zone: o.Zone, version: o.Version, peerAddress: peer, fingerprint: o.Fingerprint,
-		flags: flags(0).with(noVote, o.NoVote), weight: 1,
+		flags: obeysHorizons.with(noVote, o.NoVote), weight: 1,
 	}
 	if o.Weight != nil {
 		m.weight = *o.Weight

@@ -43,6 +43,7 @@ type Member struct {
 	Disk          [16]byte  // id of its disk; with a new disk it is another member of the council
 	NoVote        bool      // it never becomes a voter of the council
 	RefusesWrites bool      // it cannot take writes, or could not a short while ago
+	ObeysHorizons bool      // as the council's leader, it covers writes that succeed without their purge
 	Weight        float64   // its size in the ring; with 0 it owns nothing
 	OwnsSince     int64     // as ring.Member.Since
 	Complaints    Complaints

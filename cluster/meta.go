@@ -44,6 +44,8 @@ const (
 	// readyOutside is only on the wire. A ready node with weight 0 sends it with the state Joining, so that
 	// nodes of 0.4.0 keep it out of their rings.
 	readyOutside
+	// obeysHorizons is set by every node since 0.7.0.
+	obeysHorizons
 )
 
 // with returns the flags with one of them set or cleared.

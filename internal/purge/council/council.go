@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"rookery/internal/object"
 )
 
 // errClosed is returned by every method after Close.
@@ -20,17 +22,18 @@ var errClosed = errors.New("the council is closed")
 // Council is this node's member of the purge council. Its methods are safe for
 // concurrent use. The caller of Open must call Close.
 type Council struct {
-	o          Options
-	id         string // this node's raft id
-	process    string // random: tells this Council from earlier and later ones with the same id
-	lease      ownLease
-	pool       *pool
-	queue      *queue
-	tracker    *tracker
-	acceptor   acceptor // for the first council
-	recoverer  acceptor // for the one after a lost council
-	counts     counts
-	diskLogged atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
+	o           Options
+	id          string // this node's raft id
+	process     string // random: tells this Council from earlier and later ones with the same id
+	lease       ownLease
+	pool        *pool
+	queue       *queue
+	uncommitted *uncommitted
+	tracker     *tracker
+	acceptor    acceptor // for the first council
+	recoverer   acceptor // for the one after a lost council
+	counts      counts
+	diskLogged  atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
 
 	// moving is held while the node moves to another council. It is a channel, because a simulated clock stops while a
 	// goroutine waits for a mutex.
@@ -76,6 +79,7 @@ func Open(o Options) (*Council, error) {
 	if c.queue, err = openQueue(o.Disk); err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
+	c.uncommitted = &uncommitted{state: o.State, queue: c.queue, byIndex: map[object.PurgeIndex]int{}}
 	c.counts = c.register(o.Metrics)
 	c.tracker = newTracker(c.closing, &c.o, id, c, c.counts)
 	if own.council != ([16]byte{}) {

@@ -49,6 +49,19 @@ func encodeTick(lease time.Duration) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{entryTick}, uint64(lease))
 }
 
+// encodeHorizon returns the Extensions of a tick: its leader's term, and a horizon that holds for all members.
+func encodeHorizon(term, horizon uint64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, term), horizon)
+}
+
+// decodeHorizon returns 0 for a tick without a horizon, and for one that was appended in another term than its leader's.
+func decodeHorizon(extensions []byte, term uint64) uint64 {
+	if r := wire.NewReader(extensions); r.Uint64() == term {
+		return r.Uint64()
+	}
+	return 0
+}
+
 func encodeMerge(bucket string, upTo uint64) []byte {
 	return wire.AppendText(binary.LittleEndian.AppendUint64([]byte{entryMerge}, upTo), bucket)
 }
@@ -84,12 +97,19 @@ func decodeAny(b []byte) ([]purge.Order, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i := range orders {
-		if err := orders[i].Check(); err != nil {
-			return nil, err
-		}
+	if err := checkOrders(orders); err != nil {
+		return nil, err
 	}
 	return orders, nil
+}
+
+func checkOrders(orders []purge.Order) error {
+	for i := range orders {
+		if err := orders[i].Check(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Bounds of one entry. Orders are batched up to these.

@@ -33,14 +33,10 @@ func (s *replica) govern() {
 // governOnce makes the next change of members, if one is due. It reports whether to
 // look for another one soon.
 func (s *replica) governOnce(f *leadership) (again bool) {
-	if !f.open.Load() {
-		if got := s.proposeTick(s.ctx, f, encodeTick(s.o.Lease)); got.err != nil {
-			return false
-		}
-		f.open.Store(true)
+	if !f.open.Load() && s.proposeFirstTick(s.ctx, f).err != nil {
+		return false
 	}
 	s.mergeMarks()
-	f.coverLostWriters(s.ctx, s.machine, s.apply, s.o)
 	v := s.view(f)
 	if s.inviteOthers(f, v) {
 		v = s.view(f)

@@ -132,10 +132,11 @@ type node struct {
 	lives   bool // keep the purge.State and metrics when it is reopened, as in one process
 
 	// The world's mu guards the fields below.
-	up, draining bool
-	known        bool // listed by gossip
-	id           string
-	council      [16]byte
+	up, draining    bool
+	known           bool // listed by gossip
+	id              string
+	council         [16]byte
+	ignoresHorizons bool
 }
 
 const (
@@ -321,7 +322,8 @@ func (w *world) directory(of string) []Member {
 		if n.known {
 			all = append(all, Member{
 				Name: n.name, RaftID: n.id, PeerAddress: n.address, Council: n.council, NoVote: n.noVote,
-				Draining: n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
+				IgnoresHorizons: n.ignoresHorizons,
+				Draining:        n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
 			})
 		}
 	}

@@ -26,7 +26,7 @@ type leadership struct {
 
 	contacts contacts
 	invited  map[string]time.Time // when each node of no or another council was last invited; only govern uses it
-	lost     map[fact]*lostClaim  // only govern uses it
+	writers  writers
 
 	mu       sync.Mutex // guards all below
 	grants   grants
@@ -65,6 +65,7 @@ func (s *replica) newLeadership() *leadership {
 		id: rand.Text(), term: s.raft.CurrentTerm(), began: s.o.Now(),
 		contacts: contacts{now: s.o.Now, byID: map[string]*contact{}},
 		grants:   grants{inherited: *s.lastTick.Load(), members: map[string]*memberGrants{}},
+		writers:  writers{horizons: map[string]uint64{}},
 		removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
 	}
 	for _, m := range s.members() { // so that a series of elections does not put off the replacement of a voter

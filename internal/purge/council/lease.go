@@ -18,8 +18,11 @@ var (
 // handleLease responds to a lease request.
 func (s *replica) handleLease(ctx context.Context, from string, q *request) (*response, error) {
 	h := holder{from, q.Process}
-	if f := s.leadership.Load(); f != nil && from != s.id {
-		f.contacts.recordRequest(h, q.Lags, s.o)
+	if f := s.leadership.Load(); f != nil {
+		f.writers.recordRequest(from, q, s.o.State.Note().Applied)
+		if from != s.id {
+			f.contacts.recordRequest(h, q.Lags, s.o)
+		}
 	}
 	got, err := s.grant(ctx, h)
 	return &response{Number: got.number, Lease: got.lease, Next: got.next}, err
@@ -50,7 +53,8 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 		return tick{}, errNotLeader
 	}
 	// All members ask at the same moment, so that one tick serves them.
-	got.next = s.o.renewEvery() - s.o.Now().Sub(f.began)%s.o.renewEvery()
+	every := renewEvery(got.lease)
+	got.next = every - s.o.Now().Sub(f.began)%every
 	return got, nil
 }
 
@@ -102,6 +106,7 @@ func (s *replica) renewLease() (wait time.Duration, err error) {
 		return 0, err
 	}
 	s.campaigns.end()
+	s.tickTimes.record(got.Number, got.Lease, sent)
 	next := s.o.Now().Add(min(cmp.Or(got.Next, s.o.renewEvery()), s.o.renewEvery()))
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: got.Number}); err != nil {
 		return 0, err
@@ -116,7 +121,11 @@ func (s *replica) requestLease(ctx context.Context) (*response, error) {
 	leader := s.leader()
 	hasSlowDisk, refusedBy := s.ownLag.state()
 	lags := hasSlowDisk || refusedBy != "" && refusedBy != leader
-	got, err := s.callLeader(ctx, &request{Op: opLease, Process: s.process, Lags: lags})
+	now := s.o.Now()
+	got, err := s.callLeader(ctx, &request{
+		Op: opLease, Process: s.process, Lags: lags, Horizon: new(s.uncommitted.horizon(s.own.council)),
+		Urgent: s.o.State.Leased(now) && !s.o.State.Leased(now.Add(2*s.o.renewEvery())),
+	})
 	switch {
 	case err == nil:
 		s.ownLag.setRefusedBy("")

@@ -1,7 +1,13 @@
 package council
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -9,62 +15,127 @@ import (
 // for minutes, above all with a copy or the completion of an upload in parts.
 var LateWrites = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
 
-// lostClaim is a leader's record of a claim whose member has no lease. The next leader begins anew.
+var errAwaitsHorizons = fmt.Errorf("%w yet: the writers have not sent their horizons", errNotLeader)
+
+// writers is a leader's record of the members that may have claims. The next leader begins anew.
+type writers struct {
+	lost     map[fact]*lostClaim // only the goroutine of the ticks uses it
+	isUrgent atomic.Bool         // a member's lease is about to end, so no tick may wait for horizons
+
+	mu       sync.Mutex
+	horizons map[string]uint64 // by raft id
+}
+
+// lostClaim is the record of a claim whose member has no lease.
 type lostClaim struct {
 	since  time.Time
-	merges int // so far
+	number uint64 // of the claim at that time
+	merges int    // so far
 }
 
 func (l lostClaim) isDue(now time.Time) bool {
 	return l.merges == 0 || now.Sub(l.since) >= LateWrites[l.merges-1]
 }
 
-// coverLostWriters stands in for the purges of members that have lost their lease while they were writing. Only their
-// own disks have the names, so each claimed bucket gets a merged mark: at once, and at the times of LateWrites. Then
-// the claim is dropped. A member that has a lease again purges the names itself.
-func (f *leadership) coverLostWriters(ctx context.Context, m *machine, apply applyFunc, o *Options) {
-	now := o.Now()
-	if now.Sub(f.began) < o.Lease/2 { // after a time without a leader, all members first ask for leases again
-		return
-	}
-	facts := m.facts()
-	_, largest := m.leases()
-	f.lost = f.lostClaims(facts, now, largest)
-	var due []fact
-	var buckets []string
-	var ended []edit
-	for claim, l := range f.lost {
-		if !l.isDue(now) {
-			continue
-		}
-		due, buckets = append(due, claim), append(buckets, claim.bucket)
-		if l.merges == len(LateWrites) {
-			ended = append(ended, edit{claim, facts[claim]})
-		}
-	}
-	if _, err := proposeEdits(ctx, apply, buckets, encodeEdits(ended...)); err != nil {
-		o.Log.Debug("covering the writes of a lost node failed", "err", err)
-		return
-	}
-	for _, claim := range due {
-		o.Log.Warn("a node has lost its lease during writes: S3 confirms the bucket's cached responses once",
-			"member", nameOf(claim.member), "bucket", claim.bucket)
-		f.lost[claim].merges++
-	}
-	for _, e := range ended {
-		delete(f.lost, e.fact)
+// recordRequest records a lease request. applied is the leader's index, which is the horizon of a node of 0.6.0.
+func (w *writers) recordRequest(from string, q *request, applied uint64) {
+	w.raiseHorizon(from, *cmp.Or(q.Horizon, &applied))
+	if q.Urgent {
+		w.isUrgent.Store(true)
 	}
 }
 
-// lostClaims returns the claims of members without a lease, with the leader's records of them.
-func (f *leadership) lostClaims(facts register, now time.Time, largest time.Duration) map[fact]*lostClaim {
-	lost := map[fact]*lostClaim{}
-	for claim := range facts {
-		if claim.member == "" || f.leaseLeft(claim.member, now, largest) > 0 {
+// raiseHorizon records a member's horizon, and returns its highest one. A horizon stays true, so their order is free.
+func (w *writers) raiseHorizon(member string, horizon uint64) uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.horizons[member] = max(w.horizons[member], horizon)
+	return w.horizons[member]
+}
+
+// tickTerms is what the writers allow for the next tick.
+type tickTerms struct {
+	lease   time.Duration
+	horizon uint64 // holds for all members
+}
+
+// coverWriters commits the merged marks that must precede the next tick for leases. Only the goroutine of the ticks may
+// call it, after it has taken their requests.
+func (s *replica) coverWriters(ctx context.Context, f *leadership) (tickTerms, error) {
+	applied := s.o.State.Note().Applied // first, so that all further claims have a higher index
+	claims, now := s.machine.facts().claims(), s.o.Now()
+	isNew := now.Sub(f.began) < s.o.Lease/2 // after a time without a leader, all members first ask for leases again
+	if !isNew {
+		if err := s.coverLostWriters(ctx, f, claims); err != nil {
+			return tickTerms{}, err
+		}
+	}
+	horizon := applied
+	var overdue []string
+	for claim := range claims {
+		if f.writers.lost[claim] != nil { // it has had no lease since its mark, and its next lease has a later tick
+			f.writers.raiseHorizon(claim.member, applied)
 			continue
 		}
-		if lost[claim] = f.lost[claim]; lost[claim] == nil {
-			lost[claim] = &lostClaim{since: now}
+		own := f.writers.raiseHorizon(claim.member, s.machine.commonHorizon())
+		horizon = min(horizon, own)
+		if !s.tickTimes.waitsUntil(own, now.Add(s.o.Lease)) {
+			overdue = append(overdue, claim.bucket)
+		}
+	}
+	if len(overdue) == 0 {
+		return tickTerms{s.o.Lease, horizon}, nil
+	}
+	if isNew && !f.writers.isUrgent.Load() { // a short delay usually spares the marks
+		return tickTerms{}, errAwaitsHorizons
+	}
+	s.o.Log.Warn("a node may have writes that are not purged: S3 confirms the cached responses once", "buckets", overdue)
+	_, err := proposeEdits(ctx, s.apply, overdue, nil)
+	return tickTerms{min(s.o.Lease, shortestWait), horizon}, err // S3 may still do a write after these marks
+}
+
+// coverLostWriters stands in for the purges of members that have lost their lease while they were writing. Only their
+// own disks have the names, so each claimed bucket gets a merged mark: at once, and at the times of LateWrites. Then
+// the claim is dropped. A member that has a lease again purges the names itself.
+func (s *replica) coverLostWriters(ctx context.Context, f *leadership, claims register) error {
+	now := s.o.Now()
+	_, largest := s.machine.leases()
+	lost := f.lostClaims(claims, now, largest)
+	f.writers.lost = lost
+	due := slices.DeleteFunc(slices.Collect(maps.Keys(lost)), func(claim fact) bool { return !lost[claim].isDue(now) })
+	var buckets []string
+	var ended []edit
+	for _, claim := range due {
+		buckets = append(buckets, claim.bucket)
+		if lost[claim].merges == len(LateWrites) {
+			ended = append(ended, edit{claim, lost[claim].number})
+		}
+	}
+	if _, err := proposeEdits(ctx, s.apply, buckets, encodeEdits(ended...)); err != nil {
+		return fmt.Errorf("cover the writes of a lost node: %w", err)
+	}
+	for _, claim := range due {
+		s.o.Log.Warn("a node has lost its lease during writes: S3 confirms the bucket's cached responses once",
+			"member", nameOf(claim.member), "bucket", claim.bucket)
+		lost[claim].merges++
+	}
+	return nil
+}
+
+// lostClaims returns the claims of members without a lease, with the leader's records of them. A claim that was renewed
+// meanwhile outlasts its drop, and begins anew.
+func (f *leadership) lostClaims(claims register, now time.Time, largest time.Duration) map[fact]*lostClaim {
+	isLeaseless := map[string]bool{} // first, so that a request in between cannot split a member's claims
+	for claim := range claims {
+		isLeaseless[claim.member] = f.leaseLeft(claim.member, now, largest) == 0
+	}
+	lost := map[fact]*lostClaim{}
+	for claim, number := range claims {
+		if !isLeaseless[claim.member] {
+			continue
+		}
+		if lost[claim] = f.writers.lost[claim]; lost[claim] == nil || lost[claim].merges > len(LateWrites) {
+			lost[claim] = &lostClaim{since: now, number: number}
 		}
 	}
 	return lost

@@ -31,6 +31,8 @@ type machine struct {
 	purgedAt time.Time     // when the newest purge was applied
 	// leaseless is the list of the newest tick. A snapshot does not have it.
 	leaseless []memberSum
+	// horizon is the highest one in a tick. A snapshot does not have it either.
+	horizon uint64
 }
 
 // appliedTick is the result of a tick.
@@ -68,6 +70,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.state.Pass(l.Index)
 		result := appliedTick{m.lease, m.leaseless}
 		m.leaseless = readLeaseless(&r, l.Term)
+		m.horizon = max(m.horizon, decodeHorizon(l.Extensions, l.Term))
 		return result
 	case entryMerge:
 		upTo := r.Uint64()
@@ -161,6 +164,13 @@ func (m *machine) facts() register {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.register
+}
+
+// commonHorizon returns a horizon that holds for all members.
+func (m *machine) commonHorizon() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.horizon
 }
 
 // isLeaseless reports whether the newest tick lists a member as without a lease.

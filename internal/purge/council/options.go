@@ -22,6 +22,8 @@ type Member struct {
 	Draining    bool     // it is leaving or has left
 	Failed      bool     // gossip gets no response from it
 	NoVote      bool     // it must not become a voter
+	// IgnoresHorizons is set for a node of 0.6.0 or older. As the leader, it would grant leases regardless of horizons.
+	IgnoresHorizons bool
 }
 
 // isPresent reports whether the node runs, and stays.
@@ -140,7 +142,9 @@ func fallback[T comparable](value, otherwise T) T {
 }
 
 // renewEvery is the time between lease requests: five during one lease.
-func (o *Options) renewEvery() time.Duration { return o.Lease / 5 }
+func renewEvery(lease time.Duration) time.Duration { return lease / 5 }
+
+func (o *Options) renewEvery() time.Duration { return renewEvery(o.Lease) }
 
 // tickDelay is how long the leader collects lease requests before it proposes a tick,
 // so that many members cost few log entries.

@@ -30,16 +30,23 @@ func (c *Council) Purge(ctx context.Context, o purge.Order, wait time.Duration) 
 // another order, its report is nil and the error is ErrConflict; the other reports are
 // valid.
 func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*Report, error) {
-	for i := range orders {
-		if err := orders[i].Check(); err != nil {
-			return nil, err
-		}
+	if err := checkOrders(orders); err != nil {
+		return nil, err
 	}
 	s, err := c.present()
 	if err != nil {
 		return nil, err
 	}
 	asked := c.o.Now()
+	reports, err := c.submit(ctx, s, orders, asked, wait)
+	c.awaitReports(ctx, reports, asked, wait)
+	return reports, err
+}
+
+// submit commits or queues orders. It returns reports together with an error only for ErrConflict.
+func (c *Council) submit(
+	ctx context.Context, s *replica, orders []purge.Order, asked time.Time, wait time.Duration,
+) ([]*Report, error) {
 	reports := make([]*Report, 0, len(orders))
 	var conflict error
 	committing, stop := context.WithCancel(ctx)
@@ -56,13 +63,17 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 		}
 	}
 	c.counts.purges.Add(len(orders))
+	return reports, conflict
+}
+
+// awaitReports renews the reports of committed orders when they are complete, or when wait has passed since asked.
+func (c *Council) awaitReports(ctx context.Context, reports []*Report, asked time.Time, wait time.Duration) {
 	for i, r := range reports {
 		if r != nil && r.Number > 0 {
 			reports[i] = c.tracker.wait(ctx, r, wait-c.o.Now().Sub(asked))
 		}
 	}
 	c.withOtherCouncils(reports...)
-	return reports, conflict
 }
 
 // purge commits one batch, or queues it if there is no quorum.

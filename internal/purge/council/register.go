@@ -69,6 +69,13 @@ func (r register) with(edits []byte, index uint64) register {
 	return next
 }
 
+// claims returns the facts that are claims.
+func (r register) claims() register {
+	claims := maps.Clone(r)
+	maps.DeleteFunc(claims, func(f fact, _ uint64) bool { return f.member == "" })
+	return claims
+}
+
 // before returns the ids for a snapshot: the register, unless it is empty, and then those of purges.
 func (r register) before(ids []string) []string {
 	if len(r) == 0 {

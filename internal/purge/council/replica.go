@@ -16,15 +16,16 @@ import (
 // to it.
 type replica struct {
 	// These fields belong to the Council, and outlast the replica.
-	o       *Options
-	id      string // this node's raft id
-	process string // see Council.process
-	host    replicaHost
-	lease   *ownLease
-	pool    *pool
-	queue   *queue
-	tracker *tracker
-	counts  counts
+	o           *Options
+	id          string // this node's raft id
+	process     string // see Council.process
+	host        replicaHost
+	lease       *ownLease
+	pool        *pool
+	queue       *queue
+	tracker     *tracker
+	counts      counts
+	uncommitted *uncommitted
 
 	own        membership
 	raft       *raft.Raft
@@ -33,6 +34,7 @@ type replica struct {
 	logs       *logs
 	machine    *machine
 	ticks      *ticks
+	tickTimes  tickTimes
 	notices    *notices
 	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
@@ -61,7 +63,7 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	c.o.State.Join(a.council)
 	s := &replica{
 		o: &c.o, id: c.id, process: c.process, host: c,
-		lease: &c.lease, pool: c.pool, queue: c.queue, tracker: c.tracker, counts: c.counts,
+		lease: &c.lease, pool: c.pool, queue: c.queue, tracker: c.tracker, counts: c.counts, uncommitted: c.uncommitted,
 		campaigns: campaigns{o: &c.o},
 		own:       a, elected: make(chan struct{}, 1), down: make(chan struct{}),
 	}

@@ -81,22 +81,42 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	if f == nil {
 		return tick{err: errNotLeader}
 	}
-	isOpen := f.open.Load() // first: the longest lease is certain only then
-	entry := encodeTick(s.o.Lease)
-	if _, largest := s.machine.leases(); isOpen {
-		entry = f.appendLeaseless(entry, s.members(), largest)
+	if !f.open.Load() { // the claims and the longest lease are certain only afterwards
+		if first := s.proposeFirstTick(ctx, f); first.err != nil || len(s.machine.facts().claims()) == 0 {
+			return first
+		}
+	}
+	terms, err := s.coverWriters(ctx, f)
+	if err != nil {
+		return tick{err: err}
+	}
+	_, largest := s.machine.leases()
+	entry := raft.Log{
+		Data:       f.appendLeaseless(encodeTick(terms.lease), s.members(), largest),
+		Extensions: encodeHorizon(f.term, terms.horizon),
 	}
 	return s.proposeTick(ctx, f, entry)
 }
 
+// proposeFirstTick opens a leadership.
+func (s *replica) proposeFirstTick(ctx context.Context, f *leadership) tick {
+	got := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
+	if got.err == nil {
+		f.open.Store(true)
+	}
+	return got
+}
+
 // proposeTick proposes a tick and waits until it is applied on this node.
-func (s *replica) proposeTick(ctx context.Context, f *leadership, entry []byte) tick {
-	number, response, err := s.apply(ctx, raft.Log{Data: entry})
+func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log) tick {
+	before := s.o.Now()
+	number, response, err := s.apply(ctx, entry)
 	if err != nil {
 		return tick{err: err}
 	}
 	s.counts.ticks.Inc()
 	applied := response.(appliedTick)
+	s.tickTimes.record(number, applied.lease, before)
 	f.inheritLeaseless(applied.leaselessBefore, s.members())
 	return tick{number: number, lease: applied.lease}
 }

@@ -38,6 +38,9 @@ type request struct {
 	Process    string `json:",omitempty"` // for opLease and opRelease: the sender's process
 	Lags       bool   `json:",omitempty"` // for opLease: the sender's disk is slow, or an earlier leader has refused it
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
+	// Horizon is the sender's, for opLease. Nodes of 0.6.0 send none, and acknowledge no write without its purge.
+	Horizon *uint64 `json:",omitempty"`
+	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
 
 	Merges []string `json:",omitempty"` // for opRegister: configured buckets
 	Edits  []byte   `json:",omitempty"` // for opRegister

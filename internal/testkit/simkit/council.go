@@ -19,7 +19,9 @@ import (
 // Council connects the members of the real council, and stands in for gossip. It is safe for concurrent use.
 type Council struct {
 	// Wrap, if set, replaces the caller's end of each new connection. It must be set before the first Open.
-	Wrap    func(conn net.Conn, from, to *Machine) net.Conn
+	Wrap func(conn net.Conn, from, to *Machine) net.Conn
+	// IsOld, if set, names the machines that gossip reports as nodes of 0.6.0 or older.
+	IsOld   func(name string) bool
 	network *Network
 
 	mu      sync.Mutex
@@ -129,6 +131,7 @@ func (c *Council) directory(own *Machine) []council.Member {
 		default:
 			s.member.Failed = !now.Before(s.goneAt)
 		}
+		s.member.IgnoresHorizons = c.IsOld != nil && c.IsOld(s.member.Name)
 		all = append(all, s.member)
 	}
 	return all

@@ -73,6 +73,15 @@ func (n *Network) Split(side, other []string) {
 	}
 }
 
+// Join restores the links between one machine and some others.
+func (n *Network) Join(name string, others []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, other := range others {
+		delete(n.cut, pair(name, other))
+	}
+}
+
 // Heal restores all links.
 func (n *Network) Heal() {
 	n.mu.Lock()

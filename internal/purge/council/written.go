@@ -1,0 +1,88 @@
+package council
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/purge"
+)
+
+// PurgeWritten is Council.PurgeMany for a write that S3 has done, after Claim has succeeded for the buckets. isCovered
+// reports that no node with a lease serves the buckets' former state, even if the reports are not complete. Waiting for
+// that takes 14.3 s, or almost three leases if that is longer, and may exceed wait.
+func (r Register) PurgeWritten(
+	ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
+) (reports []*Report, isCovered bool, err error) {
+	if err := checkOrders(orders); err != nil {
+		return nil, false, err
+	}
+	c, err := r.Council()
+	if err != nil {
+		return nil, false, err
+	}
+	s, err := c.present()
+	if err != nil {
+		return nil, false, err
+	}
+	// The order matters: the purge holds back the horizon before the wait begins, and a node with a lease has applied
+	// any drop of its claims.
+	remove := c.uncommitted.add()
+	canCover := c.o.State.Leased(c.o.Now()) && s.hasClaims(buckets) && c.leadersObeyHorizons(s)
+	_, largest := s.machine.leases()
+	began, covering := c.o.Now(), margin(writerWait(largest))
+	if canCover {
+		wait = max(wait, covering)
+	}
+	reports, err = c.submit(ctx, s, orders, began, wait)
+	remove()
+	if err != nil {
+		return nil, false, err
+	}
+	c.awaitReports(ctx, reports, began, wait)
+	if !slices.ContainsFunc(reports, func(r *Report) bool { return !r.Complete }) {
+		return reports, true, nil
+	}
+	return reports, canCover && s.pauseUntil(ctx, began.Add(covering)) == nil && c.leadersObeyHorizons(s), nil
+}
+
+// hasClaims reports whether this node has a claim on each of the buckets.
+func (s *replica) hasClaims(buckets []string) bool {
+	facts := s.machine.facts()
+	return !slices.ContainsFunc(buckets, func(bucket string) bool { return facts[fact{member: s.id, bucket: bucket}] == 0 })
+}
+
+// leadersObeyHorizons reports whether every node that may grant leases obeys this node's horizon, as far as gossip
+// shows. A second council has none of its claims, and a leader of 0.6.0 ignores horizons.
+func (c *Council) leadersObeyHorizons(s *replica) bool {
+	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
+		return false
+	}
+	listed := map[string]bool{}
+	for _, m := range c.directory() {
+		if m.IgnoresHorizons {
+			return false
+		}
+		listed[m.Name] = true
+	}
+	return !slices.ContainsFunc(s.members(), func(m raft.Server) bool {
+		return m.Suffrage == raft.Voter && !listed[nameOf(string(m.ID))]
+	})
+}
+
+// pauseUntil waits until a time of this node's clock. It fails if ctx ends or the replica closes before.
+func (s *replica) pauseUntil(ctx context.Context, end time.Time) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(s.ctx, cancel)
+	defer stop()
+	for s.o.Now().Before(end) {
+		if err := pause.For(ctx, max(end.Sub(s.o.Now()), time.Millisecond)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
