@@ -87,7 +87,7 @@ groups:
         expr: rookery_writes_refused == 1
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses writes with 503, because it has no lease.", runbook: docs/metrics.md#rookerywritesrefused}
+        annotations: {summary: "{{ $labels.instance }} refuses writes with 503.", runbook: docs/metrics.md#rookerywritesrefused}
       - alert: RookeryWritesPending
         expr: increase(rookery_pending_writes_total[10m]) > 0
         labels: {severity: warning}

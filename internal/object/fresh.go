@@ -132,6 +132,23 @@ func (f *Freshness) shorten(l *Lifetime, i *Info) {
 	}
 }
 
+// RevalidatesEveryRead reports whether no object, 404 or 403 is served without S3, whatever its headers say.
+func (f *Freshness) RevalidatesEveryRead() bool {
+	isZero := func(standard time.Duration, override, most *time.Duration) bool {
+		switch {
+		case most != nil && *most == 0:
+			return true
+		case override != nil:
+			return *override == 0
+		}
+		return standard == 0 && (f.IgnoreOrigin || f.IgnoreLifetimes)
+	}
+	hasNoWindow := isZero(f.Default, f.Override.Fresh, f.Max.Fresh) &&
+		isZero(f.StaleWhileRevalidate, f.Override.StaleWhileRevalidate, f.Max.StaleWhileRevalidate) &&
+		isZero(f.StaleIfError, f.Override.StaleIfError, f.Max.StaleIfError)
+	return f.NotFound == 0 && f.Forbidden == 0 && (f.Unstored || hasNoWindow)
+}
+
 // FollowsHeaders reports whether an object's own headers decide how long it is fresh.
 func (f *Freshness) FollowsHeaders(i *Info) bool {
 	d := directivesOf(i)

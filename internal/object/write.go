@@ -12,7 +12,8 @@ var ErrAfter200 = errors.New("an error inside a 200")
 // ErrNotBegun means that the node has sent nothing of a write to S3. It is also an ErrUnreachable.
 var ErrNotBegun = fmt.Errorf("the write was not begun: %w", ErrUnreachable)
 
-// ErrPurgePending means that S3 has done a write to an exclusive bucket, and that its purge is not complete.
+// ErrPurgePending means that S3 has done a write to an exclusive bucket, and that other nodes may still serve the
+// former state.
 var ErrPurgePending = errors.New("the purge of the write is not complete")
 
 // Write is a request that changes a bucket, or that belongs to an upload.
@@ -41,9 +42,11 @@ type Write struct {
 	// Working is called with the header of S3's 200 whenever S3 sends blanks in place of its document. It is called on
 	// the goroutine that sends the write, and must not block. It is nil unless S3 must answer with a document.
 	Working func(header []Field)
-	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node has no lease.
-	// Both may be nil, and must be safe for concurrent use.
+	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node lacks a lease that
+	// the write needs. Both may be nil, and must be safe for concurrent use.
 	ClientLeft, LeaseLost func() bool
+	// IsProxied says that the request came through a proxy, which can hide that the client has left.
+	IsProxied bool
 }
 
 // CheckBegin returns an ErrNotBegun if S3 must not get the write. A client that has left may have written newer data
@@ -104,6 +107,6 @@ type Written struct {
 	// Listing is set if the document answers a GET of a bucket that its client has signed for S3. Its
 	// origin ID is not set.
 	Listing *Listing
-	// Pending says that other nodes may still serve the former content, because the cluster has lost its quorum.
+	// Pending says that the purge is not complete. Except in exclusive buckets, other nodes may serve the former content.
 	Pending bool
 }

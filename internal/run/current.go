@@ -57,6 +57,18 @@ func (c *current) isExclusive(bucket string) bool {
 	return b != nil && b.WritePolicy().IsExclusive
 }
 
+// servesWithoutLease reports whether the bucket that clients know by a name has stale_without_lease.
+func (c *current) servesWithoutLease(bucket string) bool {
+	b := c.config().Bucket(bucket)
+	return b != nil && b.StaleWithoutLease
+}
+
+// reliesOnPurges reports whether a reader of an object could miss its write until that is purged.
+func (c *current) reliesOnPurges(key object.Key) bool {
+	b := c.config().Bucket(key.Bucket)
+	return b == nil || b.ReliesOnPurges(key.Name)
+}
+
 // twins returns an object under its names in all buckets that show it.
 func (c *current) twins(of object.Key) []object.Key { return c.config().Views().Twins(of) }
 

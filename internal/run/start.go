@@ -158,11 +158,12 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	withdrawal := newWithdrawal(e, live, purges, membership)
+	refusals := &refusals{live: live, state: purges.state}
+	withdrawal := newWithdrawal(e, refusals, membership)
 	views := newViews(e, viewSources{
 		live: live, disk: disk, cache: cache, purges: purges, membership: membership, telemetry: telemetry,
 		reloader: reloader, ordered: certificate.ordered, withdrawal: withdrawal, unseen: unseen,
-		slow: others.sick.Slow,
+		slow: others.sick.Slow, refusals: refusals,
 	})
 	warmer := &warmer{
 		live: live, cache: cache, gate: gate, ring: membership.ring, held: views.cache.Held,
@@ -183,6 +184,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 		return nil, err
 	}
 	writer := openWrites(e, live, disk, warmer, purges, telemetry.ledger)
+	refusals.writer.Store(writer.Writer)
 	tasks.Store(openPrewarm(e, warmer, membership.mesh))
 
 	// Operators.

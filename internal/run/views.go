@@ -43,6 +43,7 @@ type viewSources struct {
 	reloader   *reloader
 	ordered    func() status.OrderedCertificate
 	withdrawal *withdrawal.Watcher
+	refusals   *refusals
 	unseen     *unseenWriters
 	slow       func() []string
 }
@@ -60,7 +61,8 @@ func newViews(e env, s viewSources) *views {
 		Council: v.council, Current: current, Progress: e.life.progress, Ordered: s.ordered,
 		PeerCertificate: s.membership.identity.certs, Isolated: s.membership.isIsolated,
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
-		RefusesWrites: s.withdrawal.Refuses, IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load,
+		RefusesForLease: s.refusals.forLease, RefusesForDisk: s.refusals.forDisk,
+		IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load,
 		SlowNodes: s.slow,
 	}
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}

@@ -2,19 +2,50 @@ package run
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/config"
+	"rookery/internal/purge"
 	"rookery/internal/run/withdrawal"
+	"rookery/internal/writes"
 )
+
+// refusals says why a node refuses writes. Safe for concurrent use.
+type refusals struct {
+	live   *current
+	state  *purge.State
+	writer atomic.Pointer[writes.Writer] // nil until the node is in its cluster
+}
+
+// forLease reports whether the node has no lease, and a bucket has writes that need one.
+func (r *refusals) forLease() bool {
+	if r.state.Leased(time.Now()) {
+		return false
+	}
+	cfg, w := r.live.config(), r.writer.Load()
+	isFull := w != nil && w.IsFull()
+	for i := range cfg.Buckets {
+		if b := &cfg.Buckets[i]; b.Writes && (isFull || cfg.WritesNeedLease(b)) {
+			return true
+		}
+	}
+	return false
+}
+
+// forDisk reports whether the disk is too slow for the writes that come through a proxy.
+func (r *refusals) forDisk() bool {
+	w := r.writer.Load()
+	return w != nil && w.HasSlowDisk() && hasWrites(r.live.config())
+}
 
 // newWithdrawal returns the watcher that takes the node out of its load balancer while it refuses writes. It must not
 // run before the membership has joined.
-func newWithdrawal(e env, live *current, purges *purges, m *membership) *withdrawal.Watcher {
+func newWithdrawal(e env, r *refusals, m *membership) *withdrawal.Watcher {
 	return withdrawal.New(withdrawal.Options{
 		Name: e.cfg.Node.Name, StaysReady: e.cfg.Cluster.Weight == 0, Members: m.gossipMembers,
 		Log: e.log, Metrics: e.metrics,
-		Refuses:  func() bool { return hasWrites(live.config()) && !purges.state.Leased(time.Now()) },
+		Refuses:  func() bool { return r.forLease() || r.forDisk() },
 		Announce: func(refuses bool) error { return m.cluster.SetRefusesWrites(refuses) },
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/internal/purge/council"
 )
 
 const (
@@ -27,6 +28,9 @@ type Register interface {
 	Claim(ctx context.Context, bucket string) error
 	Claims() map[string]uint64
 	DropClaims(ctx context.Context, claims map[string]uint64) error
+	PurgeWritten(
+		ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
+	) (reports []*council.Report, isCovered bool, err error)
 }
 
 // claims keeps a claim on each exclusive bucket for which the journal has unfinished entries. The journal is lost with

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/purge"
 	"rookery/internal/purge/council"
 	"rookery/internal/testkit"
 )
@@ -38,6 +39,65 @@ func (w *world) DropClaims(context.Context, map[string]uint64) error {
 	defer w.mu.Unlock()
 	w.claims = nil
 	return nil
+}
+
+// PurgeWritten implements Register.
+func (w *world) PurgeWritten(_ context.Context, _ []string, orders []purge.Order, _ time.Duration) ([]*council.Report, bool, error) {
+	reports, err := w.purge(w.state, orders)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return reports, w.outcome != incomplete && err == nil, err
+}
+
+func TestACoveredWriteSucceedsAndIsStillPurged(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.exclusive, w.outcome = "twin", covered
+		written, err := w.start().Write(t.Context(), req)
+		if err != nil || !written.Pending {
+			t.Fatalf("got %+v and %v, want a pending success", written, err)
+		}
+		w.expectPending(true)
+		w.setOutcome(applied)
+		w.pass(20 * time.Minute)
+		w.expect("0s claim twin", "0s S3 k", "0s"+purged, "5s"+again, "15s drop")
+	})
+}
+
+func TestClaimsCoverNoBucketThatTheyDoNotReach(t *testing.T) {
+	for what, prepare := range map[string]func(*world){
+		"stale_without_lease":       func(w *world) { w.servesWithoutLease = true },
+		"a reload during the write": func(w *world) { w.s3 = func() error { w.exclusive = "twin"; return nil } },
+	} {
+		bubble(t, func(t *testing.T, w *world) {
+			w.exclusive, w.outcome = "b", covered
+			prepare(w)
+			if _, err := w.start().Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
+				t.Errorf("with %s: got %v, want ErrPurgePending", what, err)
+			}
+		})
+	}
+}
+
+func TestOnlyASlowDownEndsItsClaimAfterOnePurge(t *testing.T) {
+	slowDown := &object.OriginError{Status: 503, Code: "SlowDown"}
+	for failure, wantClaims := range map[error]int{
+		slowDown: 0,
+		&object.OriginError{Status: 503, Code: "ServiceUnavailable"}: 1,
+		&object.OriginError{Status: 500, Code: "SlowDown"}:           1,
+		errors.Join(slowDown, object.ErrAfter200):                    1,
+	} {
+		bubble(t, func(t *testing.T, w *world) {
+			w.exclusive, w.s3 = "b", func() error { return failure }
+			writer := w.start()
+			if _, err := writer.Write(t.Context(), req); !errors.Is(err, failure) {
+				t.Errorf("got %v, want %v", err, failure)
+			}
+			w.expect("0s claim b", "0s S3 k", "0s"+purged)
+			if writer.Close(); len(w.Claims()) != wantClaims {
+				t.Errorf("after %v, an orderly stop leaves %d claims, want %d", failure, len(w.Claims()), wantClaims)
+			}
+		})
+	}
 }
 
 func TestOneClaimCoversSteadyWrites(t *testing.T) {

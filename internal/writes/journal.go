@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Disk is durable storage, as store.Durable.
@@ -23,6 +24,7 @@ type Disk interface {
 type journal struct {
 	disk    func(ctx context.Context) (Disk, error)
 	process string // begins the ids of this process's entries
+	stalls  stalls
 
 	mu       sync.Mutex
 	finished [][]byte
@@ -45,8 +47,12 @@ func (j *journal) finish(id string) {
 	j.finished = append(j.finished, []byte(id))
 }
 
-// flush deletes the finished entries.
+// flush deletes the finished entries. After a stall it syncs in any case, because a node that has left its load balancer
+// gets no write that could show the disk's recovery.
 func (j *journal) flush(ctx context.Context) {
+	if j.stalls.refusals.Load() > 0 {
+		j.finish(j.newID())
+	}
 	j.mu.Lock()
 	idle := len(j.finished) == 0
 	j.mu.Unlock()
@@ -57,6 +63,7 @@ func (j *journal) flush(ctx context.Context) {
 
 // write sets entries, and deletes the finished ones.
 func (j *journal) write(ctx context.Context, set [][2][]byte) error {
+	began := time.Now()
 	disk, err := j.disk(ctx)
 	if err != nil {
 		return err
@@ -74,6 +81,9 @@ func (j *journal) write(ctx context.Context, set [][2][]byte) error {
 		j.finished = append(j.finished, finished...)
 		j.mu.Unlock()
 		return err
+	}
+	if time.Since(began) < longestSync {
+		j.stalls.refusals.Store(0)
 	}
 	return nil
 }

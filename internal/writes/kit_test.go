@@ -27,9 +27,11 @@ type world struct {
 	state *purge.State // of the newest process
 	s3    func() error // what S3 answers
 	// document is S3's response to a write that succeeds, and changed is what a comparison with S3 finds.
-	document  string
-	changed   atomic.Bool
-	exclusive string // the bucket with that profile
+	document                          string
+	changed                           atomic.Bool
+	exclusive                         string // the bucket with that profile
+	isBehindProxy, servesWithoutLease bool
+	relies                            func(object.Key) bool // nil: all readers rely on purges
 
 	mu      sync.Mutex
 	events  []string
@@ -45,6 +47,7 @@ const (
 	applied    outcome = iota
 	excused            // complete, but this node has not applied it
 	incomplete         // queued, or waiting for a node
+	covered            // incomplete, but the claims have ended the former state
 	failed
 )
 
@@ -87,6 +90,8 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 	made := New(Options{
 		Log: slog.New(slog.DiscardHandler), State: state, Disk: disk,
 		Register: w, IsExclusive: func(bucket string) bool { return bucket == w.exclusive },
+		IsBehindProxy: w.isBehindProxy, ServesWithoutLease: func(string) bool { return w.servesWithoutLease },
+		ReliesOnPurges: func(key object.Key) bool { return w.relies == nil || w.relies(key) },
 		Send: func(_ context.Context, req *object.Write) (*object.Written, error) {
 			w.record("S3 " + req.Key.Name)
 			if err := w.s3(); err != nil {
@@ -129,11 +134,11 @@ func (w *world) purge(state *purge.State, orders []purge.Order) ([]*council.Repo
 	switch outcome {
 	case failed:
 		return nil, council.ErrNoCouncil
-	case applied, incomplete:
+	case applied, incomplete, covered:
 		state.Pass(number)
 	case excused:
 	}
-	return []*council.Report{{Number: number, Complete: outcome != incomplete}}, nil
+	return []*council.Report{{Number: number, Complete: outcome != incomplete && outcome != covered}}, nil
 }
 
 // pass lets time pass, and waits until the Writer has done what is due.

@@ -53,11 +53,21 @@ func (e *entry) renewIDs() {
 	e.orders = renewed
 }
 
+// schedule plans what follows a purge of an entry.
+func (w *Writer) schedule(e *entry, isComplete bool) {
+	if isComplete {
+		w.advance(e)
+	} else {
+		w.retry(e)
+	}
+}
+
 // retry keeps an entry whose purge is not complete. The orders keep their ids, so that the council
 // stores them once however long it has no quorum.
 func (w *Writer) retry(e *entry) {
 	if e.removePending == nil {
 		e.removePending = w.o.State.AddPending(e.orders)
+		w.pendingNames.Add(countNames(e.orders))
 	}
 	w.postpone(e)
 }
@@ -67,6 +77,7 @@ func (w *Writer) advance(e *entry) {
 	if e.removePending != nil {
 		e.removePending()
 		e.removePending = nil
+		w.pendingNames.Add(-countNames(e.orders))
 	}
 	if len(e.repeats) == 0 {
 		w.finish(e)
@@ -167,11 +178,7 @@ func (w *Writer) purgeDue(ctx context.Context) {
 	// depends on the objects being pending.
 	done := complete && w.o.State.Note().Applied >= number
 	for _, e := range due {
-		if done {
-			w.advance(e)
-		} else {
-			w.retry(e)
-		}
+		w.schedule(e, done)
 	}
 }
 

@@ -20,6 +20,14 @@ func isRefused(err error) bool {
 		refused.Status == http.StatusHTTPVersionNotSupported)
 }
 
+// isSlowDown reports whether S3 has throttled the request. It does not go on with such a request, though some stores
+// have done a part of it by then.
+func isSlowDown(err error) bool {
+	failed, ok := errors.AsType[*object.OriginError](err)
+	return ok && failed.Status == http.StatusServiceUnavailable && failed.Code == "SlowDown" &&
+		!errors.Is(err, object.ErrAfter200)
+}
+
 // changedBy returns the names of the objects that a write has changed, according to S3's response. S3 answers
 // DeleteObjects with a 200 even if the client may delete nothing, and lists the refusals in it.
 func changedBy(req *object.Write, written *object.Written) []string {

@@ -3,7 +3,10 @@
 //
 // The names of the objects are on the disk before S3 gets the request. After a crash, or when it is unclear whether
 // S3 has done what was asked, they are purged later. Until a purge is complete, this node revalidates its objects for
-// every read. In an exclusive bucket the write then fails, and a claim covers the loss of the disk (claims.go).
+// every read. In an exclusive bucket a claim covers the loss of the disk (claims.go), and the write succeeds only once
+// the claim has ended the former state on all nodes.
+//
+// A node without a lease takes only the writes on whose purges no reader relies (leaseless.go).
 package writes
 
 import (
@@ -16,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -36,7 +40,7 @@ const (
 type Options struct {
 	// Send sends a request to S3. An *object.OriginError with a status below 500 says that nothing has changed.
 	Send func(ctx context.Context, w *object.Write) (*object.Written, error)
-	// State is this node's purge state. Without a lease, the node takes no writes.
+	// State is this node's purge state.
 	State *purge.State
 	// Purge commits orders, as council.Council.PurgeMany does.
 	Purge func(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
@@ -51,11 +55,17 @@ type Options struct {
 	Recheck func(ctx context.Context, key object.Key)
 	// IsExclusive reports whether a bucket has the profile exclusive. It needs Register.
 	IsExclusive func(bucket string) bool
-	Register    Register
-	Metrics     *metrics.Set
-	Events      *Events
-	Now         func() time.Time // nil is time.Now
-	Log         *slog.Logger
+	// ServesWithoutLease reports whether a bucket has stale_without_lease. nil: none has.
+	ServesWithoutLease func(bucket string) bool
+	// ReliesOnPurges reports whether a reader of an object could miss its write until that is purged. nil: all could.
+	ReliesOnPurges func(object.Key) bool
+	// IsBehindProxy says that every write may have come through a proxy.
+	IsBehindProxy bool
+	Register      Register
+	Metrics       *metrics.Set
+	Events        *Events
+	Now           func() time.Time // nil is time.Now
+	Log           *slog.Logger
 }
 
 // Writer sends writes. It is safe for concurrent use.
@@ -68,6 +78,7 @@ type Writer struct {
 	claims  claims
 	// These count the writes whose purge was pending, by their response.
 	pendingErrors, pendingSuccesses *metrics.Counter
+	pendingNames                    atomic.Int64 // of the entries whose purge is pending
 
 	mu    sync.Mutex
 	later []*entry // to be purged again
@@ -80,6 +91,12 @@ func New(o Options) *Writer {
 	}
 	if o.IsExclusive == nil {
 		o.IsExclusive = func(string) bool { return false }
+	}
+	if o.ServesWithoutLease == nil {
+		o.ServesWithoutLease = func(string) bool { return false }
+	}
+	if o.ReliesOnPurges == nil {
+		o.ReliesOnPurges = func(object.Key) bool { return true }
 	}
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
@@ -98,7 +115,9 @@ func New(o Options) *Writer {
 
 // Close ends the purges in the background. The next process continues them.
 func (w *Writer) Close() {
+	w.mu.Lock() // see spawn
 	w.cancel()
+	w.mu.Unlock()
 	w.done.Wait()
 	w.journal.flush(w.closing) // the next process would purge finished writes again
 }
@@ -108,8 +127,9 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 	if req.Method == http.MethodGet {
 		return w.o.Send(ctx, req)
 	}
-	req = new(*req)
-	req.LeaseLost = func() bool { return !w.o.State.Leased(w.o.Now()) }
+	original := req
+	req = new(*original) // Send changes the copy
+	req.LeaseLost = func() bool { return w.lacksLease(original) }
 	if err := req.CheckBegin(); err != nil {
 		return nil, err
 	}
@@ -123,7 +143,7 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written, error) {
 	origin := w.o.Events.originOf(req.Key.Bucket)
 	e := &entry{id: w.journal.newID(), orders: w.ordersOf(req.Key.Bucket, req.Changes, nil)}
-	if err := w.record(ctx, e); err != nil {
+	if err := w.record(ctx, e, req.IsProxied || w.o.IsBehindProxy); err != nil {
 		return nil, err
 	}
 	var isUnchanged func(context.Context) bool
@@ -140,8 +160,10 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 	case isRefused(err):
 		w.finish(e)
 		w.afterRefusal(ctx, req, source, err)
-	case err != nil: // S3 may still be doing it
-		e.repeatFrom(w.o.Now())
+	case err != nil:
+		if !isSlowDown(err) { // S3 may still be doing it
+			e.repeatFrom(w.o.Now())
+		}
 		e.isUnchanged = isUnchanged
 		w.purgeNow(ctx, e)
 	default:
@@ -150,20 +172,18 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 		if (len(changed) < len(req.Changes) || details != nil) && w.o.Events.originOf(req.Key.Bucket) == origin {
 			e.orders = w.ordersOf(req.Key.Bucket, changed, details)
 		}
-		isExclusive := len(w.exclusiveBuckets(e.orders)) > 0
-		if !w.purgeNow(ctx, e) {
-			return w.pendingResult(written, isExclusive)
-		}
-		return written, nil
+		return w.purgeWritten(ctx, e, written)
 	}
 	return nil, err
 }
 
 // record claims the exclusive buckets of an entry, and adds the entry to the journal.
-func (w *Writer) record(ctx context.Context, e *entry) error {
+func (w *Writer) record(ctx context.Context, e *entry, isProxied bool) error {
 	w.retain(e)
 	err := w.claims.ensure(ctx, e.claimed, 2*renewClaimAfter)
-	if err == nil {
+	if err == nil && isProxied {
+		err = w.addInTime(e)
+	} else if err == nil {
 		err = w.journal.add(ctx, e)
 	}
 	if err != nil {
@@ -171,17 +191,6 @@ func (w *Writer) record(ctx context.Context, e *entry) error {
 		return fmt.Errorf("record a write: %w: %w", object.ErrNotBegun, err)
 	}
 	return nil
-}
-
-// pendingResult returns the result of a write that S3 has done, and whose purge is not complete.
-func (w *Writer) pendingResult(written *object.Written, isExclusive bool) (*object.Written, error) {
-	if isExclusive {
-		w.pendingErrors.Inc()
-		return nil, object.ErrPurgePending
-	}
-	w.pendingSuccesses.Inc()
-	written.Pending = true
-	return written, nil
 }
 
 // exclusiveBuckets returns the exclusive ones among the buckets of some orders.
@@ -194,19 +203,6 @@ func (w *Writer) exclusiveBuckets(orders []purge.Order) (buckets []string) {
 		}
 	}
 	return buckets
-}
-
-// purgeNow purges the objects of a write for the first time, and reports whether that is complete.
-func (w *Writer) purgeNow(ctx context.Context, e *entry) (complete bool) {
-	if complete = !e.needsPurge(ctx); !complete {
-		_, complete = w.purge(ctx, e.orders)
-	}
-	if complete {
-		w.advance(e)
-	} else {
-		w.retry(e)
-	}
-	return complete
 }
 
 // ordersOf returns the purges for objects of a bucket, with their details by name. It leaves out names that no object
@@ -258,21 +254,4 @@ func newOrderID() string { return purge.WriteID + rand.Text() }
 // purgeAll returns the orders for a write whose objects are unknown.
 func purgeAll() []purge.Order {
 	return appendScope(nil, purge.Scope{Kind: purge.All}, purge.Details{})
-}
-
-// purge commits orders and waits for them. It returns the highest of their numbers, and whether
-// all are complete.
-func (w *Writer) purge(ctx context.Context, orders []purge.Order) (number uint64, complete bool) {
-	reports, err := w.o.Purge(ctx, orders, purgeWait)
-	if err != nil {
-		w.o.Log.Warn("purging written objects failed; it will be repeated", "error", err)
-		return 0, false
-	}
-	for _, r := range reports {
-		if !r.Complete {
-			return 0, false
-		}
-		number = max(number, r.Number)
-	}
-	return number, true
 }

@@ -68,7 +68,7 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		o := council.Options{Lease: churnLease, Expect: s.nodes, Elect: true, DefaultFounder: names[0]}
 		f.world, f.council = w, &raftCouncil{w, simkit.NewCouncil(w.network), o}
 		if s.isMixed {
-			f.council.Wrap = old.wrap
+			f.council.Wrap, f.council.IsOld = old.wrap, func(name string) bool { return old.names[name] }
 		}
 		return f.council
 	}

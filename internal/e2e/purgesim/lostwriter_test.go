@@ -13,8 +13,8 @@ import (
 	"rookery/internal/testkit/history"
 )
 
-// TestALostWriterLeavesNoOldResponse removes a machine for good while it writes to an exclusive bucket. No write may
-// succeed with a pending purge, and the others must then respond as S3 does, although nobody purges the objects.
+// TestALostWriterLeavesNoOldResponse removes a machine for good while it writes to an exclusive bucket. The others
+// must then respond as S3 does, although nobody purges the objects.
 func TestALostWriterLeavesNoOldResponse(t *testing.T) {
 	first := chooseSeed()
 	for n := range uint64(max(4, *operationsFlag/10_000)) {

@@ -29,6 +29,9 @@ const (
 	settled = 2 * time.Minute
 )
 
+// coveredWrite counts the writes to the exclusive bucket that have succeeded without a complete purge.
+const coveredWrite = "covered write"
+
 // upload is the body of a write, and records the write's outcome.
 type upload struct {
 	io.Reader
@@ -56,9 +59,26 @@ func (h *host) newWriter(i *instance) *writes.Writer {
 		IsExclusive: h.world.isExclusive,
 	}
 	if seat, ok := i.seat.(*raftSeat); ok {
-		o.Register = council.Register{Council: func() (*council.Council, error) { return seat.Council, nil }}
+		o.Register = register{council.Register{Council: func() (*council.Council, error) { return seat.Council, nil }}, h}
 	}
 	return writes.New(o)
+}
+
+// register records the purges of a host's writes to the exclusive bucket.
+type register struct {
+	council.Register
+	host *host
+}
+
+func (r register) PurgeWritten(
+	ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
+) ([]*council.Report, bool, error) {
+	invoked := r.host.world.record.Now()
+	reports, isCovered, err := r.Register.PurgeWritten(ctx, buckets, orders, wait)
+	if err == nil {
+		r.host.written.purged(orders, invoked)
+	}
+	return reports, isCovered, err
 }
 
 // isExclusive is true for longBucket under the real council. The model has no claims.
@@ -120,8 +140,6 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	switch {
 	case up.arrived > 1, err == nil && up.stored == 0:
 		w.fail(fmt.Errorf("a write of %v reached S3 %d times", key, up.arrived))
-	case err == nil && written.Pending && w.isExclusive(key.Bucket):
-		w.fail(fmt.Errorf("a write of %v has succeeded before its purge", key))
 	case err != nil, h.running() != i, h.Gate.Pass(context.Background()) != nil:
 		w.countTrouble("write without an answer")
 		return
@@ -130,7 +148,10 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 		Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, Invoked: up.stored, Write: history.Acknowledged,
 		Via: "written through " + i.name,
 	}
-	if written.Pending {
+	if written.Pending && w.isExclusive(key.Bucket) {
+		w.countTrouble(coveredWrite)
+	}
+	if written.Pending && !w.isExclusive(key.Bucket) {
 		p.Write, p.Seen = history.Pending, []history.Observation{{Node: i.name, At: w.record.Now()}}
 	} else {
 		p.Completed = w.record.Now()

@@ -42,9 +42,9 @@ type Health struct {
 	Isolated func() bool
 	// SlowNodes returns the nodes that this one passes over.
 	SlowNodes func() []string
-	// RefusesWrites reports whether a bucket has writes that this node cannot take, and IsWithdrawn whether the node is
-	// not ready for that reason.
-	RefusesWrites, IsWithdrawn func() bool
+	// RefusesForLease and RefusesForDisk report whether this node refuses writes because it has no lease, or a slow disk.
+	// IsWithdrawn reports whether it is not ready because of that.
+	RefusesForLease, RefusesForDisk, IsWithdrawn func() bool
 	// RefusedConfig and RefusedSecrets return why the latest configuration, or a changed file with secrets, is not
 	// in use; nil if it is.
 	RefusedConfig, RefusedSecrets func() *string
@@ -215,13 +215,16 @@ func (h *Health) clusterFaults() (all []string) {
 	return all
 }
 
-// leaseFaults lists the consequences of a missing lease.
+// leaseFaults lists a missing lease, and why the node refuses writes.
 func (h *Health) leaseFaults() (all []string) {
 	if !h.Purges.Leased(time.Now()) {
 		all = append(all, noLease+h.Council.NoLeaseReason())
 	}
-	if h.RefusesWrites() {
+	if h.RefusesForLease() {
 		all = append(all, writesRefused.text())
+	}
+	if h.RefusesForDisk() {
+		all = append(all, writesStalled.text())
 	}
 	if h.IsWithdrawn() {
 		all = append(all, withdrawn.text())

@@ -32,6 +32,7 @@ const (
 	purgesWait
 	tooFewVoters
 	writesRefused
+	writesStalled
 	withdrawn
 	// The reasons for having no lease follow noLease or firstLease.
 	notFounded
@@ -132,9 +133,13 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"writes are refused with 503, because this node has no lease",
 		"see the reason for the missing lease; uploads and deletions through this node work again when it has one",
 	},
+	writesStalled: {
+		"writes through a proxy are refused with 503, because the disk takes more than 2 s to sync",
+		"check the disk of node.data_dir; uploads and deletions through this node work again when it is faster",
+	},
 	withdrawn: {
 		"the node is not ready, because it has refused writes that most others take",
-		"see why it has no lease in /health; it returns by itself when it has had one for a while",
+		"see why it refuses them in /health; it returns by itself when it has been able to take them for a while",
 	},
 	lagging: {
 		"%s, the leader of the council, grants none, because this node applies purges too slowly " +

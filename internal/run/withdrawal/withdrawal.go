@@ -43,7 +43,7 @@ type Options struct {
 	Metrics  *metrics.Set
 }
 
-// Watcher decides whether a node is withdrawn. Only IsWithdrawn and Refuses are safe for concurrent use.
+// Watcher decides whether a node is withdrawn. Only IsWithdrawn is safe for concurrent use.
 type Watcher struct {
 	o           Options
 	isWithdrawn atomic.Bool
@@ -73,9 +73,6 @@ func New(o Options) *Watcher {
 
 // IsWithdrawn reports whether the node should fail the probes of readiness.
 func (w *Watcher) IsWithdrawn() bool { return w.isWithdrawn.Load() }
-
-// Refuses reports whether the node refuses writes now.
-func (w *Watcher) Refuses() bool { return w.o.Refuses() }
 
 // Run watches the node until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {

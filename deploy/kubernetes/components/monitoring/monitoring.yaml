@@ -155,8 +155,7 @@ spec:
       - alert: RookeryWritesRefused
         annotations:
           runbook: docs/metrics.md#rookerywritesrefused
-          summary: '{{ $labels.instance }} refuses writes with 503, because it has no
-            lease.'
+          summary: '{{ $labels.instance }} refuses writes with 503.'
         expr: rookery_writes_refused == 1
         for: 1m
         labels:

@@ -1,0 +1,52 @@
+package config
+
+import "testing"
+
+func TestWhichReadersRelyOnPurges(t *testing.T) {
+	const noWindows = "{fresh: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}"
+	for _, c := range []struct {
+		cache, name       string
+		relies, anyRelies bool
+	}{
+		{cache: "profile: strict"},
+		{cache: "freshness: {no_store: true, negative: 0s}"},
+		{cache: "freshness: {negative: 0s, max: " + noWindows + "}"},
+		{cache: "freshness: {negative: 0s, override: " + noWindows + "}"},
+		{cache: "profile: lakehouse", name: "_delta_log/_last_checkpoint", anyRelies: true},
+		{cache: "profile: strict, rules: [{match: 'a*', freshness: {default: 1s}}]", name: "b", anyRelies: true},
+		{cache: "profile: strict, rules: [{match: 'a*', freshness: {default: 1s}}]", name: "a", relies: true},
+		{cache: "profile: lakehouse", name: "t/part.parquet", relies: true},
+		{cache: "", relies: true},
+		{cache: "profile: exclusive", relies: true},
+		{cache: "profile: strict, lists: 1s", relies: true},
+		{cache: "profile: strict, client_cache_control: true", relies: true},
+		{cache: "profile: strict, freshness: {negative_404: 1s}", relies: true},
+		{cache: "profile: strict, freshness: {negative_403: 1s}", relies: true},
+		{cache: "profile: strict, freshness: {stale_if_error: 1s}", relies: true},
+		{cache: "profile: strict, freshness: {stale_while_revalidate: 1s}", relies: true},
+		{cache: "profile: strict, freshness: {override: {fresh: 1s}}", relies: true},
+		{cache: "profile: strict, freshness: {ignore_lifetimes: false}", relies: true}, // S3 may send max-age
+		{cache: "freshness: {no_store: true}", relies: true},                           // 404s are cached
+	} {
+		cfg := withCache(t, "", c.cache)
+		b := &cfg.Buckets[0]
+		if got, anyGot := b.ReliesOnPurges(c.name), cfg.WritesNeedLease(b); got != c.relies || anyGot != (c.relies || c.anyRelies) {
+			t.Errorf("%+v: got %t for the name, and %t for any name", c, got, anyGot)
+		}
+	}
+}
+
+func TestWritesNeedALeaseForEveryEntryThatShowsTheObjects(t *testing.T) {
+	const strict = "node: {name: n}\nbuckets:\n- {name: b, s3: {bucket: b, prefix: in/}, cache: {profile: strict}}\n"
+	for other, want := range map[string]bool{
+		"{name: c, s3: {bucket: b}}":                           true,
+		"{name: c, s3: {bucket: b, prefix: in/deep/}}":         true,
+		"{name: c, s3: {bucket: b, prefix: out/}}":             false,
+		"{name: c, s3: {bucket: c}}":                           false,
+		"{name: c, s3: {bucket: b}, cache: {profile: strict}}": false,
+	} {
+		if cfg := mustParse(t, strict+"- "+other, environment()); cfg.WritesNeedLease(&cfg.Buckets[0]) != want {
+			t.Errorf("beside %s: got %t, want %t", other, !want, want)
+		}
+	}
+}
