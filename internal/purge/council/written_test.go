@@ -181,15 +181,16 @@ func TestNoLeaseAfterALostQuorumMissesACoveredWrite(t *testing.T) {
 	}
 }
 
-// The writer is cut off, and does not learn that the next leader grants longer leases. S3 responds after the election.
+// The writer is cut off, and does not learn that the next leader grants longer leases. S3 responds after the election,
+// when another node is cut off too, with a lease of the new leader.
 func TestALongerLeaseMissesNoCoveredWrite(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.start(3)
-		writer := w.settle(3)
+		w.start(5)
+		writer := w.settle(5)
 		for _, n := range w.others(writer) {
 			w.stop(n)
-			w.open(n, func(o *Options) { o.Lease = 4 * testLease })
-			w.settle(3)
+			w.open(n, func(o *Options) { o.Lease = 10 * testLease })
+			w.settle(5)
 		}
 		if got := writer.Status(); got.Lease != testLease {
 			t.Fatalf("the lease is %v under %s, want the short one of %s", got.Lease, got.Leader, writer.name)
@@ -200,6 +201,9 @@ func TestALongerLeaseMissesNoCoveredWrite(t *testing.T) {
 		w.until("a new lease", testLease, func() bool { return writer.state.LeaseEnd().After(end) })
 		w.cutOff(writer)
 		time.Sleep(time.Until(writer.state.LeaseEnd()) - 100*time.Millisecond)
+		others := w.others(writer)
+		slices.SortFunc(others, func(a, b *node) int { return b.state.LeaseEnd().Compare(a.state.LeaseEnd()) })
+		w.split(writer.name, others[0].name, others[1].name+" "+others[2].name+" "+others[3].name)
 		cached := w.newestIndex()
 		if !writer.write("w") {
 			t.Error("the write is not covered")
