@@ -161,6 +161,13 @@ var exitsSince050 = []exit{
 	{2, "report --cpu soon"},
 }
 
+var exitsSince060 = []exit{
+	{0, "init --bucket acme --memory 2GiB --dir DIR/large"},
+	{0, "savings NODE --by client"},
+	{1, "warm NODE --bucket kept --prefix nothing/ --check"}, // the selection is empty
+	{2, "tail NODE --slower-than soon"},
+}
+
 // exitCodes runs the commands of each build against nodes of each.
 func (l *lab) exitCodes(t *testing.T) {
 	s3 := s3test.Start(t)

@@ -211,6 +211,7 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 	clients := certtest.NewCA(t, "clients")
 	files["clients.crt"], files["clients.crl"] = string(certtest.PEM(clients)), string(clients.List(t, time.Now().Add(24*time.Hour)))
 	files["credentials"] = "[default]\naws_access_key_id = AKIA\naws_secret_access_key = s3cret\n"
+	files["ci-token"] = "c1-t0k3n\n"
 	for _, name := range []string{
 		"admin-token", "jwt-secret", "opa-token", "shop-key", "url-key", "redis-password", "redis-secret", "session-key", "token",
 	} {

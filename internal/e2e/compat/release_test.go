@@ -58,7 +58,13 @@ var (
 		exits:         slices.Concat(exitsSince050, exitsSince040, exitsSince030, exitsSince020),
 		adminRequests: slices.Concat(adminRequestsSince050, adminRequestsSince030, adminRequestsSince020),
 	}
-	allReleases = []release{release010, release020, release030, release040, release050}
+	release060 = release{
+		Release: releases.V060, format: 6, configPackage: "internal/config", filesKit: "files-0.2.0.go.txt",
+		routesPage: "docs/reference/admin.md", metricsPage: "docs/metrics.md",
+		exits:         slices.Concat(exitsSince060, release050.exits),
+		adminRequests: slices.Concat(adminRequestsSince060, release050.adminRequests),
+	}
+	allReleases = []release{release010, release020, release030, release040, release050, release060}
 )
 
 // unpack takes the release's source out of the repository's history and returns its folder.

@@ -247,5 +247,11 @@ var adminRequestsSince050 = []request{
 	{method: "GET", path: "/admin/cache/explain?key=open:missing", header: operator},
 }
 
+var adminRequestsSince060 = []request{
+	{method: "GET", path: "/admin/tail?viewer=one&bucket=open", header: operator},
+	{method: "GET", path: "/admin/savings?by=client", header: operator},
+	{method: "GET", path: "/admin/objects?bucket=open&limit=2&cached=true", header: operator},
+}
+
 // drain ends the node.
 var drain = request{method: "POST", path: "/admin/drain", header: operator}

@@ -23,6 +23,7 @@ var (
 	V030 = Release{"0.3.0", "2cb5d2a7bae1224528821ab18ae0201a1131f113"}
 	V040 = Release{"0.4.0", "b729ab997661725827c1899ad6cbdcf15020bf9c"}
 	V050 = Release{"0.5.0", "32c2945761f042b00e57e04efc3bd56c878a8bc2"}
+	V060 = Release{"0.6.0", "8a3c7bb1b8c8333f7e432888a4e72ac6ac71665c"}
 )
 
 // ErrNoHistory means that the repository lacks a release's commit.
