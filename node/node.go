@@ -91,7 +91,7 @@ type Options struct {
 	// Changed is called when S3 shows that it no longer has a cached version that no purge covers, unless it had
 	// announced its expiration. The zero version stands for a cached 404. Changed must not block, and may be nil.
 	Changed func(key object.Key, old object.Version)
-	// Renewed is called when a list has renewed an object that had expired. It must not block, and may be nil.
+	// Deprecated: Renewed is never called.
 	Renewed func(object.Key)
 	Buckets map[string]Bucket
 	// Deriver may be nil. Then other nodes make the variants.

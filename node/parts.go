@@ -69,7 +69,6 @@ func assemble(o *Options) *Node {
 	queries := lists.New(b.Host, lists.Options{
 		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,
 		Changed: o.Changed, Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
-		Renewed: o.Renewed,
 	})
 	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}
 	owner.rechecks.last.Max = maxRechecks

@@ -61,14 +61,10 @@ func (r row) measure(ctx context.Context, o options) (base, with result, err err
 
 // useWays starts the baseline and a cluster with prefetching, and passes them to use in that order.
 func (t *trial) useWays(ctx context.Context, binary string, use func([2]*way) error) error {
-	cache := ""
-	if t.lifetime > 0 {
-		cache = fmt.Sprintf("freshness: {default: %v, stale_while_revalidate: 0s}", t.lifetime)
-	}
-	return useCluster(ctx, binary, t.s3.Buckets("prefetch: true, "+cache), func(with *way) error {
+	return useCluster(ctx, binary, t.s3.Buckets("prefetch: true"), func(with *way) error {
 		useBoth := func(base *way) error { return use([2]*way{base, with}) }
 		if t.baseline == withoutKey {
-			return useCluster(ctx, binary, t.s3.Buckets(cache), useBoth)
+			return useCluster(ctx, binary, t.s3.Buckets(""), useBoth)
 		}
 		return (&way{handler: t.s3}).listen(useBoth)
 	})
@@ -99,11 +95,6 @@ func median(all [][]float64, column int) float64 { return rounds.Median(rounds.C
 
 // round reads a folder. The price includes the guesses that end after the reader.
 func (t *trial) round(ctx context.Context, w *way, folder string) (result, error) {
-	if t.lifetime > 0 {
-		if err := errors.Join(t.client.read(ctx, w.url, folder), nodes.Pause(ctx, t.lifetime)); err != nil {
-			return result{}, err
-		}
-	}
 	if _, err := t.s3.Settle(ctx, 3*delay); err != nil {
 		return result{}, err
 	}

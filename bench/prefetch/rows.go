@@ -1,7 +1,5 @@
 package prefetch
 
-import "time"
-
 // baseline is the way with which a row compares prefetching.
 type baseline string
 
@@ -19,8 +17,6 @@ type row struct {
 	bar         bar
 	loader      *loader
 	hasOneRound bool
-	// lifetime, unless 0, is that of the objects. They are read once, and expire before the measurement.
-	lifetime time.Duration
 	// isWarm says that the objects are cached. The row's time is then the nodes' CPU time for a request.
 	isWarm bool
 }
@@ -37,13 +33,6 @@ var rows = []row{
 	{
 		name: "large", title: "20 pages of a list, then their 20,000 objects", baseline: calculated, bar: cheap,
 		loader: &loader{folders: 1, objects: 20_000, threads: 1, lists: true}, hasOneRound: true,
-	},
-	{
-		name: "expired", title: "300 expired objects, shuffled, four at a time", baseline: withoutKey,
-		bar:    bar{"at most 60 GETs", func(_, with result) bool { return with.price <= 60 }},
-		loader: &loader{folders: 1, objects: 300, threads: 4, shuffles: true}, hasOneRound: true,
-
-		lifetime: 4 * time.Second,
 	},
 	{
 		name: "shuffled", title: "a list, then its 200 objects, shuffled", baseline: withoutKey, bar: harmless,

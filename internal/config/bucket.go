@@ -237,7 +237,7 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("on_write", onWrite(&b.OnWrite), "lazy",
 			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB"),
 		key("prefetch", boolean(&b.Prefetch, false), "true",
-			"[Fetch ahead](../features/prefetch.md) of sequential readers, and revalidate folders by listing them"),
+			"[Fetch ahead](../features/prefetch.md) of sequential readers"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
 			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+

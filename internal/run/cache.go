@@ -53,7 +53,7 @@ func openCache(
 		Ring: others.ring, AllZones: others.allZones,
 		OwnsNothing: e.cfg.Cluster.Weight == 0, Outsiders: others.outsiders,
 		Purges: purges.state, Purge: purges.purgeReplaced, Buckets: live.get().nodeBuckets(),
-		Changed: watch.unseen.changed, Renewed: watch.prefetching.all.Renewed,
+		Changed:     watch.unseen.changed,
 		FlightBytes: share.flights, FinishBytes: e.cfg.Cache.FinishAbandonedBytes, DocumentBytes: share.lists,
 		MaxWaiting: maxWaitingReads(e.cfg.Server.MaxConcurrentRequests), Log: e.log, Metrics: e.metrics,
 	}

@@ -111,3 +111,40 @@ func TestPrefetchAcrossNodes(t *testing.T) {
 	c.purged(1, `"prefix": "f/"`)
 	c.read(2, replaced)
 }
+
+// The nodes know no names at first, so they list the folder themselves. The test reads until S3 gets a revalidation
+// that no client has caused, because a busy machine may need more reads for that.
+func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	c := newCluster(t, 3, func(cfg *config.Config, o *run.Options) {
+		longLeases(cfg, o)
+		cfg.Buckets[0].Prefetch, cfg.Buckets[0].Freshness.StaleWhileRevalidate = true, 0
+	})
+	var objects []pattern.Object
+	for i := range 100 {
+		objects = append(objects, c.put(fmt.Sprintf("f/%03d", i), 1000, s3test.Meta{}))
+	}
+	for i, o := range slices.Backward(objects) {
+		c.read(i%3, o)
+	}
+	c.awaitAge(4 * time.Second) // the first reads no longer count as recent
+	c.purged(0, `"prefix": "f/", "soft": true`)
+	c.s3.Forget()
+	isRevalidated := func(o pattern.Object) bool { return c.s3.Count(http.MethodGet, bucket, o.Key) > 0 }
+	next := 0
+	for ; !isRevalidated(objects[next]); next++ {
+		if next == len(objects)-1 {
+			t.Fatal("no object was revalidated before its read, want some")
+		}
+		c.read(next%3, objects[next])
+		c.awaitAge(20 * time.Millisecond) // a fast reader is ahead of its guesses
+	}
+	c.read(0, objects[next])
+	for _, o := range objects[:next+1] {
+		c.requests(o.Key, 0, 1)
+		if promised, _ := c.s3.Bytes(bucket, o.Key); promised != 0 {
+			t.Errorf("%s: S3 has sent %d bytes again, want a 304", o.Key, promised)
+		}
+	}
+}

@@ -79,13 +79,14 @@ type guess struct {
 
 func (g *guess) wasCached() bool { return g.outcome != nil && g.outcome.Requests == 0 }
 
-// isUsed reports whether the guess has replaced a client's GET.
+// isUsed reports whether the guess has replaced a client's GET or revalidation.
 func (g *guess) isUsed() bool {
 	if g.outcome == nil || g.wasCached() || g.covered.read == 0 {
 		return false
 	}
 	wasFetchedAgain := g.isWhole() && g.first.Source == fromS3 && !g.outcome.IsShared
-	return !wasFetchedAgain && !g.outcome.IsLost
+	wasRevalidatedAgain := g.outcome.Bytes == 0 && g.first.Source == revalidated
+	return !wasFetchedAgain && !wasRevalidatedAgain && !g.outcome.IsLost
 }
 
 // Use is a part of a guess that a client has read.

@@ -7,11 +7,14 @@
 //
 //   - It follows the order of listed names, or of a number in them (order.go).
 //   - It follows consecutive ranges of one object (ranges.go).
-//   - It lists a folder to renew its expired objects, or to learn the names that a reader follows (folders.go).
+//   - It lists a folder to learn the names that a reader follows (folders.go).
 //
-// A guess is a background read at the object's owner, so purges and shared fetches apply as for any read. Only listed
-// names are guessed, because the cached 404 of an invented name would hide the next segment of a stream or a log. One
-// credit for each bucket limits the waste (credit.go).
+// A guess is a background read at the object's owner, so purges and shared fetches apply as for any read, and an
+// expired object is revalidated. Only listed names are guessed, because the cached 404 of an invented name would hide
+// the next segment of a stream or a log. One credit for each bucket limits the waste (credit.go).
+//
+// The planner's lists renew no objects. That would be cheaper than revalidating each, but a list also shows the objects
+// that S3 now denies.
 //
 // Fetching a whole folder after its list, a whole file at its first range, or the footers of Parquet files would cost
 // partial readers several times their bytes, or gain little.

@@ -9,8 +9,6 @@ import (
 )
 
 const (
-	// revalidationsToList cost about as much as a list.
-	revalidationsToList = 13
 	// ascendingToList is how many unlisted names of a folder must be read in ascending order before the next ones are
 	// listed. A random reader does that once in 480 million times.
 	ascendingToList = 12
@@ -24,18 +22,15 @@ const (
 
 // folder counts the reads below a prefix.
 type folder struct {
-	turns int
-	// unlisted and expired count the reads since the last list.
-	unlisted, expired streak
-	isListing         bool
-	listed            time.Duration
-	next              string // the name after which the next page begins; "" after the last page
+	turns     int
+	unlisted  streak // the reads since the last list
+	isListing bool
+	listed    time.Duration
+	next      string // the name after which the next page begins; "" after the last page
 	// fruitless counts the lists in a row that have not led a reader far, as at the end of a live stream. Each doubles
 	// the reads before the next one.
 	fruitless int
 	number    int // of the last unlisted read of a series
-	// owed is what the hits of renewed objects have yet to repay for lists. It adds to the price of the next one.
-	owed float64
 }
 
 // streak counts reads that follow each other closely.
@@ -68,7 +63,7 @@ func (p *planner) folderOf(prefix path) *folder {
 		p.folders.Add(prefix, f)
 	}
 	if p.now-f.listed > listedFor {
-		f.next, f.fruitless, f.owed = "", 0, 0
+		f.next, f.fruitless = "", 0
 	}
 	return f
 }
@@ -100,27 +95,6 @@ func (p *planner) countUnlisted(at path, r *run) {
 	}
 }
 
-// countRevalidation lists a folder whose revalidations have cost as much as that. The first one in a folder also counts
-// for the folder above, so that many small folders share a list.
-func (p *planner) countRevalidation(at path) {
-	for l := (list{prefix: at.folder(), delimiter: "/"}); l.prefix != ""; l = (list{prefix: l.prefix.parent()}) {
-		f := p.folderOf(l.prefix)
-		f.expired.add(at, p.now)
-		if f.expired.count == 1 {
-			continue
-		}
-		l.after = f.next
-		if f.expired.ascending >= ascendingToList {
-			l.after = at.key().Name
-		}
-		if f.expired.count >= revalidationsToList+int(f.owed) && p.list(f, l) {
-			f.owed += usedReturn * listPrice
-			p.follow(l.prefix)
-		}
-		return
-	}
-}
-
 // list orders a list, and reports whether that was allowed.
 func (p *planner) list(f *folder, l list) bool {
 	c, isRepeated := p.creditOf(l.prefix), f.next == "" && p.now-f.listed < relistAfter
@@ -135,32 +109,12 @@ func (p *planner) list(f *folder, l list) bool {
 // listEnded takes the result of a list. next is the page's last name if another page follows.
 func (p *planner) listEnded(l list, next string, err error) {
 	f := p.folderOf(l.prefix)
-	f.isListing, f.unlisted, f.expired = false, streak{}, streak{}
+	f.isListing, f.unlisted = false, streak{}
 	if err == nil {
 		f.next = next
 	}
 	refused, ok := errors.AsType[*object.OriginError](err)
 	if ok && !refused.Temporary() && refused.Status != http.StatusBadRequest { // a 400 may be about this prefix
 		p.creditOf(l.prefix).noListsUntil = p.now + refusedFor
-	}
-}
-
-// repayList returns the GETs that a saved revalidation pays for the planner's own lists.
-func (p *planner) repayList(at path) float64 {
-	for prefix := at.folder(); prefix != ""; prefix = prefix.parent() {
-		if f, ok := p.folders.Get(prefix); ok && f.owed > 0 {
-			paid := min(f.owed, 1)
-			f.owed -= paid
-			p.follow(prefix)
-			return paid
-		}
-	}
-	return 0
-}
-
-// renewed notes that a list has saved the next revalidation of an object.
-func (p *planner) renewed(at path) {
-	if n := p.names.get(at); n != nil {
-		n.isRenewed = true
 	}
 }

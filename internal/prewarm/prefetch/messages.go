@@ -38,10 +38,11 @@ func (s *span) isWhole() bool { return s.length() == s.Size }
 type source uint8
 
 const (
-	fromCache   source = iota
-	fromS3             // it has sent a GET
-	fromShared         // it has waited for the GET of another read
-	revalidated        // a list would have renewed the object
+	fromCache   source = iota // it has not waited for S3
+	fromS3                    // it has sent a GET
+	fromShared                // it has waited for the request of another read
+	_                         // a planner of 0.6.0 lists a folder after such reads, to renew its objects
+	revalidated               // it has sent a revalidation, and waited for it
 )
 
 // report is a client's finished read.
@@ -67,12 +68,11 @@ type outcome struct {
 type message struct {
 	From     string
 	Reports  []report  `json:",omitempty"`
-	Renewed  []path    `json:",omitempty"` // expired objects that a list has renewed
 	Outcomes []outcome `json:",omitempty"`
 	Guesses  []span    `json:",omitempty"`
 	Follow   []path    `json:",omitempty"` // folders and objects whose hits the planner needs
 }
 
 func (m *message) items() int {
-	return len(m.Reports) + len(m.Renewed) + len(m.Outcomes) + len(m.Guesses) + len(m.Follow)
+	return len(m.Reports) + len(m.Outcomes) + len(m.Guesses) + len(m.Follow)
 }

@@ -18,11 +18,10 @@ const (
 
 // name is a listed object.
 type name struct {
-	path      path
-	size      int64
-	listed    time.Duration // on the planner's clock
-	isDear    bool          // its storage class charges for retrieval, or is unknown
-	isRenewed bool          // a list has saved the revalidation of its next read
+	path   path
+	size   int64
+	listed time.Duration // on the planner's clock
+	isDear bool          // its storage class charges for retrieval, or is unknown
 }
 
 // names has the names of all recent lists in one order, so a reader is followed across pages and folders.

@@ -96,11 +96,9 @@ func (p *planner) read(r *report) {
 	if !r.isWhole() && !r.IsDear {
 		p.followRanges(t, r, isCold)
 	}
-	switch {
-	case isFirst && isCold && !r.IsDear:
+	hasNeededS3 := isCold || r.Source == revalidated
+	if isFirst && hasNeededS3 && !r.IsDear {
 		p.followOrder(r.Path, r.Size)
-	case isFirst && r.Source == revalidated:
-		p.countRevalidation(r.Path)
 	}
 }
 
@@ -122,14 +120,11 @@ func (p *planner) useGuesses(t *trail, r *report) (wasGuessed bool) {
 }
 
 func (p *planner) earnBy(r *report, wasGuessed bool) {
-	switch c, n := p.creditOf(r.Path), p.names.get(r.Path); {
+	switch c := p.creditOf(r.Path); {
 	case r.Source == fromS3 && !wasGuessed:
 		c.earn(missShare, missShare*float64(r.length()))
 	case r.Source == revalidated:
 		c.earn(revalidationShare, 0)
-	case r.Source == fromCache && n != nil && n.isRenewed:
-		n.isRenewed = false
-		c.earn(p.repayList(r.Path), 0)
 	}
 }
 

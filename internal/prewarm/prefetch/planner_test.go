@@ -22,6 +22,7 @@ type world struct {
 	cached, expired map[path]bool
 	refusesLists    bool
 	waits           int     // reads that needed S3
+	lists           int     // of the planner
 	gets, bytes     float64 // at S3, without the clients' lists
 }
 
@@ -51,12 +52,6 @@ func (w *world) page(prefix, after string) (next string) {
 	}
 	w.now += time.Millisecond
 	w.names.add(l, w.now)
-	for _, e := range l.Entries {
-		if at := pathOf("b", e.Name); w.expired[at] {
-			delete(w.expired, at)
-			w.renewed(at)
-		}
-	}
 	if len(l.Entries) == object.MaxListKeys {
 		return l.Entries[len(l.Entries)-1].Name
 	}
@@ -66,6 +61,13 @@ func (w *world) page(prefix, after string) (next string) {
 func (w *world) listAll() {
 	for after := w.page("", ""); after != ""; {
 		after = w.page("", after)
+	}
+}
+
+// expireAll makes all objects cached and expired.
+func (w *world) expireAll() {
+	for at := range w.sizes {
+		w.cached[at], w.expired[at] = true, true
 	}
 }
 
@@ -92,14 +94,16 @@ func (w *world) readStart(name string, bytes int64) {
 			w.t.Errorf("%s is guessed, want only listed names", s.Path)
 		}
 		o := outcome{span: s}
-		if !w.cached[s.Path] {
+		if w.expired[s.Path] {
+			o.Requests, w.expired[s.Path] = 1, false
+		} else if !w.cached[s.Path] {
 			o.Requests, o.Bytes, w.cached[s.Path] = 1, s.Size, true
 		}
 		w.gets, w.bytes = w.gets+float64(o.Requests), w.bytes+float64(o.Bytes)
 		w.ended(o)
 	}
 	for _, l := range w.orders.lists {
-		w.gets += listPrice
+		w.gets, w.lists = w.gets+listPrice, w.lists+1
 		if w.refusesLists {
 			w.listEnded(l, "", &object.OriginError{Status: 403})
 		} else {
@@ -132,16 +136,21 @@ func TestReadersInOrder(t *testing.T) {
 		"the steps of an array":       {format: "f/c/%d/0/0", count: 100, step: 1, waits: 9, lists: 1},
 		"a sorted manifest":           {format: "f/%07d", count: 200, step: 7, waits: 17, lists: 1},
 	} {
-		w := newWorld(t)
-		names := w.put(c.format, c.count, c.step, object.ListEntry{})
-		w.put("g/%d", 50, 1, object.ListEntry{}) // the next folder is not wanted
-		if c.isListed {
-			w.listAll()
-		}
-		w.readAll(names)
-		w.want(name, c.waits, float64(c.count)+listPrice*float64(c.lists))
-		if w.names.bytes > w.names.maxBytes {
-			t.Errorf("%s: the names have %d bytes, want at most %d", name, w.names.bytes, w.names.maxBytes)
+		for _, state := range []string{"uncached", "expired"} {
+			w := newWorld(t)
+			names := w.put(c.format, c.count, c.step, object.ListEntry{})
+			w.put("g/%d", 50, 1, object.ListEntry{}) // the next folder is not wanted
+			if state == "expired" {
+				w.expireAll()
+			}
+			if c.isListed {
+				w.listAll()
+			}
+			w.readAll(names)
+			w.want(name+", "+state, c.waits, float64(c.count)+listPrice*float64(c.lists))
+			if w.names.bytes > w.names.maxBytes {
+				t.Errorf("%s: the names have %d bytes, want at most %d", name, w.names.bytes, w.names.maxBytes)
+			}
 		}
 	}
 }
@@ -176,17 +185,31 @@ func TestOneRefusedListIsTheLast(t *testing.T) {
 	w.want("two series", 100, 100+listPrice)
 }
 
-func TestExpiredFoldersAreListed(t *testing.T) {
+func TestShuffledReadsOfExpiredObjectsCauseNoList(t *testing.T) {
 	for format, count := range map[string]int{"f/%d": 300, "large/%d": 20_000, "f/%d/only": 300} {
 		w := newWorld(t)
 		names := w.put(format, count, 7, object.ListEntry{})
-		for at := range w.sizes {
-			w.cached[at], w.expired[at] = true, true
-		}
+		w.expireAll()
 		rand.New(rand.NewPCG(1, 1)).Shuffle(count, func(i, k int) { names[i], names[k] = names[k], names[i] })
 		w.readAll(names)
-		w.want(format, count/20, float64(count)/10)
+		if w.lists != 0 || w.gets != float64(count) {
+			t.Errorf("%s: got %d lists at a price of %v GETs, want none and %d", format, w.lists, w.gets, count)
+		}
 	}
+}
+
+// With a lifetime shorter than the reader's pauses, each object expires again between its guess and its read.
+func TestRevalidationsThatAreRepeatedUseUpTheCredit(t *testing.T) {
+	const count = 5000
+	w := newWorld(t)
+	names := w.put("f/%07d", count, 7, object.ListEntry{})
+	w.expireAll()
+	w.listAll()
+	for _, name := range names {
+		w.expired[pathOf("b", name)] = true
+		w.readStart(name, math.MaxInt64)
+	}
+	w.want("in order", count, maxCreditGets+1.1*count)
 }
 
 func TestWasteIsATenthWhateverClientsDo(t *testing.T) {

@@ -106,11 +106,11 @@ func (p *Prefetcher) Report(r *Read) {
 	switch {
 	case !utf8.ValidString(r.Key.Name): // JSON would change it
 		return
-	case r.Outcome == object.Miss && r.Collapsed:
+	case r.Collapsed && (r.Outcome == object.Miss || r.Outcome == object.Revalidated):
 		own.Source = fromShared
 	case r.Outcome == object.Miss:
 		own.Source = fromS3
-	case r.Outcome != object.Hit && !r.Collapsed && r.Info.IsRenewableAt(time.Now()):
+	case r.Outcome == object.Revalidated:
 		own.Source = revalidated
 	}
 	p.outbox.add(p.planners(r.Key.Bucket), func(m *message) { m.Reports = append(m.Reports, own) })
@@ -120,14 +120,6 @@ func (p *Prefetcher) Report(r *Read) {
 func (p *Prefetcher) Listed(l *object.Listing) {
 	if slices.Contains(p.planners(l.Bucket), p.mesh.Self()) {
 		p.plan(func(plan *planner) { plan.names.add(l, plan.now) })
-	}
-}
-
-// Renewed says that a list has renewed an expired object on this node.
-func (p *Prefetcher) Renewed(key object.Key) {
-	if p.followed.has(&key, time.Now()) {
-		at := pathOf(key.Bucket, key.Name)
-		p.outbox.add(p.planners(key.Bucket), func(m *message) { m.Renewed = append(m.Renewed, at) })
 	}
 }
 
@@ -169,9 +161,6 @@ func (p *Prefetcher) receive(m *message) {
 	p.plan(func(plan *planner) {
 		for _, o := range m.Outcomes {
 			plan.ended(o)
-		}
-		for _, at := range m.Renewed {
-			plan.renewed(at)
 		}
 		for i := range m.Reports {
 			plan.read(&m.Reports[i])

@@ -137,17 +137,9 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.reportChange(key, &info, e, list)
 	case !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e, list.Sent) &&
 		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
-		l.renew(key, &info, list.Sent)
-	}
-}
-
-func (l *Cache) renew(key object.Key, info *object.Info, at time.Time) {
-	if l.Store.Extend(key, info.Version, at) != nil {
-		return
-	}
-	l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
-	if l.o.Renewed != nil && !l.o.Validity.IsFresh(key, info) {
-		l.o.Renewed(key)
+		if l.Store.Extend(key, info.Version, list.Sent) == nil {
+			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
+		}
 	}
 }
 

@@ -36,9 +36,8 @@ type Options struct {
 	MarkFetches func(key object.Key, e *object.ListEntry)
 	// Changed is node.Options.Changed, and not nil.
 	Changed   func(key object.Key, old object.Version)
-	Renewed   func(object.Key) // as in node.Options
-	Announcer Announcer        // nil for a single node
-	Owners    Owners           // nil: this node fetches all its lists itself
+	Announcer Announcer // nil for a single node
+	Owners    Owners    // nil: this node fetches all its lists itself
 	// Bytes limits the memory of documents. Half of it is for cached lists. 0 means no limit, and no cached lists.
 	Bytes int64
 }
