@@ -67,3 +67,47 @@ func TestListIsAnnouncedFirst(t *testing.T) {
 		}
 	})
 }
+
+// The first requester sends the query, and the others join it while S3 has not answered.
+func TestListIsOwnUnlessAClientSharesIt(t *testing.T) {
+	for name, k := range map[string]struct {
+		areOwn []bool
+		want   bool
+	}{
+		"a client":                {[]bool{false}, false},
+		"the node":                {[]bool{true, true}, true},
+		"the node joins a client": {[]bool{false, true}, false},
+		"a client joins the node": {[]bool{true, false}, false},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			held := heldAnnouncer{make(chan *object.Listing, 8), make(chan struct{})}
+			close(held.proceed)
+			c := newCluster(t, []string{"a"}, func(c *testCluster) {
+				c.adjustNode = func(o *node.Options) { o.Announcer = held }
+			}, cacheLists(listLifetime))
+			c.put("k", "1", 7, s3test.Meta{})
+			n, gate := c.nodes["a"], c.s3.Hold(bucket, "", s3test.BeforeHeaders)
+			var requesters sync.WaitGroup
+			for i, isOwn := range k.areOwn {
+				query := n.Query
+				if isOwn {
+					query = n.OwnQuery
+				}
+				requesters.Go(func() {
+					if res, err := query(t.Context(), listOf(""), nil); err != nil {
+						t.Error(err)
+					} else {
+						res.CloseBody()
+					}
+				})
+				expectAtRest(t, "the requester waits", func() bool { return n.QueryClients(listOf("")) == i+1 })
+			}
+			gate.Open()
+			requesters.Wait()
+			n.expectList(t, listOf(""), "k", object.Hit) // a cached list is not announced again
+			if got := <-held.got; got.IsOwn != k.want || len(held.got) > 0 {
+				t.Errorf("got IsOwn %v and %d further lists, want %v and none", got.IsOwn, len(held.got), k.want)
+			}
+		})
+	}
+}

@@ -92,6 +92,19 @@ func TestReadsComparePendingLists(t *testing.T) {
 	})
 }
 
+func TestOwnListEndsWhatItContradicts(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newWatching(t)
+		c.copyEverywhere(t, get("replaced"), c.put("replaced", "1", 1000, s3test.Meta{}))
+		c.nodes[three[0]].expectStatus(t, get("new"), http.StatusNotFound)
+		for _, name := range []string{"replaced", "new"} {
+			now := c.put(name, "2", 1000, s3test.Meta{})
+			c.list(entryOf(now), func(l *object.Listing) { l.IsOwn = true })
+			c.readThroughAll(t, get(name), now)
+		}
+	})
+}
+
 func TestListEndsACached404(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newWatching(t)
@@ -182,6 +195,7 @@ func TestWhichListsRenew(t *testing.T) {
 			"another time":    {s3test.Meta{}, func(l *object.Listing) { entry(l).LastModified = s3test.LastModified.Add(time.Second) }, false},
 			"no ETag":         {s3test.Meta{}, func(l *object.Listing) { entry(l).ETag = "" }, false},
 			"another replica": {s3test.Meta{}, func(l *object.Listing) { l.Replica = true }, false},
+			"a node's own":    {s3test.Meta{}, func(l *object.Listing) { l.IsOwn = true }, false},
 			"another origin":  {s3test.Meta{}, func(l *object.Listing) { l.Place = 1 }, false},
 			"a tag count":     {header("X-Amz-Tagging-Count", "1"), func(*object.Listing) {}, false},
 			"an equal class":  {header("X-Amz-Storage-Class", "GLACIER_IR"), func(l *object.Listing) { entry(l).Class = "GLACIER_IR" }, true},

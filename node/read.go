@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"rookery/internal/object"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/remote"
 )
 
@@ -65,20 +66,25 @@ func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
-	res, err := s.ownQuery(ctx, q, control)
+	b, err := s.placeQuery(&q)
+	if err != nil {
+		return nil, err
+	}
+	res, err := s.lists.Query(ctx, b, &q, control)
 	if err == nil {
-		s.set.Configured(q.Key.Bucket).Count.Document(res)
+		b.Count.Document(res)
 	}
 	return res, err
 }
 
-func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
+// placeQuery sets the origin id of a query, and returns its bucket.
+func (s *Buckets) placeQuery(q *object.Query) (*buckets.Bucket, error) {
 	b := s.set.Configured(q.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	q.Key.Place = b.Place
-	return s.lists.Query(ctx, b, &q, control)
+	return b, nil
 }
 
 // Query is Buckets.Query for the buckets in use.
@@ -86,9 +92,14 @@ func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheC
 	return n.inUse.Load().Query(ctx, q, control)
 }
 
-// OwnQuery is Query for the node's own work, such as prewarming. The metrics do not count it as a client's query.
+// OwnQuery is Query for the node's own work, such as prewarming. The metrics do not count it as a client's query,
+// and a list renews no objects unless a client shares it.
 func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
-	return n.inUse.Load().ownQuery(ctx, q, control)
+	b, err := n.inUse.Load().placeQuery(&q)
+	if err != nil {
+		return nil, err
+	}
+	return n.lists.OwnQuery(ctx, b, &q, control)
 }
 
 // OpenOwnList answers another node with a cached list, or with one from S3, which it caches. It never
@@ -107,7 +118,7 @@ func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
 // ApplyListing compares a list with what this node has cached or is fetching, partly in the background. Reads
 // that arrive after it returns get nothing from this node that is older than the list: an object that differs
-// is revalidated first. Infos that the list confirms are renewed. The caller must not change the entries
+// is revalidated first. A client's list renews the infos that it confirms. The caller must not change the entries
 // afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 

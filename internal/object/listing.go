@@ -11,6 +11,9 @@ type Listing struct {
 	Sent time.Time
 	// Replica is as in Info. Such a list renews nothing.
 	Replica bool
+	// IsOwn says that a node has requested the list for itself, or may have, like any node up to 0.6.0. Such a list
+	// renews nothing: it also has the objects that S3 denies, and no client has asked for it.
+	IsOwn   bool
 	Entries []ListEntry
 	// Scope says which objects do not exist unless they are among Entries. It is nil if the list has further pages, or
 	// if the bucket has no use for it.

@@ -73,7 +73,8 @@ func openCache(
 	return cache, nil
 }
 
-// listAtS3 returns a page of a list as S3 sends it, even if lists are cached, because objects may be new.
+// listAtS3 returns a page of a list as S3 sends it, even if lists are cached, because objects may be new. The list
+// renews no objects.
 func listAtS3(ctx context.Context, cache *node.Node, q object.Query) (string, error) {
 	a, err := cache.OwnQuery(ctx, q, &object.CacheControl{
 		NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit,

@@ -61,6 +61,7 @@ func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 	m.unscoped, m.body = len(m.body), appendScope(m.body, l.Scope)
 	m.header = encodePageID(l.Page)
 	encodeClasses(m.header, l.Entries)
+	encodeRequester(m.header, l)
 	m.digest, m.isRepeat = c.recent.keep(m.body)
 	ctx, cancel := context.WithDeadline(ctx, m.deadline)
 	defer cancel()

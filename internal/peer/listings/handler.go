@@ -69,8 +69,7 @@ func (c *Client) applyEntries(n Node, r *http.Request) error {
 		return err
 	}
 	c.recent.keep(listing)
-	l.Page = decodePageID(r.Header)
-	decodeClasses(r.Header, l)
+	decodeHeader(r.Header, l)
 	n.ApplyListing(l)
 	return nil
 }
@@ -95,10 +94,16 @@ func (c *Client) applyDigest(n Node, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	l.Page = decodePageID(r.Header)
-	decodeClasses(r.Header, l)
+	decodeHeader(r.Header, l)
 	n.ApplyListing(l)
 	return nil
+}
+
+// decodeHeader sets the fields of a listing that are outside its body and its digest.
+func decodeHeader(from http.Header, l *object.Listing) {
+	l.Page = decodePageID(from)
+	decodeClasses(from, l)
+	decodeRequester(from, l)
 }
 
 // readBody reads a message of a known length.

@@ -54,9 +54,10 @@ func decodePageID(h http.Header) (id object.PageID) {
 }
 
 // appendListing appends all fields but Sent, Scope, Page and the classes. Times are in milliseconds, as in S3's lists.
+// Replica and IsOwn share one flag (requester.go).
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
-	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica)
+	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica || l.IsOwn)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Entries)))
 	for i := range l.Entries {
 		e := &l.Entries[i]

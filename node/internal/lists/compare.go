@@ -117,7 +117,7 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 	})
 }
 
-// compareStored marks a stored info that differs from an entry as suspect, and renews an equal one.
+// compareStored marks a stored info that differs from an entry as suspect. A client's list renews an equal one.
 func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
 	if l.Store.LacksInfo(key) { // most names of a list
 		l.endNotFound(key)
@@ -135,8 +135,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.o.Entries.MarkSuspect(key, info.Version)
 		l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
 		l.reportChange(key, &info, e, list)
-	case !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e, list.Sent) &&
-		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
+	case mayRenew(list, &info) && isRenewable(&info, e, list.Sent) && l.o.Validity.CheckPurges(key, &info) == purge.Alive:
 		if l.Store.Extend(key, info.Version, list.Sent) == nil {
 			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
 		}
@@ -174,6 +173,11 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	if info := l.o.Copies.Info(key); info != nil && entries.Differs(info, e) {
 		l.o.Copies.Drop(key)
 	}
+}
+
+// mayRenew reports whether a list is a client's, comes from the first replica, and is newer than an info.
+func mayRenew(list *object.Listing, info *object.Info) bool {
+	return !list.IsOwn && !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal
 }
 
 // isRenewable reports whether an entry that does not differ confirms all of an info.

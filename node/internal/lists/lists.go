@@ -79,7 +79,14 @@ func (l *Cache) Bytes() int64 { return l.documents.budget.Held() }
 func (l *Cache) Query(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) (*object.Result, error) {
-	return l.query(ctx, b, q, control, l.owner(b, q))
+	return l.query(ctx, b, q, control, queryPath{owner: l.owner(b, q)})
+}
+
+// OwnQuery is Query for this node's own work. It never asks the list's owner, which would take it for a client's list.
+func (l *Cache) OwnQuery(
+	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
+) (*object.Result, error) {
+	return l.query(ctx, b, q, control, queryPath{isOwn: true})
 }
 
 // QueryAsOwner is Query for another node. It never asks a third node.
@@ -87,22 +94,28 @@ func (l *Cache) QueryAsOwner(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, onlyIfCached bool,
 ) (*object.Result, error) {
 	control := &object.CacheControl{OnlyIfCached: onlyIfCached, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	return l.query(ctx, b, q, control, "")
+	return l.query(ctx, b, q, control, queryPath{})
 }
 
-// query tries this node's cache, then the owner unless that is "", and then S3.
+// queryPath says for whom a query is, and which node may answer it.
+type queryPath struct {
+	isOwn bool   // no client waits for it
+	owner string // "" if no other node is asked
+}
+
+// query tries this node's cache, then the owner if the path has one, and then S3.
 func (l *Cache) query(
-	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, owner string,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, path queryPath,
 ) (*object.Result, error) {
 	if l.isPending(q) {
 		control = control.WithNoCache()
 	}
 	isCacheable := q.IsList() && b.Lists > 0
-	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore)}
+	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore), isOwn: path.isOwn}
 	if isCacheable && l.o.Validity.IsLeased(q.Key) {
 		res := l.cachedList(ctx, b, q, control)
-		if res == nil && owner != "" {
-			res = l.readFromOwner(ctx, b, q, control, owner)
+		if res == nil && path.owner != "" {
+			res = l.readFromOwner(ctx, b, q, control, path.owner)
 		}
 		if res != nil {
 			return res, nil
@@ -196,4 +209,5 @@ type queryNeed struct {
 	// means that it must be sent after the client's request arrived.
 	maxAge time.Duration
 	cache  bool // the answer may be cached
+	isOwn  bool // the client is this node itself
 }

@@ -34,6 +34,7 @@ type queryFetch struct {
 	clients    int
 	answered   bool
 	mayCache   bool
+	isOwn      bool      // only this node has asked for it
 	sent       time.Time // zero until then
 	purgeIndex object.PurgeIndex
 }
@@ -79,7 +80,7 @@ func (l *Cache) enterQuery(
 	ctx, cancel := context.WithCancel(ctx)
 	next := &queryFetch{
 		cache: l, query: *q, bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f,
-		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache,
+		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache, isOwn: need.isOwn,
 	}
 	if !l.Tasks.Start(next.resolve) { // resolve needs mu before it sends the query
 		span.End(flight.ErrClosed)
@@ -110,6 +111,7 @@ func (f *queryFetch) join(need queryNeed) bool {
 	}
 	f.clients++
 	f.mayCache = f.mayCache || need.cache
+	f.isOwn = f.isOwn && need.isOwn
 	return true
 }
 
@@ -253,6 +255,9 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
 	list := &object.Listing{Bucket: key.Bucket, Place: key.Place, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}
+	f.cache.mu.Lock()
+	list.IsOwn = f.isOwn
+	f.cache.mu.Unlock()
 	list.Page = object.PageIDOf(&f.query, d.Document)
 	if f.bucket.Writes.IsExclusive {
 		list.Scope = scopeOf(&f.query, d.Document)
