@@ -82,7 +82,7 @@ func (c *Cluster) checkVotes(s *section, name string) {
 	switch {
 	case c.RecoverAfter == 0:
 	case c.Expect == 1:
-		s.fail("recover_after", "needs an expect above half of the nodes that may vote: "+
+		s.fail("recover_after", "needs an expect above half of the nodes that may vote, or more in a large cluster: "+
 			"with 1, each node that is cut off would found a council")
 	case c.RecoverAfter < 2*c.Lease:
 		s.fail("recover_after", "want at least twice the lease, so that all leases of the lost council have ended")

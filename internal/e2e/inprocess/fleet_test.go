@@ -30,6 +30,37 @@ func TestTooFewNodesMayVote(t *testing.T) {
 	}
 }
 
+// Of four nodes that may vote, three do. Two of them keep the council, and the other two are enough for expect: 2.
+func TestHealthWarnsIfRecoveryCanLeaveTwoCouncils(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for name, k := range map[string]struct {
+		change func(*config.Config)
+		warns  bool
+	}{
+		"too low an expect":     {func(*config.Config) {}, true},
+		"a safe expect":         {func(cfg *config.Config) { cfg.Cluster.Expect = 3 }, false},
+		"no recovery":           {func(cfg *config.Config) { cfg.Cluster.RecoverAfter = 0 }, false},
+		"no exclusive bucket":   {func(cfg *config.Config) { cfg.Buckets[0].Profile = "" }, false},
+		"one node may not vote": {func(cfg *config.Config) { cfg.Cluster.Voter = cfg.Node.Name != nodeName(3) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 4, func(cfg *config.Config, o *run.Options) {
+				longLeases(cfg, o)
+				cfg.Cluster.Expect, cfg.Cluster.RecoverAfter = 2, time.Hour
+				cfg.Buckets[0].Writes, cfg.Buckets[0].Profile = true, "exclusive"
+				k.change(cfg)
+			})
+			for i := range 4 {
+				reasons := c.reasons(i)
+				if got := reports(reasons, "a partition that outlasts cluster.recover_after", "cluster.expect to 3"); got != k.warns {
+					t.Errorf("node %d: got the reasons %q, want a warning: %v", i, reasons, k.warns)
+				}
+			}
+		})
+	}
+}
+
 // The configured founder is among the lost nodes.
 func TestNodesReplaceTheirLostCouncil(t *testing.T) {
 	testkit.Slow(t)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"rookery/cluster"
+	"rookery/internal/config"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/purge/council"
 )
@@ -52,16 +53,7 @@ func (c *Council) NoLeaseReason() string {
 // votingFaults says if cluster.voter leaves the council, or its recovery, fewer nodes than it needs and would have.
 func (c *Council) votingFaults() []string {
 	const safeVoters = 3
-	all, _ := c.Mesh.Members().All()
-	live, mayVote := 0, 0
-	for _, m := range all {
-		if m.State == cluster.Failed {
-			continue
-		}
-		if live++; !m.NoVote {
-			mayVote++
-		}
-	}
+	live, mayVote := c.countNodes()
 	needed := safeVoters
 	if c.Recovers {
 		needed = max(needed, c.Expect)
@@ -70,6 +62,46 @@ func (c *Council) votingFaults() []string {
 		return []string{tooFewVoters.text(mayVote, live, needed)}
 	}
 	return nil
+}
+
+// countNodes returns how many nodes have not failed, and how many of those may vote.
+func (c *Council) countNodes() (live, mayVote int) {
+	all, _ := c.Mesh.Members().All()
+	for _, m := range all {
+		if m.State == cluster.Failed {
+			continue
+		}
+		if live++; !m.NoVote {
+			mayVote++
+		}
+	}
+	return live, mayVote
+}
+
+// recoveryFaults says if a partition can give an exclusive bucket two councils, which would both take writes.
+func (c *Council) recoveryFaults(buckets []config.Bucket) []string {
+	_, mayVote := c.countNodes()
+	if !c.Recovers || c.Expect >= safeExpect(mayVote) {
+		return nil
+	}
+	var exclusive []string
+	for i := range buckets {
+		if buckets[i].WritePolicy().IsExclusive {
+			exclusive = append(exclusive, buckets[i].Name)
+		}
+	}
+	if len(exclusive) == 0 {
+		return nil
+	}
+	return []string{recoveryMaySplit.text(strings.Join(exclusive, ", "), safeExpect(mayVote))}
+}
+
+// safeExpect returns the lowest cluster.expect that the nodes outside a quorum of voters cannot reach. It takes the
+// one, three or five voters that a settled council has, so that the warning does not flicker while a vote moves.
+func safeExpect(mayVote int) int {
+	const quorumOfFive = 3
+	quorum := min((mayVote+1)/2, quorumOfFive)
+	return mayVote - quorum + 1
 }
 
 // nodesInCouncils returns the other nodes that belong to a council, also failed ones.

@@ -202,6 +202,8 @@ func (h *Health) clusterFaults() (all []string) {
 	if stage, _ := h.Progress(); stage == Joined {
 		all = append(all, h.leaseFaults()...)
 		all = append(all, h.Council.votingFaults()...)
+		cfg, _ := h.Current()
+		all = append(all, h.Council.recoveryFaults(cfg.Buckets)...)
 	}
 	if slow := h.SlowNodes(); len(slow) > 0 {
 		all = append(all, slowNodes.text(strings.Join(slow, ", ")))

@@ -31,6 +31,7 @@ const (
 	otherCouncil
 	purgesWait
 	tooFewVoters
+	recoveryMaySplit
 	writesRefused
 	writesStalled
 	withdrawn
@@ -128,6 +129,11 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	tooFewVoters: {
 		"too few nodes may vote in the council: %d of %d",
 		"run at least %d nodes without `cluster.voter: false`, so that the council survives a failure",
+	},
+	recoveryMaySplit: {
+		"a partition that outlasts cluster.recover_after can leave two councils, " +
+			"and then each side misses the other's writes to the exclusive buckets %s",
+		"raise cluster.expect to %d, let fewer nodes vote with `cluster.voter: false`, or remove cluster.recover_after",
 	},
 	writesRefused: {
 		"writes are refused with 503, because this node has no lease",
