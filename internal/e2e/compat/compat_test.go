@@ -41,6 +41,9 @@ func TestCompat(t *testing.T) {
 			if r.format >= 5 {
 				t.Run("exclusive", l.exclusive)
 			}
+			if r.Number == release060.Number { // the last release whose own lists renew objects
+				t.Run("own lists", l.ownLists)
+			}
 			if r.Number != release010.Number { // 0.2.0 has moved its packages
 				t.Run("api", l.api)
 			}

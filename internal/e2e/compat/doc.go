@@ -29,5 +29,7 @@
 //   - hops, from 0.4.0 on: nodes of both builds read large objects from each other, sealed, in clear and unchecked.
 //   - shared sessions and shared mirror, from 0.4.0 on: each build accepts the sessions of the other, and both serve
 //     and purge one mirror.
+//   - own lists, for 0.6.0 only: a list that a node sends for itself ends replaced versions on both builds, and renews
+//     nothing on the other one.
 //   - api, from 0.2.0 on: apidiff on the public packages. docs/dev/testing.md says which changes pass.
 package compat

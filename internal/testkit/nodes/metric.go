@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Metric returns the sum of a metric's series on a node; 0 if there are none.
+// Metric returns the sum of a metric's series on a node; 0 if there are none. A name with labels selects one series.
 func (n *Process) Metric(ctx context.Context, name string) (sum float64, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", nil)
 	if err != nil {
@@ -24,7 +24,7 @@ func (n *Process) Metric(ctx context.Context, name string) (sum float64, err err
 	lines := bufio.NewScanner(response.Body)
 	for lines.Scan() {
 		series, value, ok := strings.Cut(lines.Text(), " ")
-		if family, _, _ := strings.Cut(series, "{"); !ok || family != name {
+		if family, _, _ := strings.Cut(series, "{"); !ok || (family != name && series != name) {
 			continue
 		}
 		v, err := strconv.ParseFloat(value, 64)
