@@ -11,6 +11,7 @@ import (
 	"rookery/admin"
 	"rookery/gateway"
 	"rookery/internal/config"
+	"rookery/internal/config/reliance"
 	"rookery/internal/cost/savings"
 	"rookery/internal/object"
 	"rookery/internal/origin"
@@ -66,7 +67,7 @@ func (c *current) servesWithoutLease(bucket string) bool {
 // reliesOnPurges reports whether a reader of an object could miss its write until that is purged.
 func (c *current) reliesOnPurges(key object.Key) bool {
 	b := c.config().Bucket(key.Bucket)
-	return b == nil || b.ReliesOnPurges(key.Name)
+	return b == nil || reliance.OfName(b, key.Name)
 }
 
 // twins returns an object under its names in all buckets that show it.

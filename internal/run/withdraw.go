@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/config"
+	"rookery/internal/config/reliance"
 	"rookery/internal/purge"
 	"rookery/internal/run/withdrawal"
 	"rookery/internal/writes"
@@ -26,7 +27,7 @@ func (r *refusals) forLease() bool {
 	cfg, w := r.live.config(), r.writer.Load()
 	isFull := w != nil && w.IsFull()
 	for i := range cfg.Buckets {
-		if b := &cfg.Buckets[i]; b.Writes && (isFull || cfg.WritesNeedLease(b)) {
+		if b := &cfg.Buckets[i]; b.Writes && (isFull || reliance.OfAnyName(cfg, b.Name)) {
 			return true
 		}
 	}

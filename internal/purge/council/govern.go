@@ -33,7 +33,7 @@ func (s *replica) govern() {
 // governOnce makes the next change of members, if one is due. It reports whether to
 // look for another one soon.
 func (s *replica) governOnce(f *leadership) (again bool) {
-	if !f.open.Load() && s.proposeFirstTick(s.ctx, f).err != nil {
+	if !f.open.Load() && s.proposeTick(s.ctx, f, raft.Log{Data: encodeTick(s.o.Lease)}).err != nil {
 		return false
 	}
 	s.mergeMarks()

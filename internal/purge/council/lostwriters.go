@@ -59,49 +59,58 @@ type tickTerms struct {
 	horizon uint64 // holds for all members
 }
 
-// coverWriters commits the merged marks that must precede the next tick for leases. Only the goroutine of the ticks may
-// call it, after it has taken their requests.
-func (s *replica) coverWriters(ctx context.Context, f *leadership) (tickTerms, error) {
-	applied := s.o.State.Note().Applied // first, so that all further claims have a higher index
-	claims, now := s.machine.facts().claims(), s.o.Now()
-	isNew := now.Sub(f.began) < s.o.Lease/2 // after a time without a leader, all members first ask for leases again
+// cover is what a leader needs to cover the writes of its members. Only the goroutine of the ticks may use it, after it
+// has taken their requests.
+type cover struct {
+	*leadership
+	o         *Options
+	machine   *machine
+	tickTimes *tickTimes
+	apply     applyFunc
+}
+
+// commit commits the merged marks that must precede the next tick for leases.
+func (c cover) commit(ctx context.Context) (tickTerms, error) {
+	applied := c.o.State.Note().Applied // first, so that all further claims have a higher index
+	claims, now := c.machine.facts().claims(), c.o.Now()
+	isNew := now.Sub(c.began) < c.o.Lease/2 // after a time without a leader, all members first ask for leases again
 	if !isNew {
-		if err := s.coverLostWriters(ctx, f, claims); err != nil {
+		if err := c.lostWriters(ctx, claims); err != nil {
 			return tickTerms{}, err
 		}
 	}
 	horizon := applied
 	var overdue []string
 	for claim := range claims {
-		if f.writers.lost[claim] != nil { // it has had no lease since its mark, and its next lease has a later tick
-			f.writers.raiseHorizon(claim.member, applied)
+		if c.writers.lost[claim] != nil { // it has had no lease since its mark, and its next lease has a later tick
+			c.writers.raiseHorizon(claim.member, applied)
 			continue
 		}
-		own := f.writers.raiseHorizon(claim.member, s.machine.commonHorizon())
+		own := c.writers.raiseHorizon(claim.member, c.machine.commonHorizon())
 		horizon = min(horizon, own)
-		if !s.tickTimes.waitsUntil(own, now.Add(s.o.Lease)) {
+		if !c.tickTimes.waitsUntil(own, now.Add(c.o.Lease)) {
 			overdue = append(overdue, claim.bucket)
 		}
 	}
 	if len(overdue) == 0 {
-		return tickTerms{s.o.Lease, horizon}, nil
+		return tickTerms{c.o.Lease, horizon}, nil
 	}
-	if isNew && !f.writers.isUrgent.Load() { // a short delay usually spares the marks
+	if isNew && !c.writers.isUrgent.Load() { // a short delay usually spares the marks
 		return tickTerms{}, errAwaitsHorizons
 	}
-	s.o.Log.Warn("a node may have writes that are not purged: S3 confirms the cached responses once", "buckets", overdue)
-	_, err := proposeEdits(ctx, s.apply, overdue, nil)
-	return tickTerms{min(s.o.Lease, shortestWait), horizon}, err // S3 may still do a write after these marks
+	c.o.Log.Warn("a node may have writes that are not purged: S3 confirms the cached responses once", "buckets", overdue)
+	_, err := proposeEdits(ctx, c.apply, overdue, nil)
+	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err // S3 may still do a write after these marks
 }
 
-// coverLostWriters stands in for the purges of members that have lost their lease while they were writing. Only their
+// lostWriters stands in for the purges of members that have lost their lease while they were writing. Only their
 // own disks have the names, so each claimed bucket gets a merged mark: at once, and at the times of LateWrites. Then
 // the claim is dropped. A member that has a lease again purges the names itself.
-func (s *replica) coverLostWriters(ctx context.Context, f *leadership, claims register) error {
-	now := s.o.Now()
-	_, largest := s.machine.leases()
-	lost := f.lostClaims(claims, now, largest)
-	f.writers.lost = lost
+func (c cover) lostWriters(ctx context.Context, claims register) error {
+	now := c.o.Now()
+	_, largest := c.machine.leases()
+	lost := c.lostClaims(claims, now, largest)
+	c.writers.lost = lost
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(lost)), func(claim fact) bool { return !lost[claim].isDue(now) })
 	var buckets []string
 	var ended []edit
@@ -111,11 +120,11 @@ func (s *replica) coverLostWriters(ctx context.Context, f *leadership, claims re
 			ended = append(ended, edit{claim, lost[claim].number})
 		}
 	}
-	if _, err := proposeEdits(ctx, s.apply, buckets, encodeEdits(ended...)); err != nil {
+	if _, err := proposeEdits(ctx, c.apply, buckets, encodeEdits(ended...)); err != nil {
 		return fmt.Errorf("cover the writes of a lost node: %w", err)
 	}
 	for _, claim := range due {
-		s.o.Log.Warn("a node has lost its lease during writes: S3 confirms the bucket's cached responses once",
+		c.o.Log.Warn("a node has lost its lease during writes: S3 confirms the bucket's cached responses once",
 			"member", nameOf(claim.member), "bucket", claim.bucket)
 		lost[claim].merges++
 	}

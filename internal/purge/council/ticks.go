@@ -82,11 +82,13 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 		return tick{err: errNotLeader}
 	}
 	if !f.open.Load() { // the claims and the longest lease are certain only afterwards
-		if first := s.proposeFirstTick(ctx, f); first.err != nil || len(s.machine.facts().claims()) == 0 {
+		first := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
+		if first.err != nil || len(s.machine.facts().claims()) == 0 {
 			return first
 		}
 	}
-	terms, err := s.coverWriters(ctx, f)
+	writes := cover{leadership: f, o: s.o, machine: s.machine, tickTimes: &s.tickTimes, apply: s.apply}
+	terms, err := writes.commit(ctx)
 	if err != nil {
 		return tick{err: err}
 	}
@@ -98,22 +100,14 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	return s.proposeTick(ctx, f, entry)
 }
 
-// proposeFirstTick opens a leadership.
-func (s *replica) proposeFirstTick(ctx context.Context, f *leadership) tick {
-	got := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
-	if got.err == nil {
-		f.open.Store(true)
-	}
-	return got
-}
-
-// proposeTick proposes a tick and waits until it is applied on this node.
+// proposeTick proposes a tick and waits until it is applied on this node, which opens the leadership.
 func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log) tick {
 	before := s.o.Now()
 	number, response, err := s.apply(ctx, entry)
 	if err != nil {
 		return tick{err: err}
 	}
+	f.open.Store(true)
 	s.counts.ticks.Inc()
 	applied := response.(appliedTick)
 	s.tickTimes.record(number, applied.lease, before)

@@ -31,7 +31,7 @@ func (r Register) PurgeWritten(
 	// The order matters: the purge holds back the horizon before the wait begins, and a node with a lease has applied
 	// any drop of its claims.
 	remove := c.uncommitted.add()
-	canCover := c.o.State.Leased(c.o.Now()) && s.hasClaims(buckets) && c.leadersObeyHorizons(s)
+	canCover := c.o.State.Leased(c.o.Now()) && s.machine.facts().hasClaims(s.id, buckets) && c.leadersObeyHorizons(s)
 	_, largest := s.machine.leases()
 	began, covering := c.o.Now(), margin(writerWait(largest))
 	if canCover {
@@ -46,13 +46,7 @@ func (r Register) PurgeWritten(
 	if !slices.ContainsFunc(reports, func(r *Report) bool { return !r.Complete }) {
 		return reports, true, nil
 	}
-	return reports, canCover && s.pauseUntil(ctx, began.Add(covering)) == nil && c.leadersObeyHorizons(s), nil
-}
-
-// hasClaims reports whether this node has a claim on each of the buckets.
-func (s *replica) hasClaims(buckets []string) bool {
-	facts := s.machine.facts()
-	return !slices.ContainsFunc(buckets, func(bucket string) bool { return facts[fact{member: s.id, bucket: bucket}] == 0 })
+	return reports, canCover && c.pauseUntil(ctx, began.Add(covering)) == nil && c.leadersObeyHorizons(s), nil
 }
 
 // leadersObeyHorizons reports whether every node that may grant leases obeys this node's horizon, as far as gossip
@@ -73,14 +67,14 @@ func (c *Council) leadersObeyHorizons(s *replica) bool {
 	})
 }
 
-// pauseUntil waits until a time of this node's clock. It fails if ctx ends or the replica closes before.
-func (s *replica) pauseUntil(ctx context.Context, end time.Time) error {
+// pauseUntil waits until a time of this node's clock. It fails if ctx ends or the Council closes before.
+func (c *Council) pauseUntil(ctx context.Context, end time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := context.AfterFunc(s.ctx, cancel)
+	stop := context.AfterFunc(c.closing, cancel)
 	defer stop()
-	for s.o.Now().Before(end) {
-		if err := pause.For(ctx, max(end.Sub(s.o.Now()), time.Millisecond)); err != nil {
+	for c.o.Now().Before(end) {
+		if err := pause.For(ctx, max(end.Sub(c.o.Now()), time.Millisecond)); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,18 @@
-package config
+package reliance
 
-import "testing"
+import (
+	"testing"
+
+	"rookery/internal/config"
+	"rookery/internal/testkit"
+)
+
+func parse(t *testing.T, buckets string) *config.Config {
+	t.Helper()
+	cfg, _, err := config.Parse("test.yaml", []byte("node: {name: n}\nbuckets:\n"+buckets), func(string) (string, bool) { return "", false })
+	testkit.Must(t, err)
+	return cfg
+}
 
 func TestWhichReadersRelyOnPurges(t *testing.T) {
 	const noWindows = "{fresh: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}"
@@ -28,16 +40,16 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 		{cache: "profile: strict, freshness: {ignore_lifetimes: false}", relies: true}, // S3 may send max-age
 		{cache: "freshness: {no_store: true}", relies: true},                           // 404s are cached
 	} {
-		cfg := withCache(t, "", c.cache)
+		cfg := parse(t, "- {name: b, s3: {bucket: b}, cache: {"+c.cache+"}}")
 		b := &cfg.Buckets[0]
-		if got, anyGot := b.ReliesOnPurges(c.name), cfg.WritesNeedLease(b); got != c.relies || anyGot != (c.relies || c.anyRelies) {
+		if got, anyGot := OfName(b, c.name), OfAnyName(cfg, "b"); got != c.relies || anyGot != (c.relies || c.anyRelies) {
 			t.Errorf("%+v: got %t for the name, and %t for any name", c, got, anyGot)
 		}
 	}
 }
 
 func TestWritesNeedALeaseForEveryEntryThatShowsTheObjects(t *testing.T) {
-	const strict = "node: {name: n}\nbuckets:\n- {name: b, s3: {bucket: b, prefix: in/}, cache: {profile: strict}}\n"
+	const strict = "- {name: b, s3: {bucket: b, prefix: in/}, cache: {profile: strict}}\n"
 	for other, want := range map[string]bool{
 		"{name: c, s3: {bucket: b}}":                           true,
 		"{name: c, s3: {bucket: b, prefix: in/deep/}}":         true,
@@ -45,7 +57,7 @@ func TestWritesNeedALeaseForEveryEntryThatShowsTheObjects(t *testing.T) {
 		"{name: c, s3: {bucket: c}}":                           false,
 		"{name: c, s3: {bucket: b}, cache: {profile: strict}}": false,
 	} {
-		if cfg := mustParse(t, strict+"- "+other, environment()); cfg.WritesNeedLease(&cfg.Buckets[0]) != want {
+		if OfAnyName(parse(t, strict+"- "+other), "b") != want {
 			t.Errorf("beside %s: got %t, want %t", other, !want, want)
 		}
 	}
