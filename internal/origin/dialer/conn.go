@@ -28,6 +28,7 @@ type Conn struct {
 	opened    time.Time
 	lifetime  time.Duration
 	hasFailed atomic.Bool
+	writes    openWrites
 }
 
 func (d *Dialer) newConn(conn net.Conn, address string, family []string) *Conn {

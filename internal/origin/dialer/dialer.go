@@ -1,9 +1,9 @@
 // Package dialer spreads TCP connections over all addresses of a host, and avoids those that have just failed.
 //
 // A net.Dialer tries addresses in the resolver's order, so all its connections go to one server. This package owns the
-// choice of the address, and decides when a connection is retired. It keeps no connections, and uses former DNS
-// results only while the name server fails. It leaves the check of each address to the Control function of the
-// net.Dialer.
+// choice of the address, and decides when a connection is retired and whether its close discards unsent bytes. It keeps
+// no connections, and uses former DNS results only while the name server fails. It leaves the check of each address to
+// the Control function of the net.Dialer.
 package dialer
 
 import (

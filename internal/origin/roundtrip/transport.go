@@ -9,13 +9,14 @@ import (
 )
 
 // Transport is an http.Transport that records the results of its requests with the dialer, and drops retired
-// connections. It never closes a connection under a request with a body, so it adds no reason to repeat a write. It is
-// safe for concurrent use.
+// connections. It never closes a connection under a request with a body, so it adds no reason to repeat a write. When
+// a write is given up, the kernel sends no more of it (dialer.Conn.BeginWrite). It is safe for concurrent use.
 type Transport struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	var exchange dialer.Exchange
+	var writing *dialer.Conn // the connection of a write
 	ctx := r.Context()
 	r = r.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { // net/http calls it again when it repeats the request
@@ -25,12 +26,19 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		GotConn: func(got httptrace.GotConnInfo) {
 			conn := dialer.ConnOf(got.Conn)
 			exchange = conn.Begin(got.Reused)
+			if !isRead(r) {
+				writing = conn
+				writing.BeginWrite()
+			}
 			if conn.IsRetired() {
 				retire(got, r)
 			}
 		},
 	}))
 	res, err := t.Transport.RoundTrip(r)
+	if err == nil && res.StatusCode < http.StatusInternalServerError { // a 5xx may precede the rest of the write
+		writing.FinishWrite()
+	}
 	switch {
 	case err != nil && isRead(r): // a write also ends when its client fails
 		exchange.Aborted(ctx)

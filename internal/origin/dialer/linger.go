@@ -1,0 +1,34 @@
+package dialer
+
+import "sync"
+
+// openWrites counts the writes on a connection that S3 has neither done nor refused.
+type openWrites struct {
+	mu    sync.Mutex
+	count int // may be 2, since net/http reuses a connection before the former request has returned
+}
+
+// BeginWrite sets the socket's linger time to zero (socket(7), SO_LINGER). Call it before the first byte of a request
+// that changes something.
+//
+// After an ordinary close the kernel goes on sending for minutes, so a write that the node has given up could replace
+// a newer one when the network returns. With a linger time of zero, a close discards the unsent bytes and resets the
+// connection. The option is set in advance because the kernel also closes the sockets of a process that has crashed.
+func (c *Conn) BeginWrite() { c.countWrites(1) }
+
+// FinishWrite records that S3 has done or refused a write. After the last one the connection ends in the ordinary way
+// again. It must not be called for a write with an unknown result.
+func (c *Conn) FinishWrite() { c.countWrites(-1) }
+
+func (c *Conn) countWrites(change int) {
+	if c == nil {
+		return
+	}
+	c.writes.mu.Lock()
+	defer c.writes.mu.Unlock()
+	seconds := -1 // the kernel's default
+	if c.writes.count += change; c.writes.count > 0 {
+		seconds = 0
+	}
+	_ = c.SetLinger(seconds) // fails only on a closed connection
+}
