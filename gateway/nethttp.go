@@ -154,6 +154,7 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	}
 	// net/http decides with the header whether it closes the connection, so the body must have ended before.
 	isRead := r.ContentLength == 0 || body != nil && body.isRead.Load()
+	x.KeepAlive = x.KeepAlive && isRead // a client that waits for "100 Continue" will never send the rest
 	c.respond(w, r, x, early)
 	if r.Close && !isRead {
 		delayClose(w)

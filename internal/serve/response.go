@@ -18,7 +18,8 @@ type Response struct {
 	ExtraHeader []object.Field
 	// Private says that the response is for this client only, which shared caches cannot tell from the request.
 	Private bool
-	// KeepAlive says that the body of the request was read to its end, so the connection may be used again.
+	// KeepAlive says that a handler has accepted the request with its body. The connection is then used again, even
+	// after an error, unless a part of the body stays unread.
 	KeepAlive bool
 
 	body      io.ReadCloser // nil for HEAD, 304 and errors

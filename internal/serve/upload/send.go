@@ -28,6 +28,7 @@ var purgePending = &s3api.Error{
 // Send sends a request to S3, and responds with S3's response. A client that leaves after S3 has the whole request
 // does not end the request, since S3 may have done what it says.
 func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) error {
+	x.KeepAlive = x.Request.BodyBytes >= 0
 	x.CORS.BeforeWrite(x, w)
 	if x.Early != nil && mayTakeMinutes(&x.Request, w) {
 		w.Working = func(header []object.Field) {
@@ -46,7 +47,6 @@ func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) e
 		return writeFailed(x, w, err)
 	}
 	x.Event.Forwarded, x.Event.Received = true, max(0, w.Length)
-	x.KeepAlive = x.Request.BodyBytes >= 0
 	text, fields := ownDocument(x, string(written.Document)), fieldsOfWrite(written.Header)
 	if written.Status != http.StatusNoContent && written.Status != http.StatusNotModified {
 		fields = append(fields, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(text))})
@@ -87,7 +87,6 @@ func beginEarly(x *serve.Exchange, header []object.Field) {
 	if x.Early.HasBegun() {
 		return
 	}
-	x.KeepAlive = x.Request.BodyBytes >= 0
 	x.CORS.AfterWrite(x, header)
 	fields := slices.DeleteFunc(fieldsOfWrite(header), func(f object.Field) bool { return f.Name == "Content-Type" })
 	x.BeginEarly(append(fields,
