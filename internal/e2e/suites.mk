@@ -48,13 +48,13 @@ test-data-tools: suite = ./internal/e2e/datatools
 test-data-tools: flags = -parallel 3
 
 SUITES += test-apps
-test-apps: build ## Test restic, duplicity, pgBackRest, barman, Litestream, docker-registry, s3fs, rclone and LanceDB behind nginx (step_apps in .ci/run has the packages)
+test-apps: build ## Test restic, duplicity, pgBackRest, barman, Litestream, docker-registry, s3fs, rclone and LanceDB behind nginx, and restic and deltalake behind HAProxy under faults (step_apps in .ci/run has the packages)
 test-apps: tools = minio
 test-apps: setup = .ci/apps && .tools/apps/bin/ruff check --no-cache $(suite)/testdata && \
 	.tools/apps/bin/ruff format --no-cache --diff $(suite)/testdata
 test-apps: env = ROOKERY_APPS=$(PROGRAM) ROOKERY_APPS_TOOLS=$(TOOLS)
 test-apps: flags = -parallel 3
-test-apps: limit = 15m
+test-apps: limit = 20m
 
 SUITES += test-straight
 test-straight: build ## Test s5cmd, rclone, aws-cli and boto3 straight at MinIO and through three nodes, also with TLS and delays

@@ -47,7 +47,7 @@ func TestApplications(t *testing.T) {
 	for _, app := range applications {
 		buckets = append(buckets, app.bucket)
 	}
-	w := newWorld(t, buckets)
+	w := newWorld(t, buckets, startNginx)
 	t.Run("nginx", func(t *testing.T) {
 		checkNginx(t, w)
 		checkSlashes(t, w)

@@ -16,6 +16,12 @@
 // of the read straight at MinIO. Requests for restic's locks count on neither side. No node may report a change that
 // bypassed the cluster.
 //
+// Further tests put the same nodes behind deploy/compose/haproxy.cfg, in which only addresses are changed. They run
+// restic and a counter in deltalake. When the proxy in front of MinIO has the whole of a chosen write, it strikes the
+// node that has sent it and then passes the write on, or it responds with SlowDown. restic must lose no snapshot, and
+// the counter must equal the updates that succeeded, unless the cluster could not report the result of a commit.
+// Cutting a node off needs root.
+//
 // PostgreSQL refuses to run as root, so root runs it and its backup programs as the user nobody. The mounts are skipped
 // without access to /dev/fuse. conda-forge's LanceDB is older than S3's conditional writes, so each of its racing
 // writers has a table of its own. ClickHouse is missing, because neither Debian nor conda-forge has a build with S3.

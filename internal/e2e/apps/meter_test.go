@@ -22,12 +22,18 @@ type request struct {
 	method, target string
 	name           string // the object's key, or the list's prefix
 	price          float64
+	sender         string // the address from which it came
 }
 
 // deletes reports whether the request is a DeleteObject or a DeleteObjects.
 func (r request) deletes() bool {
 	return r.method == http.MethodDelete && !strings.Contains(r.target, "uploadId=") ||
 		r.method == http.MethodPost && strings.Contains(r.target, "?delete")
+}
+
+// stores reports whether the request is a PUT below a prefix.
+func (r request) stores(prefix string) bool {
+	return r.method == http.MethodPut && strings.HasPrefix(r.name, prefix)
 }
 
 // bill is the requests for one bucket.
@@ -55,11 +61,14 @@ func (b bill) lines() string {
 	return text.String()
 }
 
+// interceptor gets a request when the whole of it has arrived, and responds itself or calls pass. With pass, MinIO gets
+// the request even if its sender has gone, and MinIO's response has been sent when pass returns.
+type interceptor func(q request, w http.ResponseWriter, pass func())
+
 // meter is a proxy in front of MinIO that records each request before it passes it on.
 type meter struct {
-	proxy *httputil.ReverseProxy
-	// before is called when the whole of a request has arrived. MinIO then gets it even if its sender has gone.
-	before atomic.Pointer[func(request)]
+	proxy       *httputil.ReverseProxy
+	interceptor atomic.Pointer[interceptor]
 
 	mu    sync.Mutex
 	bills map[string]bill // by bucket
@@ -77,7 +86,7 @@ func newMeter(t *testing.T, minio string) *meter {
 
 func (m *meter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	seen := request{method: r.Method, target: r.URL.RequestURI(), name: key, price: 1}
+	seen := request{method: r.Method, target: r.URL.RequestURI(), name: key, price: 1, sender: r.RemoteAddr}
 	switch {
 	case r.Method == http.MethodDelete:
 		seen.price = 0
@@ -89,21 +98,29 @@ func (m *meter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	m.bills[bucket] = append(m.bills[bucket], seen)
 	m.mu.Unlock()
-	if before := m.before.Load(); before != nil {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			panic(http.ErrAbortHandler)
-		}
-		ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context()))
-		defer cancel()
-		r = r.WithContext(ctx)
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		(*before)(seen)
+	intercept := m.interceptor.Load()
+	if intercept == nil {
+		// MinIO may begin its response while the proxy still reads the end of the body.
+		_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1.1 supports it
+		m.proxy.ServeHTTP(w, r)
+		return
 	}
-	// MinIO may begin its response while the proxy still reads the end of the body.
-	_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1.1 supports it
-	m.proxy.ServeHTTP(w, r)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context()))
+	defer cancel()
+	r = r.WithContext(ctx)
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	(*intercept)(seen, w, func() {
+		m.proxy.ServeHTTP(w, r)
+		_ = http.NewResponseController(w).Flush() // fails if the sender has gone
+	})
 }
+
+// intercept gives all further requests to f.
+func (m *meter) intercept(f interceptor) { m.interceptor.Store(&f) }
 
 // take returns a bucket's requests since the last call.
 func (m *meter) take(bucket string) bill {

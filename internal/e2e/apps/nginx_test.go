@@ -31,9 +31,8 @@ http {
 }`
 
 // startNginx runs the manual's blocks with other addresses and files. It adds a port without TLS.
-func (w *world) startNginx(t *testing.T, upstreams []string) {
+func startNginx(t *testing.T, w *world, upstreams []string) {
 	t.Helper()
-	w.cluster.name, w.cluster.tls, w.cluster.plain = "through the cluster", freeAddress(t), freeAddress(t)
 	blocks := replace(t, codeBlock(t, w.page, "nginx in front of uploads", "nginx"),
 		"10.0.0.1:8080", upstreams[0], "10.0.0.2:8080", upstreams[1], "10.0.0.3:8080", upstreams[2],
 		"listen 443 ssl;", "listen "+w.cluster.tls+" ssl; listen "+w.cluster.plain+";",

@@ -3,20 +3,13 @@ package apps
 import (
 	"crypto/tls"
 	"flag"
-	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"os"
-	"os/exec"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
-	"time"
 
 	"rookery/internal/testkit"
 )
@@ -27,16 +20,14 @@ var seed = flag.Uint64("seed", 1, "chooses the nodes that fail during restic's b
 // through the other nodes, and a prune follows there. Each fault strikes the write of the snapshot, and a seeded other.
 func TestResticLosesNoSnapshot(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
-	for _, fault := range []string{"cut off", "stalled", "killed"} {
+	for _, fault := range []string{cutOff, stalled, killed} {
 		for _, folder := range []string{"snapshots", []string{"locks", "data", "index"}[random.IntN(3)]} {
 			victim := random.IntN(nodeCount)
 			t.Run(fault+" at "+folder, func(t *testing.T) {
 				t.Parallel()
-				if fault == "cut off" && os.Getuid() != 0 {
-					t.Skip("nft needs root")
-				}
-				r := restic{newSite(t, newWorld(t, []string{"restic"}), application{bucket: "restic", section: "restic"})}
-				r.backUpDuring(r.faultOf(t, fault, victim), victim, folder)
+				r := restic{newSite(t, newWorld(t, []string{"restic"}, startNginx), application{bucket: "restic", section: "restic"})}
+				strike := r.faultOf(t, fault)
+				r.backUpDuring(func() { strike(victim) }, victim, folder)
 			})
 		}
 	}
@@ -47,21 +38,48 @@ func (r restic) backUpDuring(strike func(), victim int, folder string) {
 	other := int64(victim+1) % nodeCount
 	target.Store(other)
 	r.cluster.tls = r.balanceTo(r.t, &target)
-	r.addFiles("a", "a", 1)
-	r.addFiles("b", "b", 1)
-	r.run(r.restic(r.cluster, "init"), r.backup("a"), r.restic(r.cluster, "prune")) // prune caches its lists
+	r.backUpFirst()
 
 	target.Store(int64(victim))
-	r.meter.before.Store(new(func(q request) {
-		isMoment := q.method == http.MethodPut && strings.HasPrefix(q.name, "restic/"+folder+"/")
-		if isMoment && target.Swap(other) != other {
+	r.meter.intercept(func(q request, _ http.ResponseWriter, pass func()) {
+		if q.stores("restic/"+folder+"/") && target.Swap(other) != other {
 			strike()
 		}
-	}))
-	r.run(r.backup("b"), r.restic(r.cluster, "unlock", "--remove-all"), r.restic(r.cluster, "prune", "--max-unused", "0"))
+		pass()
+	})
+	r.backUpAndPrune()
 	if target.Load() != other {
 		r.t.Fatalf("the backup wrote nothing to %s, so no fault has struck", folder)
 	}
+}
+
+// TestResticBehindHAProxy leaves the choice of the node, and the time at which it gets no more requests, to HAProxy.
+func TestResticBehindHAProxy(t *testing.T) {
+	random := rand.New(rand.NewPCG(*seed, 1))
+	for _, fault := range faults {
+		for _, folder := range []string{"snapshots", []string{"locks", "data", "index"}[random.IntN(3)]} {
+			t.Run(fault+" at "+folder, func(t *testing.T) {
+				t.Parallel()
+				r := restic{newSite(t, newWorld(t, []string{"restic"}, startHAProxy), application{bucket: "restic", section: "restic"})}
+				r.backUpFirst()
+				struck := r.strikeAt(t, fault, "restic/"+folder+"/")
+				r.backUpAndPrune()
+				struck()
+			})
+		}
+	}
+}
+
+// backUpFirst creates the repository with one snapshot. Its prune makes the nodes cache the lists.
+func (r restic) backUpFirst() {
+	r.addFiles("a", "a", 1)
+	r.addFiles("b", "b", 1)
+	r.run(r.restic(r.cluster, "init"), r.backup("a"), r.restic(r.cluster, "prune"))
+}
+
+// backUpAndPrune adds a second snapshot, and checks straight at MinIO that a prune has left both complete.
+func (r restic) backUpAndPrune() {
+	r.run(r.backup("b"), r.restic(r.cluster, "unlock", "--remove-all"), r.restic(r.cluster, "prune", "--max-unused", "0"))
 	r.run(r.restic(r.direct, "check", "--read-data"))
 	if got, want := r.read(r.direct), r.folders("a", "b"); !maps.Equal(got, want) {
 		showDifferences(r.t, got, want)
@@ -82,47 +100,4 @@ func (w *world) balanceTo(t *testing.T, target *atomic.Int64) string {
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
-}
-
-// faultOf returns a function that strikes a node. Only a stall ends before the test does.
-func (w *world) faultOf(t *testing.T, fault string, victim int) func() {
-	m := w.members[victim]
-	strike := m.child.Kill
-	switch fault {
-	case "stalled":
-		strike = func() error {
-			time.AfterFunc(10*time.Second, func() { m.child.Signal(syscall.SIGCONT) }) // two leases
-			return m.child.Signal(syscall.SIGSTOP)
-		}
-	case "cut off":
-		table := fmt.Sprint("rookery_apps_", m.child.Cmd.Process.Pid)
-		t.Cleanup(func() { exec.Command("nft", "delete", "table", "ip", table).Run() })
-		strike = func() error {
-			nft := exec.Command("nft", "-f", "-")
-			nft.Stdin = strings.NewReader(w.rulesToCutOff(table, victim))
-			_, err := output(nft)
-			return err
-		}
-	}
-	return func() {
-		if err := strike(); err != nil {
-			t.Errorf("the fault %q: %v", fault, err)
-		}
-	}
-}
-
-// rulesToCutOff drop the packets between a node and its peers, on loopback and at their ports alone.
-func (w *world) rulesToCutOff(table string, victim int) string {
-	var rules strings.Builder
-	for i, m := range w.members {
-		sender := fmt.Sprint("meta skgid ", firstGroup+victim)
-		if i == victim {
-			sender = ""
-		}
-		for _, address := range []string{m.gossip, m.peer} {
-			_, port, _ := net.SplitHostPort(address)
-			fmt.Fprintf(&rules, "oif lo %s meta l4proto {tcp, udp} th dport %s drop\n", sender, port)
-		}
-	}
-	return fmt.Sprintf("table ip %s {\nchain out {\ntype filter hook output priority 0;\n%s}\n}\n", table, &rules)
 }

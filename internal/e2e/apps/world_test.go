@@ -43,12 +43,12 @@ type endpoint struct {
 	access, secret string
 }
 
-// world is MinIO, the meter in front of it, three nodes, and nginx in front of them.
+// world is MinIO, the meter in front of it, three nodes, and a load balancer in front of them.
 type world struct {
 	program         string // the rookery binary
-	tools           string // the directory of MinIO and of the conda environment
+	tools           string // the directory of MinIO and of the conda environments
 	page            manual.Text
-	certificate     certtest.Files // of nginx and the meter
+	certificate     certtest.Files // of the load balancer and the meter
 	https           *http.Client   // trusts the certificate
 	meter           *meter
 	cluster, direct endpoint
@@ -62,8 +62,11 @@ type member struct {
 	gossip, peer string
 }
 
+// balancer starts a load balancer in front of the nodes' addresses. It listens on both addresses of w.cluster.
+type balancer func(t *testing.T, w *world, upstreams []string)
+
 // newWorld starts the processes, which end with the test.
-func newWorld(t *testing.T, buckets []string) *world {
+func newWorld(t *testing.T, buckets []string, start balancer) *world {
 	t.Helper()
 	w := &world{program: os.Getenv("ROOKERY_APPS"), tools: os.Getenv("ROOKERY_APPS_TOOLS")}
 	if w.program == "" || w.tools == "" {
@@ -76,7 +79,8 @@ func newWorld(t *testing.T, buckets []string) *world {
 	w.https = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: w.certificate.Pool(t)}}}
 	t.Cleanup(w.https.CloseIdleConnections)
 	w.startMinIO(t, buckets)
-	w.startNginx(t, w.startNodes(t, buckets))
+	w.cluster = endpoint{name: "through the cluster", tls: freeAddress(t), plain: freeAddress(t)}
+	start(t, w, w.startNodes(t, buckets))
 	return w
 }
 
