@@ -42,8 +42,8 @@ type Write struct {
 	// Working is called with the header of S3's 200 whenever S3 sends blanks in place of its document. It is called on
 	// the goroutine that sends the write, and must not block. It is nil unless S3 must answer with a document.
 	Working func(header []Field)
-	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node lacks a lease that
-	// the write needs. Both may be nil, and must be safe for concurrent use.
+	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node lacks a lease
+	// that the write needs. Both may be nil, and must be safe for concurrent use.
 	ClientLeft, LeaseLost func() bool
 	// IsProxied says that the request came through a proxy, which can hide that the client has left.
 	IsProxied bool
@@ -107,6 +107,7 @@ type Written struct {
 	// Listing is set if the document answers a GET of a bucket that its client has signed for S3. Its
 	// origin ID is not set.
 	Listing *Listing
-	// Pending says that the purge is not complete. Except in exclusive buckets, other nodes may serve the former content.
+	// Pending says that the purge is not complete. Except in exclusive buckets, other nodes may serve the former
+	// content.
 	Pending bool
 }

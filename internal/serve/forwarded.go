@@ -52,7 +52,8 @@ var proxyFields = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-P
 // MayBeProxied reports whether the request came from a trusted proxy, or has a header of any proxy. A client can forge
 // those, so the result must grant nothing.
 func (r *Request) MayBeProxied() bool {
-	return r.fromProxy || slices.ContainsFunc(proxyFields, func(name string) bool { return len(r.Header.Values(name)) > 0 })
+	has := func(name string) bool { return len(r.Header.Values(name)) > 0 }
+	return r.fromProxy || slices.ContainsFunc(proxyFields, has)
 }
 
 // readHost replaces the request's host with the one that a trusted proxy names. It is used both for

@@ -47,8 +47,8 @@ func (j *journal) finish(id string) {
 	j.finished = append(j.finished, []byte(id))
 }
 
-// flush deletes the finished entries. After a stall it syncs in any case, because a node that has left its load balancer
-// gets no write that could show the disk's recovery.
+// flush deletes the finished entries. After a stall it syncs in any case, because a node that has left its load
+// balancer gets no write that could show the disk's recovery.
 func (j *journal) flush(ctx context.Context) {
 	if j.stalls.refusals.Load() > 0 {
 		j.finish(j.newID())

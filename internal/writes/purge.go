@@ -30,8 +30,8 @@ func (w *Writer) purgeWritten(ctx context.Context, e *entry, written *object.Wri
 	return written, nil
 }
 
-// claimsCanCover reports whether an entry's claims can stand in for its purge in the exclusive buckets. They cannot if a
-// reload has made a further bucket exclusive, or if nodes serve a bucket without a lease.
+// claimsCanCover reports whether an entry's claims can stand in for its purge in the exclusive buckets. They cannot if
+// a reload has made a further bucket exclusive, or if nodes serve a bucket without a lease.
 func (w *Writer) claimsCanCover(e *entry, exclusive []string) bool {
 	return len(exclusive) > 0 && !slices.ContainsFunc(exclusive, func(bucket string) bool {
 		isClaimed := slices.Contains(e.claimed, bucket) || slices.Contains(e.claimed, object.Every)

@@ -22,8 +22,8 @@ type stalls struct {
 	overdue  atomic.Int64 // running syncs whose writes were refused
 }
 
-// addInTime adds an entry to the journal, and gives up after longestSync. While an earlier sync is overdue it gives up at
-// once, so that syncs do not pile up.
+// addInTime adds an entry to the journal, and gives up after longestSync. While an earlier sync is overdue it gives up
+// at once, so that syncs do not pile up.
 func (w *Writer) addInTime(e *entry) error {
 	stalls := &w.journal.stalls
 	if stalls.overdue.Load() > 0 {
@@ -67,6 +67,6 @@ func (w *Writer) spawn(do func()) bool {
 	return true
 }
 
-// HasSlowDisk reports whether the node has repeatedly refused writes because of its disk, and has not synced the journal
-// in time since.
+// HasSlowDisk reports whether the node has repeatedly refused writes because of its disk, and has not synced the
+// journal in time since.
 func (w *Writer) HasSlowDisk() bool { return w.journal.stalls.refusals.Load() >= repeatedStalls }

@@ -1,5 +1,5 @@
-// Package reliance says, by a configuration's effective settings, whether readers rely on purges to see a write. If none
-// does, a node without a lease may take the write.
+// Package reliance says, by a configuration's effective settings, whether readers rely on purges to see a write. If
+// none does, a node without a lease may take the write.
 package reliance
 
 import (
@@ -27,8 +27,8 @@ func OfAnyName(c *config.Config, bucket string) bool {
 	return false
 }
 
-// ofAllNames covers the settings that do not depend on the name. With client_cache_control, a client can ask for a stale
-// object. A write to an exclusive bucket needs the council for its claim.
+// ofAllNames covers the settings that do not depend on the name. With client_cache_control, a client can ask for a
+// stale object. A write to an exclusive bucket needs the council for its claim.
 func ofAllNames(b *config.Bucket) bool {
 	return b.Lists > 0 || b.ClientCacheControl || b.WritePolicy().IsExclusive || b.HuggingFace != nil
 }

@@ -9,7 +9,8 @@ import (
 
 func parse(t *testing.T, buckets string) *config.Config {
 	t.Helper()
-	cfg, _, err := config.Parse("test.yaml", []byte("node: {name: n}\nbuckets:\n"+buckets), func(string) (string, bool) { return "", false })
+	text := "node: {name: n}\nbuckets:\n" + buckets
+	cfg, _, err := config.Parse("test.yaml", []byte(text), func(string) (string, bool) { return "", false })
 	testkit.Must(t, err)
 	return cfg
 }

@@ -20,9 +20,9 @@ func TestWritesWithoutAQuorum(t *testing.T) {
 			a := newApplication(t, 3, "cache: {profile: "+profile+"}", shortLeases)
 			a.awaitMembers(0, 3)
 			a.download(0, a.upload(0, bucket+"/state.json", 1, 100))
-			a.close(1)
-			a.close(2)
-			testkit.Until(t, "the lease ends", func() bool { return a.metrics(0)["rookery_council_lease_seconds"] == 0 })
+			a.crash(1)
+			a.crash(2)
+			testkit.Until(t, "the lease ends", func() bool { _, lease := a.council(0); return !lease.Held })
 			for name, want := range wantStatus {
 				got, _ := a.call(0, http.MethodPut, bucket+"/"+name, nil)
 				isPending := got.Header.Get("X-Rookery-Purge") == "pending"

@@ -30,9 +30,10 @@
 // # Exclusive buckets
 //
 // Under the real council one bucket is exclusive, and each of its successful writes binds all later reads, even if
-// its purge is pending. TestACoveredWriteIsSeenEverywhere causes such writes, under one leader and under a quick series.
-// TestALostWriterLeavesNoOldResponse kills the leader or another node, or cuts it off for good, while it writes all
-// objects of that bucket. S3 does some of the writes late. Two minutes later the other nodes must respond as S3 does.
+// its purge is pending. TestACoveredWriteIsSeenEverywhere causes such writes, under one leader and under a quick
+// series. TestALostWriterLeavesNoOldResponse kills the leader or another node, or cuts it off for good, while it writes
+// all objects of that bucket. S3 does some of the writes late. Two minutes later the other nodes must respond as S3
+// does.
 //
 // # Churn
 //

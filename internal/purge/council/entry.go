@@ -54,7 +54,8 @@ func encodeHorizon(term, horizon uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, term), horizon)
 }
 
-// decodeHorizon returns 0 for a tick without a horizon, and for one that was appended in another term than its leader's.
+// decodeHorizon returns 0 for a tick without a horizon, and for one that was appended in another term than its
+// leader's.
 func decodeHorizon(extensions []byte, term uint64) uint64 {
 	if r := wire.NewReader(extensions); r.Uint64() == term {
 		return r.Uint64()

@@ -13,8 +13,8 @@ import (
 // complete purge: either a purge or merged mark for it is committed, or the member began to wait for the purge after it
 // had applied that index. A leader grants no lease that could outlast such a wait. docs/dev/purge.md has the proof.
 
-// shortestWait is the writerWait of the default lease, and of all shorter ones. A leader can rely on it even if it does not
-// know which leases a writer has seen.
+// shortestWait is the writerWait of the default lease, and of all shorter ones. A leader can rely on it even if it does
+// not know which leases a writer has seen.
 const shortestWait = 13 * time.Second
 
 // writerWait returns how long a writer with this lease waits before it acknowledges a write without a complete purge.
@@ -94,5 +94,5 @@ func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 func (t *tickTimes) waitsUntil(horizon uint64, end time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.ContainsFunc(t.ticks, func(tick timedTick) bool { return tick.index <= horizon && tick.lastsUntil(end) })
+	return slices.ContainsFunc(t.ticks, func(k timedTick) bool { return k.index <= horizon && k.lastsUntil(end) })
 }

@@ -98,7 +98,7 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	if isNew && !c.writers.isUrgent.Load() { // a short delay usually spares the marks
 		return tickTerms{}, errAwaitsHorizons
 	}
-	c.o.Log.Warn("a node may have writes that are not purged: S3 confirms the cached responses once", "buckets", overdue)
+	c.o.Log.Warn("a node's writes may lack their purges: S3 confirms the cached responses once", "buckets", overdue)
 	_, err := proposeEdits(ctx, c.apply, overdue, nil)
 	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err // S3 may still do a write after these marks
 }

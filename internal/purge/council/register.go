@@ -78,7 +78,7 @@ func (r register) claims() register {
 
 // hasClaims reports whether a member has a claim on each of the buckets.
 func (r register) hasClaims(member string, buckets []string) bool {
-	return !slices.ContainsFunc(buckets, func(bucket string) bool { return r[fact{member: member, bucket: bucket}] == 0 })
+	return !slices.ContainsFunc(buckets, func(b string) bool { return r[fact{member: member, bucket: b}] == 0 })
 }
 
 // before returns the ids for a snapshot: the register, unless it is empty, and then those of purges.

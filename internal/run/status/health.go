@@ -42,7 +42,8 @@ type Health struct {
 	Isolated func() bool
 	// SlowNodes returns the nodes that this one passes over.
 	SlowNodes func() []string
-	// RefusesForLease and RefusesForDisk report whether this node refuses writes because it has no lease, or a slow disk.
+	// RefusesForLease and RefusesForDisk report whether this node refuses writes because it has no lease, or a slow
+	// disk.
 	// IsWithdrawn reports whether it is not ready because of that.
 	RefusesForLease, RefusesForDisk, IsWithdrawn func() bool
 	// RefusedConfig and RefusedSecrets return why the latest configuration, or a changed file with secrets, is not

@@ -135,7 +135,8 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.o.Entries.MarkSuspect(key, info.Version)
 		l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
 		l.reportChange(key, &info, e, list)
-	case mayRenew(list, &info) && isRenewable(&info, e, list.Sent) && l.o.Validity.CheckPurges(key, &info) == purge.Alive:
+	case mayRenew(list, &info) && isRenewable(&info, e, list.Sent) &&
+		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
 		if l.Store.Extend(key, info.Version, list.Sent) == nil {
 			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
 		}
