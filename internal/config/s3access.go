@@ -13,10 +13,23 @@ import (
 // S3Access lets S3 decide who may do what in a bucket: clients sign for S3, with credentials of their own.
 type S3Access struct {
 	Enabled      bool
-	Hosts        []string      // the names of S3's endpoint for which clients sign, in lower case
+	Hosts        []string // the names of S3's endpoint for which clients sign, in lower case
+	Addressing   Addressing
 	Remember     time.Duration // how long S3's permission counts for the identical request
 	OtherBuckets bool          // requests for buckets that the node cannot list pass through
 }
+
+// Addressing says where S3 reads the bucket of a request for one of S3Access.Hosts.
+type Addressing int
+
+// The values of auth.s3.addressing.
+const (
+	ProbeAddresses Addressing = iota // the node finds out
+	OnlyPathStyle                    // in the path
+	BothStyles                       // in the path, or in front of the host
+)
+
+var addressings = []word[Addressing]{{"auto", ProbeAddresses}, {"path", OnlyPathStyle}, {"both", BothStyles}}
 
 func (a *S3Access) keys() keys {
 	return keys{
@@ -25,6 +38,9 @@ func (a *S3Access) keys() keys {
 		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"),
 			"s3.example.com",
 			"Hosts for which clients sign"),
+		key("addressing", choice(&a.Addressing, ProbeAddresses, addressings...), "path",
+			"[Where S3 reads the bucket](../features/s3-credentials.md#the-bucket-in-the-host-name) at these hosts: "+
+				"in the `path`, or in `both` the path and the host name. With `auto` the node probes S3"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
 			"TTL of S3's permission for an identical request"),
 		key("other_buckets", boolean(&a.OtherBuckets, false), "true",

@@ -57,3 +57,14 @@ func TestClientsThatSignForS3(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressingArrives(t *testing.T) {
+	for key, want := range map[string]Addressing{
+		"": ProbeAddresses, "addressing: auto": ProbeAddresses, "addressing: path": OnlyPathStyle, "addressing: both": BothStyles,
+	} {
+		text := "node: {name: n}\nbuckets: [{name: acme, s3: {bucket: acme}, auth: {enabled: true, s3: {enabled: true, " + key + "}}}]"
+		if got := mustParse(t, text, environment()).Buckets[0].Auth.S3.Addressing; got != want {
+			t.Errorf("%q: got %d, want %d", key, got, want)
+		}
+	}
+}

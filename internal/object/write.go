@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 )
 
 // ErrAfter200 accompanies the *OriginError of a write for which S3 sent a 200 and then an error document.
@@ -90,10 +91,14 @@ type Signed struct {
 type Permission struct {
 	Status int    // 2xx or 304
 	ETag   string // of the present version; "" if S3 did not send it
+	// LastModified is that of the present version; zero if S3 did not send it.
+	LastModified time.Time
+	// Shown has the header of a 2xx, which may depend on the client's rights. Its Size and Version mean nothing.
+	Shown *Info
 	// Object is set for Signed.WantsObject, if the response says where its bytes lie. It has an Info. The caller closes
 	// its Body, which is empty after a HEAD.
 	Object *Fetched
-	// MayBeRecoded says that a front end may have compressed or unpacked Object.
+	// MayBeRecoded says that a front end may have compressed or unpacked the object.
 	MayBeRecoded bool
 	// IsOfOtherBucket says that S3 does not list the bucket for the node's credentials.
 	IsOfOtherBucket bool

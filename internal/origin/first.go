@@ -50,16 +50,8 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 // Permit is s3client.Client.Permit at the first replica, with the protection of a read.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	if err := m.rateLimit.wait(ctx); err != nil {
-		return nil, err
-	}
-	s, err := m.slots.enter(ctx)
+	a, err := m.admitAlone(ctx, w.Key.Name)
 	if err != nil {
-		return nil, err
-	}
-	a := &admission{replica: m, ctx: ctx, name: w.Key.Name, slot: s, withdraw: nothing}
-	if a.pass, err = m.breaker.admit(a.name); err != nil {
-		a.leave()
 		return nil, err
 	}
 	start := m.now()
@@ -75,6 +67,23 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	}
 	permission.Object.Body = &watched{ReadCloser: permission.Object.Body, admission: a, cancel: nothing}
 	return permission, nil
+}
+
+// admitAlone admits a read that no other replica can answer. The caller settles and leaves the admission.
+func (m *replica) admitAlone(ctx context.Context, name string) (*admission, error) {
+	if err := m.rateLimit.wait(ctx); err != nil {
+		return nil, err
+	}
+	s, err := m.slots.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &admission{replica: m, ctx: ctx, name: name, slot: s, withdraw: nothing}
+	if a.pass, err = m.breaker.admit(name); err != nil {
+		a.leave()
+		return nil, err
+	}
+	return a, nil
 }
 
 // CORS is s3client.Client.CORS at the first replica.

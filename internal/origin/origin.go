@@ -35,9 +35,10 @@ type Options = s3client.Options
 // Origin is a bucket's S3 from the node's view: one or more replicas, each with its protection.
 // Safe for concurrent use.
 type Origin struct {
-	replicas []*replica // by priority
-	router   *router
-	cdn      *cdn // nil for none
+	replicas  []*replica // by priority
+	router    *router
+	cdn       *cdn // nil for none
+	addresses *addresses
 
 	probing    context.Context // ends with Close
 	cancel     context.CancelFunc
@@ -58,6 +59,7 @@ func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, e
 		o.replicas, m.anyIsHealthy = append(o.replicas, m), o.Healthy
 	}
 	o.replicas[0].isOnlyOne = len(by) == 1
+	o.addresses = newAddresses(&by[0])
 	if protection.IsForCDN != nil {
 		o.cdn = newCDN(by[0].Name, o.replicas[0], protection)
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -37,38 +38,41 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	}
 	all = append(all, tryDisks(cfg)...)
 	origins := newOrigins(offlineEnv(cfg), noMeter{}, nil)
-	byBucket, errs := make([][]s3client.Checked, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
+	byBucket, errs := make([][]Finding, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
 	slots := make(chan struct{}, maxChecks)
 	var running sync.WaitGroup
 	for i := range cfg.Buckets {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			byBucket[i], errs[i] = origins.checkBucket(ctx, &cfg.Buckets[i])
+			byBucket[i], errs[i] = origins.checkBucket(ctx, cfg, &cfg.Buckets[i])
 		})
 	}
 	running.Wait()
-	for i, replicas := range byBucket {
-		for k, checked := range replicas {
-			subject := "bucket " + cfg.Buckets[i].Name
-			if k > 0 {
-				subject += ", replica " + checked.Replica
-			}
-			all = append(all, findingsOf(subject, checked)...)
-		}
-	}
+	all = append(all, slices.Concat(byBucket...)...)
 	all = append(all, checkCA(ctx, cfg)...)
 	all = append(all, origins.checkRedis(ctx, cfg)...)
 	return append(all, checkQueues(ctx, cfg)...), errors.Join(append(errs, ctx.Err())...)
 }
 
-func (o *origins) checkBucket(ctx context.Context, b *config.Bucket) ([]s3client.Checked, error) {
+func (o *origins) checkBucket(ctx context.Context, cfg *config.Config, b *config.Bucket) (all []Finding, err error) {
 	at, err := o.openBucket(ctx, b)
 	if err != nil {
 		return nil, err
 	}
 	defer at.Close()
-	return at.CheckReads(ctx), nil
+	replicas := at.CheckReads(ctx)
+	for i, checked := range replicas {
+		subject := "bucket " + b.Name
+		if i > 0 {
+			subject += ", replica " + checked.Replica
+		}
+		all = append(all, findingsOf(subject, checked)...)
+	}
+	if b.Auth.S3.Enabled && replicas[0].Fault == nil {
+		all = append(all, checkAddresses(ctx, cfg, b, at)...)
+	}
+	return all, nil
 }
 
 // findingsOf returns the findings of a replica. If an object was unreadable, none of them says that the replica works.

@@ -165,17 +165,6 @@ func (rs *routes) addVariants(
 	return nil
 }
 
-// s3Access returns how S3 decides about the bucket's clients; nil if the node does.
-func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object.Views) *gateway.S3Access {
-	if !b.Auth.S3.Enabled {
-		return nil
-	}
-	return &gateway.S3Access{
-		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Permit: rs.live.permittedByS3, Views: views,
-		Addresses: allowed.Addresses, Certificate: allowed.Certificate, OtherBuckets: b.Auth.S3.OtherBuckets,
-	}
-}
-
 // accessFilter returns nil if all requests are logged.
 func accessFilter(f *config.AccessFilter) *gateway.AccessFilter {
 	if reflect.DeepEqual(*f, config.AccessFilter{Ratio: 1}) {

@@ -105,5 +105,9 @@ func (b *Bucket) Exists(ctx context.Context) (bool, error) {
 
 // isOfS3 reports whether a request for no bucket asks S3 for all of them.
 func (e *everyBucket) isOfS3(t *s3api.Target) bool {
-	return e != nil && e.template.S3Access != nil && e.template.S3Access.IsSignedFor(t, object.Every, "")
+	if e == nil || e.template.S3Access == nil {
+		return false
+	}
+	_, ok := e.template.S3Access.AddressOf(t, object.Every, "")
+	return ok
 }

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +44,9 @@ type S3Access struct {
 	// Hosts are the names of S3's endpoint, in lower case and without a port. Clients sign for one of them, or for
 	// <bucket>.<host>.
 	Hosts []string
+	// CheckAddress returns an *object.AddressError unless S3 finds the same bucket in an address as the node. Other
+	// errors are those of Reader. nil says that S3 does so for all addresses with one of Hosts.
+	CheckAddress func(ctx context.Context, a object.Address) error
 	// Remember is how long S3's permission counts for the identical request. 0: S3 is asked each time.
 	Remember time.Duration
 	// OtherBuckets passes on requests for buckets that S3 does not list for the node's credentials.
@@ -61,22 +63,23 @@ type S3Access struct {
 	Ignores func(name string) bool
 }
 
-// IsSignedFor reports whether the host and the path of a request mean the same object at S3 as for the node. name is ""
-// for the bucket itself.
-func (s *S3Access) IsSignedFor(t *s3api.Target, bucket, name string) bool {
-	host := t.Host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
+// AddressOf returns the way in which a request names a bucket. It returns false unless the host is one of Hosts, and
+// the request names the object as S3's API does. name is "" for the bucket itself.
+func (s *S3Access) AddressOf(t *s3api.Target, bucket, name string) (_ object.Address, ok bool) {
+	a := object.Address{Bucket: bucket, Host: t.Host, AnyBucket: s.OtherBuckets}
+	host, port, _ := strings.Cut(strings.ToLower(t.Host), ":")
+	if strings.Trim(port, "0123456789") != "" {
+		return a, false
 	}
-	host = strings.ToLower(host)
-	return slices.ContainsFunc(s.Hosts, func(endpoint string) bool {
-		switch host {
-		case endpoint:
-			return t.Path == "/"+bucket+"/"+name || name == "" && t.Path == "/"+bucket ||
-				t.Path == "/" && bucket == object.Every
-		case bucket + "." + endpoint:
-			return t.Path == "/"+name
-		}
-		return false
-	})
+	if endpoint, ok := strings.CutPrefix(host, bucket+"."); ok && t.Path == "/"+name {
+		a.IsVirtual = true
+		return a, slices.Contains(s.Hosts, endpoint)
+	}
+	if bucket == object.Every {
+		return a, t.Path == "/" && slices.Contains(s.Hosts, host)
+	}
+	// Stores differ in whether they decode the path before they split it, so the bucket must have no escapes.
+	isOfObject := strings.HasPrefix(t.RawPath, "/"+bucket+"/") && t.Path == "/"+bucket+"/"+name
+	isOfBucket := name == "" && t.RawPath == "/"+bucket
+	return a, (isOfObject || isOfBucket) && slices.Contains(s.Hosts, host)
 }

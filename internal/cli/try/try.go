@@ -138,6 +138,9 @@ func (t *trial) newGateway(ctx context.Context) (*gateway.Core, error) {
 		}
 		if r.S3Access != nil {
 			r.S3Access.Permit = t.store.permit
+			if t.cfg.Buckets[i].Auth.S3.Addressing == config.ProbeAddresses {
+				r.S3Access.CheckAddress = nil // there is no S3 to probe
+			}
 		}
 		if b := &t.cfg.Buckets[i]; b.OPA != nil || b.OpenFGA != nil {
 			r.Guard = r.Guard.Behind(allowAll{}) // as any rule does, it makes the response private

@@ -11,6 +11,9 @@
 //   - TestRealSubResources sends every sub-resource with every method, by keys with a single right.
 //   - TestRealOddNames sends 2,000 seeded requests with names that are spelled as paths, against each kind of rule that
 //     protects names. Its stores take keys for paths: SeaweedFS, rclone and versitygw.
+//   - TestRealOwnKeys sends 1,500 seeded requests (-signed) of MinIO's own users under auth.s3, in each style of
+//     address. Each gets the same status, bytes and object headers through a node as straight, or a refusal. MinIO runs
+//     without a domain, with the clients' host as its domain, and with a domain that makes that host a bucket.
 //   - TestRealLimits sends the largest accepted and the first refused body of each kind, eight at once, to a node whose
 //     memory the kernel limits to 768 MiB.
 package access

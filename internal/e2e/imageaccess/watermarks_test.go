@@ -46,7 +46,7 @@ var shop = `
   - name: judged
     writes: true
     s3: {S3, bucket: judged}
-    auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}`
+    auth: {enabled: true, s3: {enabled: true, hosts: s3.test, addressing: path}}`
 
 // startShop starts the shop, which either everybody may read, or passes everything on.
 func startShop(t *testing.T, isPublic bool) *world {

@@ -216,7 +216,7 @@ func withS3Access(cfg *config.Config, o *run.Options) {
 	longLeases(cfg, o)
 	b := &cfg.Buckets[0]
 	b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKNODE", "SECRET"
-	b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+	b.Auth = pathStyleAtS3()
 }
 
 // readAsAlice reads an object with a signature for S3, and reports whether it got it.

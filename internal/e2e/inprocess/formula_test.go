@@ -131,7 +131,7 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 		b := &cfg.Buckets[0]
 		b.Writes = true
 		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKNODE", "SECRET"
-		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+		b.Auth = pathStyleAtS3()
 	})
 	c.s3.Accept(func(*s3test.Request, []byte) string { return `"new"` })
 	client := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)

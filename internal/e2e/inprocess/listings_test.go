@@ -81,7 +81,7 @@ func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 		fastGossip(cfg, o)
 		b := &cfg.Buckets[0]
 		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey, b.Lists = false, "AKNODE", "SECRET", time.Minute
-		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+		b.Auth = pathStyleAtS3()
 	})
 	c.put("k", 1, s3test.Meta{})
 	client := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)

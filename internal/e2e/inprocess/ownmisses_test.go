@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
@@ -88,11 +89,35 @@ func TestAClientsOwnRequestBringsASmallMiss(t *testing.T) {
 				t.Errorf("%s: a miss has cost %d requests, with %v; want 1, with the client's own fields", o.Key, got, first)
 			}
 			second := c.readOwn((i+1)%3, o, test.read)
-			isHit := second.Get("X-Cache") == "HIT" && second.Get("X-Amz-Tagging-Count") == ""
+			isHit, isOwnHeader := second.Get("X-Cache") == "HIT", second.Get("X-Amz-Tagging-Count") == "2"
+			if isSignedRange := test.read.to > 0; isHit && isOwnHeader == isSignedRange {
+				t.Errorf("%s: a hit has %v; want the number of tags unless the range is signed", o.Key, second)
+			}
 			if got := c.s3.Count("", bucket, o.Key); got != 2 || isHit != test.isFilled {
 				t.Errorf("%s: two reads have cost %d requests, with %v; want 2, and a hit: %t", o.Key, got, second, test.isFilled)
 			}
 			testkit.Until(t, o.Key+" is a hit", func() bool { return c.readOwn(i, o, test.read).Get("X-Cache") == "HIT" })
+		}
+	}
+}
+
+// TestHitsHaveTheMetadataOfS3 stores an object again behind the cluster, with the same bytes and a later date.
+func TestHitsHaveTheMetadataOfS3(t *testing.T) {
+	t.Parallel()
+	c := newDelegating(t)
+	const field = "X-Amz-Meta-Colour"
+	for name, read := range map[string]ownRead{"get": {}, "head": {method: http.MethodHead}, "range": {from: 5, to: 99}} {
+		o := c.put(name, 1000, s3test.Meta{Header: http.Header{field: {"old"}}})
+		c.readOwn(0, o, ownRead{})
+		c.put(name, 1000, s3test.Meta{Header: http.Header{field: {"new"}}, LastModified: s3test.LastModified.Add(time.Second)})
+		if got := c.readOwn(0, o, read).Get(field); got != "new" {
+			t.Errorf("%s: got the colour %q, want the new one", name, got)
+		}
+		before := len(c.s3.Requests())
+		got := c.readOwn(0, o, read)
+		sent := c.s3.Requests()[before:]
+		if got.Get(field) != "new" || got.Get("X-Cache") != "HIT" || len(sent) != 1 || sent[0].To-sent[0].From > 1 {
+			t.Errorf("%s: got %v after %v, want a hit with the new colour for one request and at most one byte", name, got, sent)
 		}
 	}
 }

@@ -16,6 +16,12 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
+// pathStyleAtS3 returns auth.s3 without probes, for tests that count the requests to S3.
+func pathStyleAtS3() config.BucketAuth {
+	access := config.S3Access{Enabled: true, Hosts: []string{realS3Name}, Addressing: config.OnlyPathStyle}
+	return config.BucketAuth{Enabled: true, S3: access}
+}
+
 // TestClientsWithCredentialsOfS3 reads an object with answers that S3 gives to the client's own requests.
 func TestClientsWithCredentialsOfS3(t *testing.T) {
 	t.Parallel()
@@ -23,7 +29,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		fastGossip(cfg, o)
 		b := &cfg.Buckets[0]
 		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKNODE", "SECRET"
-		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+		b.Auth = pathStyleAtS3()
 	})
 	o := c.put("dir/k", 3*mib, s3test.Meta{})
 	read := func(i int) int {

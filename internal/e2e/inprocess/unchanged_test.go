@@ -48,7 +48,7 @@ func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 		own := cfg.Buckets[0]
 		cfg.Buckets[0].Name, cfg.Buckets[0].PathPrefix = "open", ""
 		own.PathPrefix, own.Writes = "", true
-		own.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+		own.Auth = pathStyleAtS3()
 		cfg.Buckets = append(cfg.Buckets, own)
 	})
 	testkit.Until(t, "the node has a lease", func() bool { _, lease := c.council(0); return lease.Held })

@@ -24,7 +24,7 @@ type exchange struct {
 	start   time.Time
 	// reply describes a read or a query for Options.Explain; nil for other requests.
 	reply        *object.Reply
-	cause        object.Cause // set by answered
+	cause        object.Cause // set by answered, unless it is a check
 	unexplained  int64        // bytes that were received before that
 	isAnswered   bool
 	bringsObject bool // it is a client's own request, and the node sends none besides

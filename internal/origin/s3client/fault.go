@@ -203,9 +203,12 @@ func refusesSignature(e *object.OriginError) bool {
 func isWrongScope(e *object.OriginError) bool { return strings.Contains(e.Message, "expected scope: ") }
 
 // region returns the document's element Region; "" if it has none.
-func (d *errorDocument) region() string {
+func (d *errorDocument) region() string { return d.text("Region") }
+
+// text returns the content of one of the document's other elements; "" if it is missing.
+func (d *errorDocument) text(element string) string {
 	for _, e := range d.Others {
-		if e.XMLName.Local == "Region" {
+		if e.XMLName.Local == element {
 			return e.Text
 		}
 	}

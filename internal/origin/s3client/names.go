@@ -3,6 +3,7 @@ package s3client
 import (
 	"encoding/hex"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"rookery/internal/object"
@@ -21,15 +22,23 @@ type view struct {
 	object.View
 	isWebServer bool
 	isLiteral   bool // the store does not take keys for paths
+	isAWS       bool
+	// pathHost is the endpoint's name if the node's own requests have the bucket in the path, and otherwise "".
+	pathHost string
 }
 
 // newView returns the view of a client. endpoint is the one in use, which may come from the environment.
 func newView(o *Options, endpoint string) view {
-	isLiteral := o.LiteralNames || o.Dialect != nil || object.StoreOf(endpoint) == object.AWS
-	return view{
+	isAWS := object.StoreOf(endpoint) == object.AWS
+	isLiteral := o.LiteralNames || o.Dialect != nil || isAWS
+	v := view{
 		View:        object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix},
-		isWebServer: o.WebServer, isLiteral: isLiteral && !o.WebServer,
+		isWebServer: o.WebServer, isLiteral: isLiteral && !o.WebServer, isAWS: isAWS,
 	}
+	if u, err := url.Parse(endpoint); err == nil && o.PathStyle {
+		v.pathHost = u.Hostname()
+	}
+	return v
 }
 
 // keyOf replaces the name of an object by its key at S3.

@@ -54,8 +54,12 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 	x.bringsObject = w.Signed.WantsObject && res.StatusCode < http.StatusMultipleChoices && (isShort || c.isOther)
 	x.answered(err)
 	p := &object.Permission{Status: res.StatusCode, ETag: res.Header.Get("ETag"), IsOfOtherBucket: c.isOther}
+	p.LastModified = lastModified(res.Header)
 	if err == nil && w.Signed.WantsObject {
-		p.Object, p.MayBeRecoded = x.objectIn(res), looksPacked(res) || looksUnpacked(res)
+		p.Object = x.objectIn(res)
+	}
+	if err == nil && res.StatusCode != http.StatusNotModified {
+		p.Shown, p.MayBeRecoded = newInfo(res, x.start), looksPacked(res) || looksUnpacked(res)
 	}
 	if p.Object == nil {
 		drop(res)

@@ -68,6 +68,8 @@ func (x *exchange) explain(u *Usage, err error) {
 		u.Cause = object.CauseFailed
 	case x.kind == permissionKind:
 		x.explainPermission(u)
+	case x.cause == object.CauseCheck: // the sender has set it
+		u.Cause = x.cause
 	case isDocument && x.reply == nil:
 		u.Cause = object.CauseList
 	case !isDocument && outcome(err) == "canceled":

@@ -67,6 +67,9 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if err == nil {
 		err = serve.AccessOf(x).CheckNames()
 	}
+	if err == nil {
+		err = h.checkAddress(ctx, x, q)
+	}
 	if err != nil {
 		return err
 	}
@@ -98,7 +101,7 @@ func (h *handler) hasUnknown(x *serve.Exchange) bool {
 	return false
 }
 
-// parse parses a request that S3 will verify. It refuses requests that are not signed for the bucket's S3.
+// parse parses a request that S3 will verify. It refuses requests that are not signed.
 func (h *handler) parse(x *serve.Exchange) (*signedRequest, error) {
 	b, t := x.Bucket, &x.Target
 	request := x.Request.ForGuard(b, x.Op.Right)
@@ -110,9 +113,6 @@ func (h *handler) parse(x *serve.Exchange) (*signedRequest, error) {
 	}
 	if err == nil {
 		signed, err = sigv4.ReadForS3(&request)
-	}
-	if err == nil && !h.access.IsSignedFor(t, b.Bucket, t.Path[len(t.Path)-len(x.Op.Name):]) {
-		err = &auth.Denied{Reason: sigv4.OtherEndpoint}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, serve.AccessOf(x).Deny(denied)

@@ -111,13 +111,13 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 		revalidated        bool
 	}{
 		{"not cached", "", "1", nil, "", "", false},
-		{"cached", "1", "1", nil, `"1"`, "bytes=0-0", false},
-		{"changed", "1", "2", nil, `"1"`, "bytes=0-0", true},
+		{"cached", "1", "1", nil, "", "bytes=0-0", false},
+		{"changed", "1", "2", nil, "", "bytes=0-0", true},
 		{"encrypted with KMS", "kms", "1", nil, "", "bytes=0-0", false},
 		{"a range", "1", "1", http.Header{"Range": {"bytes=1-2"}}, `"1"`, "bytes=1-2", false},
 		{"a range that is not cached", "", "1", http.Header{"Range": {"bytes=1-2"}}, "", "bytes=1-2", false},
 		{"the next range of a version", "1", "1", http.Header{"If-Match": {`"1"`}, "Range": {"bytes=1-2"}}, `"1"`, "bytes=1-2", false},
-		{"a client that has the object", "1", "1", http.Header{"If-None-Match": {`"1"`}}, `"1"`, "bytes=0-0", true},
+		{"a client that has the object", "1", "1", http.Header{"If-None-Match": {`"1"`}}, `"1"`, "bytes=0-0", false},
 		{"a client that has another version", "1", "2", http.Header{"If-None-Match": {`"2"`}}, `"2"`, "bytes=0-0", true},
 	} {
 		f, j := gatewaytest.StartDelegated(t, nil, nil)
@@ -130,6 +130,11 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 				return object.ErrNotHeld
 			}
 			return nil
+		}
+		f.Node.Before = func(_ int, req *object.ReadRequest) {
+			if req.Wish != nil && req.Wish.NoCache {
+				f.Node.Hold(req.Key, c.atS3, 1000)
+			}
 		}
 		j.ETag = `"` + c.atS3 + `"`
 		got := sendToS3(f, "/acme/k", c.header)
@@ -154,16 +159,17 @@ var kms = []object.Field{{Name: "X-Amz-Server-Side-Encryption", Value: "aws:kms"
 func TestKMSKeysNeedAPermission(t *testing.T) {
 	f, j := gatewaytest.StartDelegated(t, nil, nil)
 	held := f.Node.Hold(object.Key{Bucket: "acme", Name: "k"}, "1", 1000)
-	if got := sendToS3(f, "/acme/k", nil); got.Status != http.StatusOK {
-		t.Fatalf("%d %s", got.Status, got.Body)
+	read := func() int { return sendToS3(f, "/acme/k", http.Header{"Range": {"bytes=1-2"}}).Status }
+	if got := read(); got != http.StatusPartialContent {
+		t.Fatalf("got %d, want 206", got)
 	}
 	held.Result.Info.Header = kms
-	if got := sendToS3(f, "/acme/k", nil); got.Status != http.StatusServiceUnavailable {
-		t.Errorf("an encrypted object: %d", got.Status)
+	if got := read(); got != http.StatusServiceUnavailable {
+		t.Errorf("an encrypted object: %d", got)
 	}
 	j.Advance(10 * time.Second)
-	if got := sendToS3(f, "/acme/k", nil); got.Status != http.StatusOK || len(j.TakeRequests()) != 2 {
-		t.Errorf("after another question: %d", got.Status)
+	if got := read(); got != http.StatusPartialContent || len(j.TakeRequests()) != 2 {
+		t.Errorf("after another question: %d", got)
 	}
 }
 

@@ -2,15 +2,23 @@
 // node does not have, and S3 gets their own requests. An object comes from the cache only after S3 has allowed the
 // read.
 //
-// The node adds the cached ETag to the client's request, so one response shows both the client's right and whether the
-// cached object is current. S3 gets every field that the client has signed, even Content-Length: 0, Expect and
-// Connection. A "+" in the path, and "+", ";" and "#" in the query are escaped, so that S3 reads the same name and
-// parameters as the node.
+// S3 gets every field that the client has signed, even Content-Length: 0, Expect and Connection. Three rules make its
+// decision one about the object that the node means:
+//
+//   - S3 must be known to find the same bucket in the host and the path (address.go).
+//   - A "+" in the path, and "+", ";" and "#" in the query are escaped, so that S3 reads the same name and parameters.
+//   - The client gets cached bytes only if they have the ETag in S3's response to that client (ownreader.go). That also
+//     covers what no probe can show, such as a store in which each tenant has its own bucket of a name.
+//
+// On a hit, S3 sends at most one byte. Its response shows the client's right, whether the cached object is current, and
+// the header that this client may see (permit.go, permission.go). A signed range or a part gets a 304 instead, so the
+// client gets the cached header without the fields that depend on rights.
 //
 // A small miss comes with the client's own request, and fills the cache (misses.go). An object that S3 refuses to the
 // node comes in the same way, and is not cached (ownreader.go).
 //
-//   - A remembered permission never outlasts the signature. With replicas, the first one decides.
+//   - A remembered permission never outlasts the signature, nor the cached info that it was given for. With replicas,
+//     the first one decides.
 //   - A write that S3 refuses causes no purge. After a 5xx or a lost response, the node cannot tell whether S3 has
 //     accepted the signature. It then keeps a cached object while S3 still has that version, and purges other objects
 //     and all names of DeleteObjects.

@@ -46,20 +46,11 @@ func (q *signedRequest) signs(name string) bool {
 	return slices.Contains(q.Headers, strings.ToLower(name))
 }
 
-// probe returns the request with a condition under which S3 does not send the cached version, whose info is stored; nil
-// if there is none. SigV4 allows unsigned fields apart from x-amz-*. If comparesETag is true, a 304 says that S3 still
-// has that version.
-func (q *signedRequest) probe(stored *object.Info) (w *object.Write, comparesETag bool) {
+// forS3 returns a copy of a read as S3 gets it, to which the caller may add fields.
+func (q *signedRequest) forS3() *object.Write {
 	request := q.write
 	request.Header = append(slices.Clone(request.Header), q.via)
-	if request.Method != http.MethodGet || request.Key.Name == "" {
-		return &request, false
-	}
-	if stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match") {
-		comparesETag = true
-		request.Header = append(request.Header, object.Field{Name: "If-None-Match", Value: stored.ETag})
-	}
-	return &request, comparesETag
+	return &request
 }
 
 // withRange returns a copy of a request with a range, or the request itself if it cannot have one.

@@ -96,6 +96,9 @@ func (m *misses) use(ctx context.Context, own *ownReader, isChanged bool) (isFor
 	if own.isOnlyWay || own.response == nil {
 		return !own.isOnlyWay, nil
 	}
+	if isBare304(own.response) { // it does not say which version the node may serve
+		return false, nil
+	}
 	got := own.response.Object
 	isLong := got != nil && own.bodyBytes() > maxOwnBytes && !own.getsRangeAnyway(got.Info)
 	if got == nil || isChanged || isLong || own.response.MayBeRecoded {
@@ -143,6 +146,9 @@ func (o *ownReader) fillCache(ctx context.Context) (object.Filled, error) {
 	if filled.IsComplete { // the owner may have kept another info, which only the node's own request replaces
 		now, err := serve.ObjectsOf(o.exchange).CachedResponse(ctx)
 		filled.IsComplete = err == nil && now.Version == info.Version
+		if filled.IsComplete && now.Validated.Equal(info.Validated) {
+			o.entry = now
+		}
 	}
 	if filled.IsCacheable {
 		o.result.Outcome, o.result.Stored, o.result.TTL = object.Miss, filled.IsComplete, filled.TTL
@@ -159,15 +165,6 @@ func (o *ownReader) mayFill() bool {
 	isRangedHead := x.Request.Method == http.MethodHead && o.request.signs("Range")
 	isPlain := x.Op.Overrides == nil && x.Op.Part == 0 && !isRangedHead && o.request.hasOnlyUsualFields()
 	return o.fill != nil && isPlain && !forbidsStoring && !isOfKMS(o.response.Object.Info)
-}
-
-// dependsOnRights reports whether S3 sends a field only to some of the clients that may read the object.
-func dependsOnRights(f object.Field) bool {
-	switch f.Name {
-	case "X-Amz-Tagging-Count", "X-Amz-Tagging", "X-Amz-Replication-Status", "X-Amz-Request-Charged":
-		return true
-	}
-	return strings.HasPrefix(f.Name, "X-Amz-Object-Lock-")
 }
 
 // usualFields are the header fields and parameters that SDKs send with a read. Another one might make a store send

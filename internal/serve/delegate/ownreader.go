@@ -16,22 +16,22 @@ import (
 var errNotModified = errors.New("the client has the current version")
 
 // ownReader stands before the node for one request. It answers from S3's response to the client's own request, if that
-// is open. It sends this request again if S3 refuses the node. So the same handlers and hooks see each result.
+// is open. It sends this request again if S3 refuses the node, or if the node has another object than S3 has allowed.
+// So the same handlers and hooks see each result.
 type ownReader struct {
 	serve.Reader // the node
-	exchange     *serve.Exchange
-	request      *signedRequest
-	s3           *serve.S3Access
-	wanted       object.Range // by the client
-	isOnlyWay    bool         // the node's credentials cannot read the object
+	permit
+	wanted    object.Range // by the client
+	isOnlyWay bool         // the node cannot serve the object
+	entry     *object.Info // as in permission; may be nil
 
 	response *object.Permission // nil if none is open
 	fill     object.Fill        // for response; may be nil
 	result   object.Result      // how response is reported
 }
 
-func newOwnReader(x *serve.Exchange, q *signedRequest, s3 *serve.S3Access) *ownReader {
-	return &ownReader{exchange: x, request: q, s3: s3, wanted: object.ParseRange(x.Request.List("Range"))}
+func newOwnReader(p permit) *ownReader {
+	return &ownReader{permit: p, wanted: object.ParseRange(p.exchange.Request.List("Range"))}
 }
 
 // before implements serve.Permission.Reader.
@@ -42,7 +42,7 @@ func (o *ownReader) before(node serve.Reader) serve.Reader {
 
 // send sends the client's request without a condition of the node, and keeps the response open.
 func (o *ownReader) send(ctx context.Context, r object.Range) (_ *object.Permission, err error) {
-	request, _ := o.request.probe(nil)
+	request := o.request.forS3()
 	request.Signed = new(*request.Signed)
 	request.Signed.WantsObject = true
 	if o.exchange.Op.Part != 0 {
@@ -50,23 +50,33 @@ func (o *ownReader) send(ctx context.Context, r object.Range) (_ *object.Permiss
 	}
 	o.fill = serve.ObjectsOf(o.exchange).BeginFill()
 	o.result = object.Result{Source: object.SourceOrigin, Outcome: object.Bypass}
-	o.response, err = o.request.send(ctx, o.s3, request, r)
+	o.response, err = o.ask(ctx, request, r)
 	return o.response, err
 }
 
 // discard closes the response, unless a result has its body.
 func (o *ownReader) discard() {
-	if o.response != nil && o.response.Object != nil {
-		o.response.Object.Body.Close()
+	if o.response != nil {
+		closeObject(o.response)
 	}
 	o.response = nil
 }
 
+func closeObject(answer *object.Permission) {
+	if answer.Object != nil {
+		answer.Object.Body.Close()
+	}
+}
+
 // Open implements serve.Reader.
 func (o *ownReader) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	if req.Key.Variant != "" || req.OnlyStored() {
+	switch {
+	case req.Key.Variant != "":
 		o.discard()
-		return o.Reader.Open(ctx, req)
+		return o.openVariant(ctx, req)
+	case req.OnlyStored():
+		o.discard()
+		return o.openAllowed(ctx, req)
 	}
 	if res, err := o.fromResponse(req); res != nil || err != nil {
 		return res, err
@@ -75,18 +85,89 @@ func (o *ownReader) Open(ctx context.Context, req *object.ReadRequest) (*object.
 	if o.isOnlyWay {
 		return o.passThrough(ctx, req)
 	}
-	switch res, err := o.Reader.Open(ctx, req); {
-	case err == nil:
-		return o.withRest(ctx, res), nil
-	case !refusesNode(err):
+	res, err := o.openAllowed(ctx, req)
+	if errors.Is(err, errOtherObject) || refusesNode(err) || isAbsence(err) {
+		return o.passThrough(ctx, req)
+	}
+	return res, err
+}
+
+// errOtherObject says that the node's object has another ETag than the one that S3 has allowed. It was replaced in the
+// meantime, or a replica lags, or the name means another object for the client, as in another tenant of the store.
+var errOtherObject = fmt.Errorf("S3 has allowed another version: %w", object.ErrGone)
+
+// openAllowed returns the node's result with the client's own header, or errOtherObject.
+func (o *ownReader) openAllowed(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	res, err := o.Reader.Open(ctx, req)
+	if err != nil {
 		return nil, err
 	}
-	return o.passThrough(ctx, req)
+	// The read of a part compares the part with its object, whose ETag may be another. finish then sets the header.
+	part := o.exchange.Op.Part
+	if req.Key.Part == part {
+		err = o.checkVersion(ctx, &res.Info)
+	}
+	if err != nil {
+		res.CloseBody()
+		return nil, err
+	}
+	res = o.withRest(ctx, res)
+	if part == 0 {
+		o.allowed.show(res)
+	}
+	return res, nil
+}
+
+// openVariant opens a variant if the node's source is the object that S3 has allowed.
+func (o *ownReader) openVariant(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	res, err := o.Reader.Open(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	objects := serve.ObjectsOf(o.exchange)
+	source, err := objects.CachedResponse(ctx)
+	if err != nil {
+		source, err = objects.SourceInfo(ctx)
+	}
+	if err == nil {
+		err = o.checkVersion(ctx, source)
+	}
+	if err != nil {
+		res.CloseBody()
+		return nil, err
+	}
+	if res.Unchanged {
+		o.allowed.show(res)
+	} else {
+		hideRights(res)
+	}
+	return res, nil
+}
+
+// checkVersion returns an error unless S3 has allowed the client the bytes of the node's info.
+func (o *ownReader) checkVersion(ctx context.Context, info *object.Info) error {
+	if err := o.renew(ctx, info); err != nil {
+		return err
+	}
+	if !o.allowed.covers(info) {
+		o.granted.remove(o.request.id())
+		return errOtherObject
+	}
+	return nil
+}
+
+// finish implements serve.Permission.Check.
+func (o *ownReader) finish(found *object.Result) error {
+	if o.exchange.Op.Part != 0 {
+		o.allowed.show(found)
+	}
+	return o.refuseKMS(found)
 }
 
 // passThrough answers with the client's own request, which it sends again.
 func (o *ownReader) passThrough(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	o.isOnlyWay = true
+	o.granted.remove(o.request.id())
 	r := req.Range
 	if req.HeadOnly {
 		r = o.wanted
@@ -108,6 +189,12 @@ func refusesNode(err error) bool {
 	}
 	isAboutCredentials := refused.Status == http.StatusBadGateway && refused.Code != ""
 	return refused.Status == http.StatusForbidden || isAboutCredentials
+}
+
+// isAbsence reports whether the node has found no object.
+func isAbsence(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Status == http.StatusNotFound
 }
 
 // fromResponse returns nil and no error if no response is open, or if it lacks what a request needs.

@@ -9,8 +9,12 @@ import (
 	"rookery/internal/lib/cache"
 )
 
-// maxPermissions is how many permissions of a bucket are remembered.
-const maxPermissions = 10_000
+const (
+	// maxPermissions is how many permissions of a bucket are remembered.
+	maxPermissions = 10_000
+	// maxHeaderBytes limits the header of a remembered permission. AWS allows 2 KiB of user metadata.
+	maxHeaderBytes = 4 << 10
+)
 
 // permissions are the signed requests that S3 has allowed lately. Safe for concurrent use.
 //
@@ -19,13 +23,6 @@ const maxPermissions = 10_000
 type permissions struct {
 	mu  sync.Mutex
 	all cache.LRU[requestID, permission]
-}
-
-// permission is what S3 has allowed.
-type permission struct {
-	until time.Time
-	// isDecrypted says that S3 has sent some of the object, so the client may also use its KMS key.
-	isDecrypted bool
 }
 
 // requestID identifies a signed request with everything that S3 decides by.
@@ -43,12 +40,18 @@ func (p *permissions) get(id requestID, now time.Time) (found permission, ok boo
 }
 
 func (p *permissions) add(id requestID, one permission, now time.Time) {
-	if !now.Before(one.until) {
+	if !now.Before(one.until) || one.headerBytes() > maxHeaderBytes {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.all.Add(id, one)
+}
+
+func (p *permissions) remove(id requestID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all.Remove(id)
 }
 
 // id is equal only for requests with the same method, host, path, query, signature and header fields. An access key

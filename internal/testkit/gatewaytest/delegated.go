@@ -22,6 +22,9 @@ import (
 type VerifyingS3 struct {
 	keys *sigv4.Verifier
 	ETag string // of every object
+	// Header and Modified are those of every object.
+	Header   []object.Field
+	Modified time.Time
 
 	mu       sync.Mutex
 	now      time.Time
@@ -34,7 +37,8 @@ func StartDelegated(
 	t *testing.T, change func(*gateway.Options), changeRoute func(*gateway.Route),
 ) (*Gateway, *VerifyingS3) {
 	t.Helper()
-	j := &VerifyingS3{ETag: `"1"`, now: Clock}
+	j := &VerifyingS3{ETag: `"1"`, now: Clock, Modified: Modified}
+	j.Header = []object.Field{{Name: "Content-Type", Value: "text/plain"}}
 	var err error
 	j.keys, err = sigv4.New([]sigv4.Key{KeyOf(Alice, auth.Read, auth.Write), KeyOf(Bob, auth.Delete)}, j.clock)
 	testkit.Must(t, err)
@@ -137,9 +141,10 @@ func (j *VerifyingS3) Permit(_ context.Context, w *object.Write) (*object.Permis
 	case match != "" && match != j.ETag:
 		return &object.Permission{Status: http.StatusPreconditionFailed}, nil
 	case none == j.ETag:
-		return &object.Permission{Status: http.StatusNotModified}, nil
+		return &object.Permission{Status: http.StatusNotModified, ETag: j.ETag, LastModified: j.Modified}, nil
 	}
-	return &object.Permission{Status: http.StatusOK, ETag: j.ETag}, nil
+	shown := &object.Info{ETag: j.ETag, LastModified: j.Modified, Header: j.Header}
+	return &object.Permission{Status: http.StatusOK, ETag: j.ETag, LastModified: j.Modified, Shown: shown}, nil
 }
 
 // Write implements gateway.Writer.

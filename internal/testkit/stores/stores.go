@@ -34,7 +34,9 @@ type Options struct {
 	Domain               string // if not "", the store also serves each bucket as a host below this domain
 	// Users has the secret keys of more accounts, by their access keys. Only Versitygw supports it.
 	Users map[string]string
-	Env   []string // more environment variables, as NAME=VALUE; the store inherits only PATH
+	// Policies has the IAM policies of more accounts, by their access keys. They share SecretKey. It is for MinIO.
+	Policies map[string]string
+	Env      []string // more environment variables, as NAME=VALUE; the store inherits only PATH
 }
 
 // Start starts a store that ends with the test, and returns its host and port once it listens. MinIO may answer 503
@@ -60,7 +62,29 @@ func Start(t testing.TB, o Options) string {
 			t.Fatalf("create the user %s: %v: %s", access, err, out)
 		}
 	}
+	for access, policy := range o.Policies {
+		o.addToMinIO(t, address, access, policy)
+	}
 	return address
+}
+
+// addToMinIO creates an account with mc, once MinIO is ready.
+func (o Options) addToMinIO(t testing.TB, address, access, policy string) {
+	file := filepath.Join(t.TempDir(), "policy.json")
+	if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.Program, o.Env = "mc", []string{"MC_HOST_store=http://" + o.AccessKey + ":" + o.SecretKey + "@" + address}
+	for _, args := range [][]string{
+		{"ready", "store"},
+		{"admin", "user", "add", "store", access, o.SecretKey},
+		{"admin", "policy", "create", "store", access, file},
+		{"admin", "policy", "attach", "store", access, "--user", access},
+	} {
+		if out, err := o.command(t, args...).CombinedOutput(); err != nil {
+			t.Fatalf("mc %q: %v: %s", args, err, out)
+		}
+	}
 }
 
 func (o Options) minio(t testing.TB, address string) *exec.Cmd {

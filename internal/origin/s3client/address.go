@@ -1,0 +1,195 @@
+package s3client
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// endpointOfAWS matches the host names in front of which AWS reads a bucket, and which are no bucket's own.
+var endpointOfAWS = regexp.MustCompile(
+	`^s3(-fips|-accelerate)?(\.dualstack)?([.-][a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com(\.cn)?$`)
+
+// KnowsAddress reports whether S3 is known to find the bucket in an address, so that it needs no probe.
+func (c *Client) KnowsAddress(a object.Address) bool {
+	name := hostName(a)
+	if a.IsVirtual {
+		endpoint, hasBucket := strings.CutPrefix(name, a.Bucket+".")
+		return hasBucket && c.view.isAWS && endpointOfAWS.MatchString(endpoint)
+	}
+	if name == c.view.pathHost || c.view.isAWS && endpointOfAWS.MatchString(name) {
+		return true
+	}
+	_, err := netip.ParseAddr(name)
+	return err == nil // no bucket has the name of an IP address
+}
+
+func hostName(a object.Address) string { return (&url.URL{Host: a.Host}).Hostname() }
+
+// ProbeAddress sends lists with the node's credentials and the address's host, to see which bucket S3 finds there. It
+// returns nil if S3 has named the address's bucket, and otherwise an *object.AddressError or an error of Head.
+func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
+	one, err := c.forWrite(ctx, &object.Write{
+		Key: object.Key{Bucket: a.Bucket}, Signed: &object.Signed{AnyBucket: a.AnyBucket},
+	})
+	if err != nil {
+		return err
+	}
+	if !a.IsVirtual {
+		return one.probePath(ctx, a)
+	}
+	err = one.probeVirtualHost(ctx, a)
+	if unproved, ok := errors.AsType[*object.AddressError](err); !ok || unproved.IsRefuted || !one.isOther {
+		return err
+	}
+	// The node cannot list the buckets that it only relays, so one of its own stands in for them.
+	names, _ := c.Buckets(ctx) // without a list, the first result stands
+	if len(names) == 0 {
+		return err
+	}
+	a.Bucket, a.Host = names[0], names[0]+a.Host[len(a.Bucket):]
+	return c.named(ctx, a.Bucket).probeVirtualHost(ctx, a)
+}
+
+// probeVirtualHost is ProbeAddress for a host that begins with the bucket. A store that ignores the host lists all
+// buckets instead.
+func (c *Client) probeVirtualHost(ctx context.Context, a object.Address) error {
+	got, err := c.listAt(ctx, a.Host, "/")
+	switch {
+	case err != nil:
+		return err
+	case got.lists(a.Bucket), c.isOther && got.refuses(a.Bucket):
+		return nil
+	case got.refused == nil:
+		return &object.AddressError{
+			Symptom: "S3 does not read the bucket from the host name " + a.Host, IsRefuted: true,
+			Cure: "have clients use path style (auth.s3.addressing: path), or give S3 its domain, as with MINIO_DOMAIN",
+		}
+	}
+	return &object.AddressError{
+		Symptom: fmt.Sprintf("the node cannot tell whether S3 reads the bucket from the host name %s, "+
+			"because its list there gets %s", a.Host, symptomOf(got.refused)),
+		Cure: "allow the node to list the bucket, or set auth.s3.addressing: both if S3 does, or use path style",
+	}
+}
+
+// probePath is ProbeAddress for a path that begins with the bucket. A store that takes the host for a bucket would take
+// the whole path for a key. Credentials that may not list the bucket can still show that it does not: the refusal may
+// name the bucket, or the root may list all buckets.
+func (c *Client) probePath(ctx context.Context, a object.Address) error {
+	if a.Bucket != object.Every {
+		got, err := c.listAt(ctx, a.Host, "/"+a.Bucket)
+		mayNameHost := strings.HasPrefix(strings.ToLower(hostName(a))+".", a.Bucket+".")
+		if err != nil || got.lists(a.Bucket) || got.refuses(a.Bucket) && !mayNameHost {
+			return err
+		}
+	}
+	got, err := c.listAt(ctx, a.Host, "/")
+	switch {
+	case err != nil || got.root == "ListAllMyBucketsResult":
+		return err
+	case got.bucket != "", got.refused != nil && got.refused.Code == "NoSuchBucket":
+		return &object.AddressError{
+			Symptom: "S3 takes the host name " + a.Host + " for a bucket", IsRefuted: true,
+			Cure: "make that name S3's own domain, or give another one in auth.s3.hosts",
+		}
+	}
+	return &object.AddressError{
+		Symptom: "the node cannot tell whether S3 reads the bucket from the path at " + a.Host +
+			", because it gets no list there",
+		Cure: "allow the node to list the bucket, or set auth.s3.addressing: path if S3 does",
+	}
+}
+
+// probed is S3's response to a probe of an address.
+type probed struct {
+	refused *object.OriginError // nil for a 200
+	root    string              // the root element of a 200
+	// bucket is the one that a list or a refusal names, and key the object that a refusal names.
+	bucket, key string
+}
+
+func (p *probed) lists(bucket string) bool { return p.refused == nil && p.bucket == bucket }
+
+func (p *probed) refuses(bucket string) bool {
+	return p.refused != nil && p.bucket == bucket && p.key == ""
+}
+
+// listAt sends ListObjects with a random prefix to the endpoint, under another host name. The prefix keeps the list
+// empty, and tells it from an object that somebody has stored at that path.
+func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error) {
+	d, ok := c.objects.(*direct)
+	if !ok {
+		return nil, errNotPassedOn
+	}
+	prefix := ProbeKey + "-" + rand.Text()
+	w := &object.Write{
+		Method: http.MethodGet, Query: "max-keys=1&prefix=" + prefix, Signed: &object.Signed{Host: host, Path: path},
+	}
+	ctx, x := c.begin(ctx, listKind, "")
+	defer x.cancel(nil)
+	x.cause = object.CauseCheck
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return d.sendWithOwnKeys(ctx, w) })
+	if err != nil {
+		return nil, x.unanswered(err)
+	}
+	defer drop(res)
+	if res.StatusCode == http.StatusOK {
+		got, err := readProbedList(res, prefix)
+		if err != nil {
+			return nil, x.unanswered(err)
+		}
+		x.answered(nil)
+		return got, nil
+	}
+	refused, document := c.responses.readRefusal(res)
+	x.answered(refused)
+	if refused.Status >= http.StatusInternalServerError || refused.Status == http.StatusTooManyRequests {
+		return nil, refused
+	}
+	return &probed{refused: refused, bucket: document.text("BucketName"), key: document.text("Key")}, nil
+}
+
+// sendWithOwnKeys sends a request as if a client with the node's credentials had signed it.
+func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Response, error) {
+	at := d.at.Load()
+	q, err := signedRequest(ctx, w, at, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	for name, values := range d.signed {
+		q.Header[name] = values
+	}
+	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
+		return nil, err
+	}
+	return d.http.Do(q)
+}
+
+// readProbedList reads a 200. An object or a website's page has an ETag, and counts as no document.
+func readProbedList(res *http.Response, prefix string) (*probed, error) {
+	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
+	if err != nil || res.Header.Get("ETag") != "" {
+		return new(probed), err
+	}
+	var list struct {
+		XMLName      xml.Name
+		Name, Prefix string
+	}
+	_ = xml.Unmarshal(text, &list) // a long list of buckets is cut off, and its root element is enough
+	got := &probed{root: list.XMLName.Local}
+	if got.root == "ListBucketResult" && list.Prefix == prefix {
+		got.bucket = list.Name
+	}
+	return got, nil
+}

@@ -1,0 +1,131 @@
+package delegate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+// permit holds S3's permission for one read, and asks S3 for it.
+type permit struct {
+	exchange *serve.Exchange
+	request  *signedRequest
+	s3       *serve.S3Access
+	granted  *permissions
+
+	allowed      permission
+	isRemembered bool // S3 has given allowed to an earlier request
+}
+
+// recall reports whether S3 has lately allowed the identical request.
+func (p *permit) recall() bool {
+	p.allowed, p.isRemembered = p.granted.get(p.request.id(), p.exchange.Now())
+	return p.isRemembered
+}
+
+// remember lets identical requests use the permission. entry is as in permission, and may be nil.
+func (p *permit) remember(entry *object.Info) {
+	p.allowed.entry = entryOf(entry)
+	p.granted.add(p.request.id(), p.allowed, p.exchange.Now())
+}
+
+// renew asks S3 again if the permission is remembered from before an info was cached. Its ETag and its header may then
+// be older than a write that has been acknowledged.
+func (p *permit) renew(ctx context.Context, cached *object.Info) error {
+	if !p.isRemembered || p.allowed.entry == entryOf(cached) {
+		return nil
+	}
+	if _, err := p.verify(ctx, cached); err != nil {
+		return refusedClient(p.exchange, err)
+	}
+	if p.allowed.covers(cached) {
+		p.remember(cached)
+	}
+	return nil
+}
+
+// verify sends the client's request to S3 for at most one byte. stored is the cached info, or nil.
+//
+// A GET gets the range of the first byte, so that the response has the client's own header. A signed range and a part
+// allow no other range, so they get a condition under which S3 does not send the cached version. SigV4 allows unsigned
+// fields apart from x-amz-*.
+func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permission, error) {
+	q, isPart := p.request, p.exchange.Op.Part != 0
+	request, firstByte := q.forS3(), object.Range{Kind: object.FromTo}
+	if isEmpty := stored != nil && stored.Size == 0; isEmpty || isPart {
+		firstByte = object.Range{}
+	}
+	hasOwnRange := request.Method == http.MethodGet && (isPart || q.signs("Range"))
+	mayCompare := stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match")
+	if hasOwnRange && mayCompare {
+		request.Header = append(request.Header, object.Field{Name: "If-None-Match", Value: stored.ETag})
+	}
+	answer, err := p.ask(ctx, request, firstByte)
+	if err == nil && hasOwnRange && mayCompare && isBare304(answer) {
+		answer.ETag, p.allowed.etag = stored.ETag, stored.ETag
+	}
+	return answer, err
+}
+
+// isBare304 reports whether a response is a 304 that does not name its version.
+func isBare304(answer *object.Permission) bool {
+	return answer.Status == http.StatusNotModified && answer.ETag == ""
+}
+
+// errNoObject is for a success that is not about an object. Stores have pages of their own, which may be open to all
+// under every host name: MinIO answers /minio/health/live without a look at the bucket or the signature.
+var errNoObject = &s3api.Error{
+	Status: http.StatusForbidden, Code: "AccessDenied",
+	Message: "S3 does not take this request for a read of an object.",
+}
+
+// ask sends a result of forS3, with a range if that can be added, and replaces the permission. It returns an error
+// unless the response proves the client's right. Only a 2xx and a 304, which stands for a 200 (RFC 9110 §15.4.5), do
+// so. Stores may refuse a range or a condition before they look at the rights.
+func (p *permit) ask(ctx context.Context, request *object.Write, r object.Range) (*object.Permission, error) {
+	p.exchange.Event.AskedPermission = true
+	until := p.exchange.Now().Add(p.s3.Remember)
+	ranged := p.request.withRange(request, r)
+	answer, err := p.s3.Permit(ctx, ranged)
+	refused, ok := errors.AsType[*object.OriginError](err)
+	if ok && ranged != request && refused.Status == http.StatusRequestedRangeNotSatisfiable {
+		answer, err = p.s3.Permit(ctx, request) // the object may be empty
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Status >= 300 && answer.Status != http.StatusNotModified:
+		return nil, &object.OriginError{Status: answer.Status}
+	case request.Key.Name != "" && answer.Status < 300 && answer.ETag == "" && answer.LastModified.IsZero():
+		closeObject(answer)
+		return nil, errNoObject
+	}
+	p.isRemembered = false
+	p.allowed = permission{
+		until: earlier(until, p.request.Ends), isDecrypted: answer.Status < 300,
+		etag: answer.ETag, shown: answer.Shown, mayBeRecoded: answer.MayBeRecoded,
+	}
+	return answer, nil
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// refuseKMS is for clients that S3 has sent nothing of the object, so that they may lack the right to use a KMS key. It
+// fails if the object was replaced by an encrypted one meanwhile. The client's next request finds the new version.
+func (p *permit) refuseKMS(found *object.Result) error {
+	if p.allowed.isDecrypted || found.Body == nil || !isOfKMS(&found.Info) {
+		return nil
+	}
+	return fmt.Errorf("the object is encrypted with another key: %w", object.ErrGone)
+}
