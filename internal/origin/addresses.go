@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 )
 
 const (
@@ -62,7 +63,7 @@ func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.Ad
 	return func(ctx context.Context) (result cache.Entry[*object.AddressError], _ error) {
 		ctx, cancel := context.WithTimeout(ctx, probeWait)
 		defer cancel()
-		admitted, err := m.admitAlone(ctx, "")
+		admitted, err := m.admitAlone(ctx, "", congestion.List)
 		if err != nil {
 			return result, err
 		}

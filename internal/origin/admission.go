@@ -3,8 +3,11 @@ package origin
 import (
 	"context"
 	"errors"
+	"sync/atomic"
+	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 )
 
 // admission is a request that a replica has admitted.
@@ -13,23 +16,19 @@ type admission struct {
 	// ctx is for the request. With a spare slot it also ends when another request needs that.
 	ctx      context.Context
 	name     string // the request's key, or a list's prefix
+	class    congestion.Class
 	pass     pass
 	slot     slot                    // of the bucket, or of the node's Bodies
-	prefix   slot                    // of a prefix that S3 throttles
+	took     atomic.Int64            // the time to S3's response, without the wait for the rate limit
 	withdraw func()                  // ends the offer of a spare slot
 	cancel   context.CancelCauseFunc // of ctx; nil without a spare slot
 }
 
-// admit waits until the request may be sent, or refuses it. The throttle limits the requests in
-// progress for prefixes that S3 throttles, the limit those for the bucket. The breaker refuses
-// requests to an S3 that fails.
-func (m *replica) admit(ctx context.Context, name string) (a *admission, err error) {
-	a = &admission{replica: m, ctx: ctx, name: name, withdraw: nothing}
-	if a.prefix, err = m.prefixes.limitOf(name).enter(ctx); err != nil {
-		return nil, err
-	}
-	if a.slot, err = m.slots.enter(ctx); err != nil {
-		a.prefix.leave()
+// admit waits until the request may be sent, or refuses it. The limit bounds the requests in progress, and the breaker
+// refuses requests to an S3 that fails.
+func (m *replica) admit(ctx context.Context, name string, class congestion.Class) (a *admission, err error) {
+	a = &admission{replica: m, ctx: ctx, name: name, class: class, withdraw: nothing}
+	if a.slot, err = m.slots.enterFor(ctx, name, class); err != nil {
 		return nil, err
 	}
 	priority := object.PriorityOf(ctx)
@@ -38,7 +37,6 @@ func (m *replica) admit(ctx context.Context, name string) (a *admission, err err
 		a.pass = m.breaker.admitAnyway(name)
 	} else if a.pass, err = m.breaker.admit(name); err != nil {
 		a.slot.leave()
-		a.prefix.leave()
 		return nil, err
 	}
 	if r.onlySpare {
@@ -48,11 +46,24 @@ func (m *replica) admit(ctx context.Context, name string) (a *admission, err err
 	return a, nil
 }
 
-// answered ends the time for which S3 counts the request: it limits the rate of requests, so the
-// time of the body does not count.
-func (a *admission) answered(err error) {
-	a.prefixes.observe(a.name, err)
-	a.prefix.leave()
+func nothing() {}
+
+// timed counts the time of one attempt. A hedged request has two, which may end at the same moment.
+func (a *admission) timed(ctx context.Context, start time.Time, err error) {
+	if a.took.Store(int64(a.now().Sub(start))); a.class < congestion.List {
+		a.timeHeader(ctx, start, err)
+	} else if a.lists.hasWaiters() {
+		a.slots.want()
+	}
+}
+
+// answered tells the controller how S3 has responded, and returns the result for the breaker. A failure that the load has
+// caused does not count there, unless another replica could take the load.
+func (a *admission) answered(err error) error {
+	if a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())) && a.isOnlyOne {
+		return errNoSignal
+	}
+	return err
 }
 
 // moveToBodies exchanges the bucket's slot for one of the node's Bodies, if there is one.
@@ -80,6 +91,8 @@ func (a *admission) settle(err error) {
 	case errors.Is(err, object.ErrSlowList):
 		a.measure() // a probe shows whether S3 has failed
 		err = errNoSignal
+	case rulesOf(object.PriorityOf(a.ctx).Kind()).isOptional && signalOf(a.ctx, err) >= bad:
+		err = errNoSignal
 	case a.isOnlyOne && isServerError(err) && a.breaker.wouldOpen(culprit(a.name, err)):
 		err = a.checkByProbe(a.ctx, err)
 	}
@@ -88,9 +101,8 @@ func (a *admission) settle(err error) {
 
 // end ends a request that has no open body, and returns the error for the caller.
 func (a *admission) end(err error) error {
-	a.settle(err)
+	a.settle(a.answered(err))
 	a.leave()
-	a.answered(err)
 	return a.explain(err)
 }
 

@@ -10,18 +10,18 @@
 //
 // Each request passes these protections of its replica, in this order:
 //
-//   - The throttle limits the requests in progress for each prefix that S3 throttles (throttle.go, backoff.go).
-//   - The limit bounds the bucket's requests in progress (limit.go, overload.go). Further requests wait (queue.go),
-//     and take the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or
-//     until it gets one of the node's Bodies instead (bodies.go). The limit doubles while requests wait and S3 keeps
-//     its speed (growth.go). Lists may have half of it.
+//   - The limit bounds the requests in progress by a pool of slots (limit.go, budget.go), and by the controller of
+//     package congestion, which finds out how many S3 takes (control.go). Further requests wait (queue.go), and take
+//     the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or until it gets
+//     one of the node's Bodies instead (bodies.go). Lists may have half of the slots.
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
-//     do not count, because clients can cause them.
+//     do not count, because clients can cause them. Neither do failures of optional work, nor those that the controller
+//     explains by the load.
 //   - If they are configured, the hedge sends a second request when the first is late (hedge.go), and the rate limit
 //     bounds the requests per second (rate.go).
 //
 // A request's context says what it is for (object.Priority). One table has the rules for each kind (kinds.go), and the
-// throttle, the limit and the rate limit all use the same queue. The rest of a body that has begun goes first and is
+// limit and the rate limit use the same queue. The rest of a body that has begun goes first and is
 // never refused; parts and read-ahead never wait.
 //
 // A refusal is a 503 with object.OriginError.Unsent, and is not retried. Hits never pass the protections, and

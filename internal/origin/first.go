@@ -5,12 +5,13 @@ import (
 	"net/http"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 	"rookery/internal/origin/s3client"
 )
 
 // The requests in this file go to the first replica alone, because it is authoritative.
 
-// Write is s3client.Client.Write at the first replica. Writes have limits of their own.
+// Write is s3client.Client.Write at the first replica. Writes have pools of their own, and share the controller.
 func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	m := o.replicas[0]
 	if w.Method != http.MethodGet || w.Key.Name != "" {
@@ -21,9 +22,10 @@ func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, e
 		return nil, err
 	}
 	defer s.leave()
-	start := m.now()
 	list, err := m.write(ctx, w)
-	m.timeDocument(start, err)
+	if m.lists.hasWaiters() {
+		m.slots.want()
+	}
 	return list, err
 }
 
@@ -44,21 +46,29 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 		return nil, err
 	}
 	defer s.leave()
-	return m.client.Write(ctx, w)
+	turn, err := m.slots.enterFor(ctx, w.Key.Name, congestion.Write)
+	if err != nil {
+		return nil, err
+	}
+	defer turn.leave()
+	start := m.now()
+	written, err := m.client.Write(ctx, w)
+	turn.report(outcomeOf(ctx, congestion.Write, err), m.now().Sub(start))
+	return written, err
 }
 
 // Permit is s3client.Client.Permit at the first replica, with the protection of a read.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	a, err := m.admitAlone(ctx, w.Key.Name)
+	a, err := m.admitAlone(ctx, w.Key.Name, congestion.Head)
 	if err != nil {
 		return nil, err
 	}
 	start := m.now()
 	permission, err := m.client.Permit(ctx, w)
-	m.timeHeader(ctx, start, err)
-	if err != nil || permission.Object == nil {
-		a.settle(err)
+	a.timed(ctx, start, err)
+	if result := a.answered(err); err != nil || permission.Object == nil {
+		a.settle(result)
 		a.leave()
 		return permission, err
 	}
@@ -70,20 +80,11 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 }
 
 // admitAlone admits a read that no other replica can answer. The caller settles and leaves the admission.
-func (m *replica) admitAlone(ctx context.Context, name string) (*admission, error) {
+func (m *replica) admitAlone(ctx context.Context, name string, class congestion.Class) (*admission, error) {
 	if err := m.rateLimit.wait(ctx); err != nil {
 		return nil, err
 	}
-	s, err := m.slots.enter(ctx)
-	if err != nil {
-		return nil, err
-	}
-	a := &admission{replica: m, ctx: ctx, name: name, slot: s, withdraw: nothing}
-	if a.pass, err = m.breaker.admit(name); err != nil {
-		a.leave()
-		return nil, err
-	}
-	return a, nil
+	return m.admit(ctx, name, class)
 }
 
 // CORS is s3client.Client.CORS at the first replica.

@@ -4,6 +4,8 @@ import "rookery/internal/object"
 
 // rules say how the protections treat one kind of request. No other place distinguishes the kinds.
 type rules struct {
+	// isOptional: no client waits for the request. It yields when S3 shows strain, and its failure opens no breaker.
+	isOptional bool
 	// onlySpare: the request never waits, and gives its slot back to a request that does.
 	onlySpare bool
 	// usesReserve: the request may have the fifth of the slots that the other kinds leave free.
@@ -24,7 +26,7 @@ func rulesOf(kind object.RequestKind) rules {
 	case object.KindFirst:
 		return rules{displacesSpare: true, usesReserve: true}
 	case object.KindAhead:
-		return rules{onlySpare: true}
+		return rules{isOptional: true, onlySpare: true}
 	}
-	return rules{}
+	return rules{isOptional: true}
 }

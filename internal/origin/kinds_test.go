@@ -141,25 +141,6 @@ func TestRestOfABodyIsNeverRefusedASlot(t *testing.T) {
 	})
 }
 
-// S3 has closed half of the slots, and no request arrives or ends afterwards.
-func TestWaitingRequestsGetSlotsThatReopenWithTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLimit(10, time.Now, newLimitCounters(testLabels()))
-		for range 10 {
-			l.refused()
-		}
-		began := time.Now()
-		for range 8 {
-			if _, err := l.enter(object.WithPriority(t.Context(), object.NewPriority(rest))); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if took := time.Since(began); took == 0 || took > calmAfter {
-			t.Errorf("8 slots took %v, want up to %v", took, calmAfter)
-		}
-	})
-}
-
 func TestPartsUseOnlySpareSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := protected(&fakeSource{}, Protection{MaxRequests: 5})

@@ -131,13 +131,11 @@ func TestRequestsAreServedInTurn(t *testing.T) {
 	})
 }
 
-// Slots that reopen after a SlowDown go to waiting requests before new ones.
+// Slots that the node's budget gains go to waiting requests before new ones.
 func TestQueuedRequestsGoFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLimit(8, time.Now, newLimitCounters(testLabels()))
-		for range 8 { // they close half of the slots
-			l.refused()
-		}
+		budget := newBudget(0)
+		l := newSharedLimit(4, 8, budget, time.Now, newLimitCounters(testLabels()))
 		var held slot
 		for range 4 {
 			var err error
@@ -157,7 +155,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 			synctest.Wait()
 		}
 		come(1)
-		time.Sleep(4 * time.Second) // in the bubble's time: a fifth slot has reopened
+		budget.Resize(1)
 		come(2)
 		if len(admitted) != 1 || admitted[0] != 1 {
 			t.Errorf("%v have a slot, want the first", admitted)

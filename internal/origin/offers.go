@@ -33,7 +33,7 @@ func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	} else {
 		l.offers = append(l.offers, own)
 	}
-	if i := slices.IndexFunc(l.waiting, func(w *waiter) bool { return l.helps(own, w.kind) }); i >= 0 {
+	if i := slices.IndexFunc(l.waiting, func(w *waiter) bool { return l.lacksSlot(w) && l.helps(own, w.kind) }); i >= 0 {
 		l.reclaim(l.waiting[i].kind)
 	}
 	return func() {
@@ -58,6 +58,17 @@ func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
 }
 
+// lacksSlot reports whether a request waits for the pool. A GET that ends would not help one that waits for the
+// controller. The caller holds mu.
+func (l *limit) lacksSlot(w *waiter) bool { return !w.isWrite() && !l.fitsPool(w.kind) }
+
+// reclaimFor asks a GET to give up its slot if a waiting request needs one. The caller holds mu.
+func (l *limit) reclaimFor(w *waiter) {
+	if l.lacksSlot(w) {
+		l.reclaim(w.kind)
+	}
+}
+
 // reclaim asks a GET to give up its slot for a kind of request, and reports whether there was one. The caller holds mu.
 func (l *limit) reclaim(kind object.RequestKind) bool {
 	i := slices.IndexFunc(l.offers, func(o *offer) bool { return l.helps(o, kind) })
@@ -69,10 +80,8 @@ func (l *limit) reclaim(kind object.RequestKind) bool {
 	return true
 }
 
-// paused returns how many slots have GETs whose readers have paused.
+// paused returns how many slots have GETs whose readers have paused. The caller holds mu.
 func (l *limit) paused() (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for _, o := range l.offers {
 		if o.spare == nil {
 			n++

@@ -66,7 +66,7 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	m.timeHeader(ctx, start, err)
 	m.breaker.probed(signal, another)
 	if m.breaker.current() != closed {
-		m.prefixes.forget() // its 503s were those of a failure, not of too many requests
+		m.slots.forgetFailures() // its 503s were those of a failure, not of too many requests
 		return true
 	}
 	return signal != good

@@ -341,40 +341,31 @@ func TestUploadsDoNotDelayReads(t *testing.T) {
 }
 
 // If one prefix after the other is throttled, the whole bucket is slowed down.
-func TestSlowDownHalvesTheSlots(t *testing.T) {
+func TestSlowDownShrinksTheBucketsSlotsForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
 		o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
-		limit := o.replicas[0].slots
 		for _, phase := range []struct {
-			pass time.Duration
-			slow bool
-			want int
+			pass           time.Duration
+			refusals, want int
 		}{
-			{0, false, 8},
-			{0, true, 4},
-			{time.Millisecond, true, 4}, // refused together with the one before
-			{time.Second, true, 2},
-			{time.Second, true, 1},
-			{time.Second, true, 1}, // at least one slot stays open
-			{calmAfter / 2, false, 5},
-			{calmAfter / 2, false, 8},
-			{calmAfter, true, 4},
+			{0, 2, 8}, // too few to mean anything
+			{time.Minute, 4, 4},
+			{0, 2, 2},
+			{0, 8, 1}, // at least one slot stays open
+			{29 * time.Second, 0, 1},
+			{time.Second, 0, 8},
 		} {
 			o.clock.pass(phase.pass)
-			if phase.slow {
-				for _, key := range slices.Repeat([]string{"a/1", "b/1"}, 4) {
-					o.s3[0].Script("b", key, slow)
-					err := o.readOther(testkit.Context(t), key)
-					refused := asOriginError(err)
-					if refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
-						t.Errorf("got %v", err)
-					}
+			for _, key := range slices.Repeat([]string{"a/1", "b/1"}, phase.refusals/2) {
+				o.s3[0].Script("b", key, slow)
+				err := o.readOther(testkit.Context(t), key)
+				refused := asOriginError(err)
+				if refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
+					t.Errorf("got %v", err)
 				}
-			} else {
-				o.mustRead()
 			}
-			if slots, _, _ := limit.load(); slots != phase.want {
+			if slots, _, _ := o.replicas[0].slots.load(); slots != phase.want {
 				t.Errorf("%+v: %d slots", phase, slots)
 			}
 		}

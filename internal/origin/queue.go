@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/internal/origin/congestion"
 )
 
 // This file has the queue of a limit.
@@ -22,18 +23,21 @@ const (
 
 // waiter is a request in the queue.
 type waiter struct {
-	kind    object.RequestKind
+	need
 	granted chan struct{} // closed when slot is set
 	slot    slot
 }
 
 // enter waits for a slot, and returns an error if it gets none. The context's object.Priority gives the request's kind.
-func (l *limit) enter(ctx context.Context) (slot, error) {
+func (l *limit) enter(ctx context.Context) (slot, error) { return l.enterFor(ctx, "", congestion.Get) }
+
+// enterFor is enter for a limit with a controller. name is the request's key, or a list's prefix.
+func (l *limit) enterFor(ctx context.Context, name string, class congestion.Class) (slot, error) {
 	if l == nil {
 		return slot{}, nil
 	}
 	priority := object.PriorityOf(ctx)
-	s, w, err := l.join(priority.Kind())
+	s, w, err := l.join(need{priority.Kind(), prefixOf(name), class})
 	if w == nil {
 		return s, err
 	}
@@ -48,24 +52,27 @@ func (l *limit) enter(ctx context.Context) (slot, error) {
 }
 
 // join returns a slot, or the request's place in the queue, or an error.
-func (l *limit) join(kind object.RequestKind) (slot, *waiter, error) {
+func (l *limit) join(n need) (slot, *waiter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.admit() // slots reopen over time. Afterwards no waiting request fits, so a new one overtakes none that does
-	switch r := rulesOf(kind); {
-	case l.fits(kind):
-		return l.take(kind), nil, nil
+	switch r := rulesOf(n.kind); {
+	case l.fits(n):
+		return l.take(n), nil, nil
 	case r.onlySpare:
 		return slot{}, nil, noSpare()
 	case len(l.waiting) >= l.maxWaiting && !r.isNeverRefused:
 		return slot{}, nil, l.reject()
 	}
-	w, at := &waiter{kind: kind, granted: make(chan struct{})}, len(l.waiting)
-	for at > 0 && l.waiting[at-1].kind < kind {
+	w, at := &waiter{need: n, granted: make(chan struct{})}, len(l.waiting)
+	for at > 0 && l.waiting[at-1].kind < n.kind {
 		at--
 	}
 	l.waiting = slices.Insert(l.waiting, at, w)
-	l.reclaim(kind)
+	if n.isWrite() {
+		l.waitingWrites++
+	}
+	l.reclaimFor(w)
 	return slot{}, w, nil
 }
 
@@ -77,7 +84,7 @@ func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority)
 		kind, changed := priority.Watch()
 		if kind != w.kind {
 			l.giveUp(w)
-			s, w, err = l.join(kind)
+			s, w, err = l.join(need{kind, w.prefix, w.class})
 			continue
 		}
 		select {
@@ -104,7 +111,7 @@ func (l *limit) recheck(w *waiter) bool {
 	if l.admit(); w.slot.limit != nil {
 		return false
 	}
-	l.reclaim(w.kind)
+	l.reclaimFor(w)
 	return true
 }
 
@@ -114,7 +121,7 @@ func (l *limit) giveUp(w *waiter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.waiting, w); i >= 0 {
-		l.waiting = slices.Delete(l.waiting, i, i+1)
+		l.dequeue(i)
 	} else {
 		l.release(w.slot)
 	}
@@ -122,16 +129,32 @@ func (l *limit) giveUp(w *waiter) {
 
 // admit gives free slots to waiting requests. The caller holds mu.
 func (l *limit) admit() {
-	for i := 0; i < len(l.waiting) && l.used < l.slots(); {
+	var blocked *need // most of a long queue is alike
+	for i := 0; i < len(l.waiting); {
 		w := l.waiting[i]
-		if !l.fits(w.kind) { // only the reserve is free
+		if blocked != nil && w.need == *blocked {
 			i++
 			continue
 		}
-		w.slot = l.take(w.kind)
+		if l.waitingWrites == 0 && l.isFull() {
+			return
+		}
+		if !l.fits(w.need) { // its prefix is throttled, or only the reserve is free
+			blocked = &w.need
+			continue
+		}
+		w.slot = l.take(w.need)
 		close(w.granted)
-		l.waiting = slices.Delete(l.waiting, i, i+1)
+		l.dequeue(i)
 	}
+}
+
+// dequeue removes a request from the queue. The caller holds mu.
+func (l *limit) dequeue(i int) {
+	if l.waiting[i].isWrite() {
+		l.waitingWrites--
+	}
+	l.waiting = slices.Delete(l.waiting, i, i+1)
 }
 
 func (l *limit) reject() error {

@@ -31,16 +31,6 @@ func newRateLimit(perSecond int, c limitCounters) *rateLimit {
 	return &rateLimit{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), turn: turn, count: c}
 }
 
-// rateLimited returns send with a wait for the rate limit before it.
-func rateLimited[T any](l *rateLimit, send func(context.Context) (T, error)) func(context.Context) (T, error) {
-	return func(ctx context.Context) (answer T, err error) {
-		if err := l.wait(ctx); err != nil {
-			return answer, err
-		}
-		return send(ctx)
-	}
-}
-
 func (l *rateLimit) wait(ctx context.Context) error {
 	if l == nil {
 		return nil

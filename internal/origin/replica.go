@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 	"rookery/internal/origin/s3client"
 )
 
@@ -21,9 +22,8 @@ type source interface {
 type replica struct {
 	name      string
 	client    *s3client.Client
-	s3        source // client, except in tests
-	prefixes  *throttle
-	slots     *limit  // for reads; nil: no limit
+	s3        source  // client, except in tests
+	slots     *limit  // for reads, and with the controller that writes pass too; nil: no limit
 	bodies    *Bodies // nil: a GET keeps its slot until its body is closed
 	uploads   *limit  // for writes, so that slow ones do not delay reads; nil: no limit
 	bodiless  *limit  // for writes without a body; the same as uploads unless the limits grow
@@ -96,7 +96,6 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 	if protection.RequestsPerSecond > 0 {
 		m.rateLimit = newRateLimit(protection.RequestsPerSecond, limits)
 	}
-	m.prefixes = newThrottle(m.slots, now, limits)
 	m.gauges = newGauges(label, m)
 	return m
 }
@@ -106,25 +105,27 @@ const anyUploads = 1 << 24
 
 func (m *replica) setLimits(p *Protection, c limitCounters) {
 	if g := p.Growth; g != nil {
-		m.slots = newGrowingLimit(p.MaxRequests, g.Ceiling, &g.Reads, m.now, c)
-		m.uploads = newGrownLimit(p.MaxRequests, anyUploads, &g.Writes, m.now, c)
-		m.bodiless = newGrownLimit(p.MaxRequests, g.Ceiling, &g.Writes, m.now, c)
+		m.slots = newSharedLimit(p.MaxRequests, g.Ceiling, &g.Reads, m.now, c)
+		m.uploads = newSharedLimit(p.MaxRequests, anyUploads, &g.Writes, m.now, c)
+		m.bodiless = newSharedLimit(p.MaxRequests, g.Ceiling, &g.Writes, m.now, c)
 		m.lists, m.copies = m.slots.half(maxLongWait), m.bodiless.half(maxLongWait)
 	} else {
 		m.slots, m.uploads = newLimit(p.MaxRequests, m.now, c), newLimit(p.MaxRequests, m.now, c)
 		m.bodiless, m.lists = m.uploads, m.slots.half(maxWait)
 	}
+	m.slots.control = congestion.New(p.MaxRequests, m.slots.max)
 }
 
 func (m *replica) isHealthy() bool { return m.breaker.current() == closed }
 
 // Head is s3client.Client.Head.
 func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	return roundTrip(ctx, m, key.Name, m.hedge, func(ctx context.Context) (*object.Info, error) {
-		start := m.now()
-		info, err := m.s3.Head(ctx, key, ifNoneMatch)
-		m.timeHeader(ctx, start, err)
-		return info, err
+	a, err := m.admit(ctx, key.Name, congestion.Head)
+	if err != nil {
+		return nil, err
+	}
+	return roundTrip(a, m.hedge, func(ctx context.Context) (*object.Info, error) {
+		return m.s3.Head(ctx, key, ifNoneMatch)
 	})
 }
 
@@ -138,53 +139,46 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 		}
 		defer s.leave()
 	}
-	return roundTrip(ctx, m, nameOf(&q), nil, func(ctx context.Context) (*object.Document, error) {
-		start := m.now()
-		document, err := m.s3.Query(ctx, q)
-		m.timeDocument(start, err)
-		return document, err
-	})
-}
-
-// timeDocument lets the limit grow while lists wait. Their times say nothing about an overload.
-func (m *replica) timeDocument(start time.Time, err error) {
-	if err == nil {
-		m.slots.grow(m.now().Sub(start), m.lists.hasWaiters())
+	a, err := m.admit(ctx, nameOf(&q), congestion.List)
+	if err != nil {
+		return nil, err
 	}
+	return roundTrip(a, nil, func(ctx context.Context) (*object.Document, error) { return m.s3.Query(ctx, q) })
 }
 
 // roundTrip sends a request whose answer is complete when send returns.
-func roundTrip[T any](
-	ctx context.Context, m *replica, name string, h *hedge, send func(context.Context) (T, error),
-) (answer T, err error) {
-	a, err := m.admit(ctx, name)
-	if err != nil {
-		return answer, err
-	}
-	answer, cancel, err := race(a.ctx, h, rateLimited(m.rateLimit, send), func(T) {})
+func roundTrip[T any](a *admission, h *hedge, send func(context.Context) (T, error)) (T, error) {
+	answer, cancel, err := race(a.ctx, h, attempts(a, send), func(T) {})
 	cancel()
 	return answer, a.end(err)
 }
 
+// attempts returns send with a wait for the rate limit before it, and a measurement of its time.
+func attempts[T any](a *admission, send func(context.Context) (T, error)) func(context.Context) (T, error) {
+	return func(ctx context.Context) (answer T, err error) {
+		if err := a.rateLimit.wait(ctx); err != nil {
+			return answer, err
+		}
+		start := a.now()
+		answer, err = send(ctx)
+		a.timed(ctx, start, err)
+		return answer, err
+	}
+}
+
 // Get is s3client.Client.Get.
 func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	a, err := m.admit(ctx, f.Key.Name)
+	a, err := m.admit(ctx, f.Key.Name, congestion.Get)
 	if err != nil {
 		return nil, err
 	}
-	send := func(ctx context.Context) (*object.Fetched, error) {
-		start := m.now()
-		fetched, err := m.s3.Get(ctx, f)
-		m.timeHeader(ctx, start, err)
-		return fetched, err
-	}
-	fetched, cancel, err := race(a.ctx, m.hedge, rateLimited(m.rateLimit, send),
-		func(late *object.Fetched) { late.Body.Close() })
+	send := func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) }
+	fetched, cancel, err := race(a.ctx, m.hedge, attempts(a, send), func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()
 		return nil, a.end(err)
 	}
-	if a.answered(nil); fetched.Length > trialBytes {
+	if _ = a.answered(nil); fetched.Length > trialBytes {
 		a.moveToBodies()
 	}
 	if m.isTimed {
@@ -195,15 +189,10 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return fetched, nil
 }
 
-// timeHeader counts the time until S3's answer, unless S3 has failed.
+// timeHeader counts the time until S3's answer for the choice between replicas, unless S3 has failed.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
-	if signalOf(ctx, err) != good {
-		return
-	}
-	now := m.now()
-	m.slots.observe(now.Sub(start))
-	m.slots.grow(now.Sub(start), false)
-	if m.isTimed {
+	if m.isTimed && signalOf(ctx, err) == good {
+		now := m.now()
 		m.speed.answered(now.Sub(start), now)
 	}
 }

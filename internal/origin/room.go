@@ -1,7 +1,7 @@
 package origin
 
 // HasRoom reports whether S3 has room for requests that can wait. That is so if the replicas in use have at least half
-// of their slots and of their rate free, no request waits, and S3 has not asked to slow down lately. Without a working
+// of their slots and of their rate free, and S3 shows no strain. Without a working
 // replica there is no room.
 func (o *Origin) HasRoom() bool {
 	if o.cdn != nil && !o.cdn.hasRoom() {
@@ -30,9 +30,12 @@ func (m *replica) hasRoom() bool {
 	if m.rateLimit != nil && m.rateLimit.limiter.Tokens() < float64(m.rateLimit.limiter.Burst())/2 {
 		return false
 	}
-	if m.slots == nil {
-		return true
-	}
-	slots, used, waiting := m.slots.load()
-	return waiting == 0 && 2*(used-m.slots.paused()) <= slots && m.slots.calm()
+	return m.slots == nil || m.slots.isHalfFree()
+}
+
+// isHalfFree reports whether S3 shows no strain, and at least half of the open slots are free.
+func (l *limit) isHalfFree() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.control.IsCalm(l.now()) && 2*(l.used-l.paused()) <= l.open()
 }

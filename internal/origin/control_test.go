@@ -2,6 +2,7 @@ package origin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit/s3test"
 )
 
 const (
@@ -66,7 +68,7 @@ func headFor(ctx context.Context, m *replica, d time.Duration, clients, prefixes
 	return float64(good.Load()), float64(sent.Load() - good.Load())
 }
 
-func TestBackoffFollowsTheShareOfRefusals(t *testing.T) {
+func TestTheLimitFollowsTheShareOfRefusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		share              float64 // of requests that S3 refuses at random
 		capacity, prefixes int     // S3 also refuses requests beyond capacity at once
@@ -115,4 +117,55 @@ func TestReadsAfterABurstOfRefusalsSucceed(t *testing.T) {
 			})
 		})
 	}
+}
+
+// S3 is busy, and refuses each request that it cannot take at once.
+func TestRefusalsOfABusyS3LeaveTheBreakerClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &refusingSource{refuses: func(busy int) bool { return busy >= 2 }}
+		s.takes = func(int) time.Duration { return refusingLatency }
+		m := protected(s, Protection{MaxRequests: refusingPool})
+		m.isOnlyOne = true
+		if succeeded, _ := headFor(t.Context(), m, 10*time.Second, 20, 500); succeeded < 150 || m.breaker.count.opened.Get() > 0 {
+			t.Errorf("%.0f of 200 possible requests succeeded, and the breaker opened %d times; want 150 and never",
+				succeeded, m.breaker.count.opened.Get())
+		}
+	})
+}
+
+func TestFailuresOfOptionalWorkOpenNoBreaker(t *testing.T) {
+	for _, kind := range []object.RequestKind{object.KindAhead, object.KindBackground} {
+		runInBubble(t, fmt.Sprint(kind), func(t *testing.T) {
+			o := openProtected(t, 1, Protection{MaxRequests: 8}, nil)
+			o.s3[0].Everything(&s3test.Stub{Status: 500})
+			for i := range 50 {
+				failed(t, o.readOther(object.WithPriority(t.Context(), object.NewPriority(kind)), fmt.Sprint(i)))
+			}
+			o.s3[0].Everything(nil)
+			o.mustRead()
+		})
+	}
+}
+
+func TestOptionalWorkStopsAtTheFirstRefusalAndReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refuses := true
+		m := refusingReplica(func(int) bool { return refuses })
+		headFor(t.Context(), m, 0, 1, 1)
+		refuses = false
+		head := func(kind object.RequestKind, name string) (took time.Duration, err error) {
+			began := time.Now()
+			_, err = m.Head(object.WithPriority(t.Context(), object.NewPriority(kind)), object.Key{Name: name}, "")
+			return time.Since(began), err
+		}
+		if _, err := head(object.KindAhead, "0/k"); !errors.Is(err, object.ErrNoSpare) {
+			t.Errorf("a read-ahead got %v, want no spare slot", err)
+		}
+		if took, err := head(object.KindAhead, "other/k"); err != nil || took != refusingLatency {
+			t.Errorf("a read-ahead below another prefix got %v after %v, want a success without a wait", err, took)
+		}
+		if took, err := head(object.KindBackground, "0/k"); err != nil || took <= refusingLatency {
+			t.Errorf("prewarming got %v after %v, want a success after a wait", err, took)
+		}
+	})
 }

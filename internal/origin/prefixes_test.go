@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -27,8 +29,8 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 		read("a/held", held)
 		<-gate.Reached()
 		read("a/waits", waits) // the prefix has one slot
-		prefix := o.replicas[0].prefixes.by["a/"]
-		testkit.Until(t, "a request waits", func() bool { _, _, waiting := prefix.load(); return waiting > 0 })
+		slots := o.replicas[0].slots
+		testkit.Until(t, "a request waits", func() bool { _, _, waiting := slots.load(); return waiting > 0 })
 		for _, key := range []string{"b/1", "ab/1", "a", "a/b/1"} {
 			if err := o.readOther(testkit.Context(t), key); err != nil {
 				t.Errorf("%s: %v", key, err)
@@ -41,13 +43,11 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 		if err := errors.Join(<-held, <-waits); err != nil {
 			t.Error(err)
 		}
-		if slots, _, _ := o.replicas[0].slots.load(); slots != 8 {
-			t.Errorf("%d of 8 slots are left to the bucket", slots)
+		if open, _, _ := slots.load(); open != 8 || !o.HasRoom() {
+			t.Errorf("%d of 8 slots are left to the bucket, and it has room: %t", open, o.HasRoom())
 		}
-		o.clock.pass(calmAfter)
-		if err := o.readOther(testkit.Context(t), "a/1"); err != nil || o.replicas[0].prefixes.slow.Load() != 0 {
-			t.Errorf("the prefix stays slowed: %v", err)
-		}
+		o.clock.pass(30 * time.Second)
+		o.expectAtOnce("a/", 8)
 	})
 }
 
@@ -66,8 +66,18 @@ func TestSlowdownsEndWithAFailure(t *testing.T) {
 		}
 		o.s3[0].Everything(nil)
 		testkit.Until(t, "the breaker closes", func() bool { return first.breaker.current() == closed })
-		if slots, _, _ := first.slots.load(); slots != 8 || first.prefixes.slow.Load() != 0 {
-			t.Errorf("%d of 8 slots, %d slow prefixes", slots, first.prefixes.slow.Load())
-		}
+		o.expectAtOnce("", 8)
 	})
+}
+
+// expectAtOnce checks that the first replica admits so many requests for a prefix without a wait.
+func (c *testOrigin) expectAtOnce(prefix string, want int) {
+	c.t.Helper()
+	for i := range want {
+		s, w, err := c.replicas[0].slots.join(need{object.KindFirst, prefix, congestion.Get})
+		if w != nil || err != nil {
+			c.t.Fatalf("%q gets %d requests at once, want %d", prefix, i, want)
+		}
+		defer s.leave()
+	}
 }

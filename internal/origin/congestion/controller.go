@@ -1,0 +1,250 @@
+package congestion
+
+import (
+	"container/list"
+	"maps"
+	"math"
+	"time"
+)
+
+const (
+	// longestCount is how long a write or a list counts in the windows.
+	longestCount = time.Second
+	// recentSuccess is how long a success shows that the store works, although it refuses other requests.
+	recentSuccess = time.Second
+	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
+	maxIdlePrefixes = 1000
+)
+
+// Class says which requests take about equally long.
+type Class uint8
+
+// The classes. The times of lists and writes depend on their size, so they show no overload.
+const (
+	Head Class = iota
+	Get
+	List
+	Write
+)
+
+// AnyPrefix is no prefix of a key. With it, Allows answers for the bucket alone.
+const AnyPrefix = "*"
+
+// Request describes a request to the store.
+type Request struct {
+	Prefix string
+	Class  Class
+	// IsOptional says that no client waits for the request.
+	IsOptional bool
+	// ReadsWait says that reads are in the queue. Writes then leave them half of the window.
+	ReadsWait bool
+}
+
+// Outcome is how a request has ended.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Unknown  Outcome = iota // it says nothing about the store's load
+	Accepted                // any response that shows that the store works
+	Refused                 // 503 or 429
+	TimedOut
+)
+
+// Ticket stands for a request from Begin until End.
+type Ticket struct {
+	request             Request
+	serial              uint64
+	began               time.Time
+	before              totals
+	prefix              *window
+	isCounted, hasEnded bool
+	lapsing             *list.Element // of a write or a list
+}
+
+// totals count the outcomes of all requests so far.
+type totals struct{ successes, timeouts uint64 }
+
+// Finding is what a Controller has concluded from the end of a request.
+type Finding struct {
+	// IsOverloaded says that the window has shrunk because of the delay.
+	IsOverloaded bool
+	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
+	IsOfLoad bool
+}
+
+// Controller has the windows of one store. It is not safe for concurrent use.
+type Controller struct {
+	bucket   *window
+	delay    delay
+	prefixes map[string]*window
+
+	serial      uint64    // of the newest request
+	lapsing     list.List // of *Ticket, oldest first
+	lastRefused *string   // a prefix
+	succeededAt time.Time
+	totals      totals
+}
+
+// New returns a Controller whose window starts at one size, and grows up to a ceiling.
+func New(initial, ceiling int) *Controller {
+	return &Controller{bucket: newWindow(float64(initial), float64(ceiling)), prefixes: map[string]*window{}}
+}
+
+// Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request
+// waits for a time instead of for the end of another.
+func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
+	c.lapse(now)
+	if r.IsOptional && c.delay.isRising(now) {
+		return false, 0
+	}
+	if p := c.prefixes[r.Prefix]; p != nil {
+		if ok, retryIn = p.allows(r, now); !ok {
+			return false, retryIn
+		}
+	}
+	return c.bucket.allows(r, now)
+}
+
+// Begin counts a request that Allows has allowed. The caller must call End.
+func (c *Controller) Begin(r Request, now time.Time) *Ticket {
+	p := c.prefixes[r.Prefix]
+	if p == nil {
+		p = newWindow(math.MaxInt32, math.MaxInt32)
+		c.prefixes[r.Prefix] = p
+	}
+	c.serial++
+	t := &Ticket{request: r, serial: c.serial, began: now, before: c.totals, prefix: p, isCounted: true}
+	p.tickets++
+	p.add(r, now)
+	c.bucket.add(r, now)
+	if r.Class >= List {
+		t.lapsing = c.lapsing.PushBack(t)
+	}
+	return t
+}
+
+// End counts the outcome of a request whose response took so long. Further calls for the ticket do nothing.
+func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now time.Time) (f Finding) {
+	if t.hasEnded {
+		return f
+	}
+	t.hasEnded = true
+	c.uncount(t)
+	e := event{serial: t.serial, newest: c.serial, took: took, now: now}
+	switch outcome {
+	case Accepted:
+		f.IsOverloaded = c.accepted(t, e)
+	case Refused:
+		f.IsOfLoad = c.bucket.awaiting > 0 || now.Sub(c.succeededAt) < recentSuccess
+		c.refused(t, e)
+	case TimedOut:
+		f.IsOfLoad = c.timedOut(t, e)
+	case Unknown:
+	}
+	c.dropPrefix(t, now)
+	return f
+}
+
+func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
+	c.succeededAt = e.now
+	c.totals.successes++
+	t.prefix.succeeded(e)
+	e.mustNotGrow = c.delay.isOnTrial
+	c.bucket.succeeded(e)
+	if t.request.Class >= List {
+		return false
+	}
+	size, isOverloaded := c.delay.observe(t.request.Class, e, c.bucket.reads())
+	if isOverloaded {
+		c.bucket.shrinkTo(size, e)
+	}
+	return isOverloaded
+}
+
+func (c *Controller) refused(t *Ticket, e event) {
+	t.prefix.failed(e)
+	if c.lastRefused != nil && *c.lastRefused != t.request.Prefix {
+		c.bucket.failed(e)
+	}
+	c.lastRefused = &t.request.Prefix
+}
+
+// timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so its
+// share is taken over the request's whole life.
+func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
+	if c.delay.precedesCut(t.serial) {
+		return true
+	}
+	c.totals.timeouts++
+	timeouts, successes := c.totals.timeouts-t.before.timeouts, c.totals.successes-t.before.successes
+	if float64(timeouts) > toleratedShare*float64(successes) {
+		c.bucket.failed(e)
+	}
+	return false
+}
+
+// uncount frees a request's place in the windows.
+func (c *Controller) uncount(t *Ticket) {
+	if !t.isCounted {
+		return
+	}
+	t.isCounted = false
+	t.prefix.remove(t.request)
+	c.bucket.remove(t.request)
+	if t.lapsing != nil {
+		c.lapsing.Remove(t.lapsing)
+	}
+}
+
+// lapse frees the places of the writes and lists that have counted long enough.
+func (c *Controller) lapse(now time.Time) {
+	for c.lapsing.Len() > 0 {
+		oldest := c.lapsing.Front().Value.(*Ticket)
+		if now.Sub(oldest.began) < longestCount {
+			return
+		}
+		c.uncount(oldest)
+	}
+}
+
+// dropPrefix deletes the window of a prefix after its last request, unless it has learnt something. If too many such
+// windows remain, it keeps only those that have shrunk, or else none.
+func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
+	if t.prefix.tickets--; t.prefix.tickets > 0 {
+		return
+	}
+	if !t.prefix.hasShrunk(now) && !t.prefix.isStrained(now) {
+		delete(c.prefixes, t.request.Prefix)
+		return
+	}
+	if len(c.prefixes) > maxIdlePrefixes+c.bucket.awaiting {
+		maps.DeleteFunc(c.prefixes, func(_ string, p *window) bool { return p.tickets == 0 && !p.hasShrunk(now) })
+	}
+	if len(c.prefixes) > maxIdlePrefixes+c.bucket.awaiting {
+		maps.DeleteFunc(c.prefixes, func(_ string, p *window) bool { return p.tickets == 0 })
+	}
+}
+
+// Want says that requests wait outside of the caller's queue for the window to grow.
+func (c *Controller) Want(now time.Time) { c.bucket.want(now) }
+
+// Free returns how many more reads the bucket's window allows. It is negative while the window is shrinking.
+func (c *Controller) Free(now time.Time) int {
+	c.lapse(now)
+	return c.bucket.free(now)
+}
+
+// IsCalm reports whether the bucket shows no strain at this moment.
+func (c *Controller) IsCalm(now time.Time) bool {
+	return !c.bucket.isStrained(now) && !c.delay.isRising(now)
+}
+
+// ForgetFailures undoes what refusals and timeouts have caused, because they were those of an outage.
+func (c *Controller) ForgetFailures() {
+	c.lastRefused = nil
+	c.bucket.forget()
+	for _, p := range c.prefixes {
+		p.forget()
+	}
+}

@@ -1,0 +1,30 @@
+// Package congestion decides how many requests one S3 gets at once. It works like TCP's congestion control: a window
+// bounds the requests that wait for a response, and several nodes that share a store converge as flows do.
+//
+// The package is pure. It has no lock, no timer and no clock, and its caller owns the queue.
+//
+// # The window
+//
+// The window grows in rounds while requests wait (growth.go). It doubles at first, and gives a step back if the delay
+// has grown with it, because the store's answers per second have then not risen.
+//
+// Two signals shrink it:
+//
+//   - Refusals and timeouts exceed about one in twenty (window.go). The window then falls just below the number of
+//     requests that the store has accepted. It rests there, and then grows in small steps that double.
+//   - All HEADs and GETs of a round trip take twice as long as usual (delay.go). The window then falls to what the store
+//     finishes in a usual round trip. If that does not help, the delay has another cause, and becomes the usual one.
+//
+// A small window also spaces its requests, so it can be fractional. That matches a store that limits the rate.
+//
+// # Prefixes
+//
+// S3 limits each prefix by itself, so each prefix with requests has a window too, which only refusals shrink. A refusal
+// counts for the bucket only if the one before was for another prefix.
+//
+// # Writes, lists and optional work
+//
+// Writes pass freely until refusals have shrunk a window. A write or a list counts for one second at most, so slow ones
+// block nobody. Work that nobody waits for stops at the first refusal or delay, and gets half of a window that has
+// shrunk.
+package congestion

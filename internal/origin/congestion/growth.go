@@ -1,0 +1,99 @@
+package congestion
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+const (
+	// A step is the share by which a window grows in one round. It doubles with each round, up to fullStep.
+	cautiousStep, fullStep = 1.0 / 32, 1.0
+	// shortestRound keeps a near store from deciding on a moment's noise.
+	shortestRound = 20 * time.Millisecond
+	// judgedGrowth is the factor from which a growth has a measurable effect on the delay.
+	judgedGrowth = 1.25
+	// mostAddedDelay is about what a doubling may add to a long delay. A node that shares the store's queue with others
+	// lengthens it by only a small share, and they would all go on doubling.
+	mostAddedDelay = 100 * time.Millisecond
+	// The rest after a cut quadruples whenever growth has failed again.
+	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
+)
+
+// growth enlarges a window in rounds. A round has as many responses as the window has places, all to requests that were
+// sent in it.
+type growth struct {
+	isWanted bool // a request has waited in this round
+	step     float64
+	hasGrown bool // since the last rest
+	restFor  time.Duration
+
+	from   time.Time // the beginning of the round, which may be after a rest
+	newest uint64    // the serial of the last request before the round
+	times  []time.Duration
+
+	// before and delayBefore describe the last round that was judged; 0 unless the window is growing.
+	before      float64
+	delayBefore time.Duration
+}
+
+func newGrowth() growth { return growth{step: fullStep, restFor: shortestRest} }
+
+// observe counts a success, and returns the window's new size.
+func (g *growth) observe(e event, size, ceiling float64) float64 {
+	isIdle := g.before == 0 && (!g.isWanted || size >= ceiling)
+	if isIdle || e.mustNotGrow || e.serial <= g.newest || e.now.Before(g.from) {
+		return size
+	}
+	g.times = append(g.times, e.took)
+	if len(g.times) < int(math.Ceil(size)) || e.now.Sub(g.from) < shortestRound {
+		return size
+	}
+	// The lower quartile ignores requests that hang, and those that had to open a connection.
+	slices.Sort(g.times)
+	delay, isWanted := g.times[len(g.times)/4], g.isWanted
+	if before := g.before; g.onlyQueues(size, delay) {
+		g.rest(e, fullStep)
+		return before
+	}
+	g.beginRound(e)
+	if !isWanted || size >= ceiling {
+		g.before = 0
+		return size
+	}
+	if g.before == 0 || size >= judgedGrowth*g.before {
+		g.before, g.delayBefore = size, delay
+	}
+	size = min(ceiling, size*(1+g.step))
+	g.step, g.hasGrown = min(2*g.step, fullStep), true
+	return size
+}
+
+// onlyQueues reports whether the delay has grown by more than half as much as the window. The additional requests then
+// mostly wait at the store, whose answers per second have hardly risen.
+func (g *growth) onlyQueues(size float64, delay time.Duration) bool {
+	if g.before < smallestForDelay || size < judgedGrowth*g.before {
+		return false
+	}
+	tolerated := float64(min(g.delayBefore/2, mostAddedDelay+g.delayBefore/16)) * (size/g.before - 1)
+	return delay > g.delayBefore+time.Duration(tolerated)+slack
+}
+
+func (g *growth) beginRound(e event) {
+	g.isWanted, g.from, g.newest, g.times = false, e.now, e.newest, g.times[:0]
+}
+
+// rest pauses the growth after a failure, and sets its next step.
+func (g *growth) rest(e event, step float64) {
+	if g.hasGrown {
+		g.restFor = min(4*g.restFor, longestRest)
+	}
+	g.beginRound(e)
+	g.from, g.step, g.hasGrown, g.before = e.now.Add(g.restFor), step, false, 0
+}
+
+// restart begins anew with full steps, without a pause.
+func (g *growth) restart(e event) {
+	g.beginRound(e)
+	g.step, g.before = fullStep, 0
+}
