@@ -26,12 +26,15 @@ var errNotServed = errors.New("this node does not serve the protocol")
 // without it refuse the handshake.
 const httpALPN = "rookery-http/1"
 
+// Dial opens a connection as net.Dialer.DialContext does. nil stands for that method.
+type Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
 // DialCouncil opens a connection for the council to the node whose peer listener is at
 // address. It checks that the other side's certificate is from the cluster's CA and names
 // that node. ctx bounds only the dial and the handshake. The caller closes the
 // connection.
-func DialCouncil(ctx context.Context, self *Identity, node, address string) (net.Conn, error) {
-	conn, err := dialNamed(ctx, self, node, address, self.council)
+func DialCouncil(ctx context.Context, dial Dial, self *Identity, node, address string) (net.Conn, error) {
+	conn, err := dial.named(ctx, self, node, address, self.council)
 	if err != nil {
 		return nil, fmt.Errorf("council of %s: %w", node, err)
 	}
@@ -39,17 +42,19 @@ func DialCouncil(ctx context.Context, self *Identity, node, address string) (net
 }
 
 // DialHTTP opens a connection for HTTP requests to a node, as DialCouncil does for the council.
-func DialHTTP(ctx context.Context, self *Identity, node, address string) (net.Conn, error) {
-	conn, err := dialNamed(ctx, self, node, address, self.http)
+func DialHTTP(ctx context.Context, dial Dial, self *Identity, node, address string) (net.Conn, error) {
+	conn, err := dial.named(ctx, self, node, address, self.http)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}
 	return conn, nil
 }
 
-func dialNamed(ctx context.Context, self *Identity, node, address, protocol string) (net.Conn, error) {
-	var dialer net.Dialer
-	raw, err := dialer.DialContext(ctx, "tcp", address)
+func (dial Dial) named(ctx context.Context, self *Identity, node, address, protocol string) (net.Conn, error) {
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	raw, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func TestCouncilAndReadsShareAPort(t *testing.T) {
 		Handler: holder(o), Fingerprint: "ring-1", Council: echo, Member: func(node string) bool { return node == "asker" },
 	})
 	addr := s.Addr().String()
-	council, err := DialCouncil(inTime(t), identity(t, "asker"), "owner", addr)
+	council, err := DialCouncil(inTime(t), nil, identity(t, "asker"), "owner", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestCouncilAndReadsShareAPort(t *testing.T) {
 	_, err = startClient(t, addr, ClientOptions{Self: "guest", Fingerprint: "ring-1"}).Open(t.Context(),
 		"owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedStranger)
-	guest, err := DialCouncil(inTime(t), identity(t, "guest"), "owner", addr)
+	guest, err := DialCouncil(inTime(t), nil, identity(t, "guest"), "owner", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,19 +101,19 @@ func TestCouncilRejectsStrangers(t *testing.T) {
 		conn.Close()
 	}, Metrics: set})
 	addr := s.Addr().String()
-	if _, err := DialCouncil(inTime(t), identity(t, "asker"), "third", addr); err == nil {
+	if _, err := DialCouncil(inTime(t), nil, identity(t, "asker"), "third", addr); err == nil {
 		t.Error("the owner was accepted as another node")
 	}
 	stranger, err := DeriveIdentity([][]byte{[]byte("another gossip key entirely")}, "", "asker", time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := DialCouncil(inTime(t), stranger, "owner", addr); err == nil {
+	if _, err := DialCouncil(inTime(t), nil, stranger, "owner", addr); err == nil {
 		t.Error("a node with another cluster's key was trusted")
 	}
 	liar := identity(t, "asker")
 	liar.node = "owner" // its certificate contains "asker"
-	conn, err := DialCouncil(inTime(t), liar, "owner", addr)
+	conn, err := DialCouncil(inTime(t), nil, liar, "owner", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestNoOtherProtocol(t *testing.T) {
 		}
 	}
 	none := startServer(t, ServerOptions{Handler: holder(testObject(1))})
-	conn, err := DialCouncil(inTime(t), identity(t, "asker"), "owner", none.Addr().String())
+	conn, err := DialCouncil(inTime(t), nil, identity(t, "asker"), "owner", none.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestOwnersWithoutTheCouncilProtocol(t *testing.T) {
 				conn.Close()
 			}
 		})
-		if conn, err := DialCouncil(inTime(t), identity(t, "asker"), "owner", ln.Addr().String()); err == nil {
+		if conn, err := DialCouncil(inTime(t), nil, identity(t, "asker"), "owner", ln.Addr().String()); err == nil {
 			t.Errorf("DialCouncil succeeded with an owner that supports %q", protocols)
 			conn.Close()
 		}
@@ -214,12 +214,12 @@ func TestACouncilKeepsItsConnections(t *testing.T) {
 		close(waiting)
 		echo(conn, node)
 	}})
-	ours, err := DialCouncil(inTime(t), identity(t, "taker"), "owner", s.Addr().String())
+	ours, err := DialCouncil(inTime(t), nil, identity(t, "taker"), "owner", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ours.Close()
-	held, err := DialCouncil(inTime(t), identity(t, "asker"), "owner", s.Addr().String())
+	held, err := DialCouncil(inTime(t), nil, identity(t, "asker"), "owner", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -258,7 +258,7 @@ func TestACertificateOfSeveralNodes(t *testing.T) {
 	}
 	s := startServer(t, ServerOptions{Identity: load("owner"), Council: echo})
 	for _, node := range []string{"asker", "third"} {
-		conn, err := DialCouncil(inTime(t), load(node), "owner", s.Addr().String())
+		conn, err := DialCouncil(inTime(t), nil, load(node), "owner", s.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -278,7 +278,7 @@ func TestDialCouncilTimesOut(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	// The error is ctx's, or net's if that notices the deadline first.
-	_, err = DialCouncil(ctx, identity(t, "asker"), "owner", ln.Addr().String())
+	_, err = DialCouncil(ctx, nil, identity(t, "asker"), "owner", ln.Addr().String())
 	if timeout, ok := errors.AsType[net.Error](err); !ok || !timeout.Timeout() {
 		t.Errorf("error %v", err)
 	}

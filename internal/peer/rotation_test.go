@@ -152,7 +152,7 @@ func TestARemovedCAIsNoLongerTrusted(t *testing.T) {
 	if err := open(); err != nil {
 		t.Fatal(err)
 	}
-	convened, err := DialCouncil(inTime(t), signed(t, "asker", old, ours), "owner", s.Addr().String())
+	convened, err := DialCouncil(inTime(t), nil, signed(t, "asker", old, ours), "owner", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +248,7 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 		if err == nil {
 			checkResult(t, a, o, 0, o.Size)
 		}
-		conn, err := DialCouncil(inTime(t), labelled("asker", label), "owner", s.Addr().String())
+		conn, err := DialCouncil(inTime(t), nil, labelled("asker", label), "owner", s.Addr().String())
 		if fits != (err == nil) {
 			t.Errorf("council of label %q: %v", label, err)
 		}

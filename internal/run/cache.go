@@ -20,13 +20,17 @@ func openStore(ctx context.Context, e env, purges *purges, f *forecast.Forecast)
 		return nil, err
 	}
 	share, disks := divideMemory(e.cfg.Cache.MemoryBytes), disksOf(e.cfg)
-	s, err := store.Open(store.Options{
+	o := store.Options{
 		Dir: disks.Dir, Capacity: disks.Capacity, Disks: disks.Disks,
 		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
 		HotObjectBytes: e.cfg.Cache.MemoryObjectBytes, Background: true,
 		IndexFiles: disksize.LeastIndexFiles + moreIndexFiles(e.cfg, OpenFiles()),
 		Dead:       purges.isPurged, OnRead: f.Read, Log: e.log, Metrics: e.metrics, Stop: ctx.Done(),
-	})
+	}
+	if adjust := e.options.AdjustStore; adjust != nil {
+		adjust(&o)
+	}
+	s, err := store.Open(o)
 	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
 		return nil, fmt.Errorf("open store: %w. To do: %s", err, dataDirCure)
 	}

@@ -83,6 +83,9 @@ func (m *membership) join(
 		}
 		o.PeerAddress = boundAddress(o.PeerAddress, addr)
 	}
+	if adjust := e.options.AdjustGossip; adjust != nil {
+		adjust(&o)
+	}
 	var err error
 	if m.cluster, err = cluster.Start(ctx, o); err != nil {
 		return err

@@ -16,6 +16,7 @@ type identity struct {
 	name      string
 	cluster   *config.Cluster
 	clientCAs *clientCAs
+	dial      peer.Dial // nil without Options.Network
 
 	self *peer.Identity // nil for a node alone
 	// Each of the watched files is nil if the configuration does not name it.
@@ -122,9 +123,9 @@ func (i *identity) update() error {
 }
 
 func (i *identity) dialHTTP(ctx context.Context, node, address string) (net.Conn, error) {
-	return peer.DialHTTP(ctx, i.self, node, address)
+	return peer.DialHTTP(ctx, i.dial, i.self, node, address)
 }
 
 func (i *identity) dialCouncil(ctx context.Context, node, address string) (net.Conn, error) {
-	return peer.DialCouncil(ctx, i.self, node, address)
+	return peer.DialCouncil(ctx, i.dial, i.self, node, address)
 }

@@ -27,6 +27,14 @@ type Network interface {
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
 }
 
+// dial returns the function that opens connections on Options.Network, or nil without one.
+func (e env) dial() func(ctx context.Context, network, address string) (net.Conn, error) {
+	if e.options.Network == nil {
+		return nil
+	}
+	return e.options.Network.Dial
+}
+
 // ports are the listeners for clients and for operators.
 type ports struct {
 	public, operators net.Listener

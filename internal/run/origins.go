@@ -58,10 +58,7 @@ func newOrigins(e env, meter originMeter, reserve reserveFunc) *origins {
 	o := &origins{
 		zone: e.cfg.Node.Zone, allowLinkLocal: e.cfg.Network.AllowLinkLocal, log: e.log, metrics: e.metrics,
 		meter: meter, reserve: reserve, bodies: origin.NewBodies(maxRunningBodies(e.cfg.Cache.MemoryBytes)),
-		growth: &origin.Growth{Ceiling: poolCeiling(e.cfg.Cache.MemoryBytes)},
-	}
-	if e.options.Network != nil {
-		o.dial = e.options.Network.Dial
+		growth: &origin.Growth{Ceiling: poolCeiling(e.cfg.Cache.MemoryBytes)}, dial: e.dial(),
 	}
 	if e.options.CheckBuckets {
 		o.checks = make(chan struct{}, maxChecks)

@@ -55,9 +55,20 @@ func (m *membership) connect(e env, meter zoneMeter, sick *sicknodes.Watcher) ot
 		FirstByte: m.settings.PeerTimeout, Log: m.log, Metrics: e.metrics, ClearBodies: m.clearBodies(),
 		BufferBytes: divideMemory(e.cfg.Cache.MemoryBytes).buffers, Received: meter.countZoneBytes,
 		UncheckedAbove: m.uncheckedAbove(&e.cfg.Cache), Speeds: &sick.Speeds, PassesOver: sick.PassesOver,
+		Dial: peerDial(e.options.Network),
 	})
 	e.life.onClose("connections to other nodes", func(context.Context) error { return others.objects.Close() })
 	return others
+}
+
+// peerDial returns peer.ClientOptions.Dial for a network, which may be nil. A dial in memory needs no timeout.
+func peerDial(n Network) func(context.Context, string, time.Duration) (net.Conn, error) {
+	if n == nil {
+		return nil
+	}
+	return func(ctx context.Context, address string, _ time.Duration) (net.Conn, error) {
+		return n.Dial(ctx, "tcp", address)
+	}
 }
 
 // otherLiveMembers includes the nodes that join or drain, since they may serve clients too.
@@ -99,7 +110,7 @@ func (m *membership) uncheckedAbove(cache *config.Cache) int64 {
 func (m *membership) servePeers(
 	ctx context.Context, e env, cache *node.Node, gate *sendgate.Gate, tracer *trace.Tracer,
 ) (net.Addr, error) {
-	ln, err := listenConfig().Listen(ctx, "tcp", m.settings.PeerBind)
+	ln, err := openPort(ctx, e, m.settings.PeerBind)
 	if err != nil {
 		return nil, fmt.Errorf("listen for other nodes (cluster.peer_bind): %w", err)
 	}

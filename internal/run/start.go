@@ -10,6 +10,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/cluster"
 	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
@@ -20,6 +21,7 @@ import (
 	"rookery/internal/run/status"
 	"rookery/node"
 	"rookery/ring"
+	"rookery/store"
 )
 
 // Options are the settings that are not in the configuration file.
@@ -51,8 +53,12 @@ type Options struct {
 	FileInterval time.Duration
 	// WrapReader wraps the buckets that the gateway reads from. For tests.
 	WrapReader func(gateway.Reader) gateway.Reader
-	// Network replaces the sockets for clients, operators and origins, but not those between nodes. For tests.
+	// Network replaces the sockets for clients, operators, origins and other nodes, except those of gossip. For tests.
 	Network Network
+	// AdjustGossip and AdjustStore may change the options of these parts, such as the transport and the file system.
+	// For tests.
+	AdjustGossip func(*cluster.Options)
+	AdjustStore  func(*store.Options)
 }
 
 // env is the first argument of constructors: the facts of a start, and the lifecycle with which they register the
@@ -126,6 +132,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	identity.dial = e.dial()
 	membership := newMembership(e, members, identity, purges)
 	telemetry := newTelemetry(e, live, membership, outputs, forecast, purges)
 	ledger := keepLedger(e, status.SavingsLedger, telemetry.ledger, disk, membership.mesh)

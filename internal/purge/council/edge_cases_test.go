@@ -188,7 +188,7 @@ func TestConnectionsCloseWhenTheirKeyIsRemoved(t *testing.T) {
 	for _, of := range []purpose{forRequests, forRaft} {
 		both.Adopt(derive("only", ours, old))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		conn, err := peer.DialCouncil(ctx, derive("thief", old, ours), "only", l.Addr().String())
+		conn, err := peer.DialCouncil(ctx, nil, derive("thief", old, ours), "only", l.Addr().String())
 		cancel()
 		if err != nil {
 			t.Fatal(err)
