@@ -63,6 +63,11 @@ func Listen(address string) (*Server, error) {
 
 // Serve returns a server on a listener, which may be in memory. The caller closes the server.
 func Serve(ln net.Listener) *Server {
+	return ServeBehind(ln, func(h http.Handler) http.Handler { return h })
+}
+
+// ServeBehind is Serve with a handler in front of the server, which may delay or refuse requests.
+func ServeBehind(ln net.Listener, front func(http.Handler) http.Handler) *Server {
 	s := &Server{
 		closing: make(chan struct{}),
 		objects: map[name][]*version{},
@@ -71,7 +76,7 @@ func Serve(ln net.Listener) *Server {
 		fetches: map[name][]int{},
 		changed: make(chan struct{}),
 	}
-	s.http = &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(s.serve)}}
+	s.http = &httptest.Server{Listener: ln, Config: &http.Server{Handler: front(http.HandlerFunc(s.serve))}}
 	s.http.Start()
 	s.URL = s.http.URL
 	return s
