@@ -13,6 +13,7 @@ OPS      ?= 1000000
 IMAGE    ?= rookery:latest
 ARCH     ?= $(shell go env GOARCH)
 SEED     ?= 0
+SEEDS    ?= 300
 ARGS     ?=
 # For go test, as the shell reads it: TESTARGS='-run ^TestKubernetes$/^helm$'
 TESTARGS ?=

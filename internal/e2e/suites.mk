@@ -230,6 +230,11 @@ sim: suite = ./internal/e2e/sim
 sim: flags = -run TestLongRun -duration=$(DURATION) -seed=$(SEED)
 sim: limit = 0
 
+SUITES += test-harm
+test-harm: ## Look for stores and clients with which nodes are worse than no cache (SEEDS=300, SEED=7, TESTARGS='-run /queue/crowd')
+test-harm: flags = -seeds=$(SEEDS) -seed=$(SEED)
+test-harm: limit = 0
+
 .PHONY: $(SUITES)
 $(SUITES):
 	$(if $(tools),@.ci/tools $(tools))

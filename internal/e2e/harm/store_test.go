@@ -1,0 +1,276 @@
+package harm
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"math"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/s3test"
+)
+
+// character is how a store behaves under load. A limit of 0 is no limit.
+type character struct {
+	// distance is the time of a round trip, which a refusal takes too. takes is the time for which the store works on
+	// a request before it responds; it varies by 30 % each way.
+	distance, takes time.Duration
+	bandwidth       int64 // bytes a second of each response
+
+	atOnce int // the store refuses further requests
+	// rate is how many requests a second the store accepts for the names with ratePrefix, in bursts of half as many.
+	rate       float64
+	ratePrefix string
+
+	// workers serve the requests in their order of arrival, also those whose sender has given up.
+	workers  int
+	collapse collapse
+
+	oneIn100 fate // what happens to one request in a hundred
+}
+
+// collapse is a time in which the store has fewer workers.
+type collapse struct {
+	from, to time.Duration
+	workers  int
+}
+
+// fate is what has become of a request at the store.
+type fate int
+
+const (
+	served  fate = iota
+	refused      // with 503 SlowDown
+	failed       // with 500
+	hung         // until the sender gave up
+	wasted       // the store worked on it for a sender that had given up
+)
+
+// request is the store's record of a request. Its times count from the start of the clients.
+type request struct {
+	arrived, ended time.Duration
+	method         string
+	isList         bool
+	fate           fate
+	atOnce         int // how many requests the store had with this one
+	waited         bool
+	bytes          int64
+}
+
+// weakStore is an S3 with a character. It is safe for concurrent use.
+type weakStore struct {
+	character
+	seed uint64
+	s3   *s3test.Server
+
+	mu       sync.Mutex
+	began    time.Time // zero while the nodes start
+	requests []*request
+	asked    map[string]uint64 // counts equal requests
+	exists   map[string]bool
+	open     int
+	busy     int
+	queue    []chan struct{}
+	tokens   float64
+	refilled time.Duration
+}
+
+func startStore(t *testing.T, h host, w *world) *weakStore {
+	s := &weakStore{character: w.store, seed: w.random, asked: map[string]uint64{}, exists: map[string]bool{}}
+	s.s3 = s3test.ServeBehind(h.Listen(":80"), func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, next) })
+	})
+	t.Cleanup(s.s3.Close)
+	s.s3.Limit(s.bandwidth)
+	s.s3.Accept(func(r *s3test.Request, body []byte) string {
+		o := objectOf(r.Key, int64(len(body)))
+		if err := o.Check(body, 0); err != nil {
+			t.Errorf("the store got a wrong upload: %v", err)
+		}
+		s.create(o)
+		return s3test.ETag(o)
+	})
+	s.create(objectOf("first", 1)) // a bucket without objects does not exist
+	return s
+}
+
+func objectOf(key string, size int64) pattern.Object {
+	return pattern.Object{Bucket: bucket, Key: key, Size: size}
+}
+
+// create adds an object, unless it exists.
+func (s *weakStore) create(o pattern.Object) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.exists[o.Key] {
+		s.exists[o.Key] = true
+		s.s3.Put(o, s3test.Meta{})
+	}
+}
+
+// begin starts the clock of the run. Until then the store is perfect, and records nothing.
+func (s *weakStore) begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.began, s.tokens = time.Now(), s.burst()
+	time.AfterFunc(s.collapse.to, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.startWaiting()
+	})
+}
+
+func (s *weakStore) now() time.Duration { return time.Since(s.began) }
+
+// end returns the records, when the store has had a second to get the nodes' last requests, and has finished them.
+func (s *weakStore) end() (all []request) {
+	for isOpen, limit := true, s.now()+2*time.Minute; isOpen && s.now() < limit; {
+		time.Sleep(time.Second)
+		s.mu.Lock()
+		isOpen, all = s.open > 0, all[:0]
+		for _, q := range s.requests {
+			all = append(all, *q)
+		}
+		s.mu.Unlock()
+	}
+	return all
+}
+
+func (s *weakStore) serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	body, err := io.ReadAll(r.Body) // net/http reports a closed connection only after the body
+	if err != nil {
+		return
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	time.Sleep(s.distance / 2)
+	q, takes := s.admit(r)
+	if q == nil {
+		next.ServeHTTP(w, r)
+		return
+	}
+	counted := &countingWriter{ResponseWriter: w}
+	defer time.Sleep(s.distance / 2) // net/http sends a short response when the handler returns
+	switch q.fate {
+	case refused:
+		refuse(w, http.StatusServiceUnavailable, "SlowDown")
+	case failed:
+		refuse(w, http.StatusInternalServerError, "InternalError")
+	case hung:
+		<-r.Context().Done()
+	default:
+		defer s.finish(q, counted)
+		s.work(r.Context(), q, takes)
+		next.ServeHTTP(counted, r)
+	}
+}
+
+// admit records a request, and decides its fate and how long it takes. Chance depends only on the seed, the request
+// and the number of equal ones before it, so that the three ways meet the same store.
+func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.began.IsZero() {
+		return nil, 0
+	}
+	key := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/"+bucket), "/")
+	q = &request{arrived: s.now(), ended: s.now(), method: r.Method, isList: key == "" && r.Method == http.MethodGet}
+	s.requests = append(s.requests, q)
+	if q.isList {
+		key = r.URL.Query().Get("prefix")
+	}
+	s.asked[key]++
+	chance := xxh3.HashStringSeed(key, s.seed<<20+s.asked[key])
+	switch {
+	case s.atOnce > 0 && s.open >= s.atOnce, !s.takeToken(key):
+		q.fate = refused
+	case chance%100 == 0:
+		q.fate = s.oneIn100
+	}
+	if q.fate == served {
+		s.open++
+		q.ended = math.MaxInt64
+	}
+	q.atOnce = s.open
+	return q, s.takes * time.Duration(700+chance/100%601) / 1000
+}
+
+func (s *weakStore) burst() float64 { return max(4, s.rate/2) }
+
+// takeToken reports whether the rate allows a request. The caller holds mu.
+func (s *weakStore) takeToken(key string) bool {
+	if s.rate == 0 || !strings.HasPrefix(key, s.ratePrefix) {
+		return true
+	}
+	s.tokens, s.refilled = min(s.burst(), s.tokens+(s.now()-s.refilled).Seconds()*s.rate), s.now()
+	if s.tokens < 1 {
+		return false
+	}
+	s.tokens--
+	return true
+}
+
+// work waits for a worker, and then for the time that the request takes.
+func (s *weakStore) work(ctx context.Context, q *request, takes time.Duration) {
+	turn := make(chan struct{})
+	s.mu.Lock()
+	s.queue = append(s.queue, turn)
+	s.startWaiting()
+	q.waited = len(s.queue) > 0
+	s.mu.Unlock()
+	<-turn
+	time.Sleep(takes)
+	if ctx.Err() != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		q.fate = wasted
+	}
+}
+
+func (s *weakStore) finish(q *request, sent *countingWriter) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q.ended, q.bytes = s.now(), sent.bytes
+	s.open--
+	s.busy--
+	s.startWaiting()
+}
+
+// startWaiting gives the free workers to the first requests of the queue. The caller holds mu.
+func (s *weakStore) startWaiting() {
+	workers := cmp.Or(s.workers, math.MaxInt)
+	if c, now := s.collapse, s.now(); c.from <= now && now < c.to {
+		workers = c.workers
+	}
+	for ; s.busy < workers && len(s.queue) > 0; s.queue = s.queue[1:] {
+		s.busy++
+		close(s.queue[0])
+	}
+}
+
+func refuse(w http.ResponseWriter, status int, code string) {
+	w.Header().Set("Content-Type", "application/xml")
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+code+"</Message></Error>") // the sender may have left
+}
+
+// countingWriter counts the bytes of a body.
+type countingWriter struct {
+	http.ResponseWriter
+	bytes int64
+}
+
+func (w *countingWriter) Write(p []byte) (int, error) {
+	n, err := w.ResponseWriter.Write(p)
+	w.bytes += int64(n)
+	return n, err
+}
+
+func (w *countingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

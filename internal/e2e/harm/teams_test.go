@@ -1,0 +1,132 @@
+package harm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"rookery/internal/lib/pattern"
+)
+
+// team is a number of clients that share one job.
+type team struct {
+	name    string
+	clients int
+	// work returns the operation of the team's nth call, which begins at a time of the run.
+	work func(n int, at time.Duration) operation
+	// pace is the least time between the starts of a client's calls, and between the MiBs that it reads. It bounds the
+	// processor time of a world whose responses are fast.
+	pace  time.Duration
+	calls int // after which the team stops; 0 for no limit
+}
+
+// kind is a kind of client.
+type kind struct {
+	name string
+	// teams returns the teams, without a pace. They spread new objects over a number of folders.
+	teams func(folders int) []team
+	// pieces is about how many calls, or MiBs of a large object, the teams can finish in a second at a store without
+	// limits. It sets the time that a store takes, and thereby the processor time of a world.
+	pieces    int
+	bandwidth int64 // of each response of the store; 0 for no limit
+}
+
+// kinds are the kinds of clients. A feature that sends requests of its own needs a row whose clients set it off.
+var kinds = []kind{
+	{name: "one-reader", pieces: 20, teams: readers(1, listed(false))},
+	{name: "eight-workers", pieces: 80, teams: readers(8, listed(false))},
+	{name: "shuffled", pieces: 80, teams: readers(8, listed(true))},
+	{name: "crowd", pieces: 800, teams: func(folders int) []team { return []team{crowd(400, folders)} }},
+	{name: "herd", pieces: 800, teams: readers(400, newest)},
+	{name: "parquet", pieces: 40, teams: readers(8, parquet)},
+	{name: "downloads", pieces: 4, bandwidth: 2 * mib, teams: readers(2, large)},
+	{name: "uploaders", pieces: 400, teams: func(folders int) []team { return []team{uploaders(200, folders)} }},
+	{name: "mixed", pieces: 320, teams: func(folders int) []team { return []team{crowd(120, folders), uploaders(40, folders)} }},
+}
+
+// firstTeam is the prefix of all names but those of the second team.
+const firstTeam = "a/"
+
+const smallBytes = kib
+
+func readers(clients int, work func(int, time.Duration) operation) func(int) []team {
+	return func(int) []team { return []team{{name: "readers", clients: clients, work: work}} }
+}
+
+// crowd reads objects that nobody has read before, in no order.
+func crowd(clients, folders int) team {
+	return team{name: "readers", clients: clients, work: func(n int, _ time.Duration) operation {
+		return get(scattered(firstTeam+"new", folders, n))
+	}}
+}
+
+func uploaders(clients, folders int) team {
+	return team{name: "writers", clients: clients, work: func(n int, _ time.Duration) operation {
+		return operation{method: http.MethodPut, object: scattered(firstTeam+"up", folders, n)}
+	}}
+}
+
+// secondTeam reads steadily in a folder of its own.
+func secondTeam(pace time.Duration) team {
+	return team{name: "second team", clients: 2, pace: pace, work: func(n int, _ time.Duration) operation {
+		return get(scattered("b/", 1, n))
+	}}
+}
+
+func get(o pattern.Object) operation {
+	return operation{method: http.MethodGet, object: o, length: o.Size}
+}
+
+// scattered returns the nth of some small objects whose names have no order.
+func scattered(prefix string, folders, n int) pattern.Object {
+	return objectOf(fmt.Sprintf("%s%d/%016x", prefix, n%folders, xxh3.HashString(fmt.Sprint(n))), smallBytes)
+}
+
+// folderObjects is the number of objects in a folder that is listed.
+const folderObjects = 300
+
+// listed lists a folder and reads its objects, and then goes on to the next folder.
+func listed(isShuffled bool) func(int, time.Duration) operation {
+	order := rand.New(rand.NewPCG(1, 1)).Perm(folderObjects)
+	return func(n int, _ time.Duration) operation {
+		prefix, place := fmt.Sprintf("%sphotos%d/", firstTeam, n/(folderObjects+1)), n%(folderObjects+1)-1
+		photo := func(i int) pattern.Object { // the names ascend, but are no numbered series
+			return objectOf(fmt.Sprintf("%s%03x%08x.jpg", prefix, i, uint32(xxh3.HashString(fmt.Sprint(i)))), smallBytes)
+		}
+		switch {
+		case place >= 0 && isShuffled:
+			return get(photo(order[place]))
+		case place >= 0:
+			return get(photo(place))
+		}
+		list := operation{method: http.MethodGet, object: objectOf(prefix, 0)}
+		for i := range folderObjects {
+			list.folder = append(list.folder, photo(i))
+		}
+		return list
+	}
+}
+
+// newest reads one object, which another one succeeds every two seconds.
+func newest(_ int, at time.Duration) operation {
+	return get(scattered(firstTeam+"news", 1, int(at/(2*time.Second))))
+}
+
+// parquet reads the footer of each file of a table, and then one column of each of its four row groups.
+func parquet(n int, _ time.Duration) operation {
+	const groups, groupBytes, footerBytes = 4, 2 * mib, 16 * kib
+	op := get(objectOf(fmt.Sprintf("%stable/part-%05d.parquet", firstTeam, n/(groups+1)), groups*groupBytes+footerBytes))
+	op.from, op.length = groups*groupBytes, footerBytes
+	if group := int64(n%(groups+1)) - 1; group >= 0 {
+		op.from, op.length = group*groupBytes+300_000, 20_000+10_000*group
+	}
+	return op
+}
+
+// large reads objects that a node fetches in parallel parts.
+func large(n int, _ time.Duration) operation {
+	return get(objectOf(scattered(firstTeam+"large", 1, n).Key, 28*mib))
+}

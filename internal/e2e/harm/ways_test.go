@@ -1,0 +1,126 @@
+package harm
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rookery/cluster"
+	"rookery/internal/cli/setup"
+	"rookery/internal/config"
+	"rookery/internal/run"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
+	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/simkit"
+	"rookery/store"
+)
+
+// way is how the clients reach the store.
+type way string
+
+const (
+	straight     way = "straight"
+	fixedPool    way = "fixed pool"
+	defaultNodes way = "default"
+)
+
+const (
+	bucket  = "data"
+	storeIP = "10.0.0.100"
+)
+
+// door is where the clients send their requests, and how they sign them.
+type door struct {
+	addresses []string
+	signer    sigtest.Signer
+}
+
+// simulate runs the clients of a world one way, in a bubble of its own.
+func simulate(t *testing.T, w *world, by way) *outcome {
+	t.Helper()
+	o := &outcome{way: by}
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections end after a delay
+		n := &network{links: simkit.NewInstantNetwork()}
+		s := startStore(t, n.boot(storeIP), w)
+		at := door{addresses: []string{storeIP + ":80"}, signer: sigtest.Signer{AccessKey: "straight", Secret: "secret"}}
+		if by != straight {
+			at = startNodes(t, n, w.nodes, by)
+		}
+		s.begin()
+		o.calls = runClients(t, w, n, s, at)
+		o.ended = s.now()
+		o.requests = s.end()
+	})
+	return o
+}
+
+// startNodes starts nodes with the files of rookery init, and waits until they are ready.
+func startNodes(t *testing.T, n *network, count int, by way) (at door) {
+	t.Helper()
+	settings := setup.Settings{
+		Buckets: []string{bucket}, Region: "us-east-1", Endpoint: "http://" + storeIP, Writes: true,
+		Memory: "1GiB", Disk: setup.DefaultDisk, DataDir: t.TempDir(),
+	}
+	for i := range count {
+		settings.Hosts = append(settings.Hosts, fmt.Sprint("10.0.0.", i+1))
+	}
+	files, err := setup.Files(settings)
+	testkit.Must(t, err)
+	var all []*run.Node
+	for i, ip := range settings.Hosts {
+		cfg := configure(t, files[i].Text, by)
+		cfg.Node.DataDir = filepath.Join(cfg.Node.DataDir, ip)
+		all = append(all, inproc.Start(t, cfg, nodeOptions(t, n.boot(ip))))
+		at.addresses = append(at.addresses, all[i].PublicAddr().String())
+		key := cfg.Buckets[0].Auth.SigV4[0]
+		at.signer = sigtest.Signer{AccessKey: string(key.AccessKey), Secret: string(key.SecretKey)}
+	}
+	inproc.AwaitReady(t, all...)
+	time.Sleep(5 * time.Second) // until the nodes have checked the bucket, and all of them vote
+	return at
+}
+
+// configure parses a file of rookery init. It adds the credentials that a node would find in its environment.
+func configure(t *testing.T, text string, by way) *config.Config {
+	t.Helper()
+	const region = "      region: \"us-east-1\"\n"
+	text = replace(t, text, region, region+"      access_key: node\n      secret_key: secret\n")
+	if by == fixedPool {
+		text = replace(t, text, region, region+"      connection_pool_size: 50\n")
+		text = replace(t, text, "prefetch: true", "prefetch: false")
+	}
+	cfg, _, err := config.Parse("rookery.yaml", []byte(text), inproc.NoEnv)
+	testkit.Must(t, err)
+	return cfg
+}
+
+func replace(t *testing.T, text, old, with string) string {
+	t.Helper()
+	before, after, found := strings.Cut(text, old)
+	if !found {
+		t.Fatalf("rookery init writes no %q", old)
+	}
+	return before + with + after
+}
+
+func nodeOptions(t *testing.T, h host) run.Options {
+	o := run.Options{
+		Network: h, CheckBuckets: true,
+		AdjustGossip: func(o *cluster.Options) {
+			if o.GossipKey != nil {
+				o.Transport = h.openGossip()
+			}
+		},
+		AdjustStore: func(o *store.Options) { o.FS = h.Disk.SlowFS(time.Tick(time.Second)) },
+	}
+	if *logFlag {
+		o.Log, o.AccessLog = slog.New(slog.NewTextHandler(t.Output(), nil)), slog.New(slog.DiscardHandler)
+	}
+	return o
+}
