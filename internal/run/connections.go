@@ -9,6 +9,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/config"
 	"rookery/internal/lib/disksize"
+	"rookery/internal/run/pools"
 )
 
 // connectionBounds returns the limits of a configuration, reduced to the number of files that
@@ -65,7 +66,7 @@ func divideFiles(cfg *config.Config, files int) (s fileShares) {
 			grows, writesGrow = true, writesGrow || cfg.Buckets[i].Writes
 		}
 	}
-	growth, ceiling := max(0, files/4), poolCeiling(cfg.Cache.MemoryBytes)
+	growth, ceiling := max(0, files/4), pools.Ceiling(cfg.Cache.MemoryBytes)
 	if grows {
 		s.reads, s.writes = min(ceiling, growth/2), ceiling // reads that are passed on count as writes
 	}

@@ -68,9 +68,6 @@ func s3Connections(cfg *config.Config, s *config.S3) int {
 	return s.MaxConns + maxRunningBodies(cfg.Cache.MemoryBytes)
 }
 
-// poolCeiling returns up to how many slots a pool grows.
-func poolCeiling(memory int64) int { return int(min(memory/(2*mib), 4096)) }
-
 // uploadWindows returns the receive windows of HTTP/2 for one upload and for one connection. Uploads that wait for a
 // slot keep their bytes in the connection's window. So if any can wait, that has no limit of its own.
 func uploadWindows(cfg *config.Config) (upload, connection int) {

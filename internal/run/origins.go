@@ -16,6 +16,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/s3client"
+	"rookery/internal/run/pools"
 )
 
 // maxChecks is how many buckets are checked at the same time.
@@ -29,9 +30,8 @@ type origins struct {
 	metrics        *metrics.Set
 	meter          originMeter
 	reserve        reserveFunc
-	bodies         *origin.Bodies // shared by the buckets whose pools do not count bodies
-	growth         *origin.Growth // shared by the buckets whose pools grow
-	mirrors        *mirror.Host   // nil if no node runs
+	pools          *pools.Pools
+	mirrors        *mirror.Host // nil if no node runs
 	// checks has an element for each running check of a bucket; nil without Options.CheckBuckets.
 	checks chan struct{}
 	// dial is nil without Options.Network.
@@ -57,8 +57,8 @@ type originMeter interface {
 func newOrigins(e env, meter originMeter, reserve reserveFunc) *origins {
 	o := &origins{
 		zone: e.cfg.Node.Zone, allowLinkLocal: e.cfg.Network.AllowLinkLocal, log: e.log, metrics: e.metrics,
-		meter: meter, reserve: reserve, bodies: origin.NewBodies(maxRunningBodies(e.cfg.Cache.MemoryBytes)),
-		growth: &origin.Growth{Ceiling: poolCeiling(e.cfg.Cache.MemoryBytes)}, dial: e.dial(),
+		meter: meter, reserve: reserve, dial: e.dial(),
+		pools: pools.New(e.cfg.Cache.MemoryBytes, maxRunningBodies(e.cfg.Cache.MemoryBytes)),
 	}
 	if e.options.CheckBuckets {
 		o.checks = make(chan struct{}, maxChecks)
@@ -85,7 +85,7 @@ func (o *origins) start(ctx context.Context, life *lifecycle, live *current, fir
 	o.resizeGrowth(first.next.cfg)
 	o.show(first)
 	o.useRedis(first)
-	o.bodies.Show(o.metrics)
+	o.pools.Show(o.metrics)
 	life.onStop("origins", func() {
 		for _, at := range live.get().origins {
 			at.Close()
@@ -134,7 +134,7 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 // openBucket opens a bucket's S3 and its replicas. The caller closes the origin.
 func (o *origins) openBucket(ctx context.Context, b *config.Bucket) (*origin.Origin, error) {
 	all := []origin.Options{o.replicaOptions(b, "", &b.S3.Location)}
-	protection := o.protection(&b.S3)
+	protection := o.pools.Protection(&b.S3)
 	if err := useHub(&all[0], &protection, b.HuggingFace, o.mirrors); err != nil {
 		return nil, err
 	}
@@ -189,8 +189,7 @@ func (o *origins) useS3(d *draft) {
 
 func (o *origins) resizeGrowth(cfg *config.Config) {
 	files := divideFiles(cfg, OpenFiles())
-	o.growth.Reads.Resize(files.reads)
-	o.growth.Writes.Resize(files.writes)
+	o.pools.Resize(files.reads, files.writes)
 }
 
 // show adds the origins that a draft has opened to the metrics, and starts the checks of their buckets.
@@ -217,23 +216,4 @@ func renewCredentials(o *origin.Origin, s *config.S3) {
 			})
 		}
 	}
-}
-
-var routings = map[config.Routing]origin.Routing{config.ByLatency: origin.ByLatency, config.ByWeight: origin.ByWeight}
-
-func (o *origins) protection(s *config.S3) origin.Protection {
-	c := origin.Protection{
-		Breaker:     origin.Breaker(s.Protection.Breaker),
-		MaxRequests: s.MaxConns, RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
-	}
-	if s.PoolGrows {
-		c.Growth = o.growth
-	}
-	if !s.CountsBodies {
-		c.Bodies = o.bodies
-	}
-	if s.Protection.Hedge.Enabled {
-		c.Hedge = origin.Hedge{Quantile: s.Protection.Hedge.Quantile, MaxExtra: s.Protection.Hedge.MaxExtra}
-	}
-	return c
 }
