@@ -13,6 +13,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/run/access"
+	"rookery/internal/run/pools"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/writes"
 	"rookery/internal/writes/writethrough"
@@ -44,16 +45,15 @@ func newConfig(lifetime time.Duration) (*config.Config, error) {
 
 // openOrigins connects the buckets to S3.
 func (p *process) openOrigins() (map[string]node.Bucket, error) {
-	all, bodies := make(map[string]node.Bucket), origin.NewBodies(int(3*p.world.plan.flightBytes/mib))
-	bodies.Show(p.metrics)
+	all, memory := make(map[string]node.Bucket), p.world.config.Cache.MemoryBytes
+	shared := pools.New(memory, int(3*p.world.plan.flightBytes/mib))
+	shared.Resize(pools.Ceiling(memory), pools.Ceiling(memory))
+	shared.Show(p.metrics)
 	p.origins = make(map[string]*origin.Origin)
 	for i := range p.world.config.Buckets {
 		b := &p.world.config.Buckets[i]
 		s, retry := &b.S3, b.S3.Protection.Retry
-		protection := origin.Protection{
-			Breaker: origin.Breaker(s.Protection.Breaker), MaxRequests: s.MaxConns, Bodies: bodies,
-		}
-		at, err := origin.Open(p.life, protection, origin.Options{
+		at, err := origin.Open(p.life, shared.Protection(s), origin.Options{
 			Name: b.Name, Bucket: s.Bucket, Region: s.Region, Endpoint: s.Endpoint, PathStyle: true,
 			AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey), Timeout: s.Timeout, MaxConns: s.MaxConns,
 			Now: p.Now, Log: discard, Metrics: p.metrics,
