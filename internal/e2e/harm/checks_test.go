@@ -135,9 +135,9 @@ func (c *comparison) checkBill() {
 }
 
 // checkWaste checks the work for requests that were given up. It omits those that a node sent before it could notice a
-// collapse: until the first response was overdue.
+// collapse.
 func (c *comparison) checkWaste() {
-	unaware := span{0, c.store.collapse.from + 2*c.store.takes}
+	unaware := span{0, c.store.noticeable(c.store.collapse.from)}
 	if c.store.collapse.to == 0 {
 		unaware = span{}
 	}

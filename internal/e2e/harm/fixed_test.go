@@ -19,7 +19,8 @@ func runFixed(t *testing.T, w *world, bar func(*comparison)) {
 }
 
 func TestStoreThatSlowsDownIsNotFlooded(t *testing.T) {
-	const fallsAt, lasts = 8 * time.Second, 50 * time.Second
+	// The store needs up to 39 s for the 300 requests that it gets before a node can notice.
+	const fallsAt, lasts = 6 * time.Second, (6 + 39 + 5 + 15) * time.Second
 	w := &world{
 		store: character{takes: 500 * time.Millisecond, collapse: collapse{from: fallsAt, to: lasts, workers: 4}},
 		teams: []team{crowd(300, 1)}, lasts: lasts,

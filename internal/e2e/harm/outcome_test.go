@@ -18,12 +18,13 @@ const (
 // outcome has the records of one run.
 type outcome struct {
 	way      way
+	store    *character
 	calls    []call
 	requests []request
 	ended    time.Duration // when the last call did
 }
 
-// tally counts the calls of a team. The 503s after the documented wait are counted only in waited.
+// tally counts the calls of a team. The attempts that fail after a documented wait are counted only in waited.
 type tally struct {
 	calls, failedCalls       int
 	attempts, failedAttempts int
@@ -34,18 +35,30 @@ type tally struct {
 func (o *outcome) tally(team int) (t tally) {
 	for i := range o.calls {
 		if c := &o.calls[i]; team == allTeams || c.team == team {
-			t.add(c, o.way != straight)
+			t.add(c, o.hasWaited)
 		}
 	}
 	return t
 }
 
-func (t *tally) add(c *call, hasNodes bool) {
+// hasWaited reports whether a node has given up an attempt as the manual says: after the wait for a slot, or after
+// s3.timeout because the store's capacity collapsed under it.
+func (o *outcome) hasWaited(f failure) bool {
+	wasSurprised := o.store.collapse.to > 0 && f.began < o.store.noticeable(o.store.collapse.from)
+	return o.way != straight && f.took >= slotWait && (f.status == http.StatusServiceUnavailable || wasSurprised)
+}
+
+// noticeable returns when a node can first notice a change of the store's capacity. Until then no response is overdue.
+func (c *character) noticeable(change time.Duration) time.Duration {
+	return change + 2*(c.distance+c.takes)
+}
+
+func (t *tally) add(c *call, isWait func(failure) bool) {
 	t.calls++
 	t.attempts += len(c.failures)
 	hasWaited := false
 	for _, f := range c.failures {
-		if hasWaited = hasNodes && f.status == http.StatusServiceUnavailable && f.took >= slotWait; hasWaited {
+		if hasWaited = isWait(f); hasWaited {
 			t.waited++
 			continue
 		}
@@ -80,11 +93,15 @@ func (w *world) phases() []span {
 	return []span{{0, c.from}, {c.from, c.to}, {c.to, w.lasts}}
 }
 
-// steady returns the part of a phase in which the nodes must have adapted.
+// steady returns the part of a phase in which the nodes must have adapted. In a collapse, the earlier requests include
+// those that were sent before it was noticeable.
 func (o *outcome) steady(phase span) span {
-	drained := phase.from
+	drained, earlier := phase.from, phase.from
+	if c := o.store.collapse; c.to > 0 && phase.from == c.from {
+		earlier = o.store.noticeable(c.from)
+	}
 	for _, q := range o.requests {
-		if q.arrived < phase.from {
+		if q.arrived < earlier {
 			drained = max(drained, min(q.ended, phase.to))
 		}
 	}

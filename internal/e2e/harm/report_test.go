@@ -44,7 +44,7 @@ func (w *world) figures(runs ...*outcome) string {
 	}
 	row("", func(o *outcome) string { return string(o.way) })
 	for i, t := range w.teams {
-		row(t.name+": failed attempts; calls; 503s after 10 s", func(o *outcome) string {
+		row(t.name+": failed attempts; calls; after 10 s", func(o *outcome) string {
 			n := o.tally(i)
 			return fmt.Sprintf("%d/%d; %d/%d; %d", n.failedAttempts, n.attempts, n.failedCalls, n.calls, n.waited)
 		})

@@ -32,16 +32,17 @@ type kind struct {
 	// limits. It sets the time that a store takes, and thereby the processor time of a world.
 	pieces    int
 	bandwidth int64 // of each response of the store; 0 for no limit
+	isInWaves bool  // at every store, because nearly all calls are hits
 }
 
 // kinds are the kinds of clients. A feature that sends requests of its own needs a row whose clients set it off.
 var kinds = []kind{
 	{name: "one-reader", pieces: 20, teams: readers(1, listed(false))},
-	{name: "eight-workers", pieces: 80, teams: readers(8, listed(false))},
-	{name: "shuffled", pieces: 80, teams: readers(8, listed(true))},
+	{name: "eight-workers", pieces: 40, teams: readers(8, listed(false))},
+	{name: "shuffled", pieces: 40, teams: readers(8, listed(true))},
 	{name: "crowd", pieces: 800, teams: func(folders int) []team { return []team{crowd(400, folders)} }},
-	{name: "herd", pieces: 800, teams: readers(400, newest)},
-	{name: "parquet", pieces: 40, teams: readers(8, parquet)},
+	{name: "herd", pieces: 800, isInWaves: true, teams: readers(400, newest)},
+	{name: "parquet", pieces: 32, teams: readers(8, parquet)},
 	{name: "downloads", pieces: 4, bandwidth: 2 * mib, teams: readers(2, large)},
 	{name: "uploaders", pieces: 400, teams: func(folders int) []team { return []team{uploaders(200, folders)} }},
 	{name: "mixed", pieces: 320, teams: func(folders int) []team { return []team{crowd(120, folders), uploaders(40, folders)} }},
@@ -50,7 +51,13 @@ var kinds = []kind{
 // firstTeam is the prefix of all names but those of the second team.
 const firstTeam = "a/"
 
-const smallBytes = kib
+const (
+	smallBytes = kib
+	// wave is the pace of a crowd whose calls are fast. All its clients then call at the same time.
+	wave = 2 * time.Second
+
+	secondClients, secondPace = 2, 400 * time.Millisecond
+)
 
 func readers(clients int, work func(int, time.Duration) operation) func(int) []team {
 	return func(int) []team { return []team{{name: "readers", clients: clients, work: work}} }
@@ -70,8 +77,8 @@ func uploaders(clients, folders int) team {
 }
 
 // secondTeam reads steadily in a folder of its own.
-func secondTeam(pace time.Duration) team {
-	return team{name: "second team", clients: 2, pace: pace, work: func(n int, _ time.Duration) operation {
+func secondTeam() team {
+	return team{name: "second team", clients: secondClients, pace: secondPace, work: func(n int, _ time.Duration) operation {
 		return get(scattered("b/", 1, n))
 	}}
 }
@@ -110,9 +117,9 @@ func listed(isShuffled bool) func(int, time.Duration) operation {
 	}
 }
 
-// newest reads one object, which another one succeeds every two seconds.
+// newest reads one object, and another one in each wave.
 func newest(_ int, at time.Duration) operation {
-	return get(scattered(firstTeam+"news", 1, int(at/(2*time.Second))))
+	return get(scattered(firstTeam+"news", 1, int(at/wave)))
 }
 
 // parquet reads the footer of each file of a table, and then one column of each of its four row groups.

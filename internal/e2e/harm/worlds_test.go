@@ -1,6 +1,7 @@
 package harm
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -62,11 +63,11 @@ func (d demand) limited(atOnce int) character {
 func (d demand) throttled(prefix string) character {
 	c := d.plain()
 	c.ratePrefix, c.rate = prefix, d.rate*pick(d.random, 0.1, 0.25)
-	if d.clients < 50 {
+	if d.clients < many {
 		c.rate = d.rate * pick(d.random, 0.5, 1.5)
 	}
 	if prefix == "" {
-		c.rate += 2 / secondPace.Seconds()
+		c.rate += secondClients / secondPace.Seconds()
 	}
 	return c
 }
@@ -90,55 +91,65 @@ func (d demand) faulty(what fate) character {
 	return c
 }
 
-// secondPace is the pace of the second team's two clients.
-const secondPace = 200 * time.Millisecond
+const (
+	// many clients are enough to fill a pool.
+	many = 50
+	// callBudget is how many calls a run should have, as far as its shortest and longest duration allow.
+	callBudget = 2000
+)
 
-// newWorld returns the world of a seed. Seeds 2n-1 and 2n differ only in the number of nodes, so they share a straight
-// run. Any 198 consecutive seeds have each store with each kind of client, on one node and on three.
+// newWorld returns the world of a seed, which begins at 1. Seeds 2n-1 and 2n differ only in the number of nodes, so they
+// share a straight run. The first 198 seeds have each store with each kind of client, and so have the next 198.
 func newWorld(seed uint64) *world {
 	pair := (seed - 1) / 2
-	store, kind := stores[pair%uint64(len(stores))], kinds[(pair+pair/uint64(len(stores)*len(kinds)))%uint64(len(kinds))]
-	r := rand.New(rand.NewPCG(pair, 0))
-	w := &world{
-		name: fmt.Sprintf("%s/%s/seed=%d", store.name, kind.name, seed), random: pair, nodes: 3 - 2*int(seed%2),
-		teams: kind.teams(1), lasts: 2 * settling,
-	}
-	d := demand{random: r, rate: float64(kind.pieces)}
-	for _, t := range w.teams {
+	store, kind := stores[pair%uint64(len(stores))], kinds[pair/uint64(len(stores))%uint64(len(kinds))]
+	d := demand{random: rand.New(rand.NewPCG(pair, 0)), rate: float64(kind.pieces)}
+	for _, t := range kind.teams(1) {
 		d.clients += t.clients
 	}
-	period := time.Duration(d.clients) * time.Second / time.Duration(kind.pieces)
-	d.takes = period
-	if kind.bandwidth > 0 { // the bodies take the time
+	if d.takes = d.period(); kind.bandwidth > 0 { // the bodies take the time
 		d.takes = 50 * time.Millisecond
 	}
-	w.store = store.of(d)
+	w := &world{
+		name: fmt.Sprintf("%s/%s/seed=%d", store.name, kind.name, seed), random: pair, nodes: 3 - 2*int(seed%2),
+		store: store.of(d), teams: kind.teams(pick(d.random, 1, 64)),
+	}
 	w.store.bandwidth = kind.bandwidth
-	if w.store.ratePrefix == "" { // a throttled prefix is one folder
-		w.teams = kind.teams(pick(r, 1, 64))
+	if w.store.ratePrefix != "" { // a node takes a folder for a prefix
+		w.teams = kind.teams(1)
 	}
+	pace := d.pace(&w.store, kind.isInWaves)
 	for i := range w.teams {
-		w.teams[i].pace = paceOf(period, d.clients, w.store)
+		w.teams[i].pace = pace
 	}
-	w.teams = append(w.teams, secondTeam(secondPace))
-	switch {
-	case w.store.collapse.to > 0:
-		w.lasts = w.store.collapse.to + 2*settling + 2*time.Second
-	case d.clients < 50: // few calls need more time for a steady rate
-		w.lasts = 3 * settling
-	}
+	w.teams, w.lasts = append(w.teams, secondTeam()), d.duration(&w.store, pace)
 	return w
 }
 
-// paceOf returns the pace of clients that a store without limits serves once in a period.
-func paceOf(period time.Duration, clients int, c character) time.Duration {
-	isFast := c.takes+c.distance < period/2
+// period returns the time of one call at a store without limits.
+func (d demand) period() time.Duration {
+	return time.Duration(float64(d.clients) / d.rate * float64(time.Second))
+}
+
+func (d demand) pace(c *character, isInWaves bool) time.Duration {
+	isFast := c.takes < d.takes && c.atOnce == 0
 	switch {
-	case clients >= 50 && isFast && c.atOnce == 0:
-		return time.Second // the crowd comes in waves
-	case clients >= 50:
-		return period * 7 / 10 // the shortest time of a request, so only hits wait for it
-	default:
-		return period / 2
+	case d.clients < many:
+		return d.period() / 2 // so that prefetching can double the rate
+	case isInWaves || isFast:
+		return wave
 	}
+	return d.period() * 7 / 10 // the shortest time of a request
+}
+
+// duration returns how long the clients run, in whole seconds.
+func (d demand) duration(c *character, pace time.Duration) time.Duration {
+	if c.collapse.to > 0 {
+		return c.collapse.to + 2*settling + time.Second
+	}
+	rate := min(float64(d.clients)/pace.Seconds(), float64(cmp.Or(c.atOnce, c.workers, d.clients))/c.takes.Seconds())
+	if c.rate > 0 {
+		rate = min(rate, c.rate)
+	}
+	return min(max(time.Duration(callBudget/rate)*time.Second, settling+shortestSpan), 3*settling)
 }
