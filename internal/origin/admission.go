@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/origin/congestion"
+	"rookery/internal/origin/s3client"
 )
 
 // admission is a request that a replica has admitted.
@@ -39,8 +40,11 @@ func (m *replica) admit(ctx context.Context, name string, class congestion.Class
 		a.slot.leave()
 		return nil, err
 	}
+	if a.slot.ticket != nil && class < congestion.List {
+		a.ctx = s3client.WithQueue(ctx, a.slot.isQueued)
+	}
 	if r.onlySpare {
-		a.ctx, a.cancel = context.WithCancelCause(ctx)
+		a.ctx, a.cancel = context.WithCancelCause(a.ctx)
 		a.withdraw = a.slot.offer(priority, func() { a.cancel(object.ErrNoSpare) })
 	}
 	return a, nil

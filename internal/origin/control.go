@@ -61,6 +61,14 @@ func (s slot) report(outcome congestion.Outcome, took time.Duration) (isOfLoad b
 	return found.IsOfLoad
 }
 
+// isQueued is congestion.Controller.IsQueued.
+func (s slot) isQueued() bool {
+	l := s.limit
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.control.IsQueued(s.ticket, l.now())
+}
+
 // want lets the controller's window grow for requests that wait in another queue.
 func (l *limit) want() {
 	l.mu.Lock()

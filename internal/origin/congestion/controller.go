@@ -12,6 +12,8 @@ const (
 	longestCount = time.Second
 	// recentSuccess is how long a success shows that the store works, although it refuses other requests.
 	recentSuccess = time.Second
+	// movingQueue is the longest time between two responses from a queue that moves.
+	movingQueue = 5 * time.Second
 	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
 	maxIdlePrefixes = 1000
 )
@@ -83,6 +85,7 @@ type Controller struct {
 	lapsing     list.List // of *Ticket, oldest first
 	lastRefused *string   // a prefix
 	succeededAt time.Time
+	newestTook  time.Duration // of the newest HEAD or GET that has succeeded
 	totals      totals
 }
 
@@ -155,6 +158,7 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	if t.request.Class >= List {
 		return false
 	}
+	c.newestTook = e.took
 	size, isOverloaded := c.delay.observe(t.request.Class, e, c.bucket.reads())
 	if isOverloaded {
 		c.bucket.shrinkTo(size, e)
@@ -224,6 +228,12 @@ func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
 	if len(c.prefixes) > maxIdlePrefixes+c.bucket.awaiting {
 		maps.DeleteFunc(c.prefixes, func(_ string, p *window) bool { return p.tickets == 0 })
 	}
+}
+
+// IsQueued reports whether a request probably waits in a queue at the store that moves: responses still come, and they
+// have waited about as long.
+func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
+	return now.Sub(c.succeededAt) < movingQueue && 2*c.newestTook > now.Sub(t.began)
 }
 
 // Want says that requests wait outside of the caller's queue for the window to grow.

@@ -37,7 +37,7 @@ func (c *Client) begin(ctx context.Context, k kind, name string) (context.Contex
 	x.request, x.cancel = context.WithCancelCause(ctx)
 	giveUp := func() { x.cancel(ErrSilent) }
 	x.silence.limit, x.ignore = silenceLimit(ctx, c.timeout, giveUp)
-	x.silence.timer = time.AfterFunc(x.silence.limit, giveUp)
+	x.silence.start(ctx, c.longTimeout, giveUp)
 	return x.request, x
 }
 
@@ -61,6 +61,7 @@ func (x *exchange) unanswered(err error) error {
 
 // answered counts the exchange after its header was checked. A body may follow.
 func (x *exchange) answered(err error) {
+	x.silence.leaveQueue()
 	x.silence.disarm()
 	x.ignore()
 	if refused, ok := errors.AsType[*object.OriginError](err); ok && refused.Unsent {

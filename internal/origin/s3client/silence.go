@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptrace"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,49 @@ type silence struct {
 	timer *time.Timer
 	// long replaces limit while S3 has a request that may take long; otherwise it is 0.
 	long atomic.Int64
+
+	mu       sync.Mutex  // keeps the timer from being armed again after the response
+	isQueued func() bool // nil if the request gets no more time
+}
+
+const (
+	// A request in S3's queue gets up to queueFactor times the timeout, in steps of queueStep.
+	queueFactor = 3
+	queueStep   = time.Second
+)
+
+type queueKey struct{}
+
+// WithQueue returns a context for a request that outlasts the timeout while isQueued reports that S3 is still working
+// through earlier ones. S3 would finish it anyway, and a retry would go to the end of the queue. LongTimeout bounds this.
+func WithQueue(ctx context.Context, isQueued func() bool) context.Context {
+	return context.WithValue(ctx, queueKey{}, isQueued)
+}
+
+// start arms the timer for the first time.
+func (s *silence) start(ctx context.Context, long time.Duration, giveUp func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !HasFailover(ctx) {
+		s.isQueued, _ = ctx.Value(queueKey{}).(func() bool)
+	}
+	left := min(long, queueFactor*s.limit) - s.limit
+	s.timer = time.AfterFunc(s.limit, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if left -= queueStep; left >= 0 && s.isQueued != nil && s.isQueued() {
+			s.timer.Reset(queueStep)
+		} else {
+			giveUp()
+		}
+	})
+}
+
+// leaveQueue is called when the response has begun.
+func (s *silence) leaveQueue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isQueued = nil
 }
 
 func (s *silence) arm()    { s.timer.Reset(max(s.limit, time.Duration(s.long.Load()))) }
