@@ -61,13 +61,13 @@ func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	}
 }
 
-// answered tells the controller how S3 has responded, and returns the result for the breaker. A failure that the load has
-// caused does not count there, unless another replica could take the load.
-func (a *admission) answered(err error) error {
-	if a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())) && a.isOnlyOne {
-		return errNoSignal
+// answered tells the controller how S3 has responded. It finds nothing if another replica can take the request, because
+// the breaker must then open soon.
+func (a *admission) answered(err error) congestion.Finding {
+	if found := a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())); a.isOnlyOne {
+		return found
 	}
-	return err
+	return congestion.Finding{}
 }
 
 // moveToBodies exchanges the bucket's slot for one of the node's Bodies, if there is one.
@@ -105,8 +105,15 @@ func (a *admission) settle(err error) {
 
 // end ends a request that has no open body, and returns the error for the caller.
 func (a *admission) end(err error) error {
-	a.settle(a.answered(err))
-	a.leave()
+	found := a.answered(err)
+	if found.IsOfLoad {
+		a.settle(errNoSignal)
+	} else {
+		a.settle(err)
+	}
+	if a.leave(); found.RepeatAfter > 0 {
+		return &crowdedError{err, found.RepeatAfter}
+	}
 	return a.explain(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/origin/congestion"
 	"rookery/internal/origin/s3client"
@@ -41,11 +42,28 @@ func outcomeOf(ctx context.Context, class congestion.Class, err error) congestio
 	return congestion.Unknown
 }
 
-// report tells the controller how a request has ended. A body may still hold the slot afterwards. It returns whether the
-// request has failed only because S3 had too many.
-func (s slot) report(outcome congestion.Outcome, took time.Duration) (isOfLoad bool) {
+// crowdedError is a refusal that the node's optional work may have caused.
+type crowdedError struct {
+	error
+	repeatAfter time.Duration
+}
+
+func (e *crowdedError) Unwrap() error { return e.error }
+
+// besideOptional calls send, and once more after a crowdedError. So optional work costs a client none of its attempts,
+// and none of the budget for retries.
+func besideOptional[T any](ctx context.Context, m *replica, send func(context.Context, *replica) (T, error)) (T, error) {
+	answer, err := send(ctx, m)
+	if crowded, ok := errors.AsType[*crowdedError](err); ok && pause.For(ctx, crowded.repeatAfter) == nil {
+		return send(ctx, m)
+	}
+	return answer, err
+}
+
+// report tells the controller how a request has ended. A body may still hold the slot afterwards.
+func (s slot) report(outcome congestion.Outcome, took time.Duration) congestion.Finding {
 	if s.ticket == nil {
-		return false
+		return congestion.Finding{}
 	}
 	l := s.limit
 	l.mu.Lock()
@@ -58,7 +76,7 @@ func (s slot) report(outcome congestion.Outcome, took time.Duration) (isOfLoad b
 		l.count.overloaded.Inc()
 	}
 	l.admit()
-	return found.IsOfLoad
+	return found
 }
 
 // isQueued is congestion.Controller.IsQueued.

@@ -169,3 +169,23 @@ func TestOptionalWorkStopsAtTheFirstRefusalAndReturns(t *testing.T) {
 		}
 	})
 }
+
+// S3 takes two requests at once, and has two guesses.
+func TestARefusalBesideOptionalWorkIsRepeatedAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := refusingReplica(func(busy int) bool { return busy >= 2 })
+		m.isOnlyOne = true
+		head := func(ctx context.Context, m *replica) (*object.Info, error) {
+			return m.Head(ctx, object.Key{Name: "k"}, "")
+		}
+		var guesses sync.WaitGroup
+		defer guesses.Wait()
+		for range 2 {
+			guesses.Go(func() { _, _ = head(object.WithPriority(t.Context(), object.NewPriority(object.KindBackground)), m) })
+		}
+		synctest.Wait()
+		if _, err := besideOptional(t.Context(), m, head); err != nil {
+			t.Errorf("a client got %v, want a success", err)
+		}
+	})
+}

@@ -66,13 +66,10 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	}
 	start := m.now()
 	permission, err := m.client.Permit(ctx, w)
-	a.timed(ctx, start, err)
-	if result := a.answered(err); err != nil || permission.Object == nil {
-		a.settle(result)
-		a.leave()
-		return permission, err
+	if a.timed(ctx, start, err); err != nil || permission.Object == nil {
+		return permission, a.end(err)
 	}
-	if permission.Object.Length > trialBytes {
+	if a.answered(nil); permission.Object.Length > trialBytes {
 		a.moveToBodies()
 	}
 	permission.Object.Body = &watched{ReadCloser: permission.Object.Body, admission: a, cancel: nothing}

@@ -76,7 +76,7 @@ func try[T any](
 		if n+1 < p.healthy {
 			own = s3client.WithFailover(ctx, m.breaker)
 		}
-		got, failed := one(own, m)
+		got, failed := besideOptional(own, m, one)
 		if failed == nil {
 			t.answered(m)
 			return got, i, nil

@@ -178,7 +178,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 		cancel()
 		return nil, a.end(err)
 	}
-	if _ = a.answered(nil); fetched.Length > trialBytes {
+	if a.answered(nil); fetched.Length > trialBytes {
 		a.moveToBodies()
 	}
 	if m.isTimed {

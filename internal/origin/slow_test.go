@@ -19,6 +19,7 @@ import (
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/testkit/memnet"
+	"rookery/internal/testkit/s3test"
 )
 
 const shortTimeout, longTimeout = 20 * time.Second, 10 * time.Minute
@@ -124,4 +125,45 @@ func TestAListThatDoesNotReachS3FailsSoon(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // the last attempt to connect ends
 	})
+}
+
+// S3 finishes one request a second, in their order, and may stop doing so.
+func TestReadsOutlastTheTimeoutInAQueueThatMoves(t *testing.T) {
+	for name, c := range map[string]struct {
+		long                time.Duration
+		finishes, wantReads int
+	}{
+		"the queue moves":    {longTimeout, 50, 50},
+		"the queue stops":    {longTimeout, 25, 25},
+		"the timeout is set": {shortTimeout, 50, 19},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{MaxRequests: 50}, func(o *Options) {
+				o.Timeout, o.LongTimeout, o.Now = shortTimeout, c.long, time.Now
+			})
+			var arrived, reads atomic.Int64
+			o.s3[0].Choose(func(s3test.Request) s3test.Stub {
+				takes := 100 * time.Second
+				if place := arrived.Add(1); place <= int64(c.finishes) {
+					takes = time.Duration(place)*time.Second + time.Second/2
+				}
+				time.Sleep(takes)
+				return s3test.Stub{}
+			})
+			var all sync.WaitGroup
+			began := time.Now()
+			for range 50 {
+				all.Go(func() {
+					if _, err := o.Head(t.Context(), o.key, ""); err == nil {
+						reads.Add(1)
+					}
+				})
+			}
+			all.Wait()
+			if took := time.Since(began); reads.Load() != int64(c.wantReads) || took > time.Duration(c.wantReads+10)*time.Second {
+				t.Errorf("%d reads succeeded, and all ended after %v; want %d, and the others soon after", reads.Load(), took, c.wantReads)
+			}
+			time.Sleep(2 * time.Minute) // S3 finishes the others
+		})
+	}
 }

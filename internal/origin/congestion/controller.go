@@ -61,6 +61,7 @@ type Ticket struct {
 	before              totals
 	prefix              *window
 	isCounted, hasEnded bool
+	meetsOptional       bool
 	lapsing             *list.Element // of a write or a list
 }
 
@@ -73,6 +74,9 @@ type Finding struct {
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
 	IsOfLoad bool
+	// RepeatAfter is above 0 if the refused request was optional, or was sent beside optional work. That work has stopped
+	// now, and has left the store after this time.
+	RepeatAfter time.Duration
 }
 
 // Controller has the windows of one store. It is not safe for concurrent use.
@@ -83,6 +87,7 @@ type Controller struct {
 
 	serial      uint64    // of the newest request
 	lapsing     list.List // of *Ticket, oldest first
+	optional    int       // requests that count
 	lastRefused *string   // a prefix
 	succeededAt time.Time
 	newestTook  time.Duration // of the newest HEAD or GET that has succeeded
@@ -118,6 +123,10 @@ func (c *Controller) Begin(r Request, now time.Time) *Ticket {
 	}
 	c.serial++
 	t := &Ticket{request: r, serial: c.serial, began: now, before: c.totals, prefix: p, isCounted: true}
+	if r.IsOptional {
+		c.optional++
+	}
+	t.meetsOptional = c.optional > 0
 	p.tickets++
 	p.add(r, now)
 	c.bucket.add(r, now)
@@ -140,7 +149,9 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 		f.IsOverloaded = c.accepted(t, e)
 	case Refused:
 		f.IsOfLoad = c.bucket.awaiting > 0 || now.Sub(c.succeededAt) < recentSuccess
-		c.refused(t, e)
+		if c.refused(t, e); t.meetsOptional {
+			f.RepeatAfter = max(c.bucket.roundTrip, shortestRound)
+		}
 	case TimedOut:
 		f.IsOfLoad = c.timedOut(t, e)
 	case Unknown:
@@ -193,7 +204,9 @@ func (c *Controller) uncount(t *Ticket) {
 	if !t.isCounted {
 		return
 	}
-	t.isCounted = false
+	if t.isCounted = false; t.request.IsOptional {
+		c.optional--
+	}
 	t.prefix.remove(t.request)
 	c.bucket.remove(t.request)
 	if t.lapsing != nil {

@@ -171,6 +171,10 @@ func (w *window) succeeded(e event) {
 	if size < w.size {
 		w.cut.at, w.cut.newest = e.now, e.newest
 	}
+	// Each request beyond a limit fails, so the window stops at the level, and passes it in small steps again.
+	if level := w.cut.level; w.size >= pacedBelow && w.size < level && size > level {
+		size, w.growth.step = level, cautiousStep
+	}
 	w.size = size
 }
 
