@@ -22,8 +22,8 @@ type Growth struct {
 	Reads, Writes Budget
 }
 
-// newSharedLimit returns a limit with so many slots of its own, and further ones up to a ceiling as far as the budget has
-// them.
+// newSharedLimit returns a limit with so many slots of its own, and further ones up to a ceiling as far as the budget
+// has them.
 func newSharedLimit(slots, ceiling int, b *Budget, now func() time.Time, c limitCounters) *limit {
 	l := newLimit(max(slots, ceiling), now, c)
 	l.base, l.budget = slots, b

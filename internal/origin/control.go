@@ -52,7 +52,9 @@ func (e *crowdedError) Unwrap() error { return e.error }
 
 // besideOptional calls send, and once more after a crowdedError. So optional work costs a client none of its attempts,
 // and none of the budget for retries.
-func besideOptional[T any](ctx context.Context, m *replica, send func(context.Context, *replica) (T, error)) (T, error) {
+func besideOptional[T any](
+	ctx context.Context, m *replica, send func(context.Context, *replica) (T, error),
+) (T, error) {
 	answer, err := send(ctx, m)
 	if crowded, ok := errors.AsType[*crowdedError](err); ok && pause.For(ctx, crowded.repeatAfter) == nil {
 		return send(ctx, m)

@@ -12,8 +12,8 @@
 //
 //   - The limit bounds the requests in progress by a pool of slots (limit.go, budget.go), and by the controller of
 //     package congestion, which finds out how many S3 takes (control.go). Further requests wait (queue.go), and take
-//     the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or until it gets
-//     one of the node's Bodies instead (bodies.go). Lists may have half of the slots.
+//     the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or until it
+//     gets one of the node's Bodies instead (bodies.go). Lists may have half of the slots.
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
 //     do not count, because clients can cause them. Neither do failures of optional work, nor those that the controller
 //     explains by the load.

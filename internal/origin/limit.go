@@ -179,8 +179,8 @@ func (l *limit) slots() int {
 	return l.max
 }
 
-// open returns how many of the pool's slots may be in use now. Requests that have their response no longer count for the
-// controller.
+// open returns how many of the pool's slots may be in use now. Requests that have their response no longer count for
+// the controller.
 func (l *limit) open() int {
 	if l.control == nil {
 		return l.slots()

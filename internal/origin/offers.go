@@ -33,7 +33,8 @@ func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	} else {
 		l.offers = append(l.offers, own)
 	}
-	if i := slices.IndexFunc(l.waiting, func(w *waiter) bool { return l.lacksSlot(w) && l.helps(own, w.kind) }); i >= 0 {
+	isHelped := func(w *waiter) bool { return l.lacksSlot(w) && l.helps(own, w.kind) }
+	if i := slices.IndexFunc(l.waiting, isHelped); i >= 0 {
 		l.reclaim(l.waiting[i].kind)
 	}
 	return func() {

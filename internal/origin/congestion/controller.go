@@ -74,8 +74,8 @@ type Finding struct {
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
 	IsOfLoad bool
-	// RepeatAfter is above 0 if the refused request was optional, or was sent beside optional work. That work has stopped
-	// now, and has left the store after this time.
+	// RepeatAfter is above 0 if the refused request was optional, or was sent beside optional work. That work has
+	// stopped now, and has left the store after this time.
 	RepeatAfter time.Duration
 }
 
@@ -185,8 +185,8 @@ func (c *Controller) refused(t *Ticket, e event) {
 	c.lastRefused = &t.request.Prefix
 }
 
-// timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so its
-// share is taken over the request's whole life.
+// timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so
+// its share is taken over the request's whole life.
 func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	if c.delay.precedesCut(t.serial) {
 		return true

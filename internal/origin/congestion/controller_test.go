@@ -101,7 +101,9 @@ func TestOneLoadDoesNotStarveAnother(t *testing.T) {
 		other load
 		want  float64
 	}{
-		"a throttled prefix":       {store{takes: 100 * ms, rate: 20, only: "hot/"}, load{clients: 400, prefix: "hot/", request: reads}, 39},
+		"a throttled prefix": {
+			store{takes: 100 * ms, rate: 20, only: "hot/"}, load{clients: 400, prefix: "hot/", request: reads}, 39,
+		},
 		"slow uploads":             {store{takes: 100 * ms}, load{clients: 400, request: writes, transfer: 30 * time.Second}, 39},
 		"uploads at a limit":       {store{takes: 100 * ms, most: 40}, load{clients: 200, request: writes}, 32},
 		"optional work at a limit": {store{takes: 100 * ms, most: 8}, load{clients: 32, request: optional}, 36},

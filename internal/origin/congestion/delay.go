@@ -61,8 +61,8 @@ type delay struct {
 	isOnTrial bool   // no response has been fast since that cut
 }
 
-// observe counts a success while so many other reads wait for a response. If the store is overloaded, it returns the size
-// at which the queue there dissolves.
+// observe counts a success while so many other reads wait for a response. If the store is overloaded, it returns the
+// size at which the queue there dissolves.
 func (d *delay) observe(class Class, e event, others int) (size float64, isOverloaded bool) {
 	usual := &d.usual[class]
 	if usual.add(e.took); usual.lowest == 0 {

@@ -12,8 +12,9 @@
 //
 //   - Refusals and timeouts exceed about one in twenty (window.go). The window then falls just below the number of
 //     requests that the store has accepted. It rests there, and then grows in small steps that double.
-//   - All HEADs and GETs of a round trip take twice as long as usual (delay.go). The window then falls to what the store
-//     finishes in a usual round trip. If that does not help, the delay has another cause, and becomes the usual one.
+//   - All HEADs and GETs of a round trip take twice as long as usual (delay.go). The window then falls to what the
+//     store finishes in a usual round trip. If that does not help, the delay has another cause, and becomes the usual
+//     one.
 //
 // A small window also spaces its requests, so it can be fractional. That matches a store that limits the rate.
 //

@@ -59,8 +59,8 @@ type window struct {
 type cut struct {
 	at     time.Time
 	newest uint64 // the requests up to this serial were sent before
-	// level is the number of requests at once that has failed, and before the window's size then; 0 if the delay was the
-	// cause.
+	// level is the number of requests at once that has failed, and before the window's size then; 0 if the delay was
+	// the cause.
 	level, before float64
 	// isSlight says that a paced window was only a little too large. The number of requests at once says little there.
 	isSlight   bool

@@ -32,7 +32,8 @@ const (
 type queueKey struct{}
 
 // WithQueue returns a context for a request that outlasts the timeout while isQueued reports that S3 is still working
-// through earlier ones. S3 would finish it anyway, and a retry would go to the end of the queue. LongTimeout bounds this.
+// through earlier ones. S3 would finish it anyway, and a retry would go to the end of the queue. LongTimeout bounds
+// this.
 func WithQueue(ctx context.Context, isQueued func() bool) context.Context {
 	return context.WithValue(ctx, queueKey{}, isQueued)
 }
