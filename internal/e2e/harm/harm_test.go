@@ -1,3 +1,6 @@
+// Handshakes between nodes take much of the processor time, and post-quantum ones take more.
+//go:debug tlsmlkem=0
+
 package harm
 
 import (

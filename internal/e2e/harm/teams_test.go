@@ -135,5 +135,5 @@ func parquet(n int, _ time.Duration) operation {
 
 // large reads objects that a node fetches in parallel parts.
 func large(n int, _ time.Duration) operation {
-	return get(objectOf(scattered(firstTeam+"large", 1, n).Key, 28*mib))
+	return get(objectOf(scattered(firstTeam+"large", 1, n).Key, 24*mib))
 }

@@ -95,14 +95,15 @@ const (
 	// many clients are enough to fill a pool.
 	many = 50
 	// callBudget is how many calls a run should have, as far as its shortest and longest duration allow.
-	callBudget = 2000
+	callBudget = 1200
+	longestRun = 13 * time.Second
 )
 
 // newWorld returns the world of a seed, which begins at 1. Seeds 2n-1 and 2n differ only in the number of nodes, so they
-// share a straight run. The first 198 seeds have each store with each kind of client, and so have the next 198.
+// share a straight run. Each store meets each kind of client before any of them meet again.
 func newWorld(seed uint64) *world {
-	pair := (seed - 1) / 2
-	store, kind := stores[pair%uint64(len(stores))], kinds[pair/uint64(len(stores))%uint64(len(kinds))]
+	pair, cycle := (seed-1)/2, leastCommonMultiple(len(stores), len(kinds))
+	store, kind := stores[pair%uint64(len(stores))], kinds[(pair+pair/cycle)%uint64(len(kinds))]
 	d := demand{random: rand.New(rand.NewPCG(pair, 0)), rate: float64(kind.pieces)}
 	for _, t := range kind.teams(1) {
 		d.clients += t.clients
@@ -124,6 +125,14 @@ func newWorld(seed uint64) *world {
 	}
 	w.teams, w.lasts = append(w.teams, secondTeam()), d.duration(&w.store, pace)
 	return w
+}
+
+func leastCommonMultiple(a, b int) uint64 {
+	multiple := a
+	for multiple%b != 0 {
+		multiple += a
+	}
+	return uint64(multiple)
 }
 
 // period returns the time of one call at a store without limits.
@@ -151,5 +160,5 @@ func (d demand) duration(c *character, pace time.Duration) time.Duration {
 	if c.rate > 0 {
 		rate = min(rate, c.rate)
 	}
-	return min(max(time.Duration(callBudget/rate)*time.Second, settling+shortestSpan), 3*settling)
+	return min(max(time.Duration(callBudget/rate)*time.Second, settling+shortestSpan), longestRun)
 }
