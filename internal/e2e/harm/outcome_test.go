@@ -17,11 +17,12 @@ const (
 
 // outcome has the records of one run.
 type outcome struct {
-	way      way
-	store    *character
-	calls    []call
-	requests []request
-	ended    time.Duration // when the last call did
+	way       way
+	store     *character
+	isInWaves bool
+	calls     []call
+	requests  []request
+	ended     time.Duration // when the last call did
 }
 
 // tally counts the calls of a team. The attempts that fail after a documented wait are counted only in waited.
@@ -120,9 +121,13 @@ func (o *outcome) successes(team int, within span) (count int) {
 	return count
 }
 
-// rate returns the successes a second in the steady part of a phase, and 0 if it has none.
+// rate returns the successes a second in the steady part of a phase, and 0 if it has none. It counts only whole
+// waves.
 func (o *outcome) rate(team int, phase span) float64 {
 	steady := o.steady(phase)
+	if o.isInWaves {
+		steady.from = steady.to - steady.length().Truncate(wave)
+	}
 	if steady.length() == 0 {
 		return 0
 	}

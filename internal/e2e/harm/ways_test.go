@@ -43,7 +43,7 @@ type door struct {
 // simulate runs the clients of a world one way, in a bubble of its own.
 func simulate(t *testing.T, w *world, by way) *outcome {
 	t.Helper()
-	o := &outcome{way: by, store: &w.store}
+	o := &outcome{way: by, store: &w.store, isInWaves: w.teams[0].pace == wave}
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections end after a delay
 		n := &network{links: simkit.NewInstantNetwork()}
