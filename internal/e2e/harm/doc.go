@@ -22,7 +22,7 @@
 //   - Failures: no greater share of a team's attempts fails, and no greater share of its calls after retries.
 //   - Rate: at least 0.9 times as many calls succeed each second, or 0.8 times if the store refuses or queues straight
 //     clients. This holds for all clients together, and for each team that has no failure on the better way. It holds
-//     from 5 s after the start, and from 5 s after a store whose capacity has changed has finished the earlier
+//     from 5 s after the start, and from 5 s after a store whose capacity has changed has answered the earlier
 //     requests. Each MiB of a long body counts as a call.
 //   - Errors: a team that gets no error straight gets none.
 //   - Bill: the store gets no more PUTs than the clients send, and no more GETs and bytes than the manual's price of

@@ -7,7 +7,7 @@ import (
 
 const (
 	// settling is the time that the nodes get to adapt: after the start, and after a store whose capacity has changed
-	// has finished the earlier requests.
+	// has answered the earlier requests.
 	settling = 5 * time.Second
 	// slotWait is how long the manual lets a request wait for a slot before it gets 503.
 	slotWait = 10 * time.Second
@@ -103,7 +103,7 @@ func (o *outcome) steady(phase span) span {
 	}
 	for _, q := range o.requests {
 		if q.arrived < earlier {
-			drained = max(drained, min(q.ended, phase.to))
+			drained = max(drained, min(q.answered, phase.to))
 		}
 	}
 	return span{drained + settling, min(phase.to, o.ended)}

@@ -56,13 +56,14 @@ const (
 
 // request is the store's record of a request. Its times count from the start of the clients.
 type request struct {
-	arrived, ended time.Duration
-	method         string
-	isList         bool
-	fate           fate
-	atOnce         int // how many requests the store had with this one
-	waited         bool
-	bytes          int64
+	arrived  time.Duration
+	answered time.Duration // when the response began; a long body that follows is no backlog
+	method   string
+	isList   bool
+	fate     fate
+	atOnce   int  // how many requests the store had with this one
+	waited   bool // for a worker
+	bytes    int64
 }
 
 // weakStore is an S3 with a character. It is safe for concurrent use.
@@ -181,7 +182,7 @@ func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 		return nil, 0
 	}
 	key := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/"+bucket), "/")
-	q = &request{arrived: s.now(), ended: s.now(), method: r.Method, isList: key == "" && r.Method == http.MethodGet}
+	q = &request{arrived: s.now(), answered: s.now(), method: r.Method, isList: key == "" && r.Method == http.MethodGet}
 	s.requests = append(s.requests, q)
 	if q.isList {
 		key = r.URL.Query().Get("prefix")
@@ -196,7 +197,7 @@ func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 	}
 	if q.fate == served {
 		s.open++
-		q.ended = math.MaxInt64
+		q.answered = math.MaxInt64
 	}
 	q.atOnce = s.open
 	return q, s.takes * time.Duration(700+chance/100%601) / 1000
@@ -227,9 +228,10 @@ func (s *weakStore) work(ctx context.Context, q *request, takes time.Duration) {
 	s.mu.Unlock()
 	<-turn
 	time.Sleep(takes)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q.answered = s.now()
 	if ctx.Err() != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
 		q.fate = wasted
 	}
 }
@@ -237,7 +239,7 @@ func (s *weakStore) work(ctx context.Context, q *request, takes time.Duration) {
 func (s *weakStore) finish(q *request, sent *countingWriter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	q.ended, q.bytes = s.now(), sent.bytes
+	q.bytes = sent.bytes
 	s.open--
 	s.busy--
 	s.startWaiting()
