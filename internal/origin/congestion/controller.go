@@ -85,18 +85,18 @@ type Controller struct {
 	delay    delay
 	prefixes map[string]*window
 
-	serial      uint64    // of the newest request
-	lapsing     list.List // of *Ticket, oldest first
-	optional    int       // requests that count
-	lastRefused *string   // a prefix
-	succeededAt time.Time
+	serial      uint64        // of the newest request
+	lapsing     list.List     // of *Ticket, oldest first
+	optional    int           // requests that count
+	lastRefused *string       // a prefix
 	newestTook  time.Duration // of the newest HEAD or GET that has succeeded
 	totals      totals
 }
 
 // New returns a Controller whose window starts at one size, and grows up to a ceiling.
 func New(initial, ceiling int) *Controller {
-	return &Controller{bucket: newWindow(float64(initial), float64(ceiling)), prefixes: map[string]*window{}}
+	outageSize := float64(min(max(1, initial/8), 8))
+	return &Controller{bucket: newWindow(float64(initial), float64(ceiling), outageSize), prefixes: map[string]*window{}}
 }
 
 // Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request
@@ -118,7 +118,7 @@ func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Dur
 func (c *Controller) Begin(r Request, now time.Time) *Ticket {
 	p := c.prefixes[r.Prefix]
 	if p == nil {
-		p = newWindow(math.MaxInt32, math.MaxInt32)
+		p = newWindow(math.MaxInt32, math.MaxInt32, c.bucket.outageSize)
 		c.prefixes[r.Prefix] = p
 	}
 	c.serial++
@@ -148,7 +148,7 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 	case Accepted:
 		f.IsOverloaded = c.accepted(t, e)
 	case Refused:
-		f.IsOfLoad = c.bucket.awaiting > 0 || now.Sub(c.succeededAt) < recentSuccess
+		f.IsOfLoad = c.bucket.awaiting > 0 || c.bucket.works(now)
 		if c.refused(t, e); t.meetsOptional {
 			f.RepeatAfter = max(c.bucket.roundTrip, shortestRound)
 		}
@@ -161,7 +161,6 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 }
 
 func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
-	c.succeededAt = e.now
 	c.totals.successes++
 	t.prefix.succeeded(e)
 	e.mustNotGrow = c.delay.isOnTrial
@@ -246,7 +245,7 @@ func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
 // IsQueued reports whether a request probably waits in a queue at the store that moves: responses still come, and they
 // have waited about as long.
 func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
-	return now.Sub(c.succeededAt) < movingQueue && 2*c.newestTook > now.Sub(t.began)
+	return now.Sub(c.bucket.succeededAt) < movingQueue && 2*c.newestTook > now.Sub(t.began)
 }
 
 // Want says that requests wait outside of the caller's queue for the window to grow.

@@ -24,8 +24,8 @@ func TestTheWindowFindsAStoresCapacity(t *testing.T) {
 		"healthy, varying":      {store{takes: 100 * ms, spread: 0.7}, reads, 400, 3130, 0.95, 0, 0},
 		"rare refusals":         {store{takes: 100 * ms, refuses: 0.01}, reads, 200, 2000, 0.95, 0.012, 0},
 		"rare hangs":            {store{takes: 100 * ms, hangs: 0.01}, reads, 200, 660, 0.95, 0.012, 0},
-		"4 at once":             {store{takes: 100 * ms, most: 4}, reads, 200, 40, 0.7, 0.2, 0},
-		"4, refused late":       {store{takes: 100 * ms, most: 4, refusesIn: 100 * ms}, reads, 200, 40, 0.7, 0.2, 0},
+		"4 at once":             {store{takes: 100 * ms, most: 4}, reads, 200, 40, 0.7, 0.25, 0},
+		"4, refused late":       {store{takes: 100 * ms, most: 4, refusesIn: 100 * ms}, reads, 200, 40, 0.7, 0.25, 0},
 		"80 at once":            {store{takes: 100 * ms, spread: 0.1, most: 80}, reads, 200, 800, 0.85, 0.02, 0},
 		"80, refused late":      {store{takes: 100 * ms, spread: 0.1, most: 80, refusesIn: 100 * ms}, reads, 200, 800, 0.85, 0.04, 0},
 		"80 writes at once":     {store{takes: 100 * ms, spread: 0.1, most: 80}, writes, 200, 800, 0.85, 0.02, 0},
@@ -81,7 +81,11 @@ func TestTheWindowFollowsAChangeOfTheStore(t *testing.T) {
 				w.run(c.settles)
 				got := w.run(15 * time.Second)[0]
 				t.Logf("%+v of %v", got, c.possible)
-				if got.succeeded < 0.8*c.possible || got.failed > max(0.1*c.possible, 5*float64(nodes)) {
+				mayFail := max(0.1*c.possible, 5*float64(nodes))
+				if c.possible == 0 { // six requests at once from each node
+					mayFail = 65 * float64(nodes)
+				}
+				if got.succeeded < 0.8*c.possible || got.failed > mayFail {
 					t.Errorf("got %+v a second, want 0.8 of %v and few failures", got, c.possible)
 				}
 				w.store = healthy

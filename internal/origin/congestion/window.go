@@ -38,6 +38,8 @@ type event struct {
 // window bounds the requests of a bucket or a prefix that wait for a response.
 type window struct {
 	initial, ceiling, size float64
+	outageSize             float64 // the least size while all requests fail
+	succeededAt            time.Time
 
 	tickets  int // of a prefix: also those that no longer count
 	awaiting int
@@ -67,8 +69,10 @@ type cut struct {
 	hasSuccess bool // a request has succeeded since
 }
 
-func newWindow(initial, ceiling float64) *window {
-	return &window{initial: initial, ceiling: max(initial, ceiling), size: initial, growth: newGrowth()}
+func newWindow(initial, ceiling, outageSize float64) *window {
+	return &window{
+		initial: initial, ceiling: max(initial, ceiling), size: initial, outageSize: outageSize, growth: newGrowth(),
+	}
 }
 
 // hasShrunk reports whether the last cut still applies, and ends it otherwise.
@@ -161,7 +165,7 @@ func (w *window) addStrain(delta float64, now time.Time) {
 // succeeded counts a success, which may end a round of growth.
 func (w *window) succeeded(e event) {
 	w.addStrain(-toleratedShare, e.now)
-	w.cut.hasSuccess = true
+	w.cut.hasSuccess, w.succeededAt = true, e.now
 	if took := min(e.took, longestCount); w.roundTrip == 0 {
 		w.roundTrip = took
 	} else {
@@ -207,7 +211,13 @@ func (w *window) failed(e event) {
 		w.growth.rest(e, cautiousStep)
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
+	if !w.works(e.now) { // clients would only wait longer for their errors, or for stale objects
+		w.size = max(w.size, w.outageSize)
+	}
 }
+
+// works reports whether a request has succeeded lately.
+func (w *window) works(now time.Time) bool { return now.Sub(w.succeededAt) < recentSuccess }
 
 // largestUseful returns a bound for the window of a prefix, which is unlimited before its first cut.
 func (w *window) largestUseful(sent float64) float64 {
