@@ -13,6 +13,9 @@ var ErrAfter200 = errors.New("an error inside a 200")
 // ErrNotBegun means that the node has sent nothing of a write to S3. It is also an ErrUnreachable.
 var ErrNotBegun = fmt.Errorf("the write was not begun: %w", ErrUnreachable)
 
+// ErrDiskStalled accompanies the ErrNotBegun of a write that the node could not record in time.
+var ErrDiskStalled = errors.New("the disk has not synced the journal in time")
+
 // ErrPurgePending means that S3 has done a write to an exclusive bucket, and that other nodes may still serve the
 // former state.
 var ErrPurgePending = errors.New("the purge of the write is not complete")

@@ -22,6 +22,7 @@ type hostStore struct {
 	deniesRoot bool
 	forgery    bool // every object exists, and looks like a list of "bkt"
 	isDown     bool
+	code       string // of a 400 for every request
 }
 
 func (s *hostStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -33,6 +34,8 @@ func (s *hostStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case s.isDown:
 		w.WriteHeader(http.StatusServiceUnavailable)
+	case s.code != "":
+		http.Error(w, "<Error><Code>"+s.code+"</Code></Error>", http.StatusBadRequest)
 	case bucket == "" && !s.deniesRoot:
 		fmt.Fprint(w, "<ListAllMyBucketsResult><Buckets><Bucket><Name>bkt</Name></Bucket></Buckets></ListAllMyBucketsResult>")
 	case key != "" && s.forgery:
@@ -141,6 +144,8 @@ func TestProbesOfAddressesAreRepeated(t *testing.T) {
 		{unprovedFor - time.Second, with, "refuted", 0},
 		{time.Second, with, "proved", 1},
 		{provedFor, hostStore{isDown: true}, "failed", 1},
+		{0, hostStore{code: "RequestTimeout"}, "failed", 1},
+		{0, hostStore{code: "ExpiredToken"}, "failed", 1},
 		{0, with, "proved", 1},
 	} {
 		o.store.Store(&step.store)

@@ -82,7 +82,7 @@ func (j *journal) write(ctx context.Context, set [][2][]byte) error {
 		j.mu.Unlock()
 		return err
 	}
-	if time.Since(began) < longestSync {
+	if time.Since(began) < healthySync {
 		j.stalls.refusals.Store(0)
 	}
 	return nil

@@ -1,24 +1,25 @@
 package writes
 
 import (
-	"errors"
 	"sync/atomic"
 	"time"
+
+	"rookery/internal/object"
 )
 
 const (
 	// longestSync is how long a write that came through a proxy waits for the journal. A proxy may keep its connection
 	// open after the client has left and has written newer data through another node.
 	longestSync = 2 * time.Second
-	// repeatedStalls is the number of refusals in a row from which the node counts as refusing writes.
+	// healthySync is the time in which a sync ends the refusals. A write may have to wait for two.
+	healthySync = longestSync / 2
+	// repeatedStalls is the number of refusals from which the node counts as refusing writes.
 	repeatedStalls = 2
 )
 
-var errStalled = errors.New("the disk has not synced the journal in time")
-
 // stalls counts the writes that were refused because of a slow disk. Safe for concurrent use.
 type stalls struct {
-	refusals atomic.Int64 // since the last sync in time
+	refusals atomic.Int64 // since the last healthy sync
 	overdue  atomic.Int64 // running syncs whose writes were refused
 }
 
@@ -28,7 +29,7 @@ func (w *Writer) addInTime(e *entry) error {
 	stalls := &w.journal.stalls
 	if stalls.overdue.Load() > 0 {
 		stalls.refusals.Add(1)
-		return errStalled
+		return object.ErrDiskStalled
 	}
 	added, abandoned := make(chan error), make(chan struct{})
 	isRunning := w.spawn(func() {
@@ -52,7 +53,7 @@ func (w *Writer) addInTime(e *entry) error {
 		stalls.refusals.Add(1)
 		stalls.overdue.Add(1)
 		close(abandoned)
-		return errStalled
+		return object.ErrDiskStalled
 	}
 }
 

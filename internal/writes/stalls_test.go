@@ -22,15 +22,15 @@ func (d slowDisk) Write(drop, set [][2][]byte) error {
 	return d.Disk.Write(drop, set)
 }
 
-func (w *world) startWithSlowDisk(takes time.Duration) (writer *Writer, heal func()) {
-	var slowness atomic.Int64
+func (w *world) startWithSlowDisk(takes time.Duration) (writer *Writer, slowness *atomic.Int64) {
+	slowness = new(atomic.Int64)
 	slowness.Store(int64(takes))
 	writer = w.startWith(func(ctx context.Context) (Disk, error) {
 		disk, err := w.store.Durable(ctx, "writes")
-		return slowDisk{disk, &slowness}, err
+		return slowDisk{disk, slowness}, err
 	})
 	synctest.Wait()
-	return writer, func() { slowness.Store(0) }
+	return writer, slowness
 }
 
 func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
@@ -46,13 +46,13 @@ func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
 	} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.exclusive, w.isBehindProxy = "b", c.isBehindProxy
-			writer, heal := w.startWithSlowDisk(c.sync)
+			writer, slowness := w.startWithSlowDisk(c.sync)
 			write := *req
 			write.IsProxied = c.isProxied
 			if _, err := writer.Write(t.Context(), &write); !errors.Is(err, c.wantErr) || time.Since(w.began) != c.wantAfter {
 				t.Errorf("%+v: got %v after %v", c, err, time.Since(w.began))
 			}
-			if heal(); c.wantErr == nil {
+			if slowness.Store(0); c.wantErr == nil {
 				return
 			}
 			w.pass(2 * time.Minute)
@@ -66,7 +66,7 @@ func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
 func TestRepeatedStallsCountUntilTheDiskRecovers(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.isBehindProxy = true
-		writer, heal := w.startWithSlowDisk(20 * time.Second)
+		writer, slowness := w.startWithSlowDisk(20 * time.Second)
 		for i, want := range []bool{false, true, true} {
 			if _, err := writer.Write(t.Context(), req); !errors.Is(err, object.ErrNotBegun) || writer.HasSlowDisk() != want {
 				t.Errorf("write %d got %v, and the disk counts as slow: %t; want %t", i, err, writer.HasSlowDisk(), want)
@@ -78,7 +78,11 @@ func TestRepeatedStallsCountUntilTheDiskRecovers(t *testing.T) {
 		if w.pass(5 * time.Minute); !writer.HasSlowDisk() {
 			t.Error("the disk counts as recovered because no write has come")
 		}
-		heal()
+		slowness.Store(int64(1200 * time.Millisecond))
+		if w.pass(time.Minute); !writer.HasSlowDisk() {
+			t.Error("the disk counts as recovered, although two syncs in a row take too long")
+		}
+		slowness.Store(0)
 		if w.pass(30 * time.Second); writer.HasSlowDisk() {
 			t.Error("the disk still counts as slow after its recovery")
 		}

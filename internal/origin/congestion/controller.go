@@ -96,7 +96,8 @@ type Controller struct {
 // New returns a Controller whose window starts at one size, and grows up to a ceiling.
 func New(initial, ceiling int) *Controller {
 	outageSize := float64(min(max(1, initial/8), 8))
-	return &Controller{bucket: newWindow(float64(initial), float64(ceiling), outageSize), prefixes: map[string]*window{}}
+	bucket := newWindow(float64(initial), float64(ceiling), outageSize)
+	return &Controller{bucket: bucket, prefixes: map[string]*window{}}
 }
 
 // Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request

@@ -125,6 +125,12 @@ func (p *probed) refuses(bucket string) bool {
 	return p.refused != nil && p.bucket == bucket && p.key == ""
 }
 
+// passingCodes are refusals that say nothing about an address or the node's rights. A client may try again after them.
+var passingCodes = map[string]bool{
+	"RequestTimeout": true, "ExpiredToken": true, "TokenRefreshRequired": true, "RequestTimeTooSkewed": true,
+	"OperationAborted": true,
+}
+
 // listAt sends ListObjects with a random prefix to the endpoint, under another host name. The prefix keeps the list
 // empty, and tells it from an object that somebody has stored at that path.
 func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error) {
@@ -156,6 +162,12 @@ func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error)
 	x.answered(refused)
 	if refused.Status >= http.StatusInternalServerError || refused.Status == http.StatusTooManyRequests {
 		return nil, refused
+	}
+	if passingCodes[refused.Code] {
+		return nil, &object.OriginError{
+			Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable", Unsent: true,
+			Message: "The node's probe of the address got " + refused.Code + ".",
+		}
 	}
 	return &probed{refused: refused, bucket: document.text("BucketName"), key: document.text("Key")}, nil
 }

@@ -140,7 +140,7 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"see the reason for the missing lease; uploads and deletions through this node work again when it has one",
 	},
 	writesStalled: {
-		"writes through a proxy are refused with 503, because the disk takes more than 2 s to sync",
+		"writes through a proxy are refused with 503, because the disk syncs too slowly",
 		"check the disk of node.data_dir; uploads and deletions through this node work again when it is faster",
 	},
 	withdrawn: {

@@ -21,8 +21,13 @@ const PurgeField = "X-Rookery-Purge"
 // purgePending is an error because no S3 client reads PurgeField.
 var purgePending = &s3api.Error{
 	Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable", RetryAfter: s3api.RetrySeconds,
-	Message: "S3 has done the write, but other nodes may still serve the former state. Please try again.",
+	Message: "S3 has done the write, but other nodes may still serve the former state.",
 	Header:  []object.Field{{Name: PurgeField, Value: "pending"}},
+}
+
+var diskStalled = &s3api.Error{
+	Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable", RetryAfter: s3api.RetrySeconds,
+	Message: "The node's disk is too slow, so it has not sent the write to S3. Please try again.",
 }
 
 // Send sends a request to S3, and responds with S3's response. A client that leaves after S3 has the whole request
@@ -109,6 +114,8 @@ func writeFailed(x *serve.Exchange, w *object.Write, err error) error {
 	switch {
 	case errors.Is(err, object.ErrPurgePending):
 		return purgePending
+	case errors.Is(err, object.ErrDiskStalled):
+		return fmt.Errorf("%w (%w)", diskStalled, err)
 	case ok && w.Working != nil && errors.Is(err, object.ErrAfter200):
 		beginEarly(x, nil)
 		return fmt.Errorf("%w (%w)", errorAfter200(refused, w.Signed != nil), err)
