@@ -80,8 +80,7 @@ func (c *comparison) checkPoliteTeam(team int) {
 	}
 }
 
-// checkRates compares the successes a second with those of the way that has more. A team that has no failure on that
-// way must also keep its own rate. The teams' best rates on different ways might exceed the store's capacity together.
+// checkRates compares the successes a second with those of the way that has more.
 func (c *comparison) checkRates(phase span) {
 	if c.nodes.steady(phase).length() < shortestSpan {
 		if isRecovery := phase.from > 0 && phase.from == c.store.collapse.to; isRecovery {
@@ -101,10 +100,21 @@ func (c *comparison) checkRates(phase span) {
 		return
 	}
 	c.checkRate(allTeams, "all clients", phase, better)
-	for team, t := range c.teams {
-		if other := better.tally(team); len(c.teams) > 1 && other.failedAttempts+other.waited == 0 {
-			c.checkRate(team, "the "+t.name, phase, better)
-		}
+	for team := range c.teams {
+		c.checkTeamRate(team, phase, better)
+	}
+}
+
+// checkTeamRate checks that a team that has no failure on the better way keeps its own rate. At a saturated store one
+// team gains what another loses, so there its straight rate counts, unless it has failures straight.
+func (c *comparison) checkTeamRate(team int, phase span, better *outcome) {
+	if c.straight.isSaturated(phase) && c.straight.tally(team).failedAttempts == 0 {
+		better = c.straight
+	}
+	other := better.tally(team)
+	isMeasured := better.steady(phase).length() >= shortestSpan
+	if len(c.teams) > 1 && isMeasured && other.failedAttempts+other.waited == 0 {
+		c.checkRate(team, "the "+c.teams[team].name, phase, better)
 	}
 }
 

@@ -7,10 +7,10 @@
 //
 // # The three ways
 //
-// The same clients run straight at the store, through nodes with a fixed pool of 50 and without prefetching, and through
-// default nodes. The nodes are those of run.Start, with the files of `rookery init --writes --memory 1GiB`. The clock is
-// simulated (testing/synctest), and the network and the disks are in memory and take no time. So all ways have equal
-// hops, and the test measures what nodes decide, not how fast they are.
+// The same clients run straight at the store, through nodes with a fixed pool of 50 and without prefetching, and
+// through default nodes. The nodes are those of run.Start, with the files of `rookery init --writes --memory 1GiB`. The
+// clock is simulated (testing/synctest), and the network and the disks are in memory and take no time. So all ways have
+// equal hops, and the test measures what nodes decide, not how fast they are.
 //
 // A client makes three attempts with full jitter, waits a minute for a response, and checks every byte. It has a pace,
 // which bounds the processor time. For the same reason most stores take longer the more clients there are, up to 0.5 s.
@@ -21,9 +21,10 @@
 //
 //   - Failures: no greater share of a team's attempts fails, and no greater share of its calls after retries.
 //   - Rate: at least 0.9 times as many calls succeed each second, or 0.8 times if the store refuses or queues straight
-//     clients. This holds for all clients together, and for each team that has no failure on the better way. It holds
-//     from 5 s after the start, and from 5 s after a store whose capacity has changed has answered the earlier
-//     requests. Each MiB of a long body counts as a call.
+//     clients. This holds for all clients together, and for each team that has no failure on the better way; at a
+//     saturated store, a team without failures straight needs only its straight rate. It holds from 5 s after the
+//     start, and from 5 s after a store whose capacity has changed has answered the earlier requests. Each MiB of a
+//     long body counts as a call.
 //   - Errors: a team that gets no error straight gets none.
 //   - Bill: the store gets no more PUTs than the clients send, and no more GETs and bytes than the manual's price of
 //     the misses, with its budgets for prefetching and for retries. At most one in twenty of the requests that the
@@ -31,8 +32,8 @@
 //
 // # Allowances
 //
-// A seed fixes the world, the clients' jitter and the store's chance, but neither the order of goroutines nor the nodes'
-// jitter. The checks therefore allow the following, and nothing else:
+// A seed fixes the world, the clients' jitter and the store's chance, but neither the order of goroutines nor the
+// nodes' jitter. The checks therefore allow the following, and nothing else:
 //
 //   - A 503 after the documented wait of 10 s is no failure.
 //   - A node cannot notice a collapse until a response is overdue, which is after twice the usual time. Requests from

@@ -29,6 +29,7 @@ const stuckAfter = 8 * time.Minute
 func TestMain(m *testing.M) {
 	run.ServeIfWorker()
 	debug.SetGCPercent(400)
+	debug.SetMemoryLimit(3 << 30)
 	m.Run()
 }
 

@@ -79,7 +79,7 @@ func startNodes(t *testing.T, n *network, count int, by way) (at door) {
 		all = append(all, inproc.Start(t, cfg, nodeOptions(t, n.boot(ip))))
 		at.addresses = append(at.addresses, all[i].PublicAddr().String())
 		key := cfg.Buckets[0].Auth.SigV4[0]
-		at.signer = sigtest.Signer{AccessKey: string(key.AccessKey), Secret: string(key.SecretKey)}
+		at.signer = sigtest.Signer{AccessKey: key.AccessKey, Secret: string(key.SecretKey)}
 	}
 	inproc.AwaitReady(t, all...)
 	time.Sleep(5 * time.Second) // until the nodes have checked the bucket, and all of them vote

@@ -46,14 +46,14 @@ var stores = []struct {
 func pick[T any](r *rand.Rand, among ...T) T { return among[r.IntN(len(among))] }
 
 func (d demand) plain() character {
-	return character{distance: pick[time.Duration](d.random, 2, 10) * time.Millisecond, takes: d.takes}
+	return character{distance: pick(d.random, 2*time.Millisecond, 10*time.Millisecond), takes: d.takes}
 }
 
 func (d demand) limited(atOnce int) character {
 	c := d.plain()
 	c.atOnce = atOnce
 	if d.clients > 10*atOnce { // the limit bounds the processor time
-		c.takes = pick[time.Duration](d.random, 50, 100) * time.Millisecond
+		c.takes = pick(d.random, 50*time.Millisecond, 100*time.Millisecond)
 	}
 	return c
 }
