@@ -144,6 +144,9 @@ func (w *Watch) look(isArrival bool) {
 	if w.replace == nil {
 		return
 	}
+	if !w.isKnown && w.phase == headerPhase { // requests that were sent beside this one may have ended
+		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
+	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
 	w.isAsked = (w.isAsked || isArrival) && lag >= timing.AskedLag<<patience
 	if !w.isAsked && (!w.isKnown || lag < timing.UnaskedLag<<patience) {
