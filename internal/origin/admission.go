@@ -46,6 +46,7 @@ func (m *replica) admit(ctx context.Context, name string, class congestion.Class
 	if r.onlySpare {
 		a.ctx, a.cancel = context.WithCancelCause(a.ctx)
 		a.withdraw = a.slot.offer(priority, func() { a.cancel(object.ErrNoSpare) })
+		m.spares.add(a)
 	}
 	return a, nil
 }
@@ -111,8 +112,9 @@ func (a *admission) end(err error) error {
 	} else {
 		a.settle(err)
 	}
-	if a.leave(); found.RepeatAfter > 0 {
-		return &crowdedError{err, found.RepeatAfter}
+	a.leave()
+	if hasStopped := found.StopsSpares && a.spares.cancel(); hasStopped || found.MeetsOptional {
+		return &crowdedError{err, found.RoundTrip}
 	}
 	return a.explain(err)
 }
@@ -122,6 +124,7 @@ func (a *admission) leave() {
 	a.withdraw()
 	a.slot.leave()
 	if a.cancel != nil {
+		a.spares.remove(a)
 		a.cancel(nil)
 	}
 }

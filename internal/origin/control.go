@@ -111,8 +111,8 @@ func (l *limit) forgetFailures() {
 
 func (l *limit) requestOf(n need) congestion.Request {
 	return congestion.Request{
-		Prefix: n.prefix, Class: n.class, IsOptional: rulesOf(n.kind).isOptional,
-		ReadsWait: len(l.waiting) > l.waitingWrites,
+		Prefix: n.prefix, Class: n.class, ReadsWait: len(l.waiting) > l.waitingWrites,
+		IsOptional: rulesOf(n.kind).isOptional, IsSpare: rulesOf(n.kind).onlySpare,
 	}
 }
 

@@ -189,3 +189,25 @@ func TestARefusalBesideOptionalWorkIsRepeatedAfterIt(t *testing.T) {
 		}
 	})
 }
+
+func TestALoneRequestThatIsRefusedTwiceEndsTheParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := refusingReplica(func(int) bool { return true })
+		m.isOnlyOne = true
+		parts := startGets(t, m, ahead, 3)
+		time.Sleep(time.Second)
+		parts[0].priority.Raise(rest) // a reader has reached it
+		for i, want := range []bool{false, true} {
+			_, _ = m.Head(t.Context(), object.Key{Name: "other/k"}, "")
+			if parts[0].hasLostSlot() || parts[1].hasLostSlot() != want || parts[2].hasLostSlot() != want {
+				t.Errorf("refusal %d: want the part with a reader to go on, and the others ended: %t", i+1, want)
+			}
+		}
+		if time.Sleep(5 * time.Second); m.slots.hasSpare() {
+			t.Error("a new part may begin after 5 s, want a longer pause")
+		}
+		if time.Sleep(5 * time.Second); !m.slots.hasSpare() {
+			t.Error("no new part may begin after 10 s")
+		}
+	})
+}

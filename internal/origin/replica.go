@@ -29,6 +29,7 @@ type replica struct {
 	bodiless  *limit  // for writes without a body; the same as uploads unless the limits grow
 	lists     *limit  // lists pass it before their other limit; nil: no limit
 	copies    *limit  // copies pass it before bodiless; nil: no limit
+	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
 	hedge     *hedge     // nil: off

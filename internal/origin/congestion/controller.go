@@ -12,6 +12,8 @@ const (
 	longestCount = time.Second
 	// recentSuccess is how long a success shows that the store works, although it refuses other requests.
 	recentSuccess = time.Second
+	// sparesPause is how long no spare request is sent after StopsSpares.
+	sparesPause = 10 * time.Second
 	// movingQueue is the longest time between two responses from a queue that moves.
 	movingQueue = 5 * time.Second
 	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
@@ -36,8 +38,8 @@ const AnyPrefix = "*"
 type Request struct {
 	Prefix string
 	Class  Class
-	// IsOptional says that no client waits for the request.
-	IsOptional bool
+	// IsOptional says that no client waits for the request, and IsSpare that it is also a part of a large object.
+	IsOptional, IsSpare bool
 	// ReadsWait says that reads are in the queue. Writes then leave them half of the window.
 	ReadsWait bool
 }
@@ -74,9 +76,13 @@ type Finding struct {
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
 	IsOfLoad bool
-	// RepeatAfter is above 0 if the refused request was optional, or was sent beside optional work. That work has
-	// stopped now, and has left the store after this time.
-	RepeatAfter time.Duration
+	// MeetsOptional says that the refused request was optional, or was sent beside optional work, which has stopped now.
+	MeetsOptional bool
+	// StopsSpares says that a lone request was refused again. The bodies of spare requests may fill the store, so the
+	// caller should end them.
+	StopsSpares bool
+	// RoundTrip is the time after which stopped work has left the store.
+	RoundTrip time.Duration
 }
 
 // Controller has the windows of one store. It is not safe for concurrent use.
@@ -145,14 +151,12 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 	t.hasEnded = true
 	c.uncount(t)
 	e := event{serial: t.serial, newest: c.serial, took: took, now: now}
+	e.isSpare, e.isWrite = t.request.IsSpare, t.request.Class == Write
 	switch outcome {
 	case Accepted:
 		f.IsOverloaded = c.accepted(t, e)
 	case Refused:
-		f.IsOfLoad = c.bucket.awaiting > 0 || c.bucket.works(now)
-		if c.refused(t, e); t.meetsOptional {
-			f.RepeatAfter = max(c.bucket.roundTrip, shortestRound)
-		}
+		f = c.refused(t, e)
 	case TimedOut:
 		f.IsOfLoad = c.timedOut(t, e)
 	case Unknown:
@@ -177,12 +181,21 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	return isOverloaded
 }
 
-func (c *Controller) refused(t *Ticket, e event) {
+func (c *Controller) refused(t *Ticket, e event) Finding {
+	isLone := !t.request.IsOptional && t.prefix.tickets == 1 && !t.prefix.hasLevel(e.now)
+	f := Finding{
+		IsOfLoad: c.bucket.awaiting > 0 || c.bucket.works(e.now), MeetsOptional: t.meetsOptional,
+		StopsSpares: isLone && t.prefix.isStrained(e.now), RoundTrip: max(c.bucket.roundTrip, shortestRound),
+	}
+	if f.StopsSpares {
+		c.bucket.sparesFrom = e.now.Add(sparesPause)
+	}
 	t.prefix.failed(e)
 	if c.lastRefused != nil && *c.lastRefused != t.request.Prefix {
 		c.bucket.failed(e)
 	}
 	c.lastRefused = &t.request.Prefix
+	return f
 }
 
 // timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so
@@ -231,7 +244,7 @@ func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
 	if t.prefix.tickets--; t.prefix.tickets > 0 {
 		return
 	}
-	if !t.prefix.hasShrunk(now) && !t.prefix.isStrained(now) {
+	if !t.prefix.hasShrunk(now) && !t.prefix.isStrained(now) && !now.Before(t.prefix.sparesFrom) {
 		delete(c.prefixes, t.request.Prefix)
 		return
 	}

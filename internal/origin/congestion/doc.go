@@ -16,7 +16,7 @@
 //     store finishes in a usual round trip. If that does not help, the delay has another cause, and becomes the usual
 //     one.
 //
-// A small window also spaces its requests, so it can be fractional. That matches a store that limits the rate.
+// A window below one spaces its requests. That matches a store that limits the rate.
 //
 // # Prefixes
 //

@@ -1,7 +1,6 @@
 package congestion
 
 import (
-	"math"
 	"slices"
 	"time"
 )
@@ -18,6 +17,8 @@ const (
 	mostAddedDelay = 100 * time.Millisecond
 	// The rest after a cut quadruples whenever growth has failed again.
 	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
+	// The node cannot repeat a write that S3 has refused, so it probes with writes less often.
+	restOfWrites = 8 * time.Second
 )
 
 // growth enlarges a window in rounds. A round has as many responses as the window has places, all to requests that were
@@ -46,7 +47,7 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 		return size
 	}
 	g.times = append(g.times, e.took)
-	if len(g.times) < int(math.Ceil(size)) || e.now.Sub(g.from) < shortestRound {
+	if len(g.times) < int(size) || e.now.Sub(g.from) < shortestRound {
 		return size
 	}
 	// The lower quartile ignores requests that hang, and those that had to open a connection.
@@ -88,8 +89,12 @@ func (g *growth) rest(e event, step float64) {
 	if g.hasGrown {
 		g.restFor = min(4*g.restFor, longestRest)
 	}
+	pause := g.restFor
+	if e.isWrite && g.hasGrown {
+		pause = restOfWrites
+	}
 	g.beginRound(e)
-	g.from, g.step, g.hasGrown, g.before = e.now.Add(g.restFor), step, false, 0
+	g.from, g.step, g.hasGrown, g.before = e.now.Add(pause), step, false, 0
 }
 
 // restart begins anew with full steps, without a pause.

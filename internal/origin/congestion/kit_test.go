@@ -194,7 +194,7 @@ func (w *world) serve(c *call, done func()) {
 		w.after(time.Duration(takes)+c.transfer, func() {
 			w.present, w.working = w.present-counts, w.working-1
 			w.work()
-			done()
+			w.after(w.store.takes/50, done) // the way back
 		})
 	})
 	w.work()

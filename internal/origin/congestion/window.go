@@ -17,8 +17,9 @@ const (
 	// calmAfter is the time without a cut or a waiting request after which a window returns to its initial size.
 	calmAfter = 30 * time.Second
 
-	// A window below pacedBelow spaces its requests after failures, by at most longestGap.
-	pacedBelow = 16
+	// A window below smallBelow sends few requests in a round trip, so it reacts to single failures.
+	smallBelow = 16
+	// A window below one spaces its requests, by at most longestGap.
 	longestGap = 250 * time.Millisecond
 
 	// Optional requests get these shares of a window, and of one that has shrunk.
@@ -27,10 +28,11 @@ const (
 
 // event is the end of a request.
 type event struct {
-	serial uint64 // of the request
-	newest uint64 // the serial of the newest request
-	took   time.Duration
-	now    time.Time
+	serial           uint64 // of the request
+	newest           uint64 // the serial of the newest request
+	took             time.Duration
+	isSpare, isWrite bool
+	now              time.Time
 	// mustNotGrow says that the last cut has not dissolved the store's queue yet.
 	mustNotGrow bool
 }
@@ -39,7 +41,10 @@ type event struct {
 type window struct {
 	initial, ceiling, size float64
 	outageSize             float64 // the least size while all requests fail
-	succeededAt            time.Time
+	// firstCut is cut.newest of the first in a series of cuts, and takesSome says that a later request has succeeded.
+	firstCut    uint64
+	takesSome   bool
+	succeededAt time.Time
 
 	tickets  int // of a prefix: also those that no longer count
 	awaiting int
@@ -53,8 +58,12 @@ type window struct {
 	growth   growth
 	wantedAt time.Time
 
+	// The bodies of spare requests fill a store without counting here. So two refusals of them in a row stop them all.
+	refusedSpares int
+	sparesFrom    time.Time
+
 	roundTrip time.Duration // a moving average of the successes
-	nextAt    time.Time     // for the next request of a paced window
+	nextAt    time.Time     // for the next request of a window below one
 }
 
 // cut is the last time that a window has shrunk.
@@ -64,7 +73,7 @@ type cut struct {
 	// level is the number of requests at once that has failed, and before the window's size then; 0 if the delay was
 	// the cause.
 	level, before float64
-	// isSlight says that a paced window was only a little too large. The number of requests at once says little there.
+	// isSlight says that a small window was only a little too large. The number of requests at once says little there.
 	isSlight   bool
 	hasSuccess bool // a request has succeeded since
 }
@@ -91,19 +100,22 @@ func (w *window) reopen() {
 }
 
 func (w *window) forget() {
-	if w.strain = 0; w.cut.level > 0 {
+	if w.strain, w.sparesFrom = 0, (time.Time{}); w.cut.level > 0 {
 		w.reopen()
 	}
 }
+
+// places returns how many requests may wait for a response at once.
+func (w *window) places() int { return max(1, int(w.size)) }
 
 func (w *window) reads() int { return w.awaiting - w.writes }
 
 // free returns how many more requests fit. Writes count only against a known level.
 func (w *window) free(now time.Time) int {
 	if w.hasLevel(now) {
-		return int(math.Ceil(w.size)) - w.awaiting
+		return w.places() - w.awaiting
 	}
-	return int(math.Ceil(w.size)) - w.reads()
+	return w.places() - w.reads()
 }
 
 func (w *window) isStrained(now time.Time) bool { return w.strain > now.Sub(w.strainAt).Seconds() }
@@ -113,10 +125,12 @@ func (w *window) allows(r Request, now time.Time) (ok bool, retryIn time.Duratio
 	switch {
 	case r.Class == Write && !w.hasLevel(now):
 		return true, 0
-	case r.IsOptional && !w.hasRoomForOptional(now), r.Class == Write && r.ReadsWait && float64(2*w.writes) >= w.size:
+	case r.IsOptional && !w.hasRoomForOptional(now), r.IsSpare && now.Before(w.sparesFrom):
+		return false, 0
+	case r.Class == Write && r.ReadsWait && float64(2*w.writes) >= w.size:
 		return false, 0
 	}
-	if ok = w.free(now) > 0; ok && w.isPaced(now) && now.Before(w.nextAt) {
+	if ok = w.free(now) > 0; ok && w.size < 1 && now.Before(w.nextAt) {
 		ok, retryIn = false, w.nextAt.Sub(now)
 	}
 	if !ok && !r.IsOptional {
@@ -133,19 +147,19 @@ func (w *window) hasRoomForOptional(now time.Time) bool {
 	if w.hasShrunk(now) {
 		share = shrunkOptionalShare
 	}
-	used := math.Ceil(w.size) - float64(w.free(now))
+	used := float64(w.places() - w.free(now))
 	return !w.isStrained(now) && used < share*w.size
 }
 
-func (w *window) isPaced(now time.Time) bool { return w.hasLevel(now) && w.size < pacedBelow }
+func (w *window) isSmall(now time.Time) bool { return w.hasLevel(now) && w.size < smallBelow }
 
-// add counts a request. A paced window lets it make up for one gap, because timers fire late.
+// add counts a request. A window below one lets it make up for half a gap, because timers fire late.
 func (w *window) add(r Request, now time.Time) {
 	if w.awaiting++; r.Class == Write {
 		w.writes++
 	}
 	w.accepted = w.awaiting
-	if w.isPaced(now) {
+	if w.size < 1 {
 		gap := min(longestGap, time.Duration(float64(w.roundTrip)/w.size))
 		w.nextAt = now.Add(gap - min(max(0, now.Sub(w.nextAt)), gap/2))
 	}
@@ -166,6 +180,10 @@ func (w *window) addStrain(delta float64, now time.Time) {
 func (w *window) succeeded(e event) {
 	w.addStrain(-toleratedShare, e.now)
 	w.cut.hasSuccess, w.succeededAt = true, e.now
+	w.takesSome = w.takesSome || e.serial > w.firstCut
+	if e.isSpare {
+		w.refusedSpares = 0
+	}
 	if took := min(e.took, longestCount); w.roundTrip == 0 {
 		w.roundTrip = took
 	} else {
@@ -176,7 +194,7 @@ func (w *window) succeeded(e event) {
 		w.cut.at, w.cut.newest = e.now, e.newest
 	}
 	// Each request beyond a limit fails, so the window stops at the level, and passes it in small steps again.
-	if level := w.cut.level; w.size >= pacedBelow && w.size < level && size > level {
+	if level := w.cut.level; w.size >= smallBelow && w.size < level && size > level {
 		size, w.growth.step = level, cautiousStep
 	}
 	w.size = size
@@ -196,23 +214,31 @@ func (w *window) failed(e event) {
 	sent := float64(max(1, w.accepted))
 	w.accepted--
 	w.addStrain(1, e.now)
+	if e.isSpare {
+		if w.refusedSpares++; w.refusedSpares >= 2 {
+			w.sparesFrom = e.now.Add(calmAfter)
+		}
+	}
 	// A small window sends too few requests to wait for more failures when it has outgrown its level.
-	hasOutgrown := w.isPaced(e.now) && w.growth.hasGrown
+	hasOutgrown := w.isSmall(e.now) && w.growth.hasGrown
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
 		w.cut.level = max(1, w.cut.level-1)
 	case w.strain < shrinkingStrain && !hasOutgrown:
 		return
 	default:
+		if !w.hasLevel(e.now) {
+			w.firstCut, w.takesSome = e.newest, false
+		}
 		w.cut = cut{
 			at: e.now, newest: e.newest, level: sent, before: min(w.size, w.largestUseful(sent)),
-			isSlight: w.isPaced(e.now) && w.cut.hasSuccess,
+			isSlight: w.isSmall(e.now) && w.cut.hasSuccess,
 		}
 		w.growth.rest(e, cautiousStep)
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
-	if !w.works(e.now) { // clients would only wait longer for their errors, or for stale objects
-		w.size = max(w.size, w.outageSize)
+	if !w.takesSome { // clients would only wait longer for their errors, or for stale objects
+		w.size = max(w.size, min(w.outageSize, w.cut.before))
 	}
 }
 
@@ -232,7 +258,7 @@ func (w *window) largestUseful(sent float64) float64 {
 func (c *cut) size() float64 {
 	switch {
 	case c.isSlight:
-		return belowLevel * c.before
+		return belowLevel * min(c.before, max(1, math.Floor(c.before)))
 	case c.level > 1:
 		return belowLevel * min(c.level, c.before)
 	}

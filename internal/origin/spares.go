@@ -1,0 +1,42 @@
+package origin
+
+import (
+	"sync"
+
+	"rookery/internal/object"
+)
+
+// spares are a replica's running GETs that began without a reader: parallel parts and read-ahead. Their bodies may hold
+// all the places of a small store. Safe for concurrent use.
+type spares struct {
+	mu      sync.Mutex
+	running map[*admission]bool
+}
+
+func (s *spares) add(a *admission) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running == nil {
+		s.running = map[*admission]bool{}
+	}
+	s.running[a] = true
+}
+
+func (s *spares) remove(a *admission) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.running, a)
+}
+
+// cancel ends the GETs that no reader has reached yet, and reports whether there were any.
+func (s *spares) cancel() (found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for a := range s.running {
+		if rulesOf(object.PriorityOf(a.ctx).Kind()).onlySpare {
+			a.cancel(object.ErrNoSpare)
+			found = true
+		}
+	}
+	return found
+}
