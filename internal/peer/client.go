@@ -54,7 +54,7 @@ type ClientOptions struct {
 	// Speeds gets measurements of the other nodes. nil: none, and PassesOver is not used.
 	Speeds *slowpeers.Detector
 	// PassesOver reports whether a node is too slow for a read. The read then fails with ErrSlow, also in the middle of
-	// a body that another node can continue. isForCopy says that the node is asked only for bytes that it has, as a
+	// a body that another node can continue. isForCopy says that the node is asked only for what it has, as a
 	// former owner or as a parent in a tree. It must be safe for concurrent use and not block.
 	PassesOver func(node, bucket string, isForCopy bool) bool
 
@@ -74,7 +74,8 @@ type Client struct {
 	liveness *liveness
 	buffers  *buffers
 	pipes    *pipePool
-	batchers sync.Map // of *batcher, by node
+	batchers sync.Map    // of *batcher, by node
+	pings    chan string // the nodes whose round trips are to be measured
 	// blockReaders is the number of responses that may contain blocks. Until blocksAgain (ns
 	// since 1970) no new response may.
 	blockReaders atomic.Int64
@@ -112,6 +113,7 @@ func NewClient(o ClientOptions) *Client {
 	}
 	c := &Client{
 		opts:     o,
+		pings:    make(chan string, maxPings),
 		refusals: newRefusals(o.Now, o.Log),
 		buffers:  newBuffers(0, "client", o.Metrics),
 		liveness: newLiveness(o.Now, o.Log, o.Metrics),
@@ -126,10 +128,11 @@ func NewClient(o ClientOptions) *Client {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.closing = cancel
 	c.done.Go(func() { c.sweep(ctx) })
+	c.done.Go(func() { c.sendPings(ctx) })
 	return c
 }
 
-// Close closes all connections, also those in use, and waits for the client's goroutine.
+// Close closes all connections, also those in use, and waits for the client's goroutines.
 // Later requests fail with object.ErrUnreachable.
 func (c *Client) Close() error {
 	c.closing()

@@ -20,30 +20,35 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	}
 	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
 	hasOtherSource := !forbidsS3 && !req.IsOnlySource
-	isForCopy := req.OnlyIfHave && !req.HeadOnly
-	if hasOtherSource && c.opts.PassesOver(node, req.Key.Bucket, isForCopy) {
+	if hasOtherSource && c.opts.PassesOver(node, req.Key.Bucket, req.OnlyIfHave) {
 		return nil, object.ErrSlow
 	}
-	peer, began := c.opts.Speeds.Peer(node), c.opts.Now()
-	concurrent := peer.BeginWait(slowpeers.Response)
+	peer, began, kind := c.opts.Speeds.Peer(node), c.opts.Now(), slowpeers.Response
+	if req.HeadOnly {
+		kind = slowpeers.Head
+	}
+	concurrent := peer.BeginWait(kind)
 	res, err := c.open(ctx, node, req)
-	concurrent = max(concurrent, peer.EndWait(slowpeers.Response))
-	if err != nil || res.Length == 0 {
+	concurrent = max(concurrent, peer.EndWait(kind))
+	if err != nil || res.Length == 0 && !req.HeadOnly {
 		return res, err
 	}
 	isStored, now := isStoredHit(req, res), c.opts.Now()
 	took := now.Sub(began)
+	if isStored && took > slowpeers.S3Response && concurrent > 1 && peer.BeginPing(now) {
+		c.askForPing(node)
+	}
 	if b, isStream := res.Body.(*body); isStream {
 		b.meter = &meter{
 			opts: &c.opts, pauses: &b.pauses, peer: peer, node: node, bucket: req.Key.Bucket, began: began,
-			isStored: isStored, isForCopy: isForCopy, mayEnd: hasOtherSource && b.pauses.isResumable,
+			isStored: isStored, isForCopy: req.OnlyIfHave, mayEnd: hasOtherSource && b.pauses.isResumable,
 		}
 		if late := took - slowpeers.S3Response; isStored && late > 0 {
-			b.meter.sample.Share = late / time.Duration(concurrent)
+			b.meter.sample.Late, b.meter.sample.Share = late, late/time.Duration(concurrent)
 		}
 	} else if isStored {
 		c.opts.Speeds.Record(peer, slowpeers.Sample{
-			Kind: slowpeers.Response, Units: 1, Waited: took, Share: took / time.Duration(concurrent), Elapsed: took,
+			Kind: kind, Units: 1, Waited: took, Share: took / time.Duration(concurrent), Elapsed: took,
 		}, now)
 	}
 	return res, nil

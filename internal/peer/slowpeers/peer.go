@@ -15,6 +15,8 @@ const (
 	trialDebt = maxDebt - 500*time.Millisecond
 	// A node is passed over for its back-off. That doubles each time, and starts again after a quiet time.
 	firstBackOff, longestBackOff, quietTime = 10 * time.Second, 160 * time.Second, 10 * time.Minute
+	// A node gets at most one ping in pingEvery. A long round trip counts for distantFor, or until the next ping.
+	pingEvery, distantFor = time.Second, 3 * time.Second
 )
 
 // Peer is the record of one node. Safe for concurrent use.
@@ -23,6 +25,8 @@ type Peer struct {
 	waiting [kinds]atomic.Int64
 	until   atomic.Pointer[time.Time] // the end of the last back-off; nil if there was none
 	stalled atomic.Pointer[time.Time] // when it was last slower than S3 for longer than S3Response
+	pinged  atomic.Pointer[time.Time] // when the last ping began
+	distant atomic.Pointer[time.Time] // when it ended, if it took longer than S3Response; otherwise nil
 
 	mu        sync.Mutex
 	address   string
@@ -48,6 +52,27 @@ func (p *Peer) Connected(address string, took time.Duration) {
 	}
 }
 
+// BeginPing reports whether the caller should measure the node's round trip now, and pass it to EndPing.
+func (p *Peer) BeginPing(now time.Time) bool {
+	last := p.pinged.Load()
+	isDue := last == nil || now.Sub(*last) >= pingEvery
+	return isDue && p.pinged.CompareAndSwap(last, new(now))
+}
+
+// EndPing records a round trip that has waited for no request.
+func (p *Peer) EndPing(took time.Duration, now time.Time) {
+	if took > S3Response {
+		p.distant.Store(new(now))
+	} else {
+		p.distant.Store(nil)
+	}
+}
+
+func (p *Peer) isDistant(now time.Time) bool {
+	at := p.distant.Load()
+	return at != nil && now.Sub(*at) < distantFor
+}
+
 // BeginWait counts a wait for the node until EndWait. Both return the number of such waits, including the caller's.
 func (p *Peer) BeginWait(of Kind) int64 { return p.waiting[of].Add(1) }
 
@@ -64,7 +89,7 @@ func (p *Peer) IsPassedOver(now time.Time) bool {
 func (p *Peer) isSlow(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hasDebt := max(p.histories[Response].debt, p.histories[Stream].debt) > maxStep
+	hasDebt := max(p.histories[Response].debt, p.histories[Stream].debt, p.histories[Head].debt) > maxStep
 	return hasDebt && p.IsPassedOver(now.Add(-recentFor))
 }
 
@@ -103,7 +128,7 @@ func (p *Peer) record(s *Sample, isLate bool, now time.Time) bool {
 	h.paces[h.samples%len(h.paces)] = float64(s.Elapsed) / float64(s.Units)
 	sinceLast := max(now.Sub(h.last), 0)
 	h.samples, h.last = h.samples+1, now
-	if s.Kind == Response {
+	if s.Kind != Stream {
 		p.roundTrip = min(p.roundTrip, s.Elapsed)
 	}
 	if p.IsPassedOver(now) {

@@ -4,6 +4,7 @@
 // The rules are cautious, because a node's objects are fetched from S3 again if it is passed over:
 //
 //   - A node is judged by the waits that only it can have caused, and by all of its concurrent transfers together.
+//     Only a node with a long round trip is judged by single transfers, because no queue explains their waits.
 //   - Its peers are measured by the whole time of single transfers, including their waits for S3 and for clients.
 //   - A node that is at least as fast as S3 is never slow.
 //   - At most a third of the nodes are slow.
@@ -44,27 +45,38 @@ type Kind int
 const (
 	Response Kind = iota // a small hit, until its last byte
 	Stream               // some bytes of a longer body
+	Head                 // a hit without a body, which a full link hardly delays
 	kinds
 )
 
 // Sample is one measurement of a node.
 type Sample struct {
 	Kind Kind
-	// Units is 1 for a Response, and the number of bytes for a Stream.
+	// Units is the number of bytes for a Stream, and otherwise 1.
 	Units int64
 	// Waited is the time that only the node or the link to it can have caused. Share is the same time, with each wait
 	// divided by the number of concurrent ones.
 	Waited, Share time.Duration
+	// Late is by how much the head of a Stream came later than S3's would. Only Share includes that time.
+	Late time.Duration
 	// Elapsed is the time that the units took, whatever the cause.
 	Elapsed time.Duration
 }
 
-func (s *Sample) isSlowerThanS3(nodes int64) bool {
-	if s.Kind == Response {
+// charge returns the time for which a sample's node is to blame, and how many times faster its peers may be.
+func (s *Sample) charge(nodes int64, isDistant bool) (blamed time.Duration, factor int64) {
+	if isDistant {
+		return s.Waited + s.Late, slowFactor
+	}
+	return s.Share, min(slowFactor*max(nodes-2, 1), mostFactor)
+}
+
+func (s *Sample) isSlowerThanS3(nodes int64, blamed time.Duration) bool {
+	if s.Kind != Stream {
 		return s.Waited > S3Response
 	}
 	readers := min(max(nodes-1, 1), mostReaders)
-	return s.Share.Seconds()*s3BytesPerSecond > float64(readers*s.Units)
+	return blamed.Seconds()*s3BytesPerSecond > float64(readers*s.Units)
 }
 
 // Detector has the speeds of all other nodes. The zero value is ready. Safe for concurrent use.
@@ -100,11 +112,12 @@ func (d *Detector) SetMembers(count int, isMember func(name string) bool) {
 
 // Record counts a measurement of a node.
 func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
-	isSlow := s.isSlowerThanS3(d.nodes.Load())
+	blamed, factor := s.charge(d.nodes.Load(), p.isDistant(now))
+	isSlow := s.isSlowerThanS3(d.nodes.Load(), blamed)
 	if isSlow && s.Waited > S3Response {
 		p.stalled.Store(new(now))
 	}
-	isLate := isSlow && d.isOutpaced(p, &s, now)
+	isLate := isSlow && d.isOutpaced(p, s.Kind, float64(blamed)/float64(factor*s.Units), now)
 	if isDue := p.record(&s, isLate, now); !isDue {
 		return
 	}
@@ -122,19 +135,18 @@ func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
 	}
 }
 
-// isOutpaced reports whether most peers with recent transfers were far faster than a sample. Much nearer peers are
-// left out.
-func (d *Detector) isOutpaced(p *Peer, s *Sample, now time.Time) bool {
-	own, distance := float64(s.Share)/float64(s.Units), p.distance()
-	compared, faster, factor := 0, 0, float64(min(slowFactor*max(d.nodes.Load()-2, 1), mostFactor))
+// isOutpaced reports whether most peers with recent transfers have needed less than fastPace, in nanoseconds for a
+// unit. Peers that are much nearer than p are left out.
+func (d *Detector) isOutpaced(p *Peer, of Kind, fastPace float64, now time.Time) bool {
+	compared, faster, distance := 0, 0, p.distance()
 	for other := range d.all {
-		pace, isRecent := other.pace(s.Kind, now)
+		pace, isRecent := other.pace(of, now)
 		if other == p || !isRecent || 2*other.distance()+nearby < distance {
 			continue
 		}
 		compared++
-		isCrowded := s.Kind == Stream && pace > crowdedPace
-		if factor*pace < own && !isCrowded && !other.hasStalled(now) {
+		isCrowded := of == Stream && pace > crowdedPace
+		if pace < fastPace && !isCrowded && !other.hasStalled(now) {
 			faster++
 		}
 	}
