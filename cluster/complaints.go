@@ -1,6 +1,10 @@
 package cluster
 
-import "github.com/zeebo/xxh3"
+import (
+	"time"
+
+	"github.com/zeebo/xxh3"
+)
 
 // Complaints are the faults that a node announces, so that the others can work around them. Nodes up to 0.5.0 announce
 // none.
@@ -9,6 +13,12 @@ type Complaints struct {
 	Nodes   NameSet // those that it passes over because they are slow
 	// Offered has the buckets that another node cannot use, and whose S3 has responded to this node since.
 	Offered NameSet
+
+	// Nodes up to 0.6.0 announce none of the fields below.
+
+	Delayed NameSet       // the buckets whose S3 responds late to the node
+	Delay   time.Duration // a lower bound on the time of those responses
+	Prompt  NameSet       // the buckets that are delayed for another node, and far faster for this one
 }
 
 // NameSet is a Bloom filter of a few names, which fits into a node's metadata. A set of one name also has one in 10,000

@@ -3,12 +3,15 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
 
 func TestComplaintsAreSentIfTheyFit(t *testing.T) {
 	said := Complaints{Buckets: NameSetOf("images", "logs"), Nodes: NameSetOf("rookery-2"), Offered: NameSetOf("videos")}
+	older := said
+	said.Delayed, said.Delay, said.Prompt = NameSetOf("models"), 2*time.Second, NameSetOf("tables")
 	for length := range memberlist.MetaMaxSize {
 		m := meta{zone: strings.Repeat("z", length), weight: 1}
 		room := memberlist.MetaMaxSize - len(m.encode())
@@ -19,6 +22,8 @@ func TestComplaintsAreSentIfTheyFit(t *testing.T) {
 		want := said
 		if room < complaintsBytes {
 			want = Complaints{}
+		} else if room < complaintsBytes+delaysBytes {
+			want = older
 		}
 		if got, err := decodeMeta(m.encode()); err != nil || got.complaints != want {
 			t.Fatalf("with room for %d bytes: got %v and error %v, want %v", room, got.complaints, err, want)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 
@@ -64,8 +65,8 @@ const metaFixedBytes = 1 + 1 + 2 + 2 + 16
 // weightBytes is the length of the fields weight and since.
 const weightBytes = 8 + 8
 
-// complaintsBytes is the length of the field complaints.
-const complaintsBytes = 3 * 8
+// complaintsBytes is the length of the complaints that nodes of 0.6.0 read, and delaysBytes that of the others.
+const complaintsBytes, delaysBytes = 3 * 8, 3 * 8
 
 // encode encodes the metadata. It stays within the limit that Start has checked: the strings never change, and
 // complaints are left out if they are empty or do not fit. A later field needs them in any case.
@@ -90,7 +91,13 @@ func (m *meta) encode() []byte {
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Buckets))
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Nodes))
-	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Offered))
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Offered))
+	if len(b)+delaysBytes > memberlist.MetaMaxSize {
+		return b
+	}
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Delayed))
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Delay))
+	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Prompt))
 }
 
 // decodeMeta decodes metadata from another node. It accepts any input.
@@ -142,12 +149,20 @@ func (m *meta) decodeAdditions(b []byte) error {
 	if flags(b[0])&readyOutside != 0 && m.state == Joining && m.weight == 0 {
 		m.state = Ready
 	}
-	if rest := b[1+weightBytes:]; len(rest) >= complaintsBytes {
-		m.complaints.Buckets = NameSet(binary.LittleEndian.Uint64(rest))
-		m.complaints.Nodes = NameSet(binary.LittleEndian.Uint64(rest[8:]))
-		m.complaints.Offered = NameSet(binary.LittleEndian.Uint64(rest[16:]))
-	}
+	m.complaints = decodeComplaints(b[1+weightBytes:])
 	return nil
+}
+
+// decodeComplaints decodes as many of the complaints as the node has sent.
+func decodeComplaints(b []byte) (c Complaints) {
+	field := func(index int) uint64 { return binary.LittleEndian.Uint64(b[8*index:]) }
+	if len(b) >= complaintsBytes {
+		c.Buckets, c.Nodes, c.Offered = NameSet(field(0)), NameSet(field(1)), NameSet(field(2))
+	}
+	if len(b) >= complaintsBytes+delaysBytes {
+		c.Delayed, c.Delay, c.Prompt = NameSet(field(3)), time.Duration(field(4)), NameSet(field(5))
+	}
+	return c
 }
 
 // The limits of a weight other than 0.

@@ -78,8 +78,8 @@ type Options struct {
 	// Purges is this node's copy of the purges and its lease. The council updates it.
 	Purges *purge.State
 	Peers  Peers
-	// LacksS3 reports whether a node, which may be this one, cannot use a bucket's S3. The successors for which
-	// OffersS3 is true then fetch its misses. The functions must not block. Set both or neither.
+	// LacksS3 reports whether a node, which may be this one, cannot use a bucket's S3 or has a slow path to it. The
+	// successors for which OffersS3 is true then fetch its misses. The functions must not block. Set both or neither.
 	LacksS3, OffersS3 func(node, bucket string) bool
 	// Announcer may be nil for a single node.
 	Announcer Announcer

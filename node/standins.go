@@ -10,7 +10,8 @@ import (
 	"rookery/node/internal/remote"
 )
 
-// This file passes the misses of an owner that cannot use S3 on to its successors. The owner still serves its hits.
+// This file passes the misses of an owner that cannot use S3, or has a slow path to it, on to its successors. The owner
+// still serves its hits.
 
 // askOrStandIn calls askNode. If that node needs S3 and cannot use it, the first stand-in that responds gets the
 // request, unless it is among the failed ones. from is the node whose result or error is returned.

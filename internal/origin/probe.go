@@ -75,9 +75,7 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 // Responds sends a probe to each replica until one succeeds, and reports whether one has. It skips replicas that are
 // known to fail. The result does not count for the breakers.
 func (o *Origin) Responds(ctx context.Context) bool {
-	return slices.ContainsFunc(o.replicas, func(m *replica) bool {
-		return m.isHealthy() && m.client.Refused() == "" && signalOf(ctx, m.client.Probe(ctx)) == good
-	})
+	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.respondsToProbe(ctx) })
 }
 
 // maxPardons limits how often in a row a probe keeps the breaker closed. An S3 may fail all requests but probes.

@@ -32,6 +32,7 @@ type replica struct {
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
+	delays    delays
 	hedge     *hedge     // nil: off
 	rateLimit *rateLimit // nil: no limit
 	now       func() time.Time
@@ -190,10 +191,10 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return fetched, nil
 }
 
-// timeHeader counts the time until S3's answer for the choice between replicas, unless S3 has failed.
+// timeHeader counts the time until S3's answer, for the choice between replicas, and for the comparison with other nodes.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
-	if m.isTimed && signalOf(ctx, err) == good {
-		now := m.now()
+	now, signal := m.now(), signalOf(ctx, err)
+	if m.delays.count(start, now, signal); m.isTimed && signal == good {
 		m.speed.answered(now.Sub(start), now)
 	}
 }

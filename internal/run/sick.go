@@ -37,7 +37,7 @@ type fastListOwners struct {
 func (o fastListOwners) OpenList(
 	ctx context.Context, owner string, q object.Query, onlyIfCached bool,
 ) (*object.Result, error) {
-	if !onlyIfCached && o.sick.PassesOver(owner, q.Key.Bucket, false) {
+	if !onlyIfCached && o.sick.PassesOverForList(owner, q.Key.Bucket) {
 		return nil, object.ErrSlow
 	}
 	return o.all.OpenList(ctx, owner, q, onlyIfCached)

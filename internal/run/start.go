@@ -170,7 +170,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	views := newViews(e, viewSources{
 		live: live, disk: disk, cache: cache, purges: purges, membership: membership, telemetry: telemetry,
 		reloader: reloader, ordered: certificate.ordered, withdrawal: withdrawal, unseen: unseen,
-		slow: others.sick.Slow, refusals: refusals,
+		sick: others.sick, refusals: refusals,
 	})
 	warmer := &warmer{
 		live: live, cache: cache, gate: gate, ring: membership.ring, held: views.cache.Held,

@@ -9,6 +9,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/prewarm"
+	"rookery/internal/run/sicknodes"
 	"rookery/internal/run/status"
 	"rookery/internal/run/withdrawal"
 	"rookery/node"
@@ -45,7 +46,7 @@ type viewSources struct {
 	withdrawal *withdrawal.Watcher
 	refusals   *refusals
 	unseen     *unseenWriters
-	slow       func() []string
+	sick       *sicknodes.Watcher
 }
 
 // newViews creates the views. They must not be read before the membership has joined.
@@ -63,7 +64,7 @@ func newViews(e env, s viewSources) *views {
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
 		RefusesForLease: s.refusals.forLease, RefusesForDisk: s.refusals.forDisk,
 		IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load,
-		SlowNodes: s.slow,
+		SlowNodes: s.sick.Slow, SlowPaths: s.sick.SlowPaths,
 	}
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}

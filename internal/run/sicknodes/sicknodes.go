@@ -1,11 +1,13 @@
 // Package sicknodes decides which running nodes are no help for a read: those that are far slower than their peers,
-// and those that cannot use a bucket's S3. It joins this node's own findings with those that the others gossip.
+// those that cannot use a bucket's S3, and those that have a slow path to it. It joins this node's own findings with
+// those that the others gossip.
 package sicknodes
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -44,6 +46,7 @@ type Watcher struct {
 	o      Options
 	view   atomic.Pointer[view]
 	offers offers
+	paths  paths
 }
 
 // view is the result of one check. It never changes.
@@ -52,28 +55,46 @@ type view struct {
 	reported []cluster.NameSet          // by each other node's, without repetitions
 	unusable map[string]cluster.NameSet // buckets, by node
 	offered  map[string]cluster.NameSet // buckets, by node
+	delayed  map[string]cluster.NameSet // the buckets whose misses a node is passed over for, by node
+}
+
+// slowPaths returns the sorted names of the nodes that are passed over for misses.
+func (v *view) slowPaths() []string { return slices.Sorted(maps.Keys(v.delayed)) }
+
+// passedOver returns the sorted names of the nodes that are slow in any way.
+func (v *view) passedOver() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.slow, v.slowPaths()))))
 }
 
 // New returns a Watcher that knows of no sick node.
 func New(o Options) *Watcher {
 	w := &Watcher{o: o}
 	w.view.Store(new(view))
-	o.Metrics.NewGauge("rookery_peer_slow_nodes", func() float64 { return float64(len(w.Slow())) })
+	o.Metrics.NewGauge("rookery_peer_slow_nodes", func() float64 { return float64(len(w.view.Load().passedOver())) })
 	return w
 }
 
 // Slow returns the names of the nodes that this node finds slow. The caller must not change them.
 func (w *Watcher) Slow() []string { return w.view.Load().slow }
 
-// LacksS3 reports whether a node, which may be this one, cannot use the S3 of a bucket.
+// SlowPaths returns the names of the nodes whose misses others fetch, because S3 responds far later to them. This node
+// may be among them.
+func (w *Watcher) SlowPaths() []string { return w.view.Load().slowPaths() }
+
+// LacksS3 reports whether a node, which may be this one, cannot use the S3 of a bucket, or has a slow path to it.
 func (w *Watcher) LacksS3(node, bucket string) bool {
 	buckets := w.view.Load().unusable[node]
+	return buckets != 0 && buckets.Has(w.o.Configured(bucket)) || w.hasSlowPath(node, bucket)
+}
+
+func (w *Watcher) hasSlowPath(node, bucket string) bool {
+	buckets := w.view.Load().delayed[node]
 	return buckets != 0 && buckets.Has(w.o.Configured(bucket))
 }
 
-// OffersS3 reports whether a node, which may be this one, has reached the S3 of a bucket that an owner cannot use.
+// OffersS3 reports whether a node, which may be this one, has reached the S3 of a bucket that an owner lacks.
 func (w *Watcher) OffersS3(node, bucket string) bool {
-	return w.view.Load().offered[node].Has(w.o.Configured(bucket))
+	return w.view.Load().offered[node].Has(w.o.Configured(bucket)) && !w.hasSlowPath(node, bucket)
 }
 
 // PassesOver implements peer.ClientOptions.PassesOver. For a copy, another node's report is enough: a successor that
@@ -83,6 +104,12 @@ func (w *Watcher) PassesOver(node, bucket string, isForCopy bool) bool {
 	isReported := isForCopy && slices.ContainsFunc(w.view.Load().reported, names)
 	isSlow := isReported || w.Speeds.Peer(node).IsPassedOver(w.o.Now())
 	return isSlow && w.canFetch(bucket)
+}
+
+// PassesOverForList reports whether this node should fetch a list from S3 in place of the list's owner.
+func (w *Watcher) PassesOverForList(owner, bucket string) bool {
+	hasFasterPath := w.hasSlowPath(owner, bucket) && !w.hasSlowPath(w.o.Name, bucket) && w.canFetch(bucket)
+	return hasFasterPath || w.PassesOver(owner, bucket, false)
 }
 
 func (w *Watcher) canFetch(bucket string) bool {
@@ -104,6 +131,7 @@ func (w *Watcher) unreachable() cluster.NameSet {
 // Run watches the nodes until ctx ends. Call it once.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.offers.probers.Wait()
+	defer w.paths.probers.Wait()
 	var announced cluster.Complaints
 	for pause.For(ctx, checkEvery) == nil {
 		if own := w.check(ctx); own != announced {
@@ -128,30 +156,21 @@ func (w *Watcher) check(ctx context.Context) cluster.Complaints {
 			v.add(m.Name, m.Complaints)
 		}
 	}
-	own := cluster.Complaints{Buckets: w.unreachable(), Offered: w.offers.update(ctx, w.o.Origins(), w.wanted(members))}
+	origins, all := w.o.Origins(), ownersOf(members)
+	others := all.beside(w.o.Name)
+	own := w.paths.update(ctx, origins, others, w.view.Load().delayed[w.o.Name])
+	own.Buckets, own.Offered = w.unreachable(), w.offers.update(ctx, origins, others.unusable())
 	v.add(w.o.Name, own)
-	w.report(w.view.Swap(v).slow, v.slow)
+	all[w.o.Name] = own // gossip may have older ones
+	v.delayed = all.slowPaths(maps.Keys(origins))
+	w.report(w.view.Swap(v), v)
 	own.Nodes = cluster.NameSetOf(v.slow...)
 	return own
 }
 
-// wanted returns the buckets that other owners cannot use. Nodes with the weight 0 take no part.
-func (w *Watcher) wanted(members []cluster.Member) (buckets cluster.NameSet) {
-	for i := range members {
-		m := &members[i]
-		if m.Name == w.o.Name && m.Weight == 0 {
-			return 0
-		}
-		if m.Name != w.o.Name && m.State != cluster.Failed && m.Weight > 0 {
-			buckets |= m.Complaints.Buckets
-		}
-	}
-	return buckets
-}
-
 func (v *view) add(node string, said cluster.Complaints) {
-	if said.Offered != 0 {
-		v.offered[node] = said.Offered
+	if buckets := said.Offered | said.Prompt; buckets != 0 {
+		v.offered[node] = buckets
 	}
 	if said.Buckets != 0 {
 		v.unusable[node] = said.Buckets
@@ -161,13 +180,22 @@ func (v *view) add(node string, said cluster.Complaints) {
 	}
 }
 
+// complaintAbout returns the log message for a node that is passed over.
+func (v *view) complaintAbout(node string) string {
+	if slices.Contains(v.slow, node) {
+		return "a node is far slower than the others, using other nodes instead"
+	}
+	return "a node has a slow path to S3, using other nodes for its misses"
+}
+
 // report shows a change of the slow nodes in the log and the metrics.
-func (w *Watcher) report(before, now []string) {
+func (w *Watcher) report(old, current *view) {
+	before, now := old.passedOver(), current.passedOver()
 	series := func(node string) string { return fmt.Sprintf("rookery_peer_slow{peer=%q}", node) }
 	for _, node := range now {
 		if !slices.Contains(before, node) {
 			w.o.Metrics.GetOrCreateGauge(series(node), nil).Set(1)
-			w.o.Log.Warn("a node is far slower than the others, using other nodes instead", "peer", node)
+			w.o.Log.Warn(current.complaintAbout(node), "peer", node)
 		}
 	}
 	for _, node := range before {

@@ -40,8 +40,8 @@ type Health struct {
 	Progress func() (stage Stage, draining bool)
 	// Isolated reports whether the node expects other nodes, and none has answered yet.
 	Isolated func() bool
-	// SlowNodes returns the nodes that this one passes over.
-	SlowNodes func() []string
+	// SlowNodes returns the nodes that this one passes over, and SlowPaths those that are passed over for misses.
+	SlowNodes, SlowPaths func() []string
 	// RefusesForLease and RefusesForDisk report whether this node refuses writes because it has no lease, or a slow
 	// disk.
 	// IsWithdrawn reports whether it is not ready because of that.
@@ -208,6 +208,9 @@ func (h *Health) clusterFaults() (all []string) {
 	}
 	if slow := h.SlowNodes(); len(slow) > 0 {
 		all = append(all, slowNodes.text(strings.Join(slow, ", ")))
+	}
+	if slow := h.SlowPaths(); len(slow) > 0 {
+		all = append(all, slowPaths.text(strings.Join(slow, ", ")))
 	}
 	if others := h.Council.otherCouncils(); len(others) > 0 {
 		all = append(all, otherCouncil.text(strings.Join(others, ", ")))

@@ -28,6 +28,7 @@ const (
 	notStored
 	notJoined
 	slowNodes
+	slowPaths
 	otherCouncil
 	purgesWait
 	tooFewVoters
@@ -117,6 +118,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	slowNodes: {
 		"other nodes are far slower than the rest, and are passed over: %s",
 		"check their network, disks and processors; they are used again when they are fast",
+	},
+	slowPaths: {
+		"S3 responds far more slowly to some nodes, so others fetch their misses: %s",
+		"check their route to S3, such as a NAT gateway or a proxy; they fetch again when it is fast",
 	},
 	otherCouncil: {
 		"nodes of another council, whose purges do not reach this node, nor this node's purges them: %s",
