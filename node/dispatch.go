@@ -120,6 +120,8 @@ func (o *owner) dispatchPinned(ctx context.Context, s3 *flight.S3, req *object.R
 	switch isVariant := req.Key.Variant != ""; {
 	case req.Tree.Role == object.TreeChild:
 		return o.trees.OpenForChild(ctx, p, storedResult(p))
+	case req.Tree.Role == object.TreeReport:
+		lacksBytes = o.trees.ShouldLeave(req, p)
 	case isVariant && !req.OnlyIfHave: // stored bytes of a variant are read like any others
 		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
 	case isVariant, !req.Confirm && !req.Ahead:

@@ -16,12 +16,16 @@ const (
 	// neither S3 nor an owner for it. The error is ErrNotHeld if the node has dropped the bytes or never had them, and
 	// ErrBusy if it cannot pass them on any longer.
 	TreeChild
+	// TreeReport tells the owner how far the sender has come with the bytes of a Referral. It has a Pin and HeadOnly,
+	// and its Range is the bytes that have yet to arrive. The outcome Miss tells the sender to leave its parent.
+	TreeReport
 )
 
 // Asks reports whether the result may be a Referral.
 func (r TreeRole) Asks() bool { return r == TreeAsk || r == TreeInsist }
 
-// TreeRequest is the part of a request that concerns trees. The fields after Role are for roles that ask.
+// TreeRequest is the part of a request that concerns trees. The fields between Role and IsStarved are for
+// roles that ask.
 type TreeRequest struct {
 	Role TreeRole
 	Zone string // of the sender
@@ -33,6 +37,8 @@ type TreeRequest struct {
 	// ErrNotHeld.
 	Left       string
 	LeftLacked bool
+	// IsStarved says in a TreeReport that the sender has lately waited mostly for its parent, and not for its readers.
+	IsStarved bool
 }
 
 // Referral tells a node where to read the bytes of a result. That node may be named to others in turn, so it keeps

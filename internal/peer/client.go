@@ -278,7 +278,8 @@ func (c *conn) supports(req *object.ReadRequest) bool {
 	lacksPartial := req.Ahead && !c.partial
 	lacksProgress := req.Confirm && !c.progress
 	lacksTrees := req.Tree.Role == object.TreeChild && !c.trees
-	return !lacksMaxSize && !lacksPartial && !lacksProgress && !lacksTrees
+	lacksReports := req.Tree.Role == object.TreeReport && !c.reports
+	return !lacksMaxSize && !lacksPartial && !lacksProgress && !lacksTrees && !lacksReports
 }
 
 // roundTrip sends a request and returns the head, checked against the request.

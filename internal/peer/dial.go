@@ -13,12 +13,14 @@ import (
 )
 
 // A link that a herd has saturated drops some packets, and the successor of a skipped owner would fetch its bytes from
-// S3 again. So a node is dialed longDials times for a range of at least longRange bytes.
+// S3 again. So a node is dialed longDials times for a range of at least longRange bytes, and for a
+// report in a tree.
 const longDials, longRange = 3, 2 << 20
 
 // dialsFor returns how often a node is dialed for a request before it counts as silent. A probe gets one attempt.
 func dialsFor(req *object.ReadRequest, isProbe bool) int {
-	if r := req.Range; !isProbe && r.Kind == object.FromTo && r.Last-r.First >= longRange-1 {
+	isLong := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First >= longRange-1
+	if !isProbe && (isLong || req.Tree.Role == object.TreeReport) {
 		return longDials
 	}
 	return 1

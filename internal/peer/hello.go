@@ -28,6 +28,7 @@ type hello struct {
 	unchecked             bool   // the node wants frameUnchecked, which both must want
 	trees                 bool   // the node supports object.TreeRequest, failedReferred and failedIndexed
 	batches               bool   // the node answers frameBatch
+	reports               bool   // the node supports object.TreeReport
 }
 
 const (
@@ -40,7 +41,7 @@ const (
 func (h *hello) flags() []*bool {
 	return []*bool{
 		&h.clear, &h.markers, &h.observed, &h.maxSize, &h.partial, &h.variants, &h.redis, &h.progress,
-		&h.sealed, &h.unchecked, &h.trees, &h.batches,
+		&h.sealed, &h.unchecked, &h.trees, &h.batches, &h.reports,
 	}
 }
 
@@ -48,7 +49,7 @@ func (h *hello) flags() []*bool {
 func (h *hello) supportAll() {
 	h.markers, h.observed, h.maxSize, h.partial = true, true, true, true
 	h.variants, h.redis, h.progress, h.sealed = true, true, true, canSeal()
-	h.trees = true
+	h.trees, h.reports = true, true
 }
 
 func (h *hello) append(dst []byte) []byte {

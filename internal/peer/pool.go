@@ -19,6 +19,7 @@ type conn struct {
 	variants    bool         // the node supports keys with a Variant
 	progress    bool         // the node supports object.ReadRequest.Consumed and Confirm
 	trees       bool         // the node supports object.TreeRequest
+	reports     bool         // the node supports object.TreeReport
 	batches     bool         // the node answers frameBatch
 	unchecked   bool         // both nodes want frames without CRCs outside of TLS
 	council     [16]byte     // this node's council at the time of the hello

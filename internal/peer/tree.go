@@ -14,7 +14,8 @@ const (
 	treeKeeps      = 1 << 3
 	treeLoaded     = 1 << 4
 	treeLeftLacked = 1 << 5
-	treeKnownBits  = 1<<6 - 1
+	treeStarved    = 1 << 6
+	treeKnownBits  = 1<<7 - 1
 )
 
 // maxZoneBytes limits a zone in a request. Zones that differ only after it count as one.
@@ -34,7 +35,7 @@ func (r *request) appendTree(dst []byte) []byte {
 		return dst
 	}
 	flags := byte(t.Role) | flagIf(t.Keeps, treeKeeps) | flagIf(t.IsLoaded, treeLoaded) |
-		flagIf(t.LeftLacked, treeLeftLacked)
+		flagIf(t.LeftLacked, treeLeftLacked) | flagIf(t.IsStarved, treeStarved)
 	return appendBytes(appendBytes(append(dst, partTree, flags), cut(t.Zone, maxZoneBytes)), cut(t.Left, maxNameBytes))
 }
 
@@ -48,9 +49,9 @@ func (f *fields) tree(req *object.ReadRequest) bool {
 	role := object.TreeRole(flags & treeRole)
 	req.Tree = object.TreeRequest{
 		Role: role, Keeps: flags&treeKeeps != 0, IsLoaded: flags&treeLoaded != 0, LeftLacked: flags&treeLeftLacked != 0,
-		Zone: f.str(maxZoneBytes), Left: f.str(maxNameBytes),
+		IsStarved: flags&treeStarved != 0, Zone: f.str(maxZoneBytes), Left: f.str(maxNameBytes),
 	}
-	isKnown := role != object.NoTree && role <= object.TreeChild && flags <= treeKnownBits
+	isKnown := role != object.NoTree && role <= object.TreeReport && flags <= treeKnownBits
 	lacksPin := !role.Asks() && req.Pin == nil
 	if !isKnown || lacksPin {
 		f.Fail()

@@ -369,6 +369,9 @@ func (b *Body) release() {
 // OnClose makes the first Close call f.
 func (b *Body) OnClose(f func()) { b.onClose = &f }
 
+// Offset returns the offset in the object of the body's next byte.
+func (b *Body) Offset() int64 { return b.pos }
+
 // Close closes the open chunk and leaves the fetches. It may be called more than once.
 func (b *Body) Close() error {
 	b.release()

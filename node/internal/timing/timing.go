@@ -128,6 +128,13 @@ const (
 	Linger = 2 * time.Second
 	// LoadedFor is how long a node that has dropped a child asks to get no new ones. Its own link may be the cause.
 	LoadedFor = 10 * time.Second
+	// ReportEvery is how often a relay tells the owner how far it has come. On a fast network most relays end sooner.
+	ReportEvery = time.Second
+	// FarBehind is the distance between two members of a tree, at the speed of the slower one, from which a new parent
+	// pays.
+	FarBehind = 2 * time.Second
+	// TrialFrom is the time that a tree with only one branch must still need before the owner starts a second one.
+	TrialFrom = 5 * time.Second
 )
 
 // Chunk fetches.

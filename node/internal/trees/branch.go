@@ -114,7 +114,7 @@ func (t *Trees) open(ctx context.Context, o *Order) (io.ReadCloser, error) {
 		o.Part.To = end
 		return body, err
 	}
-	r, err := t.relays.start(ctx, o, t.sourceOf(o))
+	r, err := t.relays.start(ctx, o, t.sourceOf(o), t.reporterOf(o))
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (t *Trees) open(ctx context.Context, o *Order) (io.ReadCloser, error) {
 
 // start starts a relay for the blocks of an order's part, and returns a reader of that part. The relay outlives ctx if
 // it has other readers.
-func (s *relays) start(ctx context.Context, o *Order, open source) (*reader, error) {
+func (s *relays) start(ctx context.Context, o *Order, open source, report reporter) (*reader, error) {
 	p := *o.Part
 	blocks := span{object.BlockStart(p.From), object.BlockEnd(p.To-1, p.Pin.Size)}
 	own, cancel := context.WithCancel(trace.Detach(s.Tasks.Context, ctx))
@@ -142,6 +142,9 @@ func (s *relays) start(ctx context.Context, o *Order, open source) (*reader, err
 		return nil, flight.ErrClosed
 	}
 	s.add(r)
+	if blocks.to-blocks.from >= minBytes {
+		s.Tasks.Start(func() { r.keepReporting(own, report) })
+	}
 	if storer := r.newCursor(blocks); o.Keep != nil && s.Tasks.Start(func() { r.store(storer, o.Keep) }) {
 		r.storer = storer
 	}

@@ -44,9 +44,7 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 		}
 		room := p.data[r.end-p.from : min(p.to, end)-p.from]
 		p.refs++ // the relay may stop meanwhile, and then its last piece is spare
-		r.all.mu.Unlock()
-		n, err := body.Read(room)
-		r.all.mu.Lock()
+		n, err := r.readParent(body, room)
 		if r.all.release(p); r.hasEnded {
 			return r.end, r.err
 		}
@@ -61,7 +59,17 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 	return r.end, nil
 }
 
-// The callers of the next two methods hold mu.
+// The callers of the next three methods hold mu.
+
+// readParent releases mu for one read of the parent's body, and counts the wait.
+func (r *relay) readParent(body io.Reader, room []byte) (int, error) {
+	r.readBegan = time.Now()
+	r.all.mu.Unlock()
+	n, err := body.Read(room)
+	r.all.mu.Lock()
+	r.starved, r.readBegan = r.starved+time.Since(r.readBegan), time.Time{}
+	return n, err
+}
 
 // awaitRoom returns the piece for the next byte, when the readers are ready for it.
 func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {

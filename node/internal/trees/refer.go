@@ -21,7 +21,7 @@ const (
 // node wants to keep them.
 func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	if body, isStream := res.Body.(*flight.Body); isStream && req.Tree.Role == object.TreeRoot {
-		t.watch(body, t.treeOf(extentOf(req.Key, res.Info.Version, res.Offset)), nil)
+		t.watch(body, t.treeOf(extentOf(req.Key, res.Info.Version, res.Offset)), req.Asker, nil)
 	}
 	isShareable := res.Length > 0 && res.Outcome != object.Bypass && res.Info.Strong()
 	if !req.Tree.Role.Asks() || req.Asker == "" || !isShareable {
@@ -66,7 +66,7 @@ func wantedEnd(req *object.ReadRequest, res *object.Result) int64 {
 func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	readers := len(t.Rings.RingOf(res.Info.Size).Load().Members()) + t.o.Outsiders()
 	a := &applicant{span: wanted, node: req.Asker, TreeRequest: req.Tree, staysPlain: readers <= smallCluster}
-	a.IsLoaded = a.IsLoaded || t.ownsNext(req, res)
+	a.at, a.IsLoaded = t.Now(), a.IsLoaded || t.ownsNext(req, res)
 	in := t.treeOf(extentOf(req.Key, res.Info.Version, wanted.from))
 	t.mu.Lock()
 	m, isNew := in.place(a)
@@ -75,7 +75,7 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	switch {
 	case m.isPlain:
 		if body, ok := res.Body.(*flight.Body); ok { // only nodes that keep the bytes join for other bodies
-			t.watch(body, in, m)
+			t.watch(body, in, req.Asker, m)
 		}
 		return
 	case !isNew:
@@ -115,9 +115,10 @@ func (t *Trees) treeOf(e extent) *tree {
 	return in
 }
 
-// watch keeps a tree alive until one of the owner's bodies is closed, and then removes a plain member, which may be
-// nil.
-func (t *Trees) watch(body *flight.Body, in *tree, plain *member) {
+// watch keeps a tree alive until one of the owner's bodies for a node is closed. It then records the body's speed, and
+// removes a plain member, which may be nil.
+func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
+	opened := progress{node: node, span: span{body.Offset(), body.Offset()}, at: t.Now()}
 	count := func(change int) {
 		now := t.Now()
 		t.sending.Add(int64(change))
@@ -125,6 +126,7 @@ func (t *Trees) watch(body *flight.Body, in *tree, plain *member) {
 		defer t.mu.Unlock()
 		if in.sending, in.used = in.sending+change, now; change < 0 {
 			in.remove(plain)
+			in.noteSent(opened.next(body.Offset(), now))
 		}
 	}
 	count(1)

@@ -76,6 +76,10 @@ type relay struct {
 	waitBegan time.Time
 	// shared is the most relays that have run beside this one, itself included. They share the node's link.
 	shared int64
+	// starved is how long it has waited for its parent since its last report. readBegan is the start of such a wait
+	// that starved does not include yet; zero if there is none.
+	starved   time.Duration
+	readBegan time.Time
 
 	arrived, consumed signal
 }

@@ -31,8 +31,15 @@ type member struct {
 	isHolder bool
 	// isPlain: the node has got the bytes without a referral, and keeps none for others.
 	isPlain bool
-	// isClosed: the node has failed or has dropped bytes, so neither it nor the members below it get new children.
+	// isClosed: the node has failed, is slow or has dropped bytes, so neither it nor the members below it get new
+	// children.
 	isClosed bool
+
+	placed time.Time
+	last   progress // of its last report
+	// starved counts its last reports in a row in which it has waited for its parent, and outrun those in which
+	// another node was also far faster.
+	starved, outrun int
 }
 
 func (m *member) isOpen() bool {
@@ -51,19 +58,21 @@ func (m *member) root() *member {
 	return m
 }
 
-// tree has the nodes that read an extent, as its owner knows them. The owner learns neither how far a member has come
-// nor when it ends, only that a referral has failed. It does no I/O, and is not safe for concurrent use.
+// tree has the nodes that read an extent, as its owner knows them. The owner learns how far a slow member has come
+// and that a referral has failed, but not when a member ends. It does no I/O, and is not safe for concurrent use.
 type tree struct {
 	ownerZone string
-	members   []*member // holders, then the oldest first; at most one for each node and byte, other than plain ones
-	sending   int       // the bodies that the owner has open
-	used      time.Time // of the last request, or the end of the last body
+	members   []*member  // holders, then the oldest first; at most one for each node and byte, other than plain ones
+	sending   int        // the bodies that the owner has open
+	sent      []progress // the last of those that it has closed
+	used      time.Time  // of the last request, or the end of the last body
 }
 
 // applicant is a node that asks for some bytes.
 type applicant struct {
 	span
 	node string
+	at   time.Time
 	object.TreeRequest
 	// staysPlain: the cluster is too small for a tree to help this node.
 	staysPlain bool
@@ -84,7 +93,7 @@ func (t *tree) end() {
 			holders = slices.Insert(holders, 0, holder)
 		}
 	}
-	t.members = slices.Clone(holders[:min(len(holders), maxHolders)])
+	t.members, t.sent = slices.Clone(holders[:min(len(holders), maxHolders)]), nil
 }
 
 // place decides where a node reads its bytes. If it returns a new member, the node reads from that one's parent.
@@ -97,6 +106,7 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 		t.leave(own, a)
 	}
 	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
+	m.placed, m.last = a.at, progress{node: a.node, span: span{a.from, a.from}, at: a.at}
 	if !m.isPlain && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
 	}

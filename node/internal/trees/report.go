@@ -1,0 +1,82 @@
+package trees
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/node/internal/timing"
+)
+
+// This file sends the reports of a relay, and answers them at the owner.
+
+var errSlowBranch = fmt.Errorf("a node above this one receives slowly: %w", object.ErrUnreachable)
+
+// reporter tells the owner which bytes a relay still lacks, and reports whether the relay should leave its parent. The
+// error is object.ErrNotHeld if the owner takes no reports.
+type reporter func(ctx context.Context, lacking span, isStarved bool) (shouldLeave bool, err error)
+
+// reporterOf returns the reporter for the relay of an order.
+func (t *Trees) reporterOf(o *Order) reporter {
+	key, pin, owner := o.Part.Key, o.Part.Pin, o.Owner
+	return func(ctx context.Context, lacking span, isStarved bool) (bool, error) {
+		res, err := t.remote.Send(ctx, owner, &object.ReadRequest{
+			Key: key, Pin: &pin, HeadOnly: true,
+			Range: object.Range{Kind: object.FromTo, First: lacking.from, Last: lacking.to - 1},
+			Tree:  object.TreeRequest{Role: object.TreeReport, IsStarved: isStarved},
+		})
+		return err == nil && res.Outcome == object.Miss, err
+	}
+}
+
+// keepReporting reports the relay's progress until ctx ends, and stops the relay if the owner says so. It takes the
+// lock.
+func (r *relay) keepReporting(ctx context.Context, report reporter) {
+	for last := time.Now(); pause.For(ctx, timing.ReportEvery) == nil; {
+		lacking, starved := r.takeProgress()
+		if lacking.from == lacking.to {
+			return
+		}
+		isStarved := starved > time.Since(last)/2
+		last = time.Now()
+		shouldLeave, err := report(ctx, lacking, isStarved)
+		if errors.Is(err, object.ErrNotHeld) {
+			return
+		}
+		if shouldLeave {
+			r.all.mu.Lock()
+			r.stop(errSlowBranch)
+			r.all.mu.Unlock()
+		}
+	}
+}
+
+// takeProgress returns the bytes that the relay lacks, and how long it has waited for them since the last call. It
+// takes the lock.
+func (r *relay) takeProgress() (lacking span, starved time.Duration) {
+	r.all.mu.Lock()
+	defer r.all.mu.Unlock()
+	starved, r.starved = r.starved, 0
+	if !r.readBegan.IsZero() {
+		starved, r.readBegan = starved+time.Since(r.readBegan), time.Now()
+	}
+	return span{r.end, r.to}, starved
+}
+
+// ShouldLeave records a request with the role object.TreeReport, whose bytes are p. It reports whether the sender
+// should leave its parent.
+func (t *Trees) ShouldLeave(req *object.ReadRequest, p *flight.Part) bool {
+	storedEnd := t.relays.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, min(p.To, p.From+leastLead))
+	in := t.treeOf(extentOf(p.Key, p.Pin.Version, p.From))
+	r := &report{
+		node: req.Asker, reached: p.From, at: t.Now(),
+		isStarved: req.Tree.IsStarved, isOwnerAhead: storedEnd == p.From+leastLead,
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return in.shouldLeave(r)
+}
