@@ -48,6 +48,9 @@ func TestAnOlderNodeGetsNoTree(t *testing.T) {
 	if child := (&object.ReadRequest{Tree: object.TreeRequest{Role: object.TreeChild}}); new(conn).supports(child) {
 		t.Error("an older node would be asked as a parent, want ErrNotHeld")
 	}
+	if report := (&object.ReadRequest{Tree: object.TreeRequest{Role: object.TreeReport}}); (&conn{trees: true}).supports(report) {
+		t.Error("a node of 0.6.0 would get a report, want ErrNotHeld")
+	}
 }
 
 func TestACachedErrorKeepsItsPurgeIndex(t *testing.T) {

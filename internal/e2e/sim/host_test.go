@@ -41,7 +41,8 @@ type host struct {
 	isStruck atomic.Bool // a fault is being applied; only that fault starts and ends processes
 	process  atomic.Pointer[process]
 
-	hasWrongSecret atomic.Bool // S3 refuses its signatures
+	hasWrongSecret atomic.Bool  // S3 refuses its signatures
+	s3Delay        atomic.Int64 // how much later S3 responds to it, in nanoseconds
 }
 
 // process is one run of a node, from its start to its exit. It is wired as package run wires a real one.

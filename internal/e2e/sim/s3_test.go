@@ -120,6 +120,7 @@ func (w *world) accept(q *s3test.Request, body []byte) (etag string) {
 // respond decides how S3 treats a request. The seed fixes that for the nth request about each object.
 func (w *world) respond(q s3test.Request) s3test.Stub {
 	f := w.fileOf(q.Key)
+	w.delayResponse(q.Remote, f == nil)
 	var refusal s3test.Stub
 	if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.hasWrongSecret.Load() && strings.HasPrefix(q.Remote, h.Name) }) {
 		refusal = s3test.Stub{Status: http.StatusForbidden, Code: "SignatureDoesNotMatch"}
@@ -151,6 +152,20 @@ func (w *world) respond(q s3test.Request) s3test.Stub {
 		q.Method, q.Target, q.Header.Get("Range"), q.Header.Get("If-Match"), q.Remote, name)
 	_ = pause.For(context.Background(), delay+upTo(r, w.plan.s3Takes))
 	return stub
+}
+
+// delayResponse waits for the delays that a test has set for a request from an address.
+func (w *world) delayResponse(from string, isProbe bool) {
+	var delay int64
+	if i := slices.IndexFunc(w.hosts, func(h *host) bool { return strings.HasPrefix(from, h.Name) }); i >= 0 {
+		delay = w.hosts[i].s3Delay.Load()
+	}
+	if isProbe {
+		w.log.count("S3: a probe")
+	} else {
+		delay += w.objectDelay.Load()
+	}
+	time.Sleep(time.Duration(delay))
 }
 
 // chooseFault returns what S3 does with a request, and after which further delay.

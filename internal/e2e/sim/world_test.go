@@ -40,6 +40,7 @@ type world struct {
 	isRefusing  atomic.Int32                // above 0 while S3 refuses all requests
 	outage      atomic.Pointer[s3test.Stub] // the response to all requests, probes included; nil for none
 	lastOutage  atomic.Pointer[time.Time]   // when S3 last was out of some node's reach, or will be
+	objectDelay atomic.Int64                // how much later S3 responds to all requests but probes, in nanoseconds
 	failures    atomic.Int32
 }
 

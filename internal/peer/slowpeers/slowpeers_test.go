@@ -137,3 +137,24 @@ func TestLossOnAllLinksPassesNobodyOver(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALongRoundTripMakesConcurrentWaitsCount(t *testing.T) {
+	const took, concurrent = 200 * time.Millisecond, 64
+	for _, kind := range []Kind{Response, Head} {
+		for roundTrip, want := range map[time.Duration]bool{time.Millisecond: false, took / 2: false, took: true} {
+			s := newScene()
+			s.SetMembers(20, nil)
+			p := s.Peer("a")
+			for range 5 * time.Second / took * concurrent {
+				if s.now = s.now.Add(took / concurrent); p.BeginPing(s.now) {
+					p.EndPing(roundTrip, s.now)
+				}
+				s.Record(s.Peer("b"), Sample{Kind: kind, Units: 1, Elapsed: 5 * time.Millisecond}, s.now)
+				s.Record(p, Sample{Kind: kind, Units: 1, Waited: took, Share: took / concurrent, Elapsed: took}, s.now)
+			}
+			if got := len(s.Slow(s.now)) > 0; got != want {
+				t.Errorf("kind %d with a round trip of %v: got slow %v, want %v", kind, roundTrip, got, want)
+			}
+		}
+	}
+}

@@ -57,7 +57,7 @@ func (s *paths) update(
 		}
 		if delay := current[at].delay(); isSuspect && delay > 0 {
 			own.Delayed, own.Delay = own.Delayed|cluster.NameSetOf(name), min(cmp.Or(own.Delay, delay), delay)
-		} else if current[at].isAlwaysWithin(othersDelay / fastFactor) {
+		} else if at.IsReachable() && current[at].isAlwaysWithin(othersDelay/fastFactor) {
 			own.Prompt |= cluster.NameSetOf(name)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 const (
 	// BufferBytes is how many unread bytes a connection takes in each direction.
 	BufferBytes = 256 << 10
+	// trickleBytes is the size of the packets for a machine with a ReceiveRate.
+	trickleBytes = 16 << 10
 	// retransmit is the time between attempts to deliver bytes over a link that is cut or silent.
 	retransmit = 50 * time.Millisecond
 )
@@ -170,8 +172,25 @@ func (c *conn) Write(p []byte) (written int, _ error) {
 // send passes one packet to the other end. The caller holds mu.
 func (c *conn) send(p []byte) {
 	c.other.unread.push(p)
-	c.other.packets = append(c.other.packets, packet{len(p), time.Now().Add(c.network.delay(c.own, c.other.own))})
+	arrives := time.Now().Add(c.network.delay(c.own, c.other.own))
+	if rate := c.other.own.ReceiveRate.Load(); rate > 0 && len(p) > 0 {
+		c.other.trickle(len(p), arrives, rate)
+	} else {
+		c.other.packets = append(c.other.packets, packet{len(p), arrives})
+	}
 	c.wake()
+}
+
+// trickle lets bytes arrive at a rate, after those before them. The caller holds mu.
+func (c *conn) trickle(bytes int, arrives time.Time, rate int64) {
+	if n := len(c.packets); n > 0 && c.packets[n-1].arrives.After(arrives) {
+		arrives = c.packets[n-1].arrives
+	}
+	for ; bytes > 0; bytes -= trickleBytes {
+		n := min(bytes, trickleBytes)
+		arrives = arrives.Add(time.Duration(int64(n) * int64(time.Second) / rate))
+		c.packets = append(c.packets, packet{n, arrives})
+	}
 }
 
 func (c *conn) Close() error {

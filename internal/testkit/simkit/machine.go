@@ -15,6 +15,9 @@ type Machine struct {
 	Disk  *Disk
 	Began time.Time // when its clock agreed with that of the bubble
 
+	Distance    atomic.Int64 // the fixed extra delay of messages from or to the machine, in nanoseconds
+	ReceiveRate atomic.Int64 // the bytes that it receives in a second on each connection; 0 for no limit
+
 	rate  float64
 	boots atomic.Int64
 	life  atomic.Int64 // the number of the running process; 0 for none

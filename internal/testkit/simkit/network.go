@@ -96,7 +96,11 @@ func (n *Network) delay(a, b *Machine) time.Duration {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return time.Duration(n.random.Int64N(int64(Latency) + max(a.Lag.Load(), b.Lag.Load())))
+	return distance(a, b) + time.Duration(n.random.Int64N(int64(Latency)+max(a.Lag.Load(), b.Lag.Load())))
+}
+
+func distance(a, b *Machine) time.Duration {
+	return time.Duration(a.Distance.Load() + b.Distance.Load())
 }
 
 // Travel simulates the delivery of a message from one machine to another. The message waits while its sender or its

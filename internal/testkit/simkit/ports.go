@@ -82,9 +82,9 @@ func (n *Network) Dial(ctx context.Context, from *Machine, to string, timeout ti
 	}
 }
 
-// handshake waits until a message has passed between two machines.
+// handshake waits until a message has passed between two machines, and the reply has covered their distance.
 func (n *Network) handshake(ctx context.Context, from, to *Machine, deadline time.Time) error {
-	for wait := n.delay(from, to); ; wait = retransmit {
+	for wait := n.delay(from, to) + distance(to, from); ; wait = retransmit {
 		if err := pause.For(ctx, min(wait, time.Until(deadline))); err != nil {
 			return err
 		}
