@@ -29,7 +29,7 @@ type progress struct {
 
 // next returns the progress of the same node at a later time.
 func (p progress) next(reached int64, at time.Time) progress {
-	p.rate = float64(max(reached-p.to, 0)) / max(at.Sub(p.at), time.Millisecond).Seconds()
+	p.rate = float64(max(reached-p.to, 0)) / max(at.Sub(p.at), 1).Seconds()
 	p.to, p.at = reached, at
 	return p
 }
@@ -70,12 +70,15 @@ func (t *tree) shouldLeave(r *report) bool {
 	if !r.isStarved || m.parent == nil {
 		return false
 	}
+	if t.hasSlowSibling(m) {
+		m.parent.isSlow, m.parent.isClosed = true, true
+	}
 	if r.isOwnerAhead && t.needsTrial(m.parent) {
 		m.parent.isClosed = true
 		return true
 	}
 	for above := m.parent; above != nil; above = above.parent {
-		if above.outrun >= slowAfter {
+		if above.isSlow {
 			return true
 		}
 	}
@@ -96,13 +99,21 @@ func (t *tree) record(m *member, r *report) {
 		m.outrun = 0
 		return
 	}
-	m.outrun++
-	m.isClosed = m.isClosed || m.outrun >= slowAfter
+	if m.outrun++; m.outrun >= slowAfter {
+		m.isSlow, m.isClosed = true, true
+	}
 }
 
 func (t *tree) isOutrun(m *member) bool {
 	return slices.ContainsFunc(t.sent, func(p progress) bool { return p.outruns(m) }) ||
 		t.find(func(other *member) bool { return other.last.outruns(m) }) != nil
+}
+
+// hasSlowSibling reports whether a member is slow, and another child of its parent is falling behind too. The parent
+// then sends slowly, and the whole branch should leave together, so that it can form one new tree.
+func (t *tree) hasSlowSibling(m *member) bool {
+	isSibling := func(other *member) bool { return other != m && other.parent == m.parent && other.outrun > 0 }
+	return m.isSlow && t.find(isSibling) != nil
 }
 
 // needsTrial reports whether a child should leave a parent that will take long, and that the owner can compare with

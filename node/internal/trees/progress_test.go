@@ -54,10 +54,13 @@ func TestWhoLeavesItsParent(t *testing.T) {
 		want       []string
 	}{
 		"a slow parent":                    {all: trio(slow, fast, slow), want: []string{"child"}},
-		"a parent that becomes slow":       {all: trio([]int64{20, 1, 1}, fast, []int64{20, 1, 1}), want: []string{"child"}},
+		"a parent that becomes slow":       {all: trio([]int64{10, 1, 1}, fast, []int64{10, 1, 1}), want: []string{"child"}},
 		"a parent that pauses once":        {all: trio([]int64{20, 0, 20}, fast, []int64{20, 0, 20})},
 		"a parent that is a little slower": {all: trio([]int64{4, 4, 4}, fast, []int64{4, 4, 4})},
 		"a slow child":                     {all: trio(fast, fast, slow)},
+		"two slow children": {
+			all: append(trio(fast, fast, slow), receiver{node: "sibling", rates: slow}), want: []string{"child", "sibling"},
+		},
 		"all are slow":                     {all: trio(slow, slow, slow)},
 		"another node catches up":          {all: trio([]int64{30, 1, 1}, []int64{1, 15, 15}, []int64{30, 1, 1})},
 		"the parent waits for its readers": {all: sated(0)},

@@ -34,6 +34,8 @@ type member struct {
 	// isClosed: the node has failed, is slow or has dropped bytes, so neither it nor the members below it get new
 	// children.
 	isClosed bool
+	// isSlow: the node receives or sends so slowly that the members below it should leave.
+	isSlow bool
 
 	placed time.Time
 	last   progress // of its last report
@@ -146,7 +148,8 @@ func (t *tree) leave(own *member, a *applicant) {
 	if a.LeftLacked && own.parent != nil && own.parent.isHolder { // a purge or an eviction has probably hit all
 		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
 	}
-	if own.isOpen() { // otherwise another report has explained it
+	isOnlySlow := own.isSlow && own.parent.isOpen()
+	if own.isOpen() || isOnlySlow { // otherwise another report has explained it
 		switch {
 		case a.LeftLacked:
 			own.root().isClosed = true
