@@ -124,7 +124,8 @@ func (t *tree) needsTrial(parent *member) bool {
 		return false
 	}
 	isBeside := func(m *member) bool { return !m.isHolder && m.has(parent.last.to) && !m.isInBranchOf(parent) }
-	return t.find(isBeside) == nil && !slices.ContainsFunc(t.sent, func(p progress) bool { return p.isComparable(parent) })
+	isComparable := func(p progress) bool { return p.isComparable(parent) }
+	return t.find(isBeside) == nil && !slices.ContainsFunc(t.sent, isComparable)
 }
 
 // isInBranchOf reports whether a member is top, or below it.

@@ -6,8 +6,8 @@
 // A relay holds a window of them in memory (memory.go), and stores them as copies if there is room.
 //
 // A relay has one parent for its whole life. If that fails, the relay ends, and so do all relays below it. Each
-// client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node above
-// it receives slowly. The owner finds such nodes by the relays' reports (report.go, progress.go).
+// client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node
+// above it receives slowly. The owner finds such nodes by the relays' reports (report.go, progress.go).
 //
 // A parent sends only bytes that it has. It waits briefly for the first one, so a cycle of referrals ends by itself.
 // The package decides nothing about versions: every request for bytes has the pin and the purge mark of a client's
