@@ -191,7 +191,8 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return fetched, nil
 }
 
-// timeHeader counts the time until S3's answer, for the choice between replicas, and for the comparison with other nodes.
+// timeHeader counts the time until S3's answer, for the choice between replicas, and for the comparison with other
+// nodes.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
 	now, signal := m.now(), signalOf(ctx, err)
 	if m.delays.count(start, now, signal); m.isTimed && signal == good {

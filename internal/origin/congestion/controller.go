@@ -76,7 +76,8 @@ type Finding struct {
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
 	IsOfLoad bool
-	// MeetsOptional says that the refused request was optional, or was sent beside optional work, which has stopped now.
+	// MeetsOptional says that the refused request was optional, or was sent beside optional work, which has stopped
+	// now.
 	MeetsOptional bool
 	// StopsSpares says that a lone request was refused again. The bodies of spare requests may fill the store, so the
 	// caller should end them.
