@@ -153,7 +153,7 @@ func (c *comparison) checkWaste() {
 	}
 	got := c.nodes.count(func(q request) bool { return q.fate == wasted && !unaware.has(q.arrived) })
 	worked := c.nodes.count(func(q request) bool { return (q.fate == wasted || q.fate == served) && !unaware.has(q.arrived) })
-	if most := few + int(wastedShare*float64(worked)); got > most {
+	if most := few*c.world.nodes + int(wastedShare*float64(worked)); got > most {
 		c.harm("waste", "the store works on %d requests that were given up, of %d, want at most %d", got, worked, most)
 	}
 }

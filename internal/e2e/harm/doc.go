@@ -44,5 +44,6 @@
 //     a store with random faults are exempt from the check of errors, since they may have been lucky straight.
 //   - A rate may lack two calls, one at each end of its time. It is not compared if that time is shorter than 3 s, but
 //     after a collapse that is a failure.
-//   - Five more requests may be retried, and five more given up.
+//   - Five more requests may be retried, and five more given up for each node: while all requests are slow, a node
+//     hedges one as a test at growing intervals.
 package harm

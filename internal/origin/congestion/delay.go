@@ -16,6 +16,8 @@ const (
 	trialRounds = 2
 	// risingFor is how long such a sign lasts without further responses.
 	risingFor = time.Second
+	// firstBatch is the number of times in the first median. Later ones may already include the node's own queue.
+	firstBatch = 3
 	// headroom keeps the store busy after a cut.
 	headroom = 1.25
 	// smallestForDelay is the size below which the delay shrinks no window.
@@ -31,10 +33,11 @@ type usualTime struct {
 
 func (u *usualTime) add(took time.Duration) {
 	u.batch[u.count] = took
-	if u.count++; u.count < len(u.batch) {
+	u.count++
+	if isFirst := u.lowest == 0 && u.count == firstBatch; !isFirst && u.count < len(u.batch) {
 		return
 	}
-	slices.Sort(u.batch[:])
+	slices.Sort(u.batch[:u.count])
 	if median := u.batch[u.count/2]; u.lowest == 0 || median < u.lowest {
 		u.lowest = median
 	}

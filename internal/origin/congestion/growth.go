@@ -17,7 +17,7 @@ const (
 	mostAddedDelay = 100 * time.Millisecond
 	// The rest after a cut quadruples whenever growth has failed again.
 	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
-	// The node cannot repeat a write that S3 has refused, so it probes with writes less often.
+	// The node cannot repeat a write that S3 has refused, so a large window probes with writes less often.
 	restOfWrites = 8 * time.Second
 )
 
@@ -89,12 +89,8 @@ func (g *growth) rest(e event, step float64) {
 	if g.hasGrown {
 		g.restFor = min(4*g.restFor, longestRest)
 	}
-	pause := g.restFor
-	if e.isWrite && g.hasGrown {
-		pause = restOfWrites
-	}
 	g.beginRound(e)
-	g.from, g.step, g.hasGrown, g.before = e.now.Add(pause), step, false, 0
+	g.from, g.step, g.hasGrown, g.before = e.now.Add(g.restFor), step, false, 0
 }
 
 // restart begins anew with full steps, without a pause.

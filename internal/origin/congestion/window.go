@@ -220,7 +220,8 @@ func (w *window) failed(e event) {
 		}
 	}
 	// A small window sends too few requests to wait for more failures when it has outgrown its level.
-	hasOutgrown := w.isSmall(e.now) && w.growth.hasGrown
+	wasProbe := w.growth.hasGrown
+	hasOutgrown := wasProbe && w.isSmall(e.now)
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
 		w.cut.level = max(1, w.cut.level-1)
@@ -235,6 +236,9 @@ func (w *window) failed(e event) {
 			isSlight: w.isSmall(e.now) && w.cut.hasSuccess,
 		}
 		w.growth.rest(e, cautiousStep)
+		if e.isWrite && wasProbe && w.size >= smallBelow {
+			w.growth.from = e.now.Add(restOfWrites)
+		}
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
 	if !w.takesSome { // clients would only wait longer for their errors, or for stale objects
