@@ -92,26 +92,27 @@ type Controller struct {
 	delay    delay
 	prefixes map[string]*window
 
-	serial      uint64        // of the newest request
-	lapsing     list.List     // of *Ticket, oldest first
-	optional    int           // requests that count
-	lastRefused *string       // a prefix
-	newestTook  time.Duration // of the newest HEAD or GET that has succeeded
-	totals      totals
+	serial       uint64        // of the newest request
+	lapsing      list.List     // of *Ticket, oldest first
+	optional     int           // requests that count
+	mostOptional float64       // see fitOptional
+	lastRefused  *string       // a prefix
+	newestTook   time.Duration // of the newest HEAD or GET that has succeeded
+	totals       totals
 }
 
 // New returns a Controller whose window starts at one size, and grows up to a ceiling.
 func New(initial, ceiling int) *Controller {
 	outageSize := float64(min(max(1, initial/8), 8))
 	bucket := newWindow(float64(initial), float64(ceiling), outageSize)
-	return &Controller{bucket: bucket, prefixes: map[string]*window{}}
+	return &Controller{bucket: bucket, mostOptional: bucket.ceiling, prefixes: map[string]*window{}}
 }
 
 // Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request
 // waits for a time instead of for the end of another.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
-	if r.IsOptional && c.delay.isRising(now) {
+	if r.IsOptional && (c.delay.isRising(now) || float64(c.optional) >= c.mostOptional) {
 		return false, 0
 	}
 	if p := c.prefixes[r.Prefix]; p != nil {
@@ -179,7 +180,20 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	if isOverloaded {
 		c.bucket.shrinkTo(size, e)
 	}
+	c.fitOptional(t, e.now)
 	return isOverloaded
+}
+
+// fitOptional halves the optional requests that have met a rising delay, and adds one for every four timely ones.
+// Otherwise they would return all at once after each pause, and fill the store's queue again.
+func (c *Controller) fitOptional(t *Ticket, now time.Time) {
+	switch {
+	case !t.request.IsOptional:
+	case c.delay.isRising(now):
+		c.mostOptional = min(c.mostOptional, max(1, float64(c.optional+1)/2))
+	case c.delay.late == 0:
+		c.mostOptional = min(c.mostOptional+0.25, c.bucket.ceiling)
+	}
 }
 
 func (c *Controller) refused(t *Ticket, e event) Finding {
