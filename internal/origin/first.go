@@ -51,6 +51,9 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 		return nil, err
 	}
 	defer turn.leave()
+	if turn.ticket != nil {
+		ctx = s3client.WithQueue(ctx, turn.isQueued)
+	}
 	start := m.now()
 	written, err := m.client.Write(ctx, w)
 	turn.report(outcomeOf(ctx, congestion.Write, err), m.now().Sub(start))

@@ -92,12 +92,12 @@ type Controller struct {
 	delay    delay
 	prefixes map[string]*window
 
-	serial       uint64        // of the newest request
-	lapsing      list.List     // of *Ticket, oldest first
-	optional     int           // requests that count
-	mostOptional float64       // see fitOptional
-	lastRefused  *string       // a prefix
-	newestTook   time.Duration // of the newest HEAD or GET that has succeeded
+	serial       uint64                   // of the newest request
+	lapsing      list.List                // of *Ticket, oldest first
+	optional     int                      // requests that count
+	mostOptional float64                  // see fitOptional
+	lastRefused  *string                  // a prefix
+	newestTook   [Write + 1]time.Duration // of the newest success of each class
 	totals       totals
 }
 
@@ -169,13 +169,13 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 
 func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	c.totals.successes++
+	c.newestTook[t.request.Class] = e.took
 	t.prefix.succeeded(e)
 	e.mustNotGrow = c.delay.isOnTrial
 	c.bucket.succeeded(e)
 	if t.request.Class >= List {
 		return false
 	}
-	c.newestTook = e.took
 	size, isOverloaded := c.delay.observe(t.request.Class, e, c.bucket.reads())
 	if isOverloaded {
 		c.bucket.shrinkTo(size, e)
@@ -274,7 +274,7 @@ func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
 // IsQueued reports whether a request probably waits in a queue at the store that moves: responses still come, and they
 // have waited about as long.
 func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
-	return now.Sub(c.bucket.succeededAt) < movingQueue && 2*c.newestTook > now.Sub(t.began)
+	return now.Sub(c.bucket.succeededAt) < movingQueue && 2*c.newestTook[t.request.Class] > now.Sub(t.began)
 }
 
 // Want says that requests wait outside of the caller's queue for the window to grow.
