@@ -141,7 +141,8 @@ func TestAnElectionWaitsForASlowVoter(t *testing.T) {
 				left[0].disk.slow(write)
 				w.stop(leader)
 				w.join("new")
-				w.until("the lost voter is replaced", time.Minute, func() bool {
+				// Raft's random timeouts decide how many elections it takes, and each may last 16 s.
+				w.until("the lost voter is replaced", 3*time.Minute, func() bool {
 					voters := left[1].Status().Voters
 					return len(voters) == 3 && !slices.Contains(voters, leader.name)
 				})
