@@ -18,9 +18,7 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	if c.opts.Speeds == nil {
 		return c.open(ctx, node, req)
 	}
-	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
-	hasOtherSource := !forbidsS3 && !req.IsOnlySource
-	if hasOtherSource && c.opts.PassesOver(node, req.Key.Bucket, req.OnlyIfHave) {
+	if hasOtherSource(req) && c.opts.PassesOver(node, req.Key.Bucket, req.OnlyIfHave) {
 		return nil, object.ErrSlow
 	}
 	peer, began, kind := c.opts.Speeds.Peer(node), c.opts.Now(), slowpeers.Response
@@ -41,7 +39,7 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	if b, isStream := res.Body.(*body); isStream {
 		b.meter = &meter{
 			opts: &c.opts, pauses: &b.pauses, peer: peer, node: node, bucket: req.Key.Bucket, began: began,
-			isStored: isStored, isForCopy: req.OnlyIfHave, mayEnd: hasOtherSource && b.pauses.isResumable,
+			isStored: isStored, isForCopy: req.OnlyIfHave, mayEnd: hasOtherSource(req) && b.pauses.isResumable,
 		}
 		if late := took - slowpeers.S3Response; isStored && late > 0 {
 			b.meter.sample.Late, b.meter.sample.Share = late, late/time.Duration(concurrent)
@@ -52,6 +50,12 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 		}, now)
 	}
 	return res, nil
+}
+
+// hasOtherSource reports whether a read can do without the node that it is sent to.
+func hasOtherSource(req *object.ReadRequest) bool {
+	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
+	return !forbidsS3 && !req.IsOnlySource
 }
 
 // isStoredHit reports whether a node needs neither S3 nor another node for the bytes of a result.

@@ -141,9 +141,13 @@ func (w *Watch) look(isArrival bool) {
 	if w.hasStalled() {
 		w.stop()
 	}
-	if w.replace == nil {
-		return
+	if w.replace != nil {
+		w.replaceIfDue(isArrival)
 	}
+}
+
+// replaceIfDue starts a replacement if the request is far enough behind. The caller holds mu.
+func (w *Watch) replaceIfDue(isArrival bool) {
 	if !w.isKnown && w.phase == headerPhase { // requests that were sent beside this one may have ended
 		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
 	}
