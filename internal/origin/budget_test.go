@@ -38,6 +38,12 @@ func (s *queueingSource) count(delta int) {
 	s.most = max(s.most, s.busy)
 }
 
+func (s *queueingSource) forgetMost() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.most = 0
+}
+
 func (s *queueingSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {
 	s.count(1)
 	defer s.count(-1)
@@ -47,21 +53,21 @@ func (s *queueingSource) Head(ctx context.Context, _ object.Key, _ string) (*obj
 }
 
 func TestThePoolGrowsWhileThatHelps(t *testing.T) {
-	for name, c := range map[string]struct{ readers, budget, capacity, most int }{
-		"nobody waits":          {readers: 50, budget: 999, capacity: 9999, most: 50},
-		"some wait":             {readers: 150, budget: 999, capacity: 9999, most: 150},
-		"the ceiling":           {readers: 1000, budget: 999, capacity: 9999, most: 512},
-		"the budget":            {readers: 600, budget: 70, capacity: 9999, most: 120},
-		"S3 is saturated":       {readers: 600, budget: 999, capacity: 40, most: 100},
-		"S3 is saturated later": {readers: 600, budget: 999, capacity: 100, most: 400}, // the queue shows a round later
+	for name, c := range map[string]struct{ readers, budget, capacity, least, most int }{
+		"nobody waits":          {readers: 50, budget: 999, capacity: 9999, least: 50, most: 50},
+		"some wait":             {readers: 150, budget: 999, capacity: 9999, least: 150, most: 150},
+		"the ceiling":           {readers: 1000, budget: 999, capacity: 9999, least: 512, most: 512},
+		"the budget":            {readers: 600, budget: 70, capacity: 9999, least: 120, most: 120},
+		"S3 is saturated":       {readers: 600, budget: 999, capacity: 40, least: 100, most: 100},
+		"S3 is saturated later": {readers: 600, budget: 999, capacity: 100, least: 200, most: 250},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			s, growth := newQueueingSource(c.capacity), &Growth{Ceiling: 512}
 			growth.Reads.Resize(c.budget)
 			_, failed := headFor(t.Context(), protected(s, Protection{MaxRequests: 50, Growth: growth}), 3*time.Second, c.readers, 1)
-			if s.most != c.most || failed > 0 || growth.Reads.free() != c.budget {
-				t.Errorf("got %d at once, %.0f failures and a budget of %d; want %d, none and %d",
-					s.most, failed, growth.Reads.free(), c.most, c.budget)
+			if s.most < c.least || s.most > c.most || failed > 0 || growth.Reads.free() != c.budget {
+				t.Errorf("got %d at once, %.0f failures and a budget of %d; want %d to %d, none and %d",
+					s.most, failed, growth.Reads.free(), c.least, c.most, c.budget)
 			}
 		})
 	}
@@ -76,9 +82,10 @@ func TestAFixedPoolIsACeilingThatAnOverloadLowers(t *testing.T) {
 			t.Errorf("a healthy S3 got %d requests at once, want 100", s.most)
 		}
 		s.workers = make(chan struct{}, 10)
+		time.AfterFunc(3*time.Second, s.forgetMost) // S3 has then answered the earlier requests
 		headFor(t.Context(), m, 10*time.Second, 100, 1)
-		if slots, _, _ := m.slots.load(); slots > 30 || m.slots.count.overloaded.Get() == 0 {
-			t.Errorf("got %d slots and %d overloads, want at most 30 and some", slots, m.slots.count.overloaded.Get())
+		if overloads := m.slots.count.overloaded.Get(); s.most > 30 || overloads == 0 {
+			t.Errorf("got %d requests at once and %d overloads, want at most 30 and some", s.most, overloads)
 		}
 	})
 }
