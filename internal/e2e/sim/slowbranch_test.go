@@ -19,7 +19,7 @@ func (h *herd) withFastLinks() {
 }
 
 // The slow machine needs 24 s. The first two readers read from the owner, and the third from a parent. If the fast
-// nodes have dropped the bytes, the owner sends them again to the slow machine and to its two children.
+// nodes have dropped the bytes, the owner may send them again to each of the four members of the slow branch.
 func TestChildrenLeaveAMachineThatReceivesSlowly(t *testing.T) {
 	testkit.Slow(t)
 	for name, weights := range map[string][]float64{"owners": equalWeights(), "nodes that own nothing": oneOwner} {
@@ -30,7 +30,7 @@ func TestChildrenLeaveAMachineThatReceivesSlowly(t *testing.T) {
 						h.withFastLinks()
 						h.readers[slow].ReceiveRate.Store(mib / ranges)
 						took := h.load(ranges, nil)
-						h.wantAtMost(slices.Delete(took, slow, slow+1), 6*time.Second, 5.1)
+						h.wantAtMost(slices.Delete(took, slow, slow+1), 6*time.Second, 6)
 					})
 				})
 			}

@@ -116,6 +116,11 @@ func (t *tree) hasSlowSibling(m *member) bool {
 	return m.isSlow && t.find(isSibling) != nil
 }
 
+// isSlowByItself reports whether a member is slow although its parent has had the bytes in time.
+func (m *member) isSlowByItself() bool {
+	return m.outrun >= slowAfter && (m.parent == nil || m.parent.starved == 0)
+}
+
 // needsTrial reports whether a child should leave a parent that will take long, and that the owner can compare with
 // nobody because all readers are below it. The child then begins a second branch.
 func (t *tree) needsTrial(parent *member) bool {

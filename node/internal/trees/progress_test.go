@@ -74,3 +74,26 @@ func TestWhoLeavesItsParent(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowMemberThatAsksAgainHoldsBackNobody(t *testing.T) {
+	for isParentStarved, wantClosed := range map[bool]bool{false: true, true: false} {
+		in, now := new(tree), time.Unix(1e9, 0)
+		place := func(node, left string) *member {
+			m, _ := in.place(&applicant{span: whole, node: node, at: now, TreeRequest: object.TreeRequest{Keeps: true, Left: left}})
+			return m
+		}
+		for _, node := range []string{"parent", "other", "child"} {
+			place(node, "")
+		}
+		for second := range int64(slowAfter) {
+			now = now.Add(time.Second)
+			in.shouldLeave(&report{node: "other", reached: (second + 1) * 20 * mib, at: now})
+			in.shouldLeave(&report{node: "parent", reached: (second + 1) * mib, at: now, isStarved: isParentStarved})
+			in.shouldLeave(&report{node: "child", reached: (second + 1) * mib, at: now, isStarved: true})
+		}
+		if m := place("child", "parent"); m.isClosed != wantClosed || (m.parent == nil) != wantClosed {
+			t.Errorf("below a parent that is starved (%t), the child is closed (%t) and has the parent %v; want closed: %t",
+				isParentStarved, m.isClosed, m.parent, wantClosed)
+		}
+	}
+}

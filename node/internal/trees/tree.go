@@ -101,7 +101,8 @@ func (t *tree) end() {
 // place decides where a node reads its bytes. If it returns a new member, the node reads from that one's parent.
 // Otherwise the node is that member already.
 func (t *tree) place(a *applicant) (m *member, isNew bool) {
-	if own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) }); own != nil {
+	own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) })
+	if own != nil {
 		if a.Left == "" && a.Role != object.TreeInsist && own.isOpen() && !own.isHolder {
 			return own, false
 		}
@@ -109,7 +110,8 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	}
 	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
 	m.placed, m.last = a.at, progress{node: a.node, span: span{a.from, a.from}, at: a.at}
-	if !m.isPlain && a.Role != object.TreeInsist {
+	m.isClosed = own != nil && own.isSlowByItself() // it would hold back its new parent and its new children too
+	if !m.isPlain && !m.isClosed && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
 	}
 	if m.parent != nil {
