@@ -35,6 +35,10 @@ func TestRetryAfter(t *testing.T) {
 	c.put("slow", 10, s3test.Meta{})
 	owner, others := c.owner("slow", 0)
 	c.read(owner, hit)
+	answered := time.Now()
+	testkit.Until(t, "S3's last success is too old to excuse its refusals", func() bool {
+		return time.Since(answered) > time.Second
+	})
 	c.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
 	for n := range 5 {
 		if after := c.refused(others[0], "slow", "SlowDown"); after != 7 {
