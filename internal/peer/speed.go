@@ -41,9 +41,7 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 			opts: &c.opts, pauses: &b.pauses, peer: peer, node: node, bucket: req.Key.Bucket, began: began,
 			isStored: isStored, isForCopy: req.OnlyIfHave, mayEnd: hasOtherSource(req) && b.pauses.isResumable,
 		}
-		if late := took - slowpeers.S3Response; isStored && late > 0 {
-			b.meter.sample.Late, b.meter.sample.Share = late, late/time.Duration(concurrent)
-		}
+		b.meter.countResponse(took, concurrent)
 	} else if isStored {
 		c.opts.Speeds.Record(peer, slowpeers.Sample{
 			Kind: kind, Units: 1, Waited: took, Share: took / time.Duration(concurrent), Elapsed: took,
@@ -83,6 +81,13 @@ type meter struct {
 	concurrent int64     // at that time
 	received   int64
 	sample     slowpeers.Sample // since the last one was recorded
+}
+
+// countResponse adds to the first sample how much later than S3's the response with a stored body has come.
+func (m *meter) countResponse(took time.Duration, concurrent int64) {
+	if late := took - slowpeers.S3Response; m.isStored && late > 0 {
+		m.sample.Late, m.sample.Share = late, late/time.Duration(concurrent)
+	}
 }
 
 // beginWait begins a wait for bytes of a frame. After long pauses of the reader, TCP causes waits of its own.
