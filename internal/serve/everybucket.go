@@ -105,9 +105,5 @@ func (b *Bucket) Exists(ctx context.Context) (bool, error) {
 
 // isOfS3 reports whether a request for no bucket asks S3 for all of them.
 func (e *everyBucket) isOfS3(t *s3api.Target) bool {
-	if e == nil || e.template.S3Access == nil {
-		return false
-	}
-	_, ok := e.template.S3Access.AddressOf(t, object.Every, "")
-	return ok
+	return e != nil && e.template.S3Access != nil && e.template.S3Access.IsSignedFor(t, object.Every, "")
 }

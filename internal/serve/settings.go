@@ -63,6 +63,12 @@ type S3Access struct {
 	Ignores func(name string) bool
 }
 
+// IsSignedFor reports whether AddressOf accepts a request. Only CheckAddress knows whether S3 reads it in the same way.
+func (s *S3Access) IsSignedFor(t *s3api.Target, bucket, name string) bool {
+	_, ok := s.AddressOf(t, bucket, name)
+	return ok
+}
+
 // AddressOf returns the way in which a request names a bucket. It returns false unless the host is one of Hosts, and
 // the request names the object as S3's API does. name is "" for the bucket itself.
 func (s *S3Access) AddressOf(t *s3api.Target, bucket, name string) (_ object.Address, ok bool) {
