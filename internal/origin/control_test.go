@@ -196,6 +196,7 @@ func TestALoneRequestThatIsRefusedTwiceEndsTheParts(t *testing.T) {
 		m.isOnlyOne = true
 		parts := startGets(t, m, ahead, 3)
 		time.Sleep(time.Second)
+		synctest.Wait()
 		parts[0].priority.Raise(rest) // a reader has reached it
 		for i, want := range []bool{false, true} {
 			_, _ = m.Head(t.Context(), object.Key{Name: "other/k"}, "")
