@@ -6,8 +6,9 @@ import (
 	"rookery/internal/object"
 )
 
-// Nodes up to 0.6.0 renew objects by every list but a replica's. So the body flags a node's own list as a replica's,
-// which still ends the versions that it contradicts. For later releases, requesterHeader says who has requested it.
+// Nodes up to 0.6.0 renew objects by every list but a replica's. So the body flags a node's own list as a replica's.
+// Such a list still ends the versions that it contradicts. requesterHeader tells later releases that the list is a
+// node's own.
 const (
 	requesterHeader = "Rookery-Requester"
 	byClient        = "client"
