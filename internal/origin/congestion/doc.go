@@ -25,7 +25,7 @@
 //
 // # Writes, lists and optional work
 //
-// Writes pass freely until refusals have shrunk a window. A write or a list counts for one second at most, so slow ones
-// block nobody. Work that nobody waits for stops at the first refusal or delay, and gets half of a window that has
-// shrunk.
+// Writes pass freely until refusals have shrunk a window, and each one makes room for a read. A write or a list counts
+// for one second at most, so slow ones block nobody. Work that nobody waits for stops at the first refusal or delay,
+// and gets half of a window that has shrunk.
 package congestion

@@ -110,12 +110,21 @@ func (w *window) places() int { return max(1, int(w.size)) }
 
 func (w *window) reads() int { return w.awaiting - w.writes }
 
-// free returns how many more requests fit. Writes count only against a known level.
+// used returns how many places are taken. Writes count only against a known level.
+func (w *window) used(now time.Time) int {
+	if w.hasLevel(now) {
+		return w.awaiting
+	}
+	return w.reads()
+}
+
+// free returns how many more requests fit. While writes pass freely, each one makes room for a read. A store that
+// queues would otherwise give the writes a larger share of its time than they have straight.
 func (w *window) free(now time.Time) int {
 	if w.hasLevel(now) {
-		return w.places() - w.awaiting
+		return w.places() - w.used(now)
 	}
-	return w.places() - w.reads()
+	return min(w.places()+w.writes, int(w.ceiling)) - w.used(now)
 }
 
 func (w *window) isStrained(now time.Time) bool { return w.strain > now.Sub(w.strainAt).Seconds() }
@@ -147,8 +156,7 @@ func (w *window) hasRoomForOptional(now time.Time) bool {
 	if w.hasShrunk(now) {
 		share = shrunkOptionalShare
 	}
-	used := float64(w.places() - w.free(now))
-	return !w.isStrained(now) && used < share*w.size
+	return !w.isStrained(now) && float64(w.used(now)) < share*w.size
 }
 
 func (w *window) isSmall(now time.Time) bool { return w.hasLevel(now) && w.size < smallBelow }
@@ -220,8 +228,7 @@ func (w *window) failed(e event) {
 		}
 	}
 	// A small window sends too few requests to wait for more failures when it has outgrown its level.
-	wasProbe := w.growth.hasGrown
-	hasOutgrown := wasProbe && w.isSmall(e.now)
+	hasOutgrown := w.growth.hasGrown && w.isSmall(e.now)
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
 		w.cut.level = max(1, w.cut.level-1)
@@ -235,14 +242,24 @@ func (w *window) failed(e event) {
 			at: e.now, newest: e.newest, level: sent, before: min(w.size, w.largestUseful(sent)),
 			isSlight: w.isSmall(e.now) && w.cut.hasSuccess,
 		}
-		w.growth.rest(e, cautiousStep)
-		if e.isWrite && wasProbe && w.size >= smallBelow {
-			w.growth.from = e.now.Add(restOfWrites)
-		}
+		w.rest(e)
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
 	if !w.takesSome { // clients would only wait longer for their errors, or for stale objects
 		w.size = max(w.size, min(w.outageSize, w.cut.before))
+	}
+}
+
+// rest pauses the growth after a cut. If the window has not grown, another node's growth has caused the failures. Both
+// nodes then cut, which leaves the store partly idle, so this one rests only half as long.
+func (w *window) rest(e event) {
+	wasProbe := w.growth.hasGrown
+	w.growth.rest(e, cautiousStep)
+	switch {
+	case !wasProbe && w.size >= 1:
+		w.growth.from = e.now.Add(w.growth.restFor / 2)
+	case e.isWrite && w.size >= smallBelow:
+		w.growth.from = e.now.Add(restOfWrites)
 	}
 }
 
