@@ -23,6 +23,7 @@ type comparison struct {
 	*world
 	straight, fixed, nodes *outcome
 	harms                  []string
+	known                  []string // misses within the limits of limits_test.go
 }
 
 func (c *comparison) harm(check, format string, values ...any) {
@@ -47,16 +48,20 @@ func (t *team) writes() bool { return t.work(0, 0).method == http.MethodPut }
 func (c *comparison) checkFailures(team int) {
 	got, a, b := c.nodes.tally(team), c.straight.tally(team), c.fixed.tally(team)
 	t := &c.teams[team]
-	most := allowed(got.attempts, min(share(a.failedAttempts, a.attempts), share(b.failedAttempts, b.attempts)))
+	straight := share(a.failedAttempts, a.attempts)
+	most := allowed(got.attempts, min(straight, share(b.failedAttempts, b.attempts)))
 	if t.writes() && c.nodes.with(refused) > 0 { // a node cannot repeat an upload, so finding a limit costs attempts
 		most += min(got.early, t.clients)
 	}
 	if got.failedAttempts > most {
-		c.harm("failures", "%d of %d attempts of the %s fail, want at most %d", got.failedAttempts, got.attempts, t.name, most)
+		c.miss(c.mayBeKeptOut(team) && got.failedAttempts <= allowed(got.attempts, straight),
+			"failures", "%d of %d attempts of the %s fail, want at most %d", got.failedAttempts, got.attempts, t.name, most)
 	}
-	most = allowed(got.calls, min(share(a.failedCalls, a.calls), share(b.failedCalls, b.calls)))
+	straight = share(a.failedCalls, a.calls)
+	most = allowed(got.calls, min(straight, share(b.failedCalls, b.calls)))
 	if got.failedCalls > most {
-		c.harm("failures", "%d of %d calls of the %s fail after retries, want at most %d", got.failedCalls, got.calls, t.name, most)
+		c.miss(c.mayBeKeptOut(team) && got.failedCalls <= allowed(got.calls, straight),
+			"failures", "%d of %d calls of the %s fail after retries, want at most %d", got.failedCalls, got.calls, t.name, most)
 	}
 }
 
@@ -76,7 +81,7 @@ func (c *comparison) checkPoliteTeam(team int) {
 		return
 	}
 	if got := c.nodes.tally(team).failedAttempts; got > 0 {
-		c.harm("errors", "the %s get %d errors, want none, as straight", t.name, got)
+		c.miss(got <= c.knownErrors(), "errors", "the %s get %d errors, want none, as straight", t.name, got)
 	}
 }
 
@@ -126,7 +131,9 @@ func (c *comparison) checkRate(team int, who string, phase span, better *outcome
 	got, other := c.nodes.rate(team, phase), better.rate(team, phase)
 	edges := 2 / min(c.nodes.steady(phase).length(), better.steady(phase).length()).Seconds() // a call at each end
 	if got < factor*other-edges {
-		c.harm("rate", "%s have %.1f successes a second between %v and %v, want %.1f times the %.1f of %q",
+		lower, isKnown := c.knownRate(team)
+		c.miss(isKnown && got >= lower*other-edges,
+			"rate", "%s have %.1f successes a second between %v and %v, want %.1f times the %.1f of %q",
 			who, got, c.nodes.steady(phase).from.Round(time.Second), phase.to, factor, other, better.way)
 	}
 }

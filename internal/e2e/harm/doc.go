@@ -46,4 +46,10 @@
 //     after a collapse that is a failure.
 //   - Five more requests may be retried, and five more given up for each node: while all requests are slow, a node
 //     hedges one as a test at growing intervals.
+//   - A world that shows harm runs again, and two of three runs decide. The log marks an outvoted run with ONCE.
+//
+// # Known limits
+//
+// At the smallest stores, nodes miss some checks for reasons that the manual explains. limits_test.go gives those
+// worlds lower bars, and the log marks each use of one with KNOWN.
 package harm

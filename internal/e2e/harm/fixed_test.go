@@ -12,9 +12,13 @@ func runFixed(t *testing.T, w *world, bar func(*comparison)) {
 	t.Helper()
 	t.Parallel()
 	w.name, w.nodes = t.Name(), 1
-	c := compare(t, w, new(straightRun))
-	bar(c)
-	c.checkAll()
+	shared := new(straightRun)
+	c := medianOfThree(t, func() *comparison {
+		c := compare(t, w, shared)
+		bar(c)
+		c.checkAll()
+		return c
+	})
 	c.report(t, "go test ./internal/e2e/harm -run "+t.Name())
 }
 

@@ -33,17 +33,19 @@ type kind struct {
 	pieces    int
 	bandwidth int64 // of each response of the store; 0 for no limit
 	isInWaves bool  // at every store, because nearly all calls are hits
+
+	hasOptionalWork bool // the clients set off prefetching or parallel parts
 }
 
 // kinds are the kinds of clients. A feature that sends requests of its own needs a row whose clients set it off.
 var kinds = []kind{
-	{name: "one-reader", pieces: 20, teams: readers(1, listed(false))},
-	{name: "eight-workers", pieces: 40, teams: readers(8, listed(false))},
+	{name: "one-reader", pieces: 20, hasOptionalWork: true, teams: readers(1, listed(false))},
+	{name: "eight-workers", pieces: 40, hasOptionalWork: true, teams: readers(8, listed(false))},
 	{name: "shuffled", pieces: 40, teams: readers(8, listed(true))},
 	{name: "crowd", pieces: 800, teams: func(folders int) []team { return []team{crowd(400, folders)} }},
 	{name: "herd", pieces: 800, isInWaves: true, teams: readers(400, newest)},
 	{name: "parquet", pieces: 32, teams: readers(8, parquet)},
-	{name: "downloads", pieces: 4, bandwidth: 2 * mib, teams: readers(2, large)},
+	{name: "downloads", pieces: 4, bandwidth: 2 * mib, hasOptionalWork: true, teams: readers(2, large)},
 	{name: "uploaders", pieces: 400, teams: func(folders int) []team { return []team{uploaders(200, folders)} }},
 	{name: "mixed", pieces: 320, teams: func(folders int) []team { return []team{crowd(120, folders), uploaders(40, folders)} }},
 }

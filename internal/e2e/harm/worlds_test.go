@@ -15,6 +15,8 @@ type world struct {
 	store  character
 	teams  []team
 	lasts  time.Duration // after which the clients begin no call
+
+	hasOptionalWork bool // the first team sets off prefetching or parallel parts
 }
 
 // demand is what the first team asks of a store without limits. A store's weakness is sized by it.
@@ -113,7 +115,7 @@ func newWorld(seed uint64) *world {
 	}
 	w := &world{
 		name: fmt.Sprintf("%s/%s/seed=%d", store.name, kind.name, seed), random: pair, nodes: 3 - 2*int(seed%2),
-		store: store.of(d), teams: kind.teams(pick(d.random, 1, 64)),
+		store: store.of(d), teams: kind.teams(pick(d.random, 1, 64)), hasOptionalWork: kind.hasOptionalWork,
 	}
 	w.store.bandwidth = kind.bandwidth
 	if w.store.ratePrefix != "" { // a node takes a folder for a prefix

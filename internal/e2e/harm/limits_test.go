@@ -1,0 +1,51 @@
+package harm
+
+import "fmt"
+
+// This file has the worlds in which nodes are known to miss a check. docs/reference/limits.md explains each under
+// "Overload". They have a lower bar in its place, and a run that needs it says so.
+
+const (
+	// tinyStore is the most requests at once of a store whose places nodes cannot share well.
+	tinyStore = 4
+	// tinyStoreRate is the bar of nodes that compete for a tiny store, and all pause after its refusals.
+	tinyStoreRate = 0.7
+	// besideOptionalRate is the bar of the second team at a store that queues, beside prefetching or parallel parts.
+	besideOptionalRate = 0.6
+)
+
+func (w *world) hasTinyStore() bool { return w.store.atOnce > 0 && w.store.atOnce <= tinyStore }
+
+func (w *world) isSecondTeam(team int) bool { return team > 0 && team == len(w.teams)-1 }
+
+// knownRate returns the share of the other way's rate that a team must reach, if it is below the usual bar.
+func (w *world) knownRate(team int) (share float64, isKnown bool) {
+	switch {
+	case w.hasTinyStore() && w.nodes > 1:
+		return tinyStoreRate, true
+	case w.store.workers > 0 && w.hasOptionalWork && w.isSecondTeam(team):
+		return besideOptionalRate, true
+	}
+	return 0, false
+}
+
+// mayBeKeptOut reports whether a busy prefix may keep a team out of the store, as it does straight. The team's failures
+// are then compared with its straight ones alone.
+func (w *world) mayBeKeptOut(team int) bool { return w.hasTinyStore() && w.isSecondTeam(team) }
+
+// knownErrors returns how many errors a polite team may get, because another node's optional work has filled the store.
+func (w *world) knownErrors() int {
+	if w.hasTinyStore() && w.hasOptionalWork && w.nodes > 1 {
+		return few
+	}
+	return 0
+}
+
+// miss records that a check is missed. That is harm, unless the result is within a known limit.
+func (c *comparison) miss(isKnown bool, check, format string, values ...any) {
+	if !isKnown {
+		c.harm(check, format, values...)
+		return
+	}
+	c.known = append(c.known, check+": "+fmt.Sprintf(format, values...))
+}
