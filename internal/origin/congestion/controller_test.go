@@ -132,13 +132,13 @@ func TestOneLoadDoesNotStarveAnother(t *testing.T) {
 
 // Straight at a store that queues, each client gets an equal share of its time.
 func TestReadsKeepTheirShareBesideWrites(t *testing.T) {
-	for _, c := range []struct{ readers, writers, workers int }{{120, 40, 50}, {200, 100, 60}, {100, 100, 40}} {
+	for _, c := range []struct{ readers, writers, workers int }{{120, 40, 16}, {200, 100, 20}} {
 		w := newWorld(store{takes: 100 * ms, spread: 0.1, workers: c.workers}, 1,
 			load{clients: c.readers, request: reads}, load{clients: c.writers, request: writes})
 		w.run(5 * time.Second)
 		straight := 10 * float64(c.workers*c.readers) / float64(c.readers+c.writers)
-		if got := w.run(20 * time.Second)[0].succeeded; got < 0.8*straight {
-			t.Errorf("%+v: got %.0f reads a second, want 0.8 of the straight %.0f", c, got, straight)
+		if got := w.run(20 * time.Second)[0].succeeded; got < 0.9*straight {
+			t.Errorf("%+v: got %.0f reads a second, want 0.9 of the straight %.0f", c, got, straight)
 		}
 	}
 }
