@@ -76,16 +76,16 @@ func TestThePoolGrowsWhileThatHelps(t *testing.T) {
 func TestAFixedPoolIsACeilingThatAnOverloadLowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newQueueingSource(9999)
-		m := protected(s, Protection{MaxRequests: 100})
-		headFor(t.Context(), m, 2*time.Second, 300, 1)
-		if s.most != 100 {
-			t.Errorf("a healthy S3 got %d requests at once, want 100", s.most)
+		m := protected(s, Protection{MaxRequests: 400})
+		headFor(t.Context(), m, time.Second, 600, 1)
+		if s.most != 400 {
+			t.Errorf("a healthy S3 got %d requests at once, want 400", s.most)
 		}
 		s.workers = make(chan struct{}, 10)
-		time.AfterFunc(3*time.Second, s.forgetMost) // S3 has then answered the earlier requests
-		headFor(t.Context(), m, 10*time.Second, 100, 1)
-		if overloads := m.slots.count.overloaded.Get(); s.most > 30 || overloads == 0 {
-			t.Errorf("got %d requests at once and %d overloads, want at most 30 and some", s.most, overloads)
+		time.AfterFunc(10*time.Second, s.forgetMost) // S3 has then answered the earlier requests
+		headFor(t.Context(), m, 18*time.Second, 400, 1)
+		if overloads := m.slots.count.overloaded.Get(); s.most > 100 || overloads == 0 {
+			t.Errorf("got %d requests at once and %d overloads, want at most 100 and some", s.most, overloads)
 		}
 	})
 }

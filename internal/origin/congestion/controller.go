@@ -2,8 +2,6 @@ package congestion
 
 import (
 	"container/list"
-	"maps"
-	"math"
 	"time"
 )
 
@@ -16,8 +14,8 @@ const (
 	sparesPause = 10 * time.Second
 	// movingQueue is the longest time between two responses from a queue that moves.
 	movingQueue = 5 * time.Second
-	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
-	maxIdlePrefixes = 1000
+	// sharedLimitFor is how long a refused read shows that the store limits reads and writes together.
+	sharedLimitFor = 10 * time.Second
 )
 
 // Class says which requests take about equally long.
@@ -57,13 +55,13 @@ const (
 
 // Ticket stands for a request from Begin until End.
 type Ticket struct {
-	request             Request
-	serial              uint64
-	began               time.Time
-	before              totals
-	prefix              *window
+	request Request
+	serial  uint64
+	began   time.Time
+	before  totals
+	// reads and optional count the other requests that waited for a response when this one was sent.
+	reads, optional     int
 	isCounted, hasEnded bool
-	meetsOptional       bool
 	lapsing             *list.Element // of a write or a list
 }
 
@@ -88,15 +86,16 @@ type Finding struct {
 
 // Controller has the windows of one store. It is not safe for concurrent use.
 type Controller struct {
-	bucket   *window
-	delay    delay
-	prefixes map[string]*window
+	// All requests pass the first lane, and writes also the second, because stores may limit writes by themselves.
+	all, writes   *lane
+	readRefusedAt time.Time
+	lateness      lateness
+	overload      overload
 
 	serial       uint64                   // of the newest request
 	lapsing      list.List                // of *Ticket, oldest first
 	optional     int                      // requests that count
 	mostOptional float64                  // see fitOptional
-	lastRefused  *string                  // a prefix
 	newestTook   [Write + 1]time.Duration // of the newest success of each class
 	totals       totals
 }
@@ -104,41 +103,35 @@ type Controller struct {
 // New returns a Controller whose window starts at one size, and grows up to a ceiling.
 func New(initial, ceiling int) *Controller {
 	outageSize := float64(min(max(1, initial/8), 8))
-	bucket := newWindow(float64(initial), float64(ceiling), outageSize)
-	return &Controller{bucket: bucket, mostOptional: bucket.ceiling, prefixes: map[string]*window{}}
+	all := newLane(float64(initial), float64(ceiling), outageSize)
+	return &Controller{all: all, writes: newLane(unlimited, unlimited, outageSize), mostOptional: all.bucket.ceiling}
 }
 
 // Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request
 // waits for a time instead of for the end of another.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
-	if r.IsOptional && (c.delay.isRising(now) || float64(c.optional) >= c.mostOptional) {
+	if r.IsOptional && (c.lateness.isRising(now) || float64(c.optional) >= c.mostOptional) {
 		return false, 0
 	}
-	if p := c.prefixes[r.Prefix]; p != nil {
-		if ok, retryIn = p.allows(r, now); !ok {
-			return false, retryIn
-		}
+	if ok, retryIn = c.all.allows(r, now); !ok || r.Class != Write {
+		return ok, retryIn
 	}
-	return c.bucket.allows(r, now)
+	return c.writes.allows(Request{Prefix: r.Prefix, Class: Write}, now)
 }
 
 // Begin counts a request that Allows has allowed. The caller must call End.
 func (c *Controller) Begin(r Request, now time.Time) *Ticket {
-	p := c.prefixes[r.Prefix]
-	if p == nil {
-		p = newWindow(math.MaxInt32, math.MaxInt32, c.bucket.outageSize)
-		c.prefixes[r.Prefix] = p
-	}
 	c.serial++
-	t := &Ticket{request: r, serial: c.serial, began: now, before: c.totals, prefix: p, isCounted: true}
+	t := &Ticket{request: r, serial: c.serial, began: now, before: c.totals, isCounted: true}
+	t.reads, t.optional = c.all.bucket.reads(), c.optional
 	if r.IsOptional {
 		c.optional++
 	}
-	t.meetsOptional = c.optional > 0
-	p.tickets++
-	p.add(r, now)
-	c.bucket.add(r, now)
+	c.all.add(r, now)
+	if r.Class == Write {
+		c.writes.add(r, now)
+	}
 	if r.Class >= List {
 		t.lapsing = c.lapsing.PushBack(t)
 	}
@@ -163,66 +156,76 @@ func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now tim
 		f.IsOfLoad = c.timedOut(t, e)
 	case Unknown:
 	}
-	c.dropPrefix(t, now)
+	c.all.leave(t.request.Prefix, now)
+	if e.isWrite {
+		c.writes.leave(t.request.Prefix, now)
+	}
 	return f
 }
 
 func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
+	r := t.request
 	c.totals.successes++
-	c.newestTook[t.request.Class] = e.took
-	t.prefix.succeeded(e)
-	e.mustNotGrow = c.delay.isOnTrial
-	c.bucket.succeeded(e)
-	if t.request.Class >= List {
+	c.newestTook[r.Class] = e.took
+	c.all.succeeded(r.Prefix, e)
+	if e.isWrite {
+		c.writes.succeeded(r.Prefix, e)
+	}
+	if r.Class >= List {
 		return false
 	}
-	size, isOverloaded := c.delay.observe(t.request.Class, e, c.bucket.reads())
-	if isOverloaded {
-		c.bucket.shrinkTo(size, e)
-	}
+	c.lateness.observe(r, t.optional, e)
 	c.fitOptional(t, e.now)
+	size, isOverloaded := c.overload.observe(r.Class, t.reads, e)
+	if isOverloaded {
+		c.all.bucket.shrinkTo(size, e)
+	}
 	return isOverloaded
 }
 
-// fitOptional halves the optional requests that have met a rising delay, and adds one for every four timely ones.
-// Otherwise they would return all at once after each pause, and fill the store's queue again.
+// fitOptional halves the optional requests that have met a rising delay, and adds one for every four others. Otherwise
+// they would return all at once after each pause, and fill the store's queue again.
 func (c *Controller) fitOptional(t *Ticket, now time.Time) {
 	switch {
 	case !t.request.IsOptional:
-	case c.delay.isRising(now):
+	case c.lateness.isRising(now):
 		c.mostOptional = min(c.mostOptional, max(1, float64(c.optional+1)/2))
-	case c.delay.late == 0:
-		c.mostOptional = min(c.mostOptional+0.25, c.bucket.ceiling)
+	default:
+		c.mostOptional = min(c.mostOptional+0.25, c.all.bucket.ceiling)
 	}
 }
 
 func (c *Controller) refused(t *Ticket, e event) Finding {
-	isLone := !t.request.IsOptional && t.prefix.tickets == 1 && !t.prefix.hasLevel(e.now)
+	bucket, prefix := c.all.bucket, c.all.prefixes[t.request.Prefix]
+	isLone := !t.request.IsOptional && prefix.tickets == 1 && !prefix.hasLevel(e.now)
 	f := Finding{
-		IsOfLoad: c.bucket.awaiting > 0 || c.bucket.works(e.now), MeetsOptional: t.meetsOptional,
-		StopsSpares: isLone && t.prefix.isStrained(e.now), RoundTrip: max(c.bucket.roundTrip, shortestRound),
+		IsOfLoad: bucket.awaiting > 0 || bucket.works(e.now), MeetsOptional: t.request.IsOptional || t.optional > 0,
+		StopsSpares: isLone && prefix.isStrained(e.now), RoundTrip: max(bucket.roundTrip, shortestRound),
 	}
 	if f.StopsSpares {
-		c.bucket.sparesFrom = e.now.Add(sparesPause)
+		bucket.sparesFrom = e.now.Add(sparesPause)
 	}
-	t.prefix.failed(e)
-	if c.lastRefused != nil && *c.lastRefused != t.request.Prefix {
-		c.bucket.failed(e)
+	if !e.isWrite {
+		c.readRefusedAt = e.now
 	}
-	c.lastRefused = &t.request.Prefix
+	if e.now.Sub(c.readRefusedAt) < sharedLimitFor {
+		c.all.refused(t.request.Prefix, e)
+	} else {
+		c.writes.refused(t.request.Prefix, e)
+	}
 	return f
 }
 
 // timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so
 // its share is taken over the request's whole life.
 func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
-	if c.delay.precedesCut(t.serial) {
+	if c.overload.precedesCut(t.serial) {
 		return true
 	}
 	c.totals.timeouts++
 	timeouts, successes := c.totals.timeouts-t.before.timeouts, c.totals.successes-t.before.successes
 	if float64(timeouts) > toleratedShare*float64(successes) {
-		c.bucket.failed(e)
+		c.all.bucket.failed(e)
 	}
 	return false
 }
@@ -235,8 +238,10 @@ func (c *Controller) uncount(t *Ticket) {
 	if t.isCounted = false; t.request.IsOptional {
 		c.optional--
 	}
-	t.prefix.remove(t.request)
-	c.bucket.remove(t.request)
+	c.all.remove(t.request)
+	if t.request.Class == Write {
+		c.writes.remove(t.request)
+	}
 	if t.lapsing != nil {
 		c.lapsing.Remove(t.lapsing)
 	}
@@ -253,49 +258,28 @@ func (c *Controller) lapse(now time.Time) {
 	}
 }
 
-// dropPrefix deletes the window of a prefix after its last request, unless it has learnt something. If too many such
-// windows remain, it keeps only those that have shrunk, or else none.
-func (c *Controller) dropPrefix(t *Ticket, now time.Time) {
-	if t.prefix.tickets--; t.prefix.tickets > 0 {
-		return
-	}
-	if !t.prefix.hasShrunk(now) && !t.prefix.isStrained(now) && !now.Before(t.prefix.sparesFrom) {
-		delete(c.prefixes, t.request.Prefix)
-		return
-	}
-	if len(c.prefixes) > maxIdlePrefixes+c.bucket.awaiting {
-		maps.DeleteFunc(c.prefixes, func(_ string, p *window) bool { return p.tickets == 0 && !p.hasShrunk(now) })
-	}
-	if len(c.prefixes) > maxIdlePrefixes+c.bucket.awaiting {
-		maps.DeleteFunc(c.prefixes, func(_ string, p *window) bool { return p.tickets == 0 })
-	}
-}
-
 // IsQueued reports whether a request probably waits in a queue at the store that moves: responses still come, and they
 // have waited about as long.
 func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
-	return now.Sub(c.bucket.succeededAt) < movingQueue && 2*c.newestTook[t.request.Class] > now.Sub(t.began)
+	return now.Sub(c.all.bucket.succeededAt) < movingQueue && 2*c.newestTook[t.request.Class] > now.Sub(t.began)
 }
 
 // Want says that requests wait outside of the caller's queue for the window to grow.
-func (c *Controller) Want(now time.Time) { c.bucket.want(now) }
+func (c *Controller) Want(now time.Time) { c.all.bucket.want(now) }
 
 // Free returns how many more reads the bucket's window allows. It is negative while the window is shrinking.
 func (c *Controller) Free(now time.Time) int {
 	c.lapse(now)
-	return c.bucket.free(now)
+	return c.all.bucket.free(now)
 }
 
 // IsCalm reports whether the bucket shows no strain at this moment.
 func (c *Controller) IsCalm(now time.Time) bool {
-	return !c.bucket.isStrained(now) && !c.delay.isRising(now)
+	return !c.all.bucket.isStrained(now) && !c.lateness.isRising(now)
 }
 
 // ForgetFailures undoes what refusals and timeouts have caused, because they were those of an outage.
 func (c *Controller) ForgetFailures() {
-	c.lastRefused = nil
-	c.bucket.forget()
-	for _, p := range c.prefixes {
-		p.forget()
-	}
+	c.all.forget()
+	c.writes.forget()
 }

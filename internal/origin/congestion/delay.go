@@ -10,104 +10,129 @@ const (
 	slack = 10 * time.Millisecond
 	// A response is late or slow if it takes so many times as long as usual.
 	lateFactor, slowFactor = 1.25, 2
-	// So many late responses in a row are a sign of strain, and so many slow ones may be an overload.
+	// So many late responses in a row are a sign of strain, and so many slow ones one of an overload.
 	lateInARow, slowInARow = 8, 5
-	// trialRounds is how many round trips a cut gets to help, because other nodes may cut a little later.
-	trialRounds = 2
-	// risingFor is how long such a sign lasts without further responses.
+	// risingFor is how long a sign of strain lasts without further responses.
 	risingFor = time.Second
 	// firstBatch is the number of times in the first median. Later ones may already include the node's own queue.
 	firstBatch = 3
-	// headroom keeps the store busy after a cut.
-	headroom = 1.25
-	// smallestForDelay is the size below which the delay shrinks no window.
-	smallestForDelay = 8
+	// gentleSize is the number of requests at once whose delay shrinks no window. A store may be slow whatever the
+	// load, and the clients of a smaller window would then wait for nothing.
+	gentleSize = 50
+	// An overload leaves a window of gentleSize, or of what the store finishes in longestQueue if that is less.
+	longestQueue = 2 * time.Second
 )
 
-// usualTime is the lowest median of a class's times to a response.
-type usualTime struct {
-	lowest time.Duration // 0 until the first median
+// medians computes the median of each batch of times.
+type medians struct {
 	batch  [15]time.Duration
 	count  int
+	hasOne bool
 }
 
-func (u *usualTime) add(took time.Duration) {
-	u.batch[u.count] = took
-	u.count++
-	if isFirst := u.lowest == 0 && u.count == firstBatch; !isFirst && u.count < len(u.batch) {
-		return
-	}
-	slices.Sort(u.batch[:u.count])
-	if median := u.batch[u.count/2]; u.lowest == 0 || median < u.lowest {
-		u.lowest = median
-	}
-	u.count = 0
-}
-
-// times returns the usual time multiplied by a factor, with slack; 0 while it is unknown.
-func (u *usualTime) times(factor float64) time.Duration {
-	if u.lowest == 0 {
+// add counts a time, and returns the median of its batch if that is complete, or else 0.
+func (m *medians) add(took time.Duration) time.Duration {
+	m.batch[m.count] = took
+	m.count++
+	if isFirst := !m.hasOne && m.count == firstBatch; !isFirst && m.count < len(m.batch) {
 		return 0
 	}
-	return time.Duration(factor*float64(u.lowest)) + slack
+	times := m.batch[:m.count]
+	slices.Sort(times)
+	m.count, m.hasOne = 0, true
+	return times[len(times)/2]
 }
 
-// delay detects a standing queue at the store, as CoDel does: for a whole round trip, no response is fast. Single
-// requests that hang, and a pause that delays all at once, show none.
-type delay struct {
-	usual [Get + 1]usualTime
-
-	late, slow       int // responses in a row
-	lateAt, slowFrom time.Time
-
-	cutAfter  uint64 // the serial of the last request before the last cut
-	isOnTrial bool   // no response has been fast since that cut
+// usualTime is the lowest median of the times to a response. It rises only by requests that were sent at a light load,
+// because sending less would not have shortened their time.
+type usualTime struct {
+	lowest     time.Duration // 0 until the first median
+	all, light medians
 }
 
-// observe counts a success while so many other reads wait for a response. If the store is overloaded, it returns the
-// size at which the queue there dissolves.
-func (d *delay) observe(class Class, e event, others int) (size float64, isOverloaded bool) {
-	usual := &d.usual[class]
-	if usual.add(e.took); usual.lowest == 0 {
+func (u *usualTime) add(took time.Duration, isLight bool) {
+	if median := u.all.add(took); median > 0 && (u.lowest == 0 || median < u.lowest) {
+		u.lowest = median
+	}
+	if isLight {
+		u.lowest = max(u.lowest, u.light.add(took))
+	}
+}
+
+// isExceeded reports whether a time is longer than the usual one multiplied by a factor.
+func (u *usualTime) isExceeded(took time.Duration, factor float64) bool {
+	return u.lowest > 0 && took > time.Duration(factor*float64(u.lowest))+slack
+}
+
+// streak is a series of responses that have all taken too long, and none far less than the one before.
+type streak struct {
+	count       int
+	first, last time.Time
+	took        time.Duration // of the last
+}
+
+func (s *streak) add(isTooLong bool, e event) {
+	if hasOvertaken := 4*e.took < s.took; !isTooLong || hasOvertaken {
+		*s = streak{}
+		return
+	}
+	if s.count++; s.count == 1 {
+		s.first = e.now
+	}
+	s.last, s.took = e.now, e.took
+}
+
+// showsQueue reports whether the streak has so many responses, and has lasted half the time of one. A queue at the
+// store delays every request, as CoDel assumes. Slow objects among fast ones, single requests that hang, and a pause
+// that delays all at once give shorter streaks.
+func (s *streak) showsQueue(responses int) bool {
+	return s.count >= responses && s.last.Sub(s.first) >= max(s.took/2, shortestRound)
+}
+
+// lateness detects the short queue at the store for which optional work pauses.
+type lateness struct {
+	// Optional requests have usual times of their own, because they may be for other objects than those of clients.
+	ofClients, ofOptional [Get + 1]usualTime
+	late                  streak
+}
+
+// observe counts a success of a request that was sent beside so many other optional ones.
+func (l *lateness) observe(r Request, others int, e event) {
+	usual := &l.ofClients[r.Class]
+	if r.IsOptional {
+		usual = &l.ofOptional[r.Class]
+	}
+	usual.add(e.took, others == 0)
+	l.late.add(usual.isExceeded(e.took, lateFactor), e)
+}
+
+func (l *lateness) isRising(now time.Time) bool {
+	return l.late.showsQueue(lateInARow) && now.Sub(l.late.last) < risingFor
+}
+
+// overload detects the long queue at the store for which the window shrinks.
+type overload struct {
+	usual    [Get + 1]usualTime
+	slow     streak
+	cutAfter uint64 // the serial of the last request before the last cut
+}
+
+// observe counts a success of a request that was sent beside so many others. If the store is overloaded, it
+// returns the new size of the window.
+func (o *overload) observe(class Class, others int, e event) (size float64, isOverloaded bool) {
+	if o.precedesCut(e.serial) {
 		return 0, false
 	}
-	if d.late++; e.took <= usual.times(lateFactor) {
-		d.late = 0
-	}
-	if d.lateAt = e.now; d.precedesCut(e.serial) {
+	usual, isGentle := &o.usual[class], others < gentleSize
+	usual.add(e.took, isGentle)
+	o.slow.add(!isGentle && usual.isExceeded(e.took, slowFactor), e)
+	if !o.slow.showsQueue(slowInARow) {
 		return 0, false
 	}
-	if e.took <= usual.times(slowFactor) {
-		d.slow, d.isOnTrial = 0, false
-		return 0, false
-	}
-	if d.slow++; d.slow == 1 {
-		d.slowFrom = e.now
-	}
-	lasted := e.now.Sub(d.slowFrom)
-	if d.slow < slowInARow || lasted < max(usual.lowest, shortestRound) {
-		return 0, false
-	}
-	if d.isOnTrial || others < smallestForDelay {
-		if lasted >= trialRounds*e.took { // fewer requests do not help
-			*usual = usualTime{lowest: e.took}
-			d.slow, d.isOnTrial = 0, false
-		}
-		return 0, false
-	}
-	// Little's law gives the number of requests that the store works on at once.
-	size = max(smallestForDelay, headroom*float64(d.slow-1)*float64(usual.lowest)/float64(lasted))
-	if size > float64(others) {
-		return 0, false
-	}
-	d.slow, d.cutAfter, d.isOnTrial = 0, e.newest, true
-	return size, true
+	perSecond := float64(o.slow.count) / e.now.Sub(o.slow.first).Seconds()
+	o.slow, o.cutAfter = streak{}, e.newest
+	return min(max(smallestJudged, perSecond*longestQueue.Seconds()), gentleSize), true
 }
 
 // precedesCut reports whether a request was sent before the last cut, and so has waited in the queue that caused it.
-func (d *delay) precedesCut(serial uint64) bool { return serial <= d.cutAfter }
-
-// isRising reports whether the latest responses were late.
-func (d *delay) isRising(now time.Time) bool {
-	return d.late >= lateInARow && now.Sub(d.lateAt) < risingFor
-}
+func (o *overload) precedesCut(serial uint64) bool { return serial <= o.cutAfter }

@@ -12,20 +12,24 @@
 //
 //   - Refusals and timeouts exceed about one in twenty (window.go). The window then falls just below the number of
 //     requests that the store has accepted. It rests there, and then grows in small steps that double.
-//   - All HEADs and GETs of a round trip take twice as long as usual (delay.go). The window then falls to what the
-//     store finishes in a usual round trip. If that does not help, the delay has another cause, and becomes the usual
-//     one.
+//   - All HEADs and GETs take twice as long as usual (delay.go). The window then falls to 50 or less, and grows again
+//     as far as that helps.
+//
+// Both signals can have a cause other than the load, and must then cost clients little. Slow objects beside fast ones
+// are no overload, and the delay of a small window becomes the usual one. A mild share of failures that cuts do not end
+// is ignored (noise.go).
 //
 // A window below one spaces its requests. That matches a store that limits the rate.
 //
 // # Prefixes
 //
 // S3 limits each prefix by itself, so each prefix with requests has a window too, which only refusals shrink. A refusal
-// counts for the bucket only if the one before was for another prefix.
+// counts for the bucket only if the one before was for another prefix (lane.go).
 //
 // # Writes, lists and optional work
 //
-// Writes pass freely until refusals have shrunk a window, and each one makes room for a read. A write or a list counts
-// for one second at most, so slow ones block nobody. Work that nobody waits for stops at the first refusal or delay,
-// and gets half of a window that has shrunk.
+// Writes pass freely until refusals have shrunk a window, and each one makes room for a read. While a store refuses
+// only writes, those shrink windows of their own, which reads do not pass. A write or a list counts for one second at
+// most, so slow ones block nobody. Work that nobody waits for stops at the first refusal or delay, and gets half of a
+// window that has shrunk.
 package congestion

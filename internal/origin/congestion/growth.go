@@ -12,6 +12,8 @@ const (
 	shortestRound = 20 * time.Millisecond
 	// judgedGrowth is the factor from which a growth has a measurable effect on the delay.
 	judgedGrowth = 1.25
+	// smallestJudged is the size from which a round has enough responses to show that effect.
+	smallestJudged = 8
 	// mostAddedDelay is about what a doubling may add to a long delay. A node that shares the store's queue with others
 	// lengthens it by only a small share, and they would all go on doubling.
 	mostAddedDelay = 100 * time.Millisecond
@@ -43,16 +45,16 @@ func newGrowth() growth { return growth{step: fullStep, restFor: shortestRest} }
 // observe counts a success, and returns the window's new size.
 func (g *growth) observe(e event, size, ceiling float64) float64 {
 	isIdle := g.before == 0 && (!g.isWanted || size >= ceiling)
-	if isIdle || e.mustNotGrow || e.serial <= g.newest || e.now.Before(g.from) {
+	if isIdle || e.serial <= g.newest || e.now.Before(g.from) {
 		return size
 	}
 	g.times = append(g.times, e.took)
 	if len(g.times) < int(size) || e.now.Sub(g.from) < shortestRound {
 		return size
 	}
-	// The lower quartile ignores requests that hang, and those that had to open a connection.
-	slices.Sort(g.times)
-	delay, isWanted := g.times[len(g.times)/4], g.isWanted
+	// The first half of a round has not met all of its queue yet. A queue delays even the fastest request, unlike
+	// slow objects, requests that hang and new connections.
+	delay, isWanted := slices.Min(g.times[len(g.times)/2:]), g.isWanted
 	if before := g.before; g.onlyQueues(size, delay) {
 		g.rest(e, fullStep)
 		return before
@@ -73,7 +75,7 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 // onlyQueues reports whether the delay has grown by more than half as much as the window. The additional requests then
 // mostly wait at the store, whose answers per second have hardly risen.
 func (g *growth) onlyQueues(size float64, delay time.Duration) bool {
-	if g.before < smallestForDelay || size < judgedGrowth*g.before {
+	if g.before < smallestJudged || size < judgedGrowth*g.before {
 		return false
 	}
 	tolerated := float64(min(g.delayBefore/2, mostAddedDelay+g.delayBefore/16)) * (size/g.before - 1)

@@ -22,6 +22,8 @@ type store struct {
 	most    int           // further requests are refused
 	rate    float64       // requests a second; further ones are refused
 	only    string        // if set, most and rate apply to this prefix alone
+	// onlyWrites says that the store refuses no reads.
+	onlyWrites bool
 	// refusesIn is the time of a refusal, and 0 a tenth of takes.
 	refusesIn      time.Duration
 	refuses, hangs float64 // shares of the requests, at random
@@ -77,6 +79,14 @@ func newWorld(s store, nodes int, loads ...load) *world {
 		}
 	}
 	return w
+}
+
+// add begins a further load.
+func (w *world) add(l load) {
+	w.tallies = append(w.tallies, tally{})
+	for range l.clients {
+		w.request(len(w.tallies)-1, l)
+	}
 }
 
 // run lets time pass, and returns what each load has got in each second.
@@ -171,6 +181,9 @@ func (w *world) send(n *node, c *call) {
 func (w *world) isRefused(c *call) bool {
 	s := &w.store
 	if s.only != "" && c.Prefix != s.only {
+		return false
+	}
+	if s.onlyWrites && c.Class != Write {
 		return false
 	}
 	if s.rate > 0 { // a token bucket for a tenth of a second

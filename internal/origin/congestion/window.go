@@ -9,7 +9,8 @@ const (
 	// Each failure adds one to a window's strain, and each success takes away toleratedShare. So the strain rises while
 	// more than one request in twenty fails. It also falls by one each second.
 	toleratedShare = 1.0 / 20
-	// A window shrinks from a strain of shrinkingStrain, which rare failures hardly ever reach.
+	// A window shrinks from a strain of shrinkingStrain, which rare failures hardly ever reach. A large one also
+	// tolerates its share of a round trip's requests, because refusals arrive before the successes.
 	shrinkingStrain, strainAfterCut = 3.5, 2
 
 	// belowLevel is the share of a level that has failed to which the window falls.
@@ -33,8 +34,6 @@ type event struct {
 	took             time.Duration
 	isSpare, isWrite bool
 	now              time.Time
-	// mustNotGrow says that the last cut has not dissolved the store's queue yet.
-	mustNotGrow bool
 }
 
 // window bounds the requests of a bucket or a prefix that wait for a response.
@@ -56,6 +55,7 @@ type window struct {
 	strainAt time.Time
 	cut      cut
 	growth   growth
+	noise    noise
 	wantedAt time.Time
 
 	// The bodies of spare requests fill a store without counting here. So two refusals of them in a row stop them all.
@@ -186,7 +186,11 @@ func (w *window) addStrain(delta float64, now time.Time) {
 
 // succeeded counts a success, which may end a round of growth.
 func (w *window) succeeded(e event) {
+	if w.endsOutage(e) {
+		w.growth = newGrowth()
+	}
 	w.addStrain(-toleratedShare, e.now)
+	w.noise.succeeded()
 	w.cut.hasSuccess, w.succeededAt = true, e.now
 	w.takesSome = w.takesSome || e.serial > w.firstCut
 	if e.isSpare {
@@ -208,6 +212,11 @@ func (w *window) succeeded(e event) {
 	w.size = size
 }
 
+// endsOutage reports whether a success is the first after a time in which the store refused everything.
+func (w *window) endsOutage(e event) bool {
+	return w.hasLevel(e.now) && !w.cut.hasSuccess && !w.works(e.now.Add(-e.took))
+}
+
 // smallest returns the size at which the gap between requests is the longest.
 func (w *window) smallest() float64 {
 	if w.roundTrip == 0 {
@@ -221,6 +230,9 @@ func (w *window) smallest() float64 {
 func (w *window) failed(e event) {
 	sent := float64(max(1, w.accepted))
 	w.accepted--
+	if w.noise.explains(sent, e.now) {
+		return
+	}
 	w.addStrain(1, e.now)
 	if e.isSpare {
 		if w.refusedSpares++; w.refusedSpares >= 2 {
@@ -232,7 +244,7 @@ func (w *window) failed(e event) {
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
 		w.cut.level = max(1, w.cut.level-1)
-	case w.strain < shrinkingStrain && !hasOutgrown:
+	case w.strain < max(shrinkingStrain, toleratedShare*sent) && !hasOutgrown:
 		return
 	default:
 		if !w.hasLevel(e.now) {
@@ -243,6 +255,11 @@ func (w *window) failed(e event) {
 			isSlight: w.isSmall(e.now) && w.cut.hasSuccess,
 		}
 		w.rest(e)
+		if restored := w.noise.judge(w.cut.size(), e.now); restored > 0 {
+			w.size, w.strain, w.cut.newest = max(restored, w.cut.before), 0, 0
+			w.growth.restart(e)
+			return
+		}
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
 	if !w.takesSome { // clients would only wait longer for their errors, or for stale objects
@@ -251,14 +268,14 @@ func (w *window) failed(e event) {
 }
 
 // rest pauses the growth after a cut. If the window has not grown, another node's growth has caused the failures. Both
-// nodes then cut, which leaves the store partly idle, so this one rests only half as long.
+// nodes then cut, which leaves a small store partly idle, so a small window rests only half as long.
 func (w *window) rest(e event) {
-	wasProbe := w.growth.hasGrown
+	wasProbe, isSmall := w.growth.hasGrown, w.size < smallBelow
 	w.growth.rest(e, cautiousStep)
 	switch {
-	case !wasProbe && w.size >= 1:
+	case !wasProbe && isSmall && w.size >= 1:
 		w.growth.from = e.now.Add(w.growth.restFor / 2)
-	case e.isWrite && w.size >= smallBelow:
+	case wasProbe && !isSmall && e.isWrite:
 		w.growth.from = e.now.Add(restOfWrites)
 	}
 }
@@ -269,7 +286,7 @@ func (w *window) works(now time.Time) bool { return now.Sub(w.succeededAt) < rec
 // largestUseful returns a bound for the window of a prefix, which is unlimited before its first cut.
 func (w *window) largestUseful(sent float64) float64 {
 	const assumed = 64
-	if w.size < math.MaxInt32 {
+	if w.size < unlimited {
 		return w.size
 	}
 	return max(sent, assumed)

@@ -1,0 +1,93 @@
+package congestion
+
+import (
+	"maps"
+	"math"
+	"time"
+)
+
+const (
+	// unlimited is the size of a window that only refusals shrink.
+	unlimited = math.MaxInt32
+	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
+	maxIdlePrefixes = 1000
+)
+
+// lane has the windows of a bucket and of its prefixes. A request passes both.
+type lane struct {
+	bucket      *window
+	prefixes    map[string]*window
+	lastRefused *string // a prefix
+}
+
+func newLane(initial, ceiling, outageSize float64) *lane {
+	return &lane{bucket: newWindow(initial, ceiling, outageSize), prefixes: map[string]*window{}}
+}
+
+// allows implements Controller.Allows.
+func (l *lane) allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
+	if p := l.prefixes[r.Prefix]; p != nil {
+		if ok, retryIn = p.allows(r, now); !ok {
+			return false, retryIn
+		}
+	}
+	return l.bucket.allows(r, now)
+}
+
+// add counts a request. The window of its prefix exists until leave.
+func (l *lane) add(r Request, now time.Time) {
+	p := l.prefixes[r.Prefix]
+	if p == nil {
+		p = newWindow(unlimited, unlimited, l.bucket.outageSize)
+		l.prefixes[r.Prefix] = p
+	}
+	p.tickets++
+	p.add(r, now)
+	l.bucket.add(r, now)
+}
+
+func (l *lane) remove(r Request) {
+	l.prefixes[r.Prefix].remove(r)
+	l.bucket.remove(r)
+}
+
+func (l *lane) succeeded(prefix string, e event) {
+	l.prefixes[prefix].succeeded(e)
+	l.bucket.succeeded(e)
+}
+
+// refused counts a refusal. It counts for the bucket only if the one before was for another prefix.
+func (l *lane) refused(prefix string, e event) {
+	l.prefixes[prefix].failed(e)
+	if l.lastRefused != nil && *l.lastRefused != prefix {
+		l.bucket.failed(e)
+	}
+	l.lastRefused = &prefix
+}
+
+// leave deletes the window of a prefix after its last request, unless it has learnt something. If too many such windows
+// remain, it keeps only those that have shrunk, or else none.
+func (l *lane) leave(prefix string, now time.Time) {
+	p := l.prefixes[prefix]
+	if p.tickets--; p.tickets > 0 {
+		return
+	}
+	if !p.hasShrunk(now) && !p.isStrained(now) && !now.Before(p.sparesFrom) {
+		delete(l.prefixes, prefix)
+		return
+	}
+	if len(l.prefixes) > maxIdlePrefixes+l.bucket.awaiting {
+		maps.DeleteFunc(l.prefixes, func(_ string, p *window) bool { return p.tickets == 0 && !p.hasShrunk(now) })
+	}
+	if len(l.prefixes) > maxIdlePrefixes+l.bucket.awaiting {
+		maps.DeleteFunc(l.prefixes, func(_ string, p *window) bool { return p.tickets == 0 })
+	}
+}
+
+func (l *lane) forget() {
+	l.lastRefused = nil
+	l.bucket.forget()
+	for _, p := range l.prefixes {
+		p.forget()
+	}
+}
