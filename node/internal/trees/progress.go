@@ -15,6 +15,9 @@ const (
 	slowAfter = 2
 	// leastLead is the least distance in bytes at which one node is far ahead of another.
 	leastLead = 1 << 20
+	// leastSiblingLead is that distance for two children of one parent. It is two frames, because a parent with little
+	// memory lets no child get much further ahead.
+	leastSiblingLead = 512 << 10
 	// maxSent limits the closed bodies that a tree remembers. A client may read an extent in eight ranges.
 	maxSent = 32
 )
@@ -34,6 +37,11 @@ func (p progress) next(reached int64, at time.Time) progress {
 	return p
 }
 
+// farAhead returns the byte from which another node is far ahead of p, and at least so many bytes.
+func (p progress) farAhead(least int64) int64 {
+	return p.to + max(int64(p.rate*timing.FarBehind.Seconds()), least)
+}
+
 // isComparable reports whether p is of another node that has passed a member's next byte during that member's life.
 func (p progress) isComparable(m *member) bool {
 	return p.node != m.node && p.has(m.last.to) && p.at.After(m.placed)
@@ -42,8 +50,7 @@ func (p progress) isComparable(m *member) bool {
 // outruns reports whether p is both far ahead of a member and far faster. Speed alone proves nothing, because a late
 // node is fast until it reaches the bytes that S3 has yet to send.
 func (p progress) outruns(m *member) bool {
-	lead := max(int64(m.last.rate*timing.FarBehind.Seconds()), leastLead)
-	return p.isComparable(m) && p.to >= min(m.last.to+lead, m.to) && p.rate > slowFactor*m.last.rate
+	return p.isComparable(m) && p.to >= min(m.last.farAhead(leastLead), m.to) && p.rate > slowFactor*m.last.rate
 }
 
 // report is what a member says about its relay.
@@ -88,6 +95,9 @@ func (t *tree) shouldLeave(r *report) bool {
 // record updates a member with its report, and closes it if it is slow.
 func (t *tree) record(m *member, r *report) {
 	m.last = m.last.next(r.reached, r.at)
+	if m.parent != nil && r.reached > m.from {
+		m.parent.delivered = max(m.parent.delivered, r.reached)
+	}
 	// If the owner has closed the node's body, the last bytes were only in the socket.
 	t.sent = slices.DeleteFunc(t.sent, func(p progress) bool { return p.node == m.node && p.has(r.reached) })
 	if !r.isStarved {
@@ -116,9 +126,11 @@ func (t *tree) hasSlowSibling(m *member) bool {
 	return m.isSlow && t.find(isSibling) != nil
 }
 
-// isSlowByItself reports whether a member is slow although its parent has had the bytes in time.
+// isSlowByItself reports whether a member is slow although its parent has sent far more to another child. The children
+// of a parent that is silent or sends slowly stay close together.
 func (m *member) isSlowByItself() bool {
-	return m.outrun >= slowAfter && (m.parent == nil || m.parent.starved == 0)
+	isBehindSibling := m.parent == nil || m.parent.delivered >= m.last.farAhead(leastSiblingLead)
+	return m.outrun >= slowAfter && isBehindSibling
 }
 
 // needsTrial reports whether a child should leave a parent that will take long, and that the owner can compare with

@@ -75,25 +75,47 @@ func TestWhoLeavesItsParent(t *testing.T) {
 	}
 }
 
-func TestASlowMemberThatAsksAgainHoldsBackNobody(t *testing.T) {
-	for isParentStarved, wantClosed := range map[bool]bool{false: true, true: false} {
+// All children below are slow. One that is closed costs the owner a copy, and one that is not may hold back others.
+func TestOnlyAChildThatIsSlowByItselfIsClosedWhenItAsksAgain(t *testing.T) {
+	const frame = 256 << 10
+	for name, c := range map[string]struct {
+		// The children's positions in their two reports. A sibling without any sends no reports.
+		child, sibling []int64
+		siblingFrom    int64
+		wantClosed     bool
+	}{
+		"a fast sibling":                  {child: []int64{mib, 2 * mib}, sibling: []int64{20 * mib, 40 * mib}, wantClosed: true},
+		"a sibling that is held back":     {child: []int64{mib, 2 * mib}, sibling: []int64{4 * mib, 5 * mib}, wantClosed: true},
+		"a parent with little memory":     {child: []int64{frame, 2 * frame}, sibling: []int64{mib, mib + frame}, wantClosed: true},
+		"the sibling is the slow one":     {child: []int64{4 * mib, 5 * mib}, sibling: []int64{mib, 2 * mib}},
+		"a parent that has vanished":      {child: []int64{mib, mib}, sibling: []int64{mib + frame, mib + frame}},
+		"a parent that sends slowly":      {child: []int64{mib, 2 * mib}, sibling: []int64{2 * mib, 3 * mib}},
+		"no report of a sibling":          {child: []int64{mib, mib}},
+		"a sibling that has got no bytes": {child: []int64{mib, mib}, sibling: []int64{8 * mib, 8 * mib}, siblingFrom: 8 * mib},
+	} {
 		in, now := new(tree), time.Unix(1e9, 0)
-		place := func(node, left string) *member {
-			m, _ := in.place(&applicant{span: whole, node: node, at: now, TreeRequest: object.TreeRequest{Keeps: true, Left: left}})
+		place := func(node, left string, from int64) *member {
+			request := object.TreeRequest{Keeps: true, Left: left}
+			m, _ := in.place(&applicant{span: span{from, whole.to}, node: node, at: now, TreeRequest: request})
 			return m
 		}
-		for _, node := range []string{"parent", "other", "child"} {
-			place(node, "")
-		}
-		for second := range int64(slowAfter) {
+		place("parent", "", 0)
+		other := place("other", "", 0)
+		other.isLoaded = true // so that both children get the same parent
+		place("child", "", 0)
+		place("sibling", "", c.siblingFrom)
+		for second, reached := range c.child {
 			now = now.Add(time.Second)
-			in.shouldLeave(&report{node: "other", reached: (second + 1) * 20 * mib, at: now})
-			in.shouldLeave(&report{node: "parent", reached: (second + 1) * mib, at: now, isStarved: isParentStarved})
-			in.shouldLeave(&report{node: "child", reached: (second + 1) * mib, at: now, isStarved: true})
+			in.shouldLeave(&report{node: "other", reached: int64(second+1) * 30 * mib, at: now})
+			if c.sibling != nil {
+				in.shouldLeave(&report{node: "sibling", reached: c.sibling[second], at: now, isStarved: true})
+			}
+			in.shouldLeave(&report{node: "child", reached: reached, at: now, isStarved: true})
 		}
-		if m := place("child", "parent"); m.isClosed != wantClosed || (m.parent == nil) != wantClosed {
-			t.Errorf("below a parent that is starved (%t), the child is closed (%t) and has the parent %v; want closed: %t",
-				isParentStarved, m.isClosed, m.parent, wantClosed)
+		place("sibling", "parent", 50*mib) // its lead counts even if it leaves first
+		if m := place("child", "parent", c.child[1]); m.isClosed != c.wantClosed || (m.parent == nil) != c.wantClosed {
+			t.Errorf("%s: the child is closed (%t) and reads from %s; want closed and at the owner: %t",
+				name, m.isClosed, parentOf(m), c.wantClosed)
 		}
 	}
 }

@@ -37,8 +37,9 @@ type member struct {
 	// isSlow: the node receives or sends so slowly that the members below it should leave.
 	isSlow bool
 
-	placed time.Time
-	last   progress // of its last report
+	placed    time.Time
+	last      progress // of its last report
+	delivered int64    // the furthest byte that a child has reported to have received from it
 	// starved counts its last reports in a row in which it has waited for its parent, and outrun those in which
 	// another node was also far faster.
 	starved, outrun int
