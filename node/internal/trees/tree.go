@@ -151,8 +151,7 @@ func (t *tree) leave(own *member, a *applicant) {
 	if a.LeftLacked && own.parent != nil && own.parent.isHolder { // a purge or an eviction has probably hit all
 		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
 	}
-	isOnlySlow := own.isSlow && own.parent.isOpen()
-	if own.isOpen() || isOnlySlow { // otherwise another report has explained it
+	if own.parent.isOpen() { // otherwise another report has explained it
 		switch {
 		case a.LeftLacked:
 			own.root().isClosed = true

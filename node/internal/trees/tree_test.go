@@ -107,8 +107,12 @@ func TestReportsCloseParents(t *testing.T) {
 	// Neither a failed parent nor the members below it get children.
 	wantParents(t, grown(), object.TreeRequest{Left: "a"}, "a1", "b1")
 	wantParents(t, grown(), object.TreeRequest{Left: "a1"}, "a11", "a2")
-	// The nodes below one root have dropped the same bytes.
+	// A report counts even if a child of its sender has reported first.
 	in := grown()
+	wantParents(t, in, object.TreeRequest{Left: "a1"}, "a11", "a2")
+	wantParents(t, in, object.TreeRequest{Left: "a"}, "a1", "b1")
+	// The nodes below one root have dropped the same bytes.
+	in = grown()
 	wantParents(t, in, object.TreeRequest{Left: "a1", LeftLacked: true}, "a11", "b1")
 	wantParents(t, in, object.TreeRequest{Left: "b1", LeftLacked: true}, "a11", "owner")
 	wantParents(t, in, object.TreeRequest{}, "late", "a11")
