@@ -28,7 +28,7 @@
 //
 // # Writes, lists and optional work
 //
-// Writes pass freely until refusals have shrunk a window, and each one makes room for a read. While a store refuses
+// Writes pass freely until refusals have shrunk a window. While a store refuses
 // only writes, those shrink windows of their own, which reads do not pass. A write or a list counts for one second at
 // most, so slow ones block nobody. Work that nobody waits for stops at the first refusal or delay, and gets half of a
 // window that has shrunk.

@@ -30,6 +30,8 @@ type growth struct {
 	step     float64
 	hasGrown bool // since the last rest
 	restFor  time.Duration
+	// hasMetQueue says that a step has only lengthened the store's queue.
+	hasMetQueue bool
 
 	from   time.Time // the beginning of the round, which may be after a rest
 	newest uint64    // the serial of the last request before the round
@@ -57,6 +59,7 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	delay, isWanted := slices.Min(g.times[len(g.times)/2:]), g.isWanted
 	if before := g.before; g.onlyQueues(size, delay) {
 		g.rest(e, fullStep)
+		g.hasMetQueue = true
 		return before
 	}
 	g.beginRound(e)

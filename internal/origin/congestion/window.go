@@ -118,10 +118,10 @@ func (w *window) used(now time.Time) int {
 	return w.reads()
 }
 
-// free returns how many more requests fit. While writes pass freely, each one makes room for a read. A store that
-// queues would otherwise give the writes a larger share of its time than they have straight.
+// free returns how many more requests fit. At a store that queues, each write that has passed freely makes room for a
+// read. The writes would otherwise get a larger share of its time than they have straight.
 func (w *window) free(now time.Time) int {
-	if w.hasLevel(now) {
+	if w.hasLevel(now) || !w.growth.hasMetQueue {
 		return w.places() - w.used(now)
 	}
 	return min(w.places()+w.writes, int(w.ceiling)) - w.used(now)
