@@ -33,6 +33,7 @@ func TestTheWindowFindsAStoresCapacity(t *testing.T) {
 		"200 a second, far":     {store{takes: 50 * ms, spread: 0.1, rate: 200}, reads, 200, 200, 0.8, 0.12, 0},
 		"a queue for 10":        {store{takes: 100 * ms, spread: 0.1, workers: 10}, reads, 400, 100, 0.95, 0, 200},
 		"a queue for 100":       {store{takes: 100 * ms, spread: 0.1, workers: 100}, reads, 500, 1000, 0.8, 0, 400},
+		"a queue for 140":       {store{takes: 500 * ms, spread: 0.1, workers: 140}, reads, 500, 280, 0.9, 0, 400},
 		"a queue for 4, slowly": {store{takes: 500 * ms, workers: 4}, reads, 400, 8, 0.95, 0, 120},
 	} {
 		for nodes, prefix := range map[int]string{1: "", 3: "one/"} {

@@ -5,8 +5,8 @@
 //
 // # The window
 //
-// The window grows in rounds while requests wait (growth.go). It doubles at first, and gives a step back if the delay
-// has grown with it, because the store's answers per second have then not risen.
+// The window grows in rounds while requests wait (growth.go). It doubles at first, and gives back as much of a step as
+// the delay has grown with it, because the store's answers per second have then not risen.
 //
 // Two signals shrink it:
 //

@@ -40,6 +40,7 @@ type growth struct {
 	// before and delayBefore describe the last round that was judged; 0 unless the window is growing.
 	before      float64
 	delayBefore time.Duration
+	shortest    time.Duration // the delay of the fastest round
 }
 
 func newGrowth() growth { return growth{step: fullStep, restFor: shortestRest} }
@@ -57,10 +58,15 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	// The first half of a round has not met all of its queue yet. A queue delays even the fastest request, unlike
 	// slow objects, requests that hang and new connections.
 	delay, isWanted := slices.Min(g.times[len(g.times)/2:]), g.isWanted
-	if before := g.before; g.onlyQueues(size, delay) {
+	if g.shortest == 0 || delay < g.shortest {
+		g.shortest = delay
+	}
+	if g.onlyQueues(size, delay) {
+		// By Little's law, the store works on this many at once. That may be more than before the step.
+		size = max(g.before, size*float64(g.shortest)/float64(delay))
 		g.rest(e, fullStep)
 		g.hasMetQueue = true
-		return before
+		return size
 	}
 	g.beginRound(e)
 	if !isWanted || size >= ceiling {
