@@ -29,9 +29,11 @@ func (w *world) knownRate(team int) (share float64, isKnown bool) {
 	return 0, false
 }
 
-// mayBeKeptOut reports whether a busy prefix may keep a team out of the store, as it does straight. The team's failures
-// are then compared with its straight ones alone.
-func (w *world) mayBeKeptOut(team int) bool { return w.hasTinyStore() && w.isSecondTeam(team) }
+// mayBeKeptOut reports whether a busy prefix or other nodes may keep a team's requests out of the store, as other
+// clients do straight. The team's failures are then compared with its straight ones alone.
+func (w *world) mayBeKeptOut(team int) bool {
+	return w.hasTinyStore() && (w.isSecondTeam(team) || w.nodes > 1)
+}
 
 // knownErrors returns how many errors a polite team may get, because another node's optional work has filled the store.
 func (w *world) knownErrors() int {
