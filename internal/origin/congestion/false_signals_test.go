@@ -109,3 +109,14 @@ func TestTheWindowIsBackWhenAnOutageEnds(t *testing.T) {
 		wantShare(t, fmt.Sprintf("%+v", l), w.run(5 * time.Second)[0], 0.9, 40/0.51)
 	}
 }
+
+// Each probe beyond a limit costs about four refusals, which are no sign that cuts do not help.
+func TestALimitIsNotTakenForNoise(t *testing.T) {
+	for _, most := range []int{20, 30, 40} {
+		w := newWorld(store{takes: 500 * ms, spread: 0.1, most: most}, 1, load{clients: 200, request: reads})
+		w.run(2 * time.Second)
+		if got := w.run(20 * time.Second)[0]; got.failed > 1.25 {
+			t.Errorf("%d at once: got %+v a second, want at most five failures in 4 s", most, got)
+		}
+	}
+}

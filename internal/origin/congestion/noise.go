@@ -29,19 +29,24 @@ type noise struct {
 // series describes the time since a cut.
 type series struct {
 	began               time.Time
-	size                float64 // of the window after that cut
+	size                float64 // the largest window whose requests have succeeded
 	failures, successes float64
 }
+
+// worksAt records the size of a window that has sent a successful request.
+func (n *noise) worksAt(size float64) { n.series.size = max(n.series.size, size) }
 
 func (n *noise) succeeded() {
 	n.series.successes++
 	n.excess = max(0, n.excess-mildShare)
 }
 
-// explains counts a failure among so many requests at once, and reports whether it is noise.
+// failedAtRest counts a failure that the last cut should have prevented, because the window has not grown since.
+func (n *noise) failedAtRest() { n.series.failures++ }
+
+// explains reports whether a failure among so many requests at once is noise.
 func (n *noise) explains(sent float64, now time.Time) bool {
 	if !now.Before(n.until) {
-		n.series.failures++
 		return false
 	}
 	n.excess++
@@ -53,13 +58,13 @@ func (n *noise) explains(sent float64, now time.Time) bool {
 	return true
 }
 
-// judge counts a cut to a size. If it finds noise, it returns the size after an earlier cut, and otherwise 0.
-func (n *noise) judge(size float64, now time.Time) (restored float64) {
+// judge counts a cut. If it finds noise, it returns the window's size before the latest cuts, and otherwise 0.
+func (n *noise) judge(now time.Time) (restored float64) {
 	s := n.series
 	if now.Sub(s.began) < judgedAfter {
 		return 0
 	}
-	n.series = series{began: now, size: size}
+	n.series = series{began: now}
 	isMild := rareShare*s.successes <= s.failures && s.failures <= mildShare*s.successes
 	if s.began.IsZero() || !isMild || now.Before(n.doubtUntil) {
 		return 0

@@ -191,6 +191,9 @@ func (w *window) succeeded(e event) {
 	}
 	w.addStrain(-toleratedShare, e.now)
 	w.noise.succeeded()
+	if e.serial > w.cut.newest {
+		w.noise.worksAt(w.size)
+	}
 	w.cut.hasSuccess, w.succeededAt = true, e.now
 	w.takesSome = w.takesSome || e.serial > w.firstCut
 	if e.isSpare {
@@ -233,6 +236,9 @@ func (w *window) failed(e event) {
 	if w.noise.explains(sent, e.now) {
 		return
 	}
+	if !w.growth.hasGrown && e.serial > w.cut.newest {
+		w.noise.failedAtRest()
+	}
 	w.addStrain(1, e.now)
 	if e.isSpare {
 		if w.refusedSpares++; w.refusedSpares >= 2 {
@@ -255,8 +261,8 @@ func (w *window) failed(e event) {
 			isSlight: w.isSmall(e.now) && w.cut.hasSuccess,
 		}
 		w.rest(e)
-		if restored := w.noise.judge(w.cut.size(), e.now); restored > 0 {
-			w.size, w.strain, w.cut.newest = max(restored, w.cut.before), 0, 0
+		if restored := w.noise.judge(e.now); restored > 0 {
+			w.size, w.strain, w.cut.newest = restored, 0, 0
 			w.growth.restart(e)
 			return
 		}
