@@ -161,7 +161,7 @@ func targetOf(sample *http.Request, region string) *target {
 		request: &http.Request{
 			Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: sample.Host,
 			URL: &url.URL{
-				Scheme: sample.URL.Scheme, Host: sample.URL.Host, RawQuery: sample.URL.RawQuery,
+				Scheme: sample.URL.Scheme, Host: sample.URL.Host,
 				Path:    strings.TrimSuffix(sample.URL.Path, sampleKey),
 				RawPath: strings.TrimSuffix(sample.URL.EscapedPath(), sampleKey),
 			},
@@ -234,9 +234,6 @@ func (d *direct) url(r *request, at *target) *url.URL {
 	}
 	if r.Key.Version != "" {
 		query = append(query, "versionId="+url.QueryEscape(r.Key.Version))
-	}
-	if r.method == http.MethodGet {
-		query = append(query, u.RawQuery) // the operation's name
 	}
 	u.RawQuery = strings.Join(query, "&")
 	return &u

@@ -148,14 +148,11 @@ func TestNamesAreSentExactly(t *testing.T) {
 					targets, hosts, signed := rec.take()
 					path, query := style.base+escaped, ""
 					if version != "" {
-						query = "&versionId=" + url.QueryEscape(version)
+						query = "?versionId=" + url.QueryEscape(version)
 					}
-					want := []string{"HEAD " + path + strings.Replace(query, "&", "?", 1), "GET " + path + "?x-id=GetObject" + query}
+					want := []string{"HEAD " + path + query, "GET " + path + query}
 					slices.Sort(targets)
 					slices.Sort(want)
-					for i := range targets {
-						targets[i] = sortQuery(targets[i])
-					}
 					if !slices.Equal(targets, want) {
 						t.Errorf("%q was requested as %q, want %q", name, targets, want)
 					}
@@ -171,17 +168,31 @@ func TestNamesAreSentExactly(t *testing.T) {
 	}
 }
 
-// sortQuery puts versionId last, since the order has no meaning.
-func sortQuery(target string) string {
-	path, query, _ := strings.Cut(target, "?")
-	parts := strings.Split(query, "&")
-	slices.SortFunc(parts, func(a, b string) int {
-		return strings.Compare(b, a) // x-id, versionId
-	})
-	if query == "" {
-		return target
+// TestNoRequestNamesItsOperation covers the node's own signer and the SDK's client, since some stores refuse x-id.
+func TestNoRequestNamesItsOperation(t *testing.T) {
+	rec := &recorder{}
+	server := httptest.NewServer(rec)
+	t.Cleanup(server.Close)
+	c := connect(t, server.URL, nil)
+	_, _ = c.sendListBuckets(within(t)) // only the request matters
+	for _, version := range []string{"", "x-id=1"} {
+		fetch := object.Fetch{Key: object.Key{Name: "k", Version: version}}
+		got, err := c.Get(within(t), fetch)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got.Body.Close()
+		res, err := bySDK{c.sdk, "b"}.send(within(t), &request{http.MethodGet, fetch})
+		if err != nil {
+			t.Fatal(err)
+		}
+		res.Body.Close()
 	}
-	return path + "?" + strings.Join(parts, "&")
+	const ofVersion = "GET /b/k?versionId=x-id%3D1"
+	want := []string{"GET /?max-buckets=1", "GET /b/k", "GET /b/k", ofVersion, ofVersion}
+	if targets, _, signed := rec.take(); !slices.Equal(targets, want) || slices.Contains(signed, false) {
+		t.Errorf("got %q with valid signatures %v, want %q, all valid", targets, signed, want)
+	}
 }
 
 func TestAnonymousSignsNothing(t *testing.T) {

@@ -19,9 +19,9 @@ import (
 
 // plainRead is the parts of a read that its signature covers.
 type plainRead struct {
-	method, query, payloadHash string
-	path                       []byte // escaped
-	fields                     []signedField
+	method, payloadHash string
+	path                []byte // escaped
+	fields              []signedField
 }
 
 // plainForm is what all plain reads of a bucket have in common.
@@ -67,9 +67,7 @@ func hostOf(at *target) (host string, isPlain bool) {
 // isPlain reports whether a read is plain, as far as the node's credentials do not matter.
 func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 	_, isPlainHost := hostOf(at)
-	query := at.request.URL.RawQuery
-	isPlainQuery := query == "" || query == "x-id=GetObject"
-	return d.plainForm != nil && isPlainHost && !at.exact && isPlainQuery &&
+	return d.plainForm != nil && isPlainHost && !at.exact &&
 		r.Key.Version == "" && r.part() == 0 && isVisible(r.IfMatch) && isVisible(r.IfNoneMatch) &&
 		!trace.IsTraced(ctx) && d.pool.IsDirect(at.request)
 }
@@ -111,10 +109,7 @@ func (d *direct) appendPlain(ctx context.Context, head []byte, r *request, at *t
 	head = appendAll(head, r.method, " ")
 	start := len(head)
 	head = appendEscaped(append(head, at.request.URL.RawPath...), r.Key.Name)
-	if read.path = head[start:]; r.method == http.MethodGet && at.request.URL.RawQuery != "" {
-		read.query = at.request.URL.RawQuery
-		head = appendAll(head, "?", read.query)
-	}
+	read.path = head[start:]
 	head = append(head, " HTTP/1.1\r\n"...)
 
 	host, _ := hostOf(at)

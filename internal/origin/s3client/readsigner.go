@@ -45,7 +45,7 @@ func (s *readSigner) appendSigned(
 	head = appendFields(head, fields)
 
 	text, names := make([]byte, 0, 1024), make([]byte, 0, 160)
-	text = appendAll(append(appendAll(text, r.method, "\n"), r.path...), "\n", r.query, "\n")
+	text = appendAll(append(appendAll(text, r.method, "\n"), r.path...), "\n\n") // no query
 	for _, f := range fields {
 		text, names = appendAll(text, f.name, ":", f.value, "\n"), appendAll(names, ";", f.name)
 	}

@@ -46,10 +46,7 @@ func (d *direct) redirected(ctx context.Context, res *http.Response, name string
 	}
 	sample := *at.request
 	sample.Host = to.Host
-	sample.URL = &url.URL{
-		Scheme: to.Scheme, Host: to.Host, Path: to.Path, RawPath: to.EscapedPath(),
-		RawQuery: at.request.URL.RawQuery,
-	}
+	sample.URL = &url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path, RawPath: to.EscapedPath()}
 	return &target{&sample, cmp.Or(res.Header.Get(bucketRegion), at.region), true}
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,7 +99,7 @@ func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Clie
 		so.Retryer = aws.NopRetryer{}
 		so.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		so.Logger = sdkLog{o.Log}
-		so.APIOptions = append(so.APIOptions, leaveAnswer, encodingAfterSigning)
+		so.APIOptions = append(so.APIOptions, leaveAnswer, encodingAfterSigning, omitOperationName)
 		if o.RequesterPays {
 			so.APIOptions = append(so.APIOptions, payAsRequester)
 		}
@@ -172,6 +173,20 @@ func encodingAfterSigning(stack *middleware.Stack) error {
 		return err
 	}
 	return stack.Finalize.Insert(setter, "Signing", middleware.After)
+}
+
+// omitOperationName removes the parameter x-id, in which the SDK names the operation, before the request is signed. No
+// store needs it, and some refuse it.
+func omitOperationName(stack *middleware.Stack) error {
+	return stack.Build.Add(middleware.BuildMiddlewareFunc("OmitOperationName", func(
+		ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler,
+	) (middleware.BuildOutput, middleware.Metadata, error) {
+		if r, ok := in.Request.(*smithyhttp.Request); ok {
+			isName := func(pair string) bool { return strings.HasPrefix(pair, "x-id=") }
+			r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), isName), "&")
+		}
+		return next.HandleBuild(ctx, in)
+	}), middleware.After)
 }
 
 // payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. The requests that this
