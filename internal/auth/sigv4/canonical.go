@@ -94,11 +94,30 @@ func (q *signedRequest) appendRequest(b []byte, h authn.Header) ([]byte, error) 
 			return b, fmt.Errorf("the header %q is signed but missing", name)
 		}
 		for _, value := range values {
+			if q.tabsAsSpaces && mayBeMetadata(name) {
+				value = strings.ReplaceAll(value, "\t", " ")
+			}
 			b = append(appendCollapsed(b, value), ',')
 		}
 		b[len(b)-1] = '\n'
 	}
 	return append(appendLines(b, "", q.signedHeaders), q.payload...), nil
+}
+
+// mayBeMetadata is false for S3's own fields, such as the source of a copy, in which a tab and a space name different
+// things. The name is in lower case.
+func mayBeMetadata(name string) bool {
+	return !s3api.IsAmz(name) || strings.HasPrefix(name, "x-amz-meta-")
+}
+
+// signsTab reports whether a signed field has a tab.
+func (q *signedRequest) signsTab(h authn.Header) bool {
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		if slices.ContainsFunc(valuesOf(h, name), func(value string) bool { return strings.Contains(value, "\t") }) {
+			return true
+		}
+	}
+	return false
 }
 
 func appendLines(b []byte, lines ...string) []byte {

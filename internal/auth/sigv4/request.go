@@ -37,6 +37,7 @@ type signedRequest struct {
 	path, rawPath string
 	query         string // canonical
 	presigned     bool
+	tabsAsSpaces  bool   // the canonical request has a space for each tab in metadata
 	textV2        string // what Signature Version 2 has signed; "" for Version 4
 	// sessions says that a session token is allowed.
 	sessions bool

@@ -16,7 +16,7 @@ func (k *signingKey) verifyShared(r *authn.Request, q *signedRequest) (matches b
 	s := sharedSigners.Get().(*signer)
 	defer sharedSigners.Put(s)
 	s.mac.(*sharedMAC).key = k.key
-	return s.verifyAnyOrder(r, q)
+	return s.verifyAnyForm(r, q)
 }
 
 // sharedMAC is HMAC-SHA256 (RFC 2104) whose key may change before each Reset. crypto/hmac allocates for each key.

@@ -55,7 +55,17 @@ func (k *signingKey) verify(r *authn.Request, q *signedRequest) (matches bool, e
 	}
 	s := k.signers.Get().(*signer)
 	defer k.signers.Put(s)
-	return s.verifyAnyOrder(r, q)
+	return s.verifyAnyForm(r, q)
+}
+
+// verifyAnyForm tries both ways to sign a tab in metadata: unchanged like the SDK for Go, and as a space like boto3.
+func (s *signer) verifyAnyForm(r *authn.Request, q *signedRequest) (matches bool, err error) {
+	if matches, err = s.verifyAnyOrder(r, q); matches || err != nil || !q.signsTab(r.Header) {
+		return matches, err
+	}
+	other := *q
+	other.tabsAsSpaces = true
+	return s.verifyAnyOrder(r, &other)
 }
 
 // verifyAnyOrder also tries the order in which MinIO's clients sign a repeated parameter.

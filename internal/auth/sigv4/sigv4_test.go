@@ -381,3 +381,30 @@ func TestRepeatedParametersMayBeSignedAsSent(t *testing.T) {
 		}
 	}
 }
+
+func TestATabInMetadataMayBeSignedAsASpace(t *testing.T) {
+	for _, c := range []struct {
+		field, signed, sent string
+		want                bool
+	}{
+		{"x-amz-meta-a", "a\tb", "a\tb", true},
+		{"x-amz-meta-a", "a b", "a\tb", true},
+		{"x-amz-meta-a", "a b c", "a \t\t b\tc\t", true},
+		{"content-disposition", "inline; a=b", "inline;\ta=b", true},
+		{"x-amz-meta-a", "a\tb", "a b", false},
+		{"x-amz-meta-a", "ab", "a\tb", false},
+		{"x-amz-meta-a", "a b", "a\tc", false},
+		{"x-amz-copy-source", "b/a b", "b/a\tb", false},
+	} {
+		names := []string{"host", "x-amz-content-sha256", "x-amz-date", c.field}
+		slices.Sort(names)
+		signedHeaders := strings.Join(names, ";")
+		r := exampleRequest("/k", "", "", c.field, c.signed)
+		r.Header.(http.Header).Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+"/20130524/eu/s3/aws4_request,"+
+			"SignedHeaders="+signedHeaders+",Signature="+signByHand(r, signedHeaders, "/k", "", emptyHash))
+		r.Header.(http.Header).Set(c.field, c.sent)
+		if _, err := newSigV4(t, exampleTime).Identify(t.Context(), r); (err == nil) != c.want {
+			t.Errorf("%s signed as %q and sent as %q: got %v, want accepted: %t", c.field, c.signed, c.sent, err, c.want)
+		}
+	}
+}

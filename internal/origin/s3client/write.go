@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/aws/smithy-go/encoding/httpbinding"
@@ -103,9 +105,27 @@ func (d *direct) ownRequest(ctx context.Context, w *object.Write, at *target, co
 		q.Body = io.NopCloser(content)
 	}
 	q.Header[payloadHash] = []string{hash}
+	withTabs := replaceTabs(q.Header)
 	err := d.sign(ctx, q, hash, at.region)
+	maps.Copy(q.Header, withTabs)
 	q.URL.RawQuery = w.Query // the signer has put its canonical form here, which S3 computes for itself
 	return q, err
+}
+
+// replaceTabs replaces the tabs in a header by spaces, and returns the former values of the fields that it has changed.
+// Stores such as MinIO verify a tab as a space, which is how boto3 signs it. The SDK's signer would keep the tab.
+func replaceTabs(h http.Header) (former http.Header) {
+	former = http.Header{}
+	for name, values := range h {
+		if !slices.ContainsFunc(values, func(value string) bool { return strings.Contains(value, "\t") }) {
+			continue
+		}
+		former[name], h[name] = values, make([]string, len(values))
+		for i, value := range values {
+			h[name][i] = strings.ReplaceAll(value, "\t", " ")
+		}
+	}
+	return former
 }
 
 func headerOf(w *object.Write) http.Header {

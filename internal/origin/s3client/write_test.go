@@ -69,3 +69,22 @@ func TestRequesterPays(t *testing.T) {
 		}
 	}
 }
+
+func TestATabIsSentUnchangedAndSignedAsASpace(t *testing.T) {
+	s3 := newWriteLog(t, func(_ http.ResponseWriter, q *http.Request) bool {
+		seen := q.Clone(q.Context())
+		if got := seen.Header.Get("X-Amz-Meta-A"); got != "a\tb \tc" {
+			t.Errorf("S3 got the value %q, want it unchanged", got)
+		}
+		seen.Header.Set("X-Amz-Meta-A", "a b c")
+		if !signedBy(seen, "AKID", "SECRET") {
+			t.Error("the signature is not valid for the value with spaces")
+		}
+		return false
+	})
+	w := putOf([]byte("text"))
+	w.Header = append(w.Header, object.Field{Name: "X-Amz-Meta-A", Value: "a\tb \tc"})
+	if _, err := connect(t, s3.URL, nil).Write(within(t), w); err != nil || len(s3.stored()) != 1 {
+		t.Errorf("got %v and %d uploads, want one upload", err, len(s3.stored()))
+	}
+}
