@@ -184,6 +184,7 @@ func (b *Bucket) check(s *section) {
 		return
 	}
 	b.checkEvery(s)
+	b.warnDirectoryName(s)
 	b.warnSpecialSigning(s)
 	b.warnExclusive(s)
 	if b.Auth.S3.Enabled {

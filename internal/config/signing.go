@@ -22,3 +22,12 @@ func (b *Bucket) warnSpecialSigning(s *section) {
 		warn("auth", "with auth.s3, all requests")
 	}
 }
+
+// warnDirectoryName gives a warning if clients would take the bucket's own name for that of a directory bucket. With
+// auth.s3 the name must be that at S3, and warnSpecialSigning gives the warning.
+func (b *Bucket) warnDirectoryName(s *section) {
+	if object.IsDirectoryName(b.Name) && !b.Auth.S3.Enabled {
+		s.doc.warn(s.keyAt("name"), "%s: AWS SDKs take %q for a directory bucket and call CreateSession, which a node "+
+			"does not answer. Choose a name without this ending; s3.bucket has the name at S3", s.key("name"), b.Name)
+	}
+}

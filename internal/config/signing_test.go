@@ -21,10 +21,34 @@ func TestRequestsThatCannotBePassedOnGiveAWarning(t *testing.T) {
 		{directory, writer, ""},
 		{"plain, replicas: [{name: r, bucket: " + directory + "}]", "writes: true, " + writer, ""},
 	} {
-		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, %s}]", directory, c.s3, c.keys)
+		name := "fast"
+		if strings.Contains(c.keys, "s3: {enabled: true}") { // clients sign the name at S3
+			name = directory
+		}
+		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, %s}]", name, c.s3, c.keys)
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || !strings.Contains(got, c.want) || len(warnings) != min(1, len(c.want)) {
 			t.Errorf("%s: %s, %v", text, got, err)
+		}
+	}
+}
+
+func TestANameLikeThatOfADirectoryBucketGivesAWarning(t *testing.T) {
+	for _, c := range []struct {
+		name, atS3 string
+		want       int
+	}{
+		{"fast--use1-az4--x-s3", "fast--use1-az4--x-s3", 1},
+		{"fast--x-s3", "plain", 1},
+		{"point--use1-az4--xa-s3", "plain", 1},
+		{"fast", "fast--use1-az4--x-s3", 0},
+		{"fast-x-s3", "plain", 0},
+		{"fast--x-s3-copy", "plain", 0},
+	} {
+		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}}]", c.name, c.atS3)
+		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		if got := strings.Count(fmt.Sprint(warnings), "buckets[0].name: AWS SDKs take"); err != nil || got != c.want {
+			t.Errorf("%s: got %v, %v, want %d warnings about the name", text, warnings, err, c.want)
 		}
 	}
 }
