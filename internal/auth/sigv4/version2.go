@@ -25,7 +25,7 @@ import (
 
 const (
 	paramKeyV2 = "AWSAccessKeyId"
-	// maxLifeV2 is the limit of Version 4, with room for a signer whose clock is a little ahead.
+	// maxLifeV2 limits forms. It is the limit of Version 4, with room for a signer whose clock is a little ahead.
 	maxLifeV2 = maxExpires*time.Second + 30*time.Second
 )
 
@@ -69,7 +69,8 @@ func (q *signedRequest) readLinkV2(r *authn.Request, parameters []authn.Paramete
 		}
 		q.tokens = []string{token}
 	}
-	q.at, q.expires = time.Unix(int64(seconds), 0).Add(-maxLifeV2), maxLifeV2
+	// The link has no date and may last for any time, so only the sum of these two has a meaning.
+	q.at, q.expires = time.Unix(int64(seconds), 0).Add(-time.Second), time.Second
 	q.textV2, q.payload = l.text(r), cmp.Or(l.header["x-amz-content-sha256"], unsignedPayload)
 	return checkPayload(q.payload)
 }
@@ -149,11 +150,8 @@ func (l *linkV2) text(r *authn.Request) string {
 
 // verifyLinkV2 returns the key that has signed a link.
 func (s *Verifier) verifyLinkV2(signed *signedRequest, now time.Time) (*storedKey, error) {
-	if signed.at.After(now) {
-		return nil, signed.malformed(errLongLife)
-	}
-	if err := signed.checkTime(now); err != nil {
-		return nil, err
+	if !now.Before(signed.at.Add(signed.expires)) {
+		return nil, &authn.Denied{Reason: authn.Expired, Told: authn.ExpiredURL}
 	}
 	key, err := s.verifyV2(signed)
 	if err == nil && key.token != "" {

@@ -57,10 +57,11 @@ func TestALinkWithVersion2GivesOneThing(t *testing.T) {
 	for isAllowed, edits := range map[bool]map[string]edit{
 		true: {
 			"a week": lasting(maxExpires), "the same type": header("Content-Type", "a/b"),
+			"a second": lasting(1), "a month": lasting(30 * 86400), "ten years": lasting(3650 * 86400),
 			"a range": header("Range", "bytes=0-1"), "a CDN": header("X-Amz-Cf-Id", "1"),
 		},
 		false: {
-			"expired": lasting(0), "more than a week": lasting(maxExpires + 60),
+			"expired": lasting(0), "long expired": lasting(-nowV2), "a later end": replace("Expires=17", "Expires=27"),
 			"another bucket": func(r *authn.Request) { r.Routed.Bucket = "c" },
 			"another name":   func(r *authn.Request) { r.Routed.Name = "a  ?" },
 			"no name":        func(r *authn.Request) { r.Routed.Name = "" },
@@ -83,6 +84,17 @@ func TestALinkWithVersion2GivesOneThing(t *testing.T) {
 				t.Errorf("%s: allowed is %t, want %t", name, got, isAllowed)
 			}
 		}
+	}
+	for _, parameter := range []string{
+		"Retention=", "%72etention", "legal-hold", "VERSIONID=8", "If-Match=a", "ifNoneMatch=a", "W=100", "%77=100", "hls", "transform=a",
+	} {
+		r := linkWithV2(30 * 86400)
+		if add(parameter)(r); allowsV2(t, r) {
+			t.Errorf("a link with the unsigned parameter %s is allowed, want a refusal", parameter)
+		}
+	}
+	if got, want := Expiry(linkWithV2(30*86400)), time.Unix(nowV2+30*86400, 0); !got.Equal(want) {
+		t.Errorf("the link ends at %s, want %s", got, want)
 	}
 	if _, err := ReadForS3(linkWithV2(60)); err == nil {
 		t.Error("the link may be passed on to S3, want a refusal")
