@@ -2,7 +2,9 @@ package run
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -144,6 +146,9 @@ func (p *prefetching) Guessed(key object.Key, v object.Version, from, to int64) 
 }
 
 func (p *prefetching) List(ctx context.Context, q object.Query) (next string, err error) {
+	if p.isDirectoryBucket(q.Key.Bucket) {
+		return "", errors.ErrUnsupported
+	}
 	if at := p.live.origin(q.Key.Bucket); at == nil || !at.HasRoom() {
 		return "", object.ErrBusy
 	}
@@ -156,6 +161,14 @@ func (p *prefetching) List(ctx context.Context, q object.Query) (next string, er
 		next = objects[len(objects)-1].Name
 	}
 	return next, err
+}
+
+// isDirectoryBucket reports whether a bucket's lists at S3 are unsorted and refuse start-after.
+func (p *prefetching) isDirectoryBucket(bucket string) bool {
+	if b := p.settingsOf(bucket); b != nil && b.S3.Bucket != object.Every {
+		bucket = b.S3.Bucket
+	}
+	return object.HasSpecialSigning(bucket) && !strings.HasPrefix(bucket, "arn:")
 }
 
 func (p *prefetching) CountUse(u prefetch.Use) {

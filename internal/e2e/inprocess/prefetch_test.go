@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -125,8 +126,8 @@ func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
 	for i := range 100 {
 		objects = append(objects, c.put(fmt.Sprintf("f/%03d", i), 1000, s3test.Meta{}))
 	}
-	for i, o := range slices.Backward(objects) {
-		c.read(i%3, o)
+	for i, k := range rand.New(rand.NewPCG(1, 1)).Perm(len(objects)) {
+		c.read(i%3, objects[k])
 	}
 	c.awaitAge(4 * time.Second) // the first reads no longer count as recent
 	c.purged(0, `"prefix": "f/", "soft": true`)

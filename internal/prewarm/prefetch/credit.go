@@ -20,8 +20,8 @@ const (
 
 // credit is what a bucket may still spend on guesses and lists.
 type credit struct {
-	gets, bytes  float64
-	noListsUntil time.Duration // after S3 has refused one
+	gets, bytes                    float64
+	noListsUntil, noWideListsUntil time.Duration // after S3 has refused one
 }
 
 func (c *credit) earn(gets, bytes float64) {

@@ -5,9 +5,9 @@
 // report their misses and revalidations to it, and their hits below the prefixes that it follows. Lists reach every
 // node anyway. The planner does no I/O, and has three rules:
 //
-//   - It follows the order of listed names, or of a number in them (order.go).
+//   - It follows the order of listed names, or of a number in them (order.go), with any constant stride (stride.go).
 //   - It follows consecutive ranges of one object (ranges.go).
-//   - It lists a folder to learn the names that a reader follows (folders.go).
+//   - It lists a folder to learn the names that a reader follows (folders.go), also with parallel workers (streak.go).
 //
 // A guess is a background read at the object's owner, so purges and shared fetches apply as for any read, and an
 // expired object is revalidated. Only listed names are guessed, because the cached 404 of an invented name would hide

@@ -23,6 +23,14 @@ func (p path) folder() path { return p[:strings.LastIndexByte(string(p), '/')+1]
 // parent returns the folder above a folder; "" for a bucket.
 func (p path) parent() path { return p[:len(p)-1].folder() }
 
+// scopes returns the folder of an object, and up to two above it. A reader of small folders shows its order only there.
+func (p path) scopes() (all []path) {
+	for folder := p.folder(); folder != "" && len(all) < 3; folder = folder.parent() {
+		all = append(all, folder)
+	}
+	return all
+}
+
 func (p path) isBelow(folder path) bool { return strings.HasPrefix(string(p), string(folder)) }
 
 // span is the bytes [From, To) of an object of Size bytes.

@@ -14,6 +14,8 @@ const (
 	listedFor = 15 * time.Minute
 	// nameOverhead is the memory of a name beside its text.
 	nameOverhead = 48
+	// leastTiered is the size from which Intelligent-Tiering moves an unread object to cheaper tiers.
+	leastTiered = 128 << 10
 )
 
 // name is a listed object.
@@ -21,7 +23,7 @@ type name struct {
 	path   path
 	size   int64
 	listed time.Duration // on the planner's clock
-	isDear bool          // its storage class charges for retrieval, or is unknown
+	isDear bool          // a GET may cost more than its request
 }
 
 // names has the names of all recent lists in one order, so a reader is followed across pages and folders.
@@ -33,6 +35,12 @@ type names struct {
 // isDear reports whether reading an object of a storage class may cost more than its request.
 func isDear(class string) bool {
 	return class != "" && class != "INTELLIGENT_TIERING" && class != "REDUCED_REDUNDANCY"
+}
+
+// isTiered reports whether a GET may move an object back to the dearest tier for a month. For one MiB, that costs as
+// much as dozens of GETs. Ranges are guessed all the same, because their reader has already moved the object.
+func isTiered(e *object.ListEntry) bool {
+	return e.Class == "INTELLIGENT_TIERING" && e.Size >= leastTiered
 }
 
 func (s *names) find(p path) (int, bool) {
@@ -53,7 +61,8 @@ func (s *names) add(l *object.Listing, now time.Duration) {
 	for i := range l.Entries {
 		if e := &l.Entries[i]; e.Size > 0 && utf8.ValidString(e.Name) { // JSON would change other names
 			page = append(page, name{
-				path: pathOf(l.Bucket, e.Name), size: e.Size, listed: now, isDear: l.LacksClasses || isDear(e.Class),
+				path: pathOf(l.Bucket, e.Name), size: e.Size, listed: now,
+				isDear: l.LacksClasses || isDear(e.Class) || isTiered(e),
 			})
 		}
 	}

@@ -1,6 +1,7 @@
 package prefetch
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,52 +21,80 @@ const (
 	seriesToList = 8
 )
 
-// order returns the name that is some steps after a given one, or before it; "" for none.
-type order func(steps int) path
+// order is a sequence of names, seen from the one that was just read.
+type order interface {
+	// name returns the name that is some steps later, or earlier; "" for none.
+	name(steps int) path
+	// stepsTo is the inverse of name. It returns 0 for a name outside the sequence.
+	stepsTo(other path) int
+}
 
 // run is the neighbours that were read up to an object.
 type run struct {
 	order  order
+	stride int
 	length int
 	// folder contains all of them. A reader is followed beyond a folder only after it has left one.
 	folder      path
 	isReadWhole bool
-	series      *series // nil for the order of lists
 }
+
+func (r *run) name(steps int) path { return r.order.name(steps * r.stride) }
 
 // followOrder fetches the objects after one that was just read, if those before it were read too.
 func (p *planner) followOrder(at path, size int64) {
-	var best run
+	var all []order
 	i, isListed := p.names.find(at)
 	isListed = isListed && p.now-p.names.sorted[i].listed <= listedFor
 	if isListed {
-		best = p.runOf(func(steps int) path {
-			if k := i + steps; k >= 0 && k < len(p.names.sorted) {
-				return p.names.sorted[k].path
-			}
-			return ""
-		})
+		all = append(all, listOrder{&p.names, i})
 	}
 	for _, s := range seriesOf(at) {
-		r := p.runOf(s.name)
-		winsTie := s.width == 0 && r.length == best.length // in a list, 100 does not follow 99
-		if r.length > best.length || winsTie {
-			best = r
-			best.series = &s
-		}
+		all = append(all, s)
 	}
-	if !isListed && size <= largestObject {
+	if isListed {
+		if best := p.longestRun(all, p.stridesOf(at, all)); best.length >= leastRun {
+			p.fetchAhead(&best)
+		}
+	} else if size <= largestObject {
+		best := p.longestRun(all, []int{1})
 		p.countUnlisted(at, &best)
-	} else if isListed && best.length >= leastRun {
-		p.fetchAhead(&best)
 	}
 }
 
-func (p *planner) runOf(o order) run {
-	later := o(0)
-	r, next := run{order: o, length: 1, folder: later.folder()}, p.trailOf(later)
+// stridesOf returns the strides that the reader of a listed name may have.
+func (p *planner) stridesOf(at path, all []order) []int {
+	likely := []int{1}
+	for _, prefix := range at.scopes() {
+		s := &p.folderOf(prefix).strides
+		s.add(at, all)
+		if s.found != 0 && !slices.Contains(likely, s.found) {
+			likely = append(likely, s.found)
+		}
+	}
+	return likely
+}
+
+func (p *planner) longestRun(all []order, likely []int) (best run) {
+	for _, stride := range likely {
+		for _, o := range all {
+			r := p.runOf(o, stride)
+			s, isSeries := o.(series)
+			isUnpadded := isSeries && s.width == 0 // in a list, 100 does not follow 99
+			winsTie := isUnpadded && r.length == best.length && stride == best.stride
+			if r.length > best.length || winsTie {
+				best = r
+			}
+		}
+	}
+	return best
+}
+
+func (p *planner) runOf(o order, stride int) run {
+	later := o.name(0)
+	r, next := run{order: o, stride: stride, length: 1, folder: later.folder()}, p.trailOf(later)
 	for ; r.length < maxRun; r.length++ {
-		at := o(-r.length)
+		at := r.name(-r.length)
 		t, ok := p.trails.Get(at)
 		if !ok || at.key().Bucket != later.key().Bucket || !t.isNear(next, at.folder() == later.folder()) {
 			break
@@ -92,7 +121,7 @@ func (p *planner) fetchAhead(r *run) {
 		largest = largestObject
 	}
 	for step := 1; step <= min(r.length, p.creditOf(r.folder).window()); step++ {
-		n := p.names.get(r.order(step))
+		n := p.names.get(r.name(step))
 		if n == nil || !n.path.isBelow(r.folder) || p.now-n.listed > listedFor {
 			continue
 		}
@@ -116,6 +145,26 @@ func (p *planner) isAtHand(t *trail) bool {
 	return isAwaited || p.now-t.last <= recent
 }
 
+// listOrder is the order of the listed names. It is valid until the next list.
+type listOrder struct {
+	names *names
+	index int
+}
+
+func (l listOrder) name(steps int) path {
+	if i := l.index + steps; i >= 0 && i < len(l.names.sorted) {
+		return l.names.sorted[i].path
+	}
+	return ""
+}
+
+func (l listOrder) stepsTo(other path) int {
+	if i, ok := l.names.find(other); ok {
+		return i - l.index
+	}
+	return 0
+}
+
 // series is a name with one of its numbers as a counter.
 type series struct {
 	before, after path
@@ -128,6 +177,18 @@ func (s series) name(steps int) path {
 	}
 	digits := strconv.Itoa(s.number + steps)
 	return s.before + path(strings.Repeat("0", max(0, s.width-len(digits)))+digits) + s.after
+}
+
+func (s series) stepsTo(other path) int {
+	rest, hasStart := strings.CutPrefix(string(other), string(s.before))
+	digits, hasEnd := strings.CutSuffix(rest, string(s.after))
+	if !hasStart || !hasEnd {
+		return 0
+	}
+	if number, err := strconv.Atoi(digits); err == nil {
+		return number - s.number
+	}
+	return 0
 }
 
 // seriesOf returns the series to which a name may belong.

@@ -48,6 +48,7 @@ type trail struct {
 	began, last time.Duration // of the reads that followed each other; 0 for none
 	turn        int           // of the first of them, among the objects of its folder
 	isReadWhole bool
+	hasFooter   bool // a reader has jumped to its end, as for the index of a Parquet file
 	covered     coverage
 	stream      stream
 	guesses     []*guess
@@ -84,6 +85,8 @@ func (p *planner) read(r *report) {
 		f := p.folderOf(r.Path.folder())
 		if !wasGuessed { // fast readers must not hide those that still wait for S3
 			f.turns++
+		} else {
+			p.countGuessed(r.Path)
 		}
 		t.began, t.turn, t.covered = p.now, f.turns, coverage{}
 	}

@@ -2,6 +2,7 @@ package prefetch
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -20,10 +21,10 @@ type world struct {
 	objects         []object.ListEntry
 	sizes           map[path]int64
 	cached, expired map[path]bool
-	refusesLists    bool
-	waits           int     // reads that needed S3
-	lists           int     // of the planner
-	gets, bytes     float64 // at S3, without the clients' lists
+	refusal         func(list) error // nil if S3 allows all lists
+	waits           int              // reads that needed S3
+	lists           int              // of the planner
+	gets, bytes     float64          // at S3, without the clients' lists
 }
 
 func newWorld(t *testing.T) *world {
@@ -104,8 +105,8 @@ func (w *world) readStart(name string, bytes int64) {
 	}
 	for _, l := range w.orders.lists {
 		w.gets, w.lists = w.gets+listPrice, w.lists+1
-		if w.refusesLists {
-			w.listEnded(l, "", &object.OriginError{Status: 403})
+		if w.refusal != nil && w.refusal(l) != nil {
+			w.listEnded(l, "", w.refusal(l))
 		} else {
 			w.listEnded(l, w.page(l.prefix.key().Name, l.after), nil)
 		}
@@ -168,6 +169,7 @@ func TestSixteenReadersOfOneFolder(t *testing.T) {
 func TestObjectsThatAreNotGuessed(t *testing.T) {
 	for format, e := range map[string]object.ListEntry{
 		"hidden/%d": {}, "ia/%d": {Class: "STANDARD_IA"}, "new/%d": {Class: "UNHEARD_OF"}, "large/%d": {Size: largestObject + 1},
+		"tiered/%d": {Class: "INTELLIGENT_TIERING", Size: leastTiered},
 	} {
 		w := newWorld(t)
 		names := w.put(format, 50, 1, e)
@@ -178,11 +180,13 @@ func TestObjectsThatAreNotGuessed(t *testing.T) {
 }
 
 func TestOneRefusedListIsTheLast(t *testing.T) {
-	w := newWorld(t)
-	w.refusesLists = true
-	w.readAll(w.put("a/%d", 50, 1, object.ListEntry{}))
-	w.readAll(w.put("b/%d", 50, 1, object.ListEntry{}))
-	w.want("two series", 100, 100+listPrice)
+	for _, err := range []error{&object.OriginError{Status: 403}, errors.ErrUnsupported} {
+		w := newWorld(t)
+		w.refusal = func(list) error { return err }
+		w.readAll(w.put("a/%d", 50, 1, object.ListEntry{}))
+		w.readAll(w.put("b/%d", 50, 1, object.ListEntry{}))
+		w.want(err.Error(), 100, 100+listPrice)
+	}
 }
 
 func TestShuffledReadsOfExpiredObjectsCauseNoList(t *testing.T) {

@@ -30,7 +30,8 @@ type Node interface {
 	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// Guessed says that the next read of the bytes [from, to) will be their first by a client.
 	Guessed(key object.Key, v object.Version, from, to int64)
-	// List requests a page from S3, and announces it. next is its last name if another page follows.
+	// List requests a page from S3, and announces it. next is its last name if another page follows. It returns
+	// errors.ErrUnsupported for a bucket that cannot be listed from a given name.
 	List(ctx context.Context, q object.Query) (next string, err error)
 	// CountUse adds a used guess to the bill.
 	CountUse(Use)

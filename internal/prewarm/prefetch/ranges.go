@@ -14,12 +14,13 @@ type stream struct {
 	isCold          bool // it has needed S3
 }
 
-// followRanges keeps twice the bytes under way that a reader has consumed.
+// followRanges fetches ahead of a reader of consecutive ranges.
 func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 	s := &t.stream
 	// Among the guessed bytes, the reports of different nodes may overtake each other.
 	continues := r.From == s.to || (s.from < r.From && r.From < s.ahead)
 	if !continues || s.to == 0 {
+		t.hasFooter = t.hasFooter || (r.To == r.Size && r.length() < leastPart)
 		*s = stream{from: r.From, to: r.To, isCold: isCold}
 		return
 	}
@@ -28,13 +29,23 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 		return
 	}
 	p.follow(r.Path)
+	if s.to-s.from >= leastPart {
+		p.guessParts(t, r)
+	}
+}
+
+// guessParts keeps twice the bytes under way that a reader has consumed. A reader that has begun with the footer wants
+// only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted.
+func (p *planner) guessParts(t *trail, r *report) {
+	s := &t.stream
 	consumed, part := s.to-s.from, max(leastPart, r.length())
-	if consumed < leastPart {
-		return
+	lead := 2 * consumed
+	if t.hasFooter {
+		lead = consumed / 10
 	}
 	for s.ahead = max(s.ahead, object.ChunkEnd(s.to-1, r.Size)); s.ahead < r.Size; {
 		to := object.ExtentEnd(s.ahead, object.ChunkEnd(s.ahead+part-1, r.Size))
-		isTooFar := to > s.to+min(2*consumed, maxAheadBytes)
+		isTooFar := to > s.to+min(lead, maxAheadBytes)
 		if isTooFar || !p.guess(t, span{Path: r.Path, From: s.ahead, To: to, Size: r.Size}) {
 			return
 		}
