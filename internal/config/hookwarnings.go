@@ -93,7 +93,7 @@ func (b *Bucket) mayRewriteTo(h *RequestHook, pattern string) bool {
 // patternsMeet reports whether some name fits both patterns.
 func patternsMeet(a, b string) bool {
 	if !strings.Contains(b, "*") {
-		return object.FreshnessRules{{Match: a}}.For(b, nil) != nil
+		return object.Matches(a, b)
 	}
 	if !strings.Contains(a, "*") {
 		return patternsMeet(b, a)

@@ -18,11 +18,6 @@ func HiddenNamesOf(r *Route) HiddenNames {
 	return nil
 }
 
-func fits(pattern, name string) bool {
-	rule := [...]object.FreshnessRule{{Match: pattern}}
-	return object.FreshnessRules(rule[:]).For(name, nil) != nil
-}
-
 // anyFits reports whether a test holds for any pattern, with the name or with the object that a store takes it for.
 func (h HiddenNames) anyFits(name string, test func(pattern, name string) bool) bool {
 	if len(h) == 0 {
@@ -33,11 +28,11 @@ func (h HiddenNames) anyFits(name string, test func(pattern, name string) bool) 
 }
 
 // Has reports whether a name is hidden.
-func (h HiddenNames) Has(name string) bool { return h.anyFits(name, fits) }
+func (h HiddenNames) Has(name string) bool { return h.anyFits(name, object.Matches) }
 
 // HasAllBelow reports whether every name that begins with the prefix is hidden.
 func (h HiddenNames) HasAllBelow(prefix string) bool {
-	return slices.ContainsFunc(h, func(p string) bool { return strings.HasSuffix(p, "*") && fits(p, prefix) })
+	return slices.ContainsFunc(h, func(p string) bool { return strings.HasSuffix(p, "*") && object.Matches(p, prefix) })
 }
 
 // MayReveal reports whether a prefix may be a hidden name, or the beginning of one. A folder counts only if its own

@@ -105,12 +105,12 @@ var effectNames = map[effect]string{
 // condition says when a hook applies.
 type condition struct {
 	position int // in its list
-	match    object.FreshnessRules
+	match    string
 	when     *expr.Program
 	reads    expr.Reads // of all of the hook's expressions
 }
 
-func (c *condition) matches(name string) bool { return c.match == nil || c.match.For(name, nil) != nil }
+func (c *condition) matches(name string) bool { return c.match == "" || object.Matches(c.match, name) }
 
 type requestHook struct {
 	condition
@@ -171,9 +171,7 @@ func New(o Options) (*Hooks, error) {
 }
 
 func newCondition(match, when string, kind expr.Kind) (c condition, err error) {
-	if match != "" {
-		c.match = object.FreshnessRules{{Match: match}}
-	}
+	c.match = match
 	if when != "" {
 		c.when, err = expr.Compile(when, kind)
 		c.reads.Add(c.when)
