@@ -29,10 +29,11 @@ const longestSharedLists = 5 * time.Minute
 // tableFileLifetime is how long the lakehouse profile keeps table files fresh.
 const tableFileLifetime = 24 * time.Hour
 
-// pointerNames are overwritten in place, and say which other objects are current. They have rules of their own so
-// that they are still confirmed if the bucket sets a lifetime.
+// pointerNames are overwritten in place, and most say which other objects are current. They have rules of their own
+// so that they are still confirmed if the bucket sets a lifetime.
 var pointerNames = []string{
-	"*_last_checkpoint",  // Delta
+	"*_last_checkpoint",                                          // Delta
+	"*_delta_log/_trino_meta/*", "*_delta_log/_starburst_meta/*", // Trino's statistics of a Delta table
 	"*version-hint.text", // Iceberg
 	"*.manifest",         // Lance: a re-created table has the same names
 	"*zarr.json", "*.zarray", "*.zattrs", "*.zgroup", "*.zmetadata",
@@ -46,6 +47,7 @@ var tableFileNames = []string{
 	// Iceberg, without v1.metadata.json: a re-created table has that name too, and readers do not list it.
 	"*metadata/0*-*.metadata.json", "*metadata/*.avro", "*data/*-*-*-*-*.avro", "*.puffin",
 	"*.lance", "*/_deletions/*", "*/_indices/*",
+	object.TrinoDataShape, object.IcebergStatisticsShape,
 }
 
 // applyProfile replaces the settings that the bucket has inherited from cache.freshness, except those that limit
@@ -111,13 +113,49 @@ func (b *Bucket) addProfileRules(*section) {
 	if b.Profile != lakehouseProfile {
 		return
 	}
+	pointer, tableFile := lakehousePolicies(b.Freshness)
+	b.addRules(pointerNames, pointer)
+	b.addRules(tableFileNames, tableFile)
+}
+
+// lakehousePolicies returns the settings of the rules that the lakehouse profile adds to a bucket's base.
+func lakehousePolicies(base Freshness) (pointer, tableFile Freshness) {
 	var zero time.Duration
-	pointer, tableFile := b.Freshness, b.Freshness
+	pointer, tableFile = base, base
 	pointer.NotFound, pointer.Forbidden = 0, 0
 	pointer.Max = object.Windows{Fresh: &zero, StaleWhileRevalidate: &zero, StaleIfError: &zero}
 	tableFile.Default = tableFileLifetime
-	b.addRules(pointerNames, pointer)
-	b.addRules(tableFileNames, tableFile)
+	return pointer, tableFile
+}
+
+// RuleSet tells a bucket's own rules from those that its profile has added.
+type RuleSet struct {
+	Profile string
+	Base    Freshness // of the names without a rule
+	Rules   object.FreshnessRules
+}
+
+// Own returns the rules without those of the profile.
+func (s RuleSet) Own() object.FreshnessRules {
+	return slices.DeleteFunc(slices.Clone(s.Rules), s.isOfProfile)
+}
+
+// IsPointer reports whether the lakehouse profile has S3 confirm each read of a name, whatever cache.freshness says.
+func (s RuleSet) IsPointer(name string) bool {
+	i := slices.IndexFunc(s.Rules, func(r object.FreshnessRule) bool { return r.Matches(name) })
+	return i >= 0 && slices.Contains(pointerNames, s.Rules[i].Match) && s.isOfProfile(s.Rules[i])
+}
+
+// isOfProfile reports whether the profile would add this very rule.
+func (s RuleSet) isOfProfile(r object.FreshnessRule) bool {
+	if s.Profile != lakehouseProfile {
+		return false
+	}
+	pointer, tableFile := lakehousePolicies(s.Base)
+	if slices.Contains(pointerNames, r.Match) {
+		return reflect.DeepEqual(r.Freshness, pointer)
+	}
+	return slices.Contains(tableFileNames, r.Match) && reflect.DeepEqual(r.Freshness, tableFile)
 }
 
 // addRules appends a rule for each pattern that has none yet.

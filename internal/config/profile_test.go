@@ -31,6 +31,8 @@ func lifetimeOf(c *Config, name, cacheControl string) object.Lifetime {
 
 const (
 	uuid = "02c5e188-91a6-43cc-971b-38b1b6bcfdfa"
+	// query is the ID of a query of Trino.
+	query = "20270102_110203_00012_hy9dt"
 	// generous are global settings and originDirectives are headers that no profile may follow.
 	generous = "default: 2h, negative: 1m, on_head: never, immutable: true, override: {fresh: 3h, stale_while_revalidate: 1h}"
 )
@@ -49,16 +51,30 @@ var (
 		"db/t/metadata/snap-3051729675574597004-0-" + uuid + ".avro",
 		"emb.lance/data/001000010110011110110100234e7d4e8eaa88c6b86f1d2441.lance",
 		"emb.lance/_deletions/0-1-7453417392.arrow", "emb.lance/_indices/" + uuid + "/index.idx",
+		query + "_" + uuid, "sales/day=1/" + query + "_" + uuid, "events/" + query + "-" + uuid,
+		"events/_change_data/" + query + "_" + uuid, "text/" + query + "_" + uuid + ".gz", "text/" + query + "_" + uuid + ".zst",
+		"bucketed/000017_0_" + uuid + "_" + query, "bucketed/000017_0_" + uuid + "_" + query + ".gz",
+		"db/t/metadata/" + query + "-" + uuid + ".stats", "db/t/metadata/3051729675574597004-" + uuid + ".stats",
+		"db/t/metadata/partition-stats-3051729675574597004-" + uuid + ".parquet",
 	}
 	pointers = []string{
 		"events/_delta_log/_last_checkpoint", "db/t/metadata/version-hint.text",
 		"emb.lance/_versions/1.manifest", "emb.lance/_latest.manifest",
 		"cube.zarr/zarr.json", "zarr.json", "cube.zarr/t/.zarray", "cube.zarr/.zattrs", "cube.zarr/.zgroup", "cube.zarr/.zmetadata",
 		"env:/prod/terraform.tfstate", "terraform.tfstate.tflock", "jobs/nightly.lock",
+		"events/_delta_log/_trino_meta/extended_stats.json", "_delta_log/_trino_meta/extended_stats.json",
+		"events/_delta_log/_starburst_meta/extendeded_stats.json",
 	}
 	otherNames = []string{
 		"cube.zarr/c/0/1", "cube.zarr/t/0.1", "db/t/metadata/v1.metadata.json", "emb.lance/_refs/tags/prod.json", "lineitem/_SUCCESS",
 		"lineitem/_metadata", "export.csv", "data/users.avro", "model.safetensors", "locks/" + uuid,
+		// These only resemble the names of Trino and Iceberg.
+		query, "t/" + query + "_" + uuid + "/state", "t/" + query + "_" + uuid + "/", "t/" + query + "_" + uuid + ".json",
+		"t/x" + query + "_" + uuid, "t/" + query + "_" + uuid + "0", "t/" + query + "_" + uuid + "\n", "t/" + query + "_" + uuid[1:],
+		"t/" + query + "/" + uuid, "t/20270102_110203_" + uuid, "users/a_b_c_d_" + uuid, "t/user_data_of_today_a-b-c-d-e",
+		"t/000017_0", "t/000017_0_" + query, "t/delta_0000001_0000001_0000/bucket_00000",
+		"db/t/metadata/table.stats", "db/t/metadata/" + uuid + ".stats", "hosts/web-" + uuid + ".stats",
+		"db/t/metadata/1-" + uuid + ".stats/latest", object.TrinoDataShape,
 	}
 	allNames = slices.Concat(tableFiles, pointers, otherNames)
 )
@@ -125,6 +141,38 @@ func TestOwnKeysOverrideTheProfile(t *testing.T) {
 		if got := lifetimeOf(cfg, name, "").Fresh; got != want || policyOf(cfg, name).OnHead != object.ConfirmPartial {
 			t.Errorf("%s: fresh for %v, want %v: %+v", name, got, want, policyOf(cfg, name))
 		}
+	}
+}
+
+func TestOwnRulesAreToldFromTheProfiles(t *testing.T) {
+	const lock = `rules: [{match: "*.lock", freshness: {max: {fresh: 1s}}}]`
+	for _, c := range []struct {
+		keys      string
+		own       []string
+		isPointer bool // of tmp/a.lock
+	}{
+		{"profile: lakehouse", nil, true},
+		{"profile: lakehouse, freshness: {default: 1m, max: {fresh: 1h}}", nil, true},
+		{"profile: lakehouse, " + lock, []string{"*.lock"}, false},
+		{"profile: strict, " + lock, []string{"*.lock"}, false},
+		{overridden, []string{"tmp/*", "*.orc"}, false},
+	} {
+		b := &withCache(t, "", c.keys).Buckets[0]
+		set := RuleSet{Profile: b.Profile, Base: b.Freshness, Rules: b.Rules}
+		var own []string
+		for _, r := range set.Own() {
+			own = append(own, r.Match)
+		}
+		if got := set.IsPointer("tmp/a.lock"); !slices.Equal(own, c.own) || got != c.isPointer || set.IsPointer("a.parquet") {
+			t.Errorf("got the rules %q and a pointer: %t, want %+v", own, got, c)
+		}
+	}
+}
+
+func TestARuleOverridesAShape(t *testing.T) {
+	cfg := withCache(t, "", `profile: lakehouse, rules: [{match: "<trino-data>", freshness: {default: 1m}}]`)
+	if got := lifetimeOf(cfg, "t/"+query+"_"+uuid, "").Fresh; got != time.Minute {
+		t.Errorf("got %v, want a minute", got)
 	}
 }
 

@@ -226,7 +226,7 @@ func (d *directives) expire(value string, made time.Time) {
 
 // FreshnessRule is the policy for the objects of a bucket whose names match a pattern.
 type FreshnessRule struct {
-	Match string // "*" stands for any text, slashes included
+	Match string // a shape, or a pattern in which "*" stands for any text, slashes included
 	Freshness
 }
 
@@ -236,7 +236,7 @@ type FreshnessRules []FreshnessRule
 // For returns the policy for an object's name; other is that of objects without a rule.
 func (r FreshnessRules) For(name string, other *Freshness) *Freshness {
 	for i := range r {
-		if Matches(r[i].Match, name) {
+		if r[i].Matches(name) {
 			return &r[i].Freshness
 		}
 	}

@@ -34,7 +34,7 @@ type policy struct {
 // newPolicy returns the policy for an object's name. memoryBytes is the size of the largest object in the hot set.
 func newPolicy(cfg *config.Config, b *config.Bucket, name string, memoryBytes int64) *policy {
 	p := &policy{bucket: b, freshness: b.Freshness}
-	matches := func(r object.FreshnessRule) bool { return object.Matches(r.Match, name) }
+	matches := func(r object.FreshnessRule) bool { return r.Matches(name) }
 	if i := slices.IndexFunc(b.Rules, matches); i >= 0 {
 		p.freshness, p.rule = b.Rules[i].Freshness, b.Rules[i].Match
 	}
