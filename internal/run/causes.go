@@ -51,6 +51,10 @@ func (p keyPurges) WasPurged(key object.Key) bool { return p.Floor(key, nil).App
 // straight to S3.
 func hasOwnWrites(b *config.Bucket) bool { return b.Writes && !b.Auth.S3.Enabled }
 
+func ruleSetOf(b *config.Bucket) config.RuleSet {
+	return config.RuleSet{Profile: b.Profile, Base: b.Freshness, Rules: b.Rules}
+}
+
 // adviceSettings implements advice.Input.Settings.
 func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 	cfg := t.live.config()
@@ -62,7 +66,7 @@ func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 		HasWrites: hasOwnWrites(b), IsExclusive: b.WritePolicy().IsExclusive, IsStrict: b.IsStrict(),
 		HasProfile: b.Profile != "", CachesUploads: b.OnWrite != config.OnWriteOff,
 		FollowsClients: b.ClientCacheControl, AsksForPermissions: b.Auth.S3.Enabled,
-		Lists: b.Lists, Freshness: b.Freshness, Rules: b.Rules, OwnKeys: cfg.OwnLifetimes(b),
+		Lists: b.Lists, Freshness: b.Freshness, Rules: ruleSetOf(b).Own(), OwnKeys: cfg.OwnLifetimes(b),
 		MemoryForLists: memoryForLists(cfg.Cache.MemoryBytes, t.causes.ListShortage()),
 	}, true
 }
@@ -83,14 +87,16 @@ func (r listReceiver) ApplyListing(l *object.Listing) {
 
 // s3Counter counts one bucket's use of S3 in the ledger and the metrics. Safe for concurrent use.
 type s3Counter struct {
+	live           *current
 	ledger         *savings.Ledger
 	refusedClients *metrics.Counter
 	// A node may have thousands of buckets with few causes each, so these series begin with their first count.
 	requests, bytes [object.CauseCount]func() *metrics.Counter
 }
 
-func newS3Counter(ledger *savings.Ledger, set *metrics.Set, bucket string) *s3Counter {
+func newS3Counter(live *current, ledger *savings.Ledger, set *metrics.Set, bucket string) *s3Counter {
 	c := &s3Counter{
+		live:           live,
 		ledger:         ledger,
 		refusedClients: set.GetOrCreateCounter(fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", bucket)),
 	}
@@ -124,6 +130,27 @@ func (c *s3Counter) count(bucket, name string, u s3client.Usage) {
 		savings.S3FailedReads: uint64(min(u.Errors, u.Gets+u.Heads)),
 		savings.S3FailedLists: uint64(min(u.Errors, u.Documents)),
 	}
-	counts.AddCaused(u.Cause, savings.Caused{Requests: uint64(u.Requests), Avoidable: u.Avoidable})
+	counts.AddCaused(u.Cause, savings.Caused{
+		Requests: uint64(u.Requests), Avoidable: u.Avoidable, ExclusiveOnly: c.exclusiveOnly(bucket, name, &u),
+	})
 	c.ledger.Add(bucket, name, counts)
+}
+
+// exclusiveOnly returns a request's savings.Caused.ExclusiveOnly.
+func (c *s3Counter) exclusiveOnly(bucket, name string, u *s3client.Usage) float64 {
+	if u.Avoidable == 0 {
+		return 0
+	}
+	b := c.live.config().Bucket(bucket)
+	if b == nil {
+		return 0
+	}
+	isMissing, isList := u.Cause == object.CauseMissing, u.Cause == object.CauseRepeatedList
+	switch {
+	case (isMissing || u.Cause == object.CauseNoLifetime) && ruleSetOf(b).IsPointer(name):
+		return u.Avoidable
+	case (isMissing || isList) && hasOwnWrites(b):
+		return u.Avoidable - causes.AvoidableIfShared(u.Avoidable)
+	}
+	return 0
 }

@@ -51,7 +51,7 @@ type Settings struct {
 	AsksForPermissions     bool // auth.s3
 	Lists                  time.Duration
 	Freshness              object.Freshness
-	Rules                  object.FreshnessRules
+	Rules                  object.FreshnessRules // the bucket's own, without those of its profile
 	// OwnKeys are the keys of cache with which the bucket overrides a profile, such as "freshness.default".
 	OwnKeys []string
 	// MemoryForLists is the cache.memory in bytes with which the repeated lists would fit; 0 if they do.
@@ -135,8 +135,8 @@ func bucketsOf(sum savings.Sum) []*bucket {
 
 // piece returns the advice for a cause. isLarge is false if there is none, or if it saves too little.
 func (in *Input) piece(b *bucket, s *Settings, cause object.Cause) (p Piece, isLarge bool) {
-	r, ok := remedyFor(cause, s, &in.Forecast)
-	if !ok || (r.setting == profileKey && !b.mayBeExclusive(s)) {
+	r, ok := remedyFor(cause, s, b.mayBeExclusive(s), &in.Forecast)
+	if !ok {
 		return p, false
 	}
 	rates := in.Prices.Rates()
@@ -162,9 +162,10 @@ func (in *Input) piece(b *bucket, s *Settings, cause object.Cause) (p Piece, isL
 }
 
 // mayBeExclusive reports whether the cluster seems to be the bucket's only writer. An operator who has chosen the
-// profile strict expects others.
+// profile exclusive says so, and one who has chosen strict expects others.
 func (b *bucket) mayBeExclusive(s *Settings) bool {
-	return b.total[savings.Writes] > 0 && b.total[savings.UnseenChanges] == 0 && !s.IsStrict
+	seemsAlone := b.total[savings.Writes] > 0 && b.total[savings.UnseenChanges] == 0 && !s.IsStrict
+	return s.HasWrites && (s.IsExclusive || seemsAlone)
 }
 
 // largestFolders returns the folders whose saving is at least least.

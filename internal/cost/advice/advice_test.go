@@ -47,23 +47,57 @@ func TestNoAdvice(t *testing.T) {
 	many := map[string]uint64{"dir/": 1000}
 	removed := input(many, 0, Settings{})
 	removed.Settings = func(string) (Settings, bool) { return Settings{}, false }
-	writable := func(counts savings.Counts) *Input {
-		in := input(many, 0, Settings{HasWrites: true})
-		in.Sum[0][savings.Account{Bucket: "b", Rest: true}] = counts
-		return in
-	}
 	for name, in := range map[string]*Input{
 		"a small cause":          input(many, 20_000, Settings{}),
 		"it is followed already": input(many, 0, Settings{HasWrites: true, IsExclusive: true}),
 		"lists last long":        input(many, 0, Settings{Lists: savings.AdvisedShared}),
 		"lists cannot be cached": input(many, 0, Settings{AsksForPermissions: true}),
-		"no write has passed":    writable(savings.Counts{}),
-		"another writer":         writable(savings.Counts{savings.Writes: 100, savings.UnseenChanges: 1}),
-		"a strict bucket":        input(many, 0, Settings{HasWrites: true, IsStrict: true}),
+		"strict with long lists": input(many, 0, Settings{HasWrites: true, IsStrict: true, Lists: savings.AdvisedShared}),
 		"a removed bucket":       removed,
 	} {
 		if pieces, tooFew := Give(in); len(pieces)+len(tooFew) > 0 {
 			t.Errorf("%s: got %+v and %q, want nothing", name, pieces, tooFew)
+		}
+	}
+}
+
+func TestABucketThatMayNotBeExclusiveGetsLongerLifetimes(t *testing.T) {
+	settings := map[object.Cause]string{
+		object.CauseExpired: "cache.freshness.default", object.CauseNoLifetime: "cache.freshness.default",
+		object.CauseMaxAge: "cache.freshness.override.fresh", object.CauseNoCache: "cache.freshness.override.fresh",
+		object.CauseHead: "cache.freshness.on_head", object.CauseMissing: "cache.freshness.negative_404",
+		object.CauseRepeatedList: "cache.lists",
+	}
+	for name, c := range map[string]struct {
+		counts   savings.Counts
+		isStrict bool
+	}{
+		"no write has passed": {},
+		"another writer":      {counts: savings.Counts{savings.Writes: 100, savings.UnseenChanges: 1}},
+		"a strict bucket":     {counts: savings.Counts{savings.Writes: 100}, isStrict: true},
+	} {
+		for cause, want := range settings {
+			in := input(nil, 0, Settings{HasWrites: true, IsStrict: c.isStrict, Freshness: object.Freshness{OnHead: object.ConfirmAlways}})
+			counts := c.counts
+			counts.AddCaused(cause, savings.Caused{Requests: 1000, Avoidable: 900})
+			in.Sum[0][savings.Account{Bucket: "b", Rest: true}], in.Prices.Get = counts, 1
+			if got, _ := Give(in); len(got) != 1 || got[0].Setting != want || strings.Contains(got[0].Text, "exclusive") {
+				t.Errorf("%s: got %+v, want only %s", name, got, want)
+			}
+		}
+	}
+}
+
+func TestOnlyExclusiveSavesItsOwnPart(t *testing.T) {
+	for _, cause := range []object.Cause{object.CauseNoLifetime, object.CauseMissing, object.CauseRepeatedList} {
+		for writes, want := range []string{"saves 60 %", "saves 90 %"} {
+			in := input(nil, 0, Settings{HasWrites: true})
+			counts := savings.Counts{savings.Writes: uint64(writes)}
+			counts.AddCaused(cause, savings.Caused{Requests: 1000, Avoidable: 900, ExclusiveOnly: 300})
+			in.Sum[0][savings.Account{Bucket: "b", Rest: true}], in.Prices.Get = counts, 1
+			if got, _ := Give(in); len(got) != 1 || !strings.Contains(got[0].Text, want) {
+				t.Errorf("after %d writes, got %+v, want %q", writes, got, want)
+			}
 		}
 	}
 }
@@ -95,7 +129,7 @@ func TestAdviceGivesWholePaths(t *testing.T) {
 	capped.Freshness.Max.Fresh = new(time.Second)
 	for _, s := range []Settings{{}, capped, {HasWrites: true, OwnKeys: own}, {HasWrites: true, IsExclusive: true, OwnKeys: own}} {
 		for cause := range subjects {
-			r, _ := remedyFor(cause, &s, &forecast.Counts{})
+			r, _ := remedyFor(cause, &s, s.HasWrites, &forecast.Counts{})
 			isPartial := func(key string) bool { return key != "cache.disk" && !strings.HasPrefix(key, "buckets[].") }
 			if !strings.Contains(r.action, r.setting) || slices.ContainsFunc(keys.FindAllString(r.action, -1), isPartial) {
 				t.Errorf("got %q, want %s and all other keys with their whole paths", r.action, r.setting)

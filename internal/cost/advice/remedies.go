@@ -38,16 +38,17 @@ var subjects = map[object.Cause]string{
 }
 
 // remedyFor returns the remedy for a cause. ok is false if there is none, or if the bucket has it already.
-func remedyFor(cause object.Cause, s *Settings, f *forecast.Counts) (r remedy, ok bool) {
+func remedyFor(cause object.Cause, s *Settings, mayBeExclusive bool, f *forecast.Counts) (r remedy, ok bool) {
 	switch cause {
 	case object.CauseEvicted:
 		r, ok = largerDisks(f), true
 	case object.CauseExpired, object.CauseMaxAge, object.CauseNoCache, object.CauseNoLifetime, object.CauseHead,
 		object.CauseMissing, object.CauseRepeatedList:
-		if s.HasWrites {
+		if mayBeExclusive {
 			r, ok = exclusiveProfile(cause, s)
 		} else {
 			r, ok = longerLifetime(cause, s)
+			r.saving = sharedCost
 		}
 		if s.capsLifetime(cause) {
 			r, ok = withHigherCap(r, ok, s), true
@@ -63,6 +64,12 @@ func remedyFor(cause object.Cause, s *Settings, f *forecast.Counts) (r remedy, o
 
 func avoidableCost(r *savings.Rates, cause object.Cause, c savings.Caused) float64 {
 	return r.Cost(cause, c) * c.Avoidable / float64(max(c.Requests, 1))
+}
+
+// sharedCost is avoidableCost for a bucket that does not become exclusive.
+func sharedCost(r *savings.Rates, cause object.Cause, c savings.Caused) float64 {
+	c.Avoidable -= c.ExclusiveOnly
+	return avoidableCost(r, cause, c)
 }
 
 // capsLifetime reports whether a max.fresh would keep the advised lifetime from saving a cause's requests.
@@ -91,12 +98,10 @@ func withHigherCap(r remedy, isNeeded bool, s *Settings) remedy {
 	return r
 }
 
-const profileKey = "cache.profile"
-
-// exclusiveProfile returns the remedy for a bucket that accepts writes.
+// exclusiveProfile returns the remedy for a bucket whose every write may go through the cluster.
 func exclusiveProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	r := remedy{
-		setting: profileKey,
+		setting: "cache.profile",
 		action:  "If all writers use the cluster, set buckets[].cache.profile: exclusive",
 		givesUp: "If anything writes straight to S3, readers may get its objects a day late, and lists an hour late. " +
 			"That can cause loss of data, for example if a backup tool deletes by an old list.",
@@ -134,7 +139,7 @@ func (s *Settings) overridingKey(cause object.Cause) (key string, ok bool) {
 
 const dayLate = "Unless a purge or an event of S3 ends it, readers may get an old version of an object for a day."
 
-// longerLifetime returns the remedy for a bucket that accepts no writes.
+// longerLifetime returns the remedy for a bucket that may have other writers.
 func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 	f := &s.Freshness
 	switch cause {

@@ -215,6 +215,13 @@ func avoidable(ago, lifetime time.Duration) float64 {
 	return 1 - max(ago, 0).Seconds()/lifetime.Seconds()
 }
 
+// AvoidableIfShared converts how much of one request savings.AdvisedExclusive would have saved into how much
+// savings.AdvisedShared would have saved.
+func AvoidableIfShared(ifExclusive float64) float64 {
+	ago := time.Duration((1 - ifExclusive) * float64(savings.AdvisedExclusive))
+	return avoidable(ago, savings.AdvisedShared)
+}
+
 // advisedForNames returns the lifetime that advice suggests for the 404s and lists of a bucket.
 func (e *Explainer) advisedForNames(bucket string) time.Duration {
 	if e.o.HasWrites(bucket) {

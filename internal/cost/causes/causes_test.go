@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -28,6 +29,14 @@ func TestUnstorableReadIsAvoidableOnlyIfTheAdviceCachesIt(t *testing.T) {
 		e.Explain(r)
 		if cause, got := e.Explain(r); cause != c.cause || got != c.avoidable {
 			t.Errorf("got the cause %d, of which %g is avoidable, want %+v", cause, got, c)
+		}
+	}
+}
+
+func TestAvoidableIfShared(t *testing.T) {
+	for ago, want := range map[time.Duration]float64{0: 1, time.Minute: 0.8, 5 * time.Minute: 0, 6 * time.Minute: 0, 2 * time.Hour: 0} {
+		if got := AvoidableIfShared(avoidable(ago, time.Hour)); math.Abs(got-want) > 1e-6 {
+			t.Errorf("a repetition after %v: got %g, want %g", ago, got, want)
 		}
 	}
 }

@@ -52,7 +52,7 @@ var Causes = [object.CauseCount]CauseInfo{
 // accepts writes they are those of the exclusive profile.
 const (
 	AdvisedLifetime = 24 * time.Hour // of objects
-	// AdvisedExclusive and AdvisedShared are for 404s and lists, in a bucket with and without writes.
+	// AdvisedExclusive and AdvisedShared are for 404s and lists, with and without that profile.
 	AdvisedExclusive = time.Hour
 	AdvisedShared    = 5 * time.Minute
 )
@@ -74,6 +74,14 @@ const (
 	UsedGuessBytes
 )
 
+// exclusiveOnlyFigures have Caused.ExclusiveOnly in thousandths of a request, for the causes that need it. They have
+// the room of the last cause but one.
+var exclusiveOnlyFigures = map[object.Cause]Figure{
+	object.CauseNoLifetime:   UsedGuesses - 3,
+	object.CauseMissing:      UsedGuesses - 2,
+	object.CauseRepeatedList: UsedGuesses - 1,
+}
+
 // WastedGuesses describes the rest of object.CausePrefetch.
 var WastedGuesses = CauseInfo{"prefetch_wasted", "prefetched, but not read", ItemGet}
 
@@ -84,7 +92,7 @@ func (c *Counts) Guesses() (used, wasted Caused) {
 	return used, Caused{Requests: all.Requests - used.Requests, Bytes: all.Bytes - used.Bytes}
 }
 
-var _ [maxCauses - 1 - object.CauseCount]struct{} // the compiler checks that all causes have room
+var _ [maxCauses - 2 - object.CauseCount]struct{} // the compiler checks that all causes have room
 
 func figureOf(c object.Cause, part Figure) Figure { return firstCause + causeFigures*Figure(c) + part }
 
@@ -94,14 +102,21 @@ type Caused struct {
 	// Avoidable is how many of the requests the advice for the cause would have saved. A request counts in part if it
 	// would still be needed now and then.
 	Avoidable float64
+	// ExclusiveOnly is the part of Avoidable that only the exclusive profile would have saved, and not the lifetimes
+	// for a bucket with other writers.
+	ExclusiveOnly float64
 }
 
 // Caused returns the figures of a cause.
 func (c *Counts) Caused(cause object.Cause) Caused {
-	return Caused{
-		c[figureOf(cause, causeRequests)], c[figureOf(cause, causeBytes)],
-		float64(c[figureOf(cause, causeAvoidable)]) / 1000,
+	caused := Caused{
+		Requests: c[figureOf(cause, causeRequests)], Bytes: c[figureOf(cause, causeBytes)],
+		Avoidable: float64(c[figureOf(cause, causeAvoidable)]) / 1000,
 	}
+	if f, ok := exclusiveOnlyFigures[cause]; ok {
+		caused.ExclusiveOnly = float64(c[f]) / 1000
+	}
+	return caused
 }
 
 // AddCaused adds to the figures of a cause.
@@ -109,6 +124,9 @@ func (c *Counts) AddCaused(cause object.Cause, more Caused) {
 	c[figureOf(cause, causeRequests)] += more.Requests
 	c[figureOf(cause, causeBytes)] += more.Bytes
 	c[figureOf(cause, causeAvoidable)] += uint64(math.Round(1000 * more.Avoidable))
+	if f, ok := exclusiveOnlyFigures[cause]; ok {
+		c[f] += uint64(math.Round(1000 * more.ExclusiveOnly))
+	}
 }
 
 // Cost returns what the requests of a cause and their bytes have cost.

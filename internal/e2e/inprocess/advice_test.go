@@ -59,6 +59,20 @@ func locks(a application) {
 	}
 }
 
+// besidePointers reads objects, and as often a name that the profile lakehouse confirms whatever the bucket's lifetime.
+func besidePointers(a application) {
+	a.put("dir/_last_checkpoint", 10, s3test.Meta{})
+	reads(nil, 0)(a)
+	for range 120 {
+		a.call(0, http.MethodGet, "b/dir/_last_checkpoint", nil)
+	}
+}
+
+func besideMissingPointers(a application) {
+	inRounds(http.MethodGet, "b/dir/no%d", nil, 0)(a)
+	inRounds(http.MethodGet, "b/dir/no%d.lock", nil, 0)(a)
+}
+
 func readsOfUploads(a application) {
 	for n := range 110 {
 		a.download(0, a.upload(0, fmt.Sprintf("b/dir/%d", n), 1, 10_000))
@@ -71,11 +85,12 @@ const (
 	maxFresh  = "buckets[].cache.freshness.max.fresh to 24h"
 	aMoment   = 2 * time.Millisecond
 	readOnly  = "read-only "
+	unwritten = "unwritten "
 	noSetting = ""
 )
 
 // adviceCases have the keys of cache before and after the advice. The bucket accepts writes unless the name begins with
-// readOnly.
+// readOnly, and gets a first write unless it begins with readOnly or unwritten.
 var adviceCases = []struct {
 	name, cause, before, after string
 	says                       string
@@ -83,7 +98,7 @@ var adviceCases = []struct {
 }{
 	{"expired", "expired", atOnce, "profile: exclusive", "", reads(nil, aMoment)},
 	{"no-cache", "no_cache", noSetting, "profile: exclusive", "", reads(cacheControl("no-cache"), 0)},
-	{"lakehouse", "no_lifetime", "profile: lakehouse", "profile: exclusive", "", reads(nil, 0)},
+	{"lakehouse", "no_lifetime", "profile: lakehouse", "profile: exclusive", "exclusive. That saves", besidePointers},
 	{"HEADs", "head", noSetting, "profile: exclusive", "", inRounds(http.MethodHead, "b/dir/%d", nil, pastMaxAge)},
 	{"404s", "missing", atOnce, "profile: exclusive", "", inRounds(http.MethodGet, "b/dir/no%d", nil, 0)},
 	{"404s beside writes", "missing", atOnce, "profile: exclusive", "buckets[].cache.freshness.negative_404, which would", locks},
@@ -146,6 +161,26 @@ var adviceCases = []struct {
 		readOnly + "lists", "repeated_list", noSetting, "lists: 5m", "",
 		inRounds(http.MethodGet, "b?list-type=2&prefix=dir/x%d", nil, 0),
 	},
+	{
+		unwritten + "lists", "repeated_list", "profile: lakehouse", "profile: lakehouse, lists: 5m", "cache.lists: 5m",
+		inRounds(http.MethodGet, "b?list-type=2&prefix=dir/x%d", nil, 0),
+	},
+	{
+		unwritten + "404s", "missing", atOnce, "freshness: {negative_404: 5m}", "negative_404: 5m",
+		inRounds(http.MethodGet, "b/dir/no%d", nil, 0),
+	},
+	{
+		unwritten + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
+		"default: 24h, which overrides the profile. That saves", besidePointers,
+	},
+	{
+		readOnly + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
+		"default: 24h, which overrides the profile. That saves", besidePointers,
+	},
+	{
+		readOnly + "404s of pointers", "missing", "profile: lakehouse", "profile: lakehouse, freshness: {negative_404: 5m}",
+		"negative_404: 5m", besideMissingPointers,
+	},
 }
 
 // wantSaving compares the advice for a cause with what the same work has cost less on a cluster that follows it.
@@ -187,7 +222,7 @@ func TestAdviceSavesWhatItNames(t *testing.T) {
 					alone(cfg, o)
 					cfg.Buckets[0].Writes = !strings.HasPrefix(c.name, readOnly)
 				})
-				if !strings.HasPrefix(c.name, readOnly) {
+				if !strings.HasPrefix(c.name, readOnly) && !strings.HasPrefix(c.name, unwritten) {
 					a.upload(0, "b/written", 1, 10) // without a write, no bucket is advised to become exclusive
 				}
 				c.work(a)
