@@ -126,13 +126,19 @@ func (b build) check(t *testing.T, file string) (int, map[string]string, string)
 	return code, flatten(effective), strings.ReplaceAll(errs, file, "")
 }
 
-// flatten returns the values of a document by their paths. The items of a list share one path.
+// addedRules are the patterns that the profile lakehouse has gained since 0.6.0.
+var addedRules = []any{"*_delta_log/_trino_meta/*", "*_delta_log/_starburst_meta/*", "<trino-data>", "<iceberg-statistics>"}
+
+// flatten returns the values of a document by their paths, without addedRules. The items of a list share one path.
 func flatten(value any) map[string]string {
 	all := map[string]string{}
 	var walk func(path string, value any)
 	walk = func(path string, value any) {
 		switch value := value.(type) {
 		case map[string]any:
+			if slices.Contains(addedRules, value["match"]) {
+				return
+			}
 			for key, child := range value {
 				walk(strings.TrimPrefix(path+"."+key, "."), child)
 			}

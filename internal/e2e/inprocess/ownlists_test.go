@@ -37,12 +37,16 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 	}
 	keyOf := func(folder string, i int) string { return fmt.Sprintf("%sdenied-%c", folder, 'z'-i) }
 	brief := s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=3, must-revalidate"}}}
-	for name := range lists {
-		for i := range denied {
+	shuffled := [denied]int{6, 1, 10, 3, 11, 0, 8, 4, 9, 2, 7, 5} // reads in order would cause a list already
+	for _, name := range []string{"page", "warm", "check", "prefetch"} {
+		for _, i := range shuffled {
 			c.read(i%3, c.put(keyOf(name+"/", i), 10, brief))
 		}
 	}
 	c.awaitAge(3 * time.Second)
+	if got := c.s3.Queries(bucket); len(got) > 0 {
+		t.Fatalf("got the lists %v before the objects are denied, want none", got)
+	}
 	c.s3.Choose(func(r s3test.Request) (stub s3test.Stub) {
 		if strings.Contains(r.Key, "denied") {
 			stub.Status = http.StatusForbidden
