@@ -161,8 +161,8 @@ func (in *Input) piece(b *bucket, s *Settings, cause object.Cause) (p Piece, isL
 	return p, true
 }
 
-// mayBeExclusive reports whether the cluster seems to be the bucket's only writer. An operator who has chosen the
-// profile exclusive says so, and one who has chosen strict expects others.
+// mayBeExclusive reports whether the cluster seems to be the bucket's only writer. The profile exclusive declares
+// that it is, and the profile strict implies other writers.
 func (b *bucket) mayBeExclusive(s *Settings) bool {
 	seemsAlone := b.total[savings.Writes] > 0 && b.total[savings.UnseenChanges] == 0 && !s.IsStrict
 	return s.HasWrites && (s.IsExclusive || seemsAlone)
