@@ -23,6 +23,7 @@ type admission struct {
 	took     atomic.Int64            // the time to S3's response, without the wait for the rate limit
 	withdraw func()                  // ends the offer of a spare slot
 	cancel   context.CancelCauseFunc // of ctx; nil without a spare slot
+	stall    *time.Timer             // nil unless the request was sent beside spare ones
 }
 
 // admit waits until the request may be sent, or refuses it. The limit bounds the requests in progress, and the breaker
@@ -47,6 +48,9 @@ func (m *replica) admit(ctx context.Context, name string, class congestion.Class
 		a.ctx, a.cancel = context.WithCancelCause(a.ctx)
 		a.withdraw = a.slot.offer(priority, func() { a.cancel(object.ErrNoSpare) })
 		m.spares.add(a)
+	}
+	if a.slot.ticket != nil && class < congestion.List && m.spares.areRunning() {
+		a.stall = a.slot.onStall(func() { m.spares.cancel() })
 	}
 	return a, nil
 }
@@ -123,6 +127,9 @@ func (a *admission) end(err error) error {
 func (a *admission) leave() {
 	a.withdraw()
 	a.slot.leave()
+	if a.stall != nil {
+		a.stall.Stop()
+	}
 	if a.cancel != nil {
 		a.spares.remove(a)
 		a.cancel(nil)

@@ -89,6 +89,21 @@ func (s slot) isQueued() bool {
 	return l.control.IsQueued(s.ticket, l.now())
 }
 
+// onStall calls stop if the request stalls, as congestion.Controller.Stall defines that.
+func (s slot) onStall(stop func()) *time.Timer {
+	l := s.limit
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.AfterFunc(l.control.StallsAfter(s.ticket), func() {
+		l.mu.Lock()
+		hasStalled := l.control.Stall(s.ticket, l.now())
+		l.mu.Unlock()
+		if hasStalled {
+			stop()
+		}
+	})
+}
+
 // want lets the controller's window grow for requests that wait in another queue.
 func (l *limit) want() {
 	l.mu.Lock()

@@ -28,6 +28,12 @@ func (s *spares) remove(a *admission) {
 	delete(s.running, a)
 }
 
+func (s *spares) areRunning() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.running) > 0
+}
+
 // cancel ends the GETs that no reader has reached yet, and reports whether there were any.
 func (s *spares) cancel() (found bool) {
 	s.mu.Lock()

@@ -131,8 +131,7 @@ func (c *comparison) checkRate(team int, who string, phase span, better *outcome
 	got, other := c.nodes.rate(team, phase), better.rate(team, phase)
 	edges := 2 / min(c.nodes.steady(phase).length(), better.steady(phase).length()).Seconds() // a call at each end
 	if got < factor*other-edges {
-		lower, isKnown := c.knownRate(team)
-		c.miss(isKnown && got >= lower*other-edges,
+		c.miss(c.competesForTinyStore() && got >= tinyStoreRate*other-edges,
 			"rate", "%s have %.1f successes a second between %v and %v, want %.1f times the %.1f of %q",
 			who, got, c.nodes.steady(phase).from.Round(time.Second), phase.to, factor, other, better.way)
 	}

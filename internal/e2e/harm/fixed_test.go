@@ -1,6 +1,7 @@
 package harm
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -81,5 +82,19 @@ func TestPoolGrowsBeforeAHealthyStore(t *testing.T) {
 	if got, failures := o.peak(span{0, w.lasts}), o.tally(allTeams).failedAttempts; got < 400 || failures > 0 {
 		t.Errorf("within 2 s the store has %d misses at once and %d reads fail, want 400 and none\n%s",
 			got, failures, w.timeline(o, 100*time.Millisecond))
+	}
+}
+
+// In these worlds a store queues, and a second team reads beside prefetching on three nodes, or beside parallel parts.
+func TestOptionalWorkYieldsAtAStoreThatQueues(t *testing.T) {
+	for _, seed := range []uint64{82, 125} {
+		w, shared := newWorld(seed), new(straightRun)
+		t.Run(w.name, func(t *testing.T) {
+			t.Parallel()
+			if !w.hasOptionalWork || w.store.workers == 0 {
+				t.Fatal("this seed now gives another kind of world")
+			}
+			judge(t, w, shared).report(t, fmt.Sprint("make test-harm SEED=", seed))
+		})
 	}
 }

@@ -50,14 +50,19 @@ func TestWorlds(t *testing.T) {
 		w, shared := newWorld(seed), shared
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
-			c := medianOfThree(t, func() *comparison {
-				c := compare(t, w, shared)
-				c.checkAll()
-				return c
-			})
-			c.report(t, fmt.Sprint("make test-harm SEED=", seed))
+			judge(t, w, shared).report(t, fmt.Sprint("make test-harm SEED=", seed))
 		})
 	}
+}
+
+// judge runs a world, and applies the checks.
+func judge(t *testing.T, w *world, shared *straightRun) *comparison {
+	t.Helper()
+	return medianOfThree(t, func() *comparison {
+		c := compare(t, w, shared)
+		c.checkAll()
+		return c
+	})
 }
 
 // medianOfThree returns the first run if it shows no harm. Otherwise two of three runs decide, because a seed does not

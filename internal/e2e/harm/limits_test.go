@@ -10,24 +10,14 @@ const (
 	tinyStore = 4
 	// tinyStoreRate is the bar of nodes that compete for a tiny store, and all pause after its refusals.
 	tinyStoreRate = 0.7
-	// besideOptionalRate is the bar of the second team at a store that queues, beside prefetching or parallel parts.
-	besideOptionalRate = 0.6
 )
 
 func (w *world) hasTinyStore() bool { return w.store.atOnce > 0 && w.store.atOnce <= tinyStore }
 
 func (w *world) isSecondTeam(team int) bool { return team > 0 && team == len(w.teams)-1 }
 
-// knownRate returns the share of the other way's rate that a team must reach, if it is below the usual bar.
-func (w *world) knownRate(team int) (share float64, isKnown bool) {
-	switch {
-	case w.hasTinyStore() && w.nodes > 1:
-		return tinyStoreRate, true
-	case w.store.workers > 0 && w.hasOptionalWork && w.isSecondTeam(team):
-		return besideOptionalRate, true
-	}
-	return 0, false
-}
+// competesForTinyStore reports whether tinyStoreRate applies.
+func (w *world) competesForTinyStore() bool { return w.hasTinyStore() && w.nodes > 1 }
 
 // mayBeKeptOut reports whether a busy prefix or other nodes may keep a team's requests out of the store, as other
 // clients do straight. The team's failures are then compared with its straight ones alone.
@@ -37,7 +27,7 @@ func (w *world) mayBeKeptOut(team int) bool {
 
 // knownErrors returns how many errors a polite team may get, because another node's optional work has filled the store.
 func (w *world) knownErrors() int {
-	if w.hasTinyStore() && w.hasOptionalWork && w.nodes > 1 {
+	if w.competesForTinyStore() && w.hasOptionalWork {
 		return few
 	}
 	return 0

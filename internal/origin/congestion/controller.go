@@ -89,8 +89,9 @@ type Controller struct {
 	// All requests pass the first lane, and writes also the second, because stores may limit writes by themselves.
 	all, writes   *lane
 	readRefusedAt time.Time
-	lateness      lateness
 	overload      overload
+	// Optional requests may be for other objects than those of clients, so each kind has its own usual times.
+	ofClients, ofOptional lateness
 
 	serial       uint64                   // of the newest request
 	lapsing      list.List                // of *Ticket, oldest first
@@ -98,6 +99,7 @@ type Controller struct {
 	mostOptional float64                  // see fitOptional
 	newestTook   [Write + 1]time.Duration // of the newest success of each class
 	totals       totals
+	stallPause   time.Duration // the last pause of spare requests after a stall
 }
 
 // New returns a Controller whose window starts at one size, and grows up to a ceiling.
@@ -111,7 +113,7 @@ func New(initial, ceiling int) *Controller {
 // waits for a time instead of for the end of another.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
-	if r.IsOptional && (c.lateness.isRising(now) || float64(c.optional) >= c.mostOptional) {
+	if r.IsOptional && (c.isDelayRising(now) || float64(c.optional) >= c.mostOptional) {
 		return false, 0
 	}
 	if ok, retryIn = c.all.allows(r, now); !ok || r.Class != Write {
@@ -174,7 +176,12 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	if r.Class >= List {
 		return false
 	}
-	c.lateness.observe(r, t.optional, e)
+	if r.IsOptional {
+		c.ofOptional.beginLike(&c.ofClients, r.Class)
+		c.ofOptional.observe(r.Class, t.optional, e)
+	} else {
+		c.ofClients.observe(r.Class, t.optional, e)
+	}
 	c.fitOptional(t, e.now)
 	size, isOverloaded := c.overload.observe(r.Class, t.reads, e)
 	if isOverloaded {
@@ -183,16 +190,20 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	return isOverloaded
 }
 
-// fitOptional halves the optional requests that have met a rising delay, and adds one for every four others. Otherwise
-// they would return all at once after each pause, and fill the store's queue again.
+// fitOptional halves the optional requests that have met a rising delay, and adds one for every four that were not late.
+// Otherwise they would return all at once after each pause, and fill the store's queue again.
 func (c *Controller) fitOptional(t *Ticket, now time.Time) {
 	switch {
 	case !t.request.IsOptional:
-	case c.lateness.isRising(now):
+	case c.isDelayRising(now):
 		c.mostOptional = min(c.mostOptional, max(1, float64(c.optional+1)/2))
-	default:
+	case !c.ofOptional.wasLate():
 		c.mostOptional = min(c.mostOptional+0.25, c.all.bucket.ceiling)
 	}
+}
+
+func (c *Controller) isDelayRising(now time.Time) bool {
+	return c.ofClients.isRising(now) || c.ofOptional.isRising(now)
 }
 
 func (c *Controller) refused(t *Ticket, e event) Finding {
@@ -275,7 +286,7 @@ func (c *Controller) Free(now time.Time) int {
 
 // IsCalm reports whether the bucket shows no strain at this moment.
 func (c *Controller) IsCalm(now time.Time) bool {
-	return !c.all.bucket.isStrained(now) && !c.lateness.isRising(now)
+	return !c.all.bucket.isStrained(now) && !c.isDelayRising(now)
 }
 
 // ForgetFailures undoes what refusals and timeouts have caused, because they were those of an outage.

@@ -140,3 +140,22 @@ func TestReadsKeepTheirShareBesideWrites(t *testing.T) {
 		}
 	}
 }
+
+// A window of twice the store's workers doubles the delay, which counts as an overload.
+func TestAnOverloadLeavesWhatTheStoreWorksOn(t *testing.T) {
+	var o overload
+	now := time.Unix(1e9, 0)
+	for serial := uint64(1); serial < 1000; serial++ {
+		e := event{serial: serial, newest: serial, took: 500 * ms, now: now.Add(time.Duration(serial) * 5 * ms)}
+		if serial > 100 {
+			e.took = 1100 * ms
+		}
+		if size, isOverloaded := o.observe(Get, 220, e); isOverloaded {
+			if size < 95 || size > 105 {
+				t.Errorf("got a window of %.0f, want the 100 that give 200 responses a second in 500 ms each", size)
+			}
+			return
+		}
+	}
+	t.Error("got no overload, want one")
+}

@@ -12,6 +12,11 @@ const (
 	lateFactor, slowFactor = 1.25, 2
 	// So many late responses in a row are a sign of strain, and so many slow ones one of an overload.
 	lateInARow, slowInARow = 8, 5
+	// A slow store sends few responses. So fewestLate are a sign of strain too, if the last of them is slow, and they
+	// have taken sparseFor to arrive.
+	fewestLate, sparseFor = 3, 500 * time.Millisecond
+	// That sign lasts drainFactor times as long as the last response, so that the queue can drain.
+	drainFactor, longestDrain = 4, 10 * time.Second
 	// risingFor is how long a sign of strain lasts without further responses.
 	risingFor = time.Second
 	// firstBatch is the number of times in the first median. Later ones may already include the node's own queue.
@@ -91,23 +96,34 @@ func (s *streak) showsQueue(responses int) bool {
 
 // lateness detects the short queue at the store for which optional work pauses.
 type lateness struct {
-	// Optional requests have usual times of their own, because they may be for other objects than those of clients.
-	ofClients, ofOptional [Get + 1]usualTime
-	late                  streak
+	usual [Get + 1]usualTime
+	late  streak
+	until time.Time // the end of the pause after a sparse streak
 }
 
-// observe counts a success of a request that was sent beside so many other optional ones.
-func (l *lateness) observe(r Request, others int, e event) {
-	usual := &l.ofClients[r.Class]
-	if r.IsOptional {
-		usual = &l.ofOptional[r.Class]
+// beginLike takes the usual time of other requests until l has its own. The first optional requests come in a burst, and
+// would take their own queue for the usual.
+func (l *lateness) beginLike(other *lateness, class Class) {
+	if l.usual[class].lowest == 0 {
+		l.usual[class].lowest = other.usual[class].lowest
 	}
-	usual.add(e.took, others == 0)
-	l.late.add(usual.isExceeded(e.took, lateFactor), e)
 }
+
+// observe counts a success of a request that was sent beside so many optional ones.
+func (l *lateness) observe(class Class, optional int, e event) {
+	usual := &l.usual[class]
+	usual.add(e.took, optional == 0)
+	l.late.add(usual.isExceeded(e.took, lateFactor), e)
+	isSparse := l.late.showsQueue(fewestLate) && l.late.last.Sub(l.late.first) >= sparseFor
+	if isSparse && usual.isExceeded(e.took, slowFactor) {
+		l.until = e.now.Add(min(drainFactor*e.took, longestDrain))
+	}
+}
+
+func (l *lateness) wasLate() bool { return l.late.count > 0 }
 
 func (l *lateness) isRising(now time.Time) bool {
-	return l.late.showsQueue(lateInARow) && now.Sub(l.late.last) < risingFor
+	return now.Before(l.until) || l.late.showsQueue(lateInARow) && now.Sub(l.late.last) < risingFor
 }
 
 // overload detects the long queue at the store for which the window shrinks.
@@ -131,7 +147,9 @@ func (o *overload) observe(class Class, others int, e event) (size float64, isOv
 	}
 	perSecond := float64(o.slow.count) / e.now.Sub(o.slow.first).Seconds()
 	o.slow, o.cutAfter = streak{}, e.newest
-	return min(max(smallestJudged, perSecond*longestQueue.Seconds()), gentleSize), true
+	// By Little's law, the store works on this many without a queue. Fewer would leave it partly idle.
+	working := min(perSecond*usual.lowest.Seconds(), float64(others)/slowFactor)
+	return max(working, min(max(smallestJudged, perSecond*longestQueue.Seconds()), gentleSize)), true
 }
 
 // precedesCut reports whether a request was sent before the last cut, and so has waited in the queue that caused it.

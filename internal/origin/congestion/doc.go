@@ -12,8 +12,8 @@
 //
 //   - Refusals and timeouts exceed about one in twenty (window.go). The window then falls just below the number of
 //     requests that the store has accepted. It rests there, and then grows in small steps that double.
-//   - All HEADs and GETs take twice as long as usual (delay.go). The window then falls to 50 or less, and grows again
-//     as far as that helps.
+//   - All HEADs and GETs take twice as long as usual (delay.go). The window then falls to 50 or less, unless the
+//     store works on more at once, and grows again as far as that helps.
 //
 // Both signals can have a cause other than the load, and must then cost clients little. Slow objects beside fast ones
 // are no overload, and the delay of a small window becomes the usual one. A mild share of failures that cuts do not end
@@ -31,5 +31,5 @@
 // Writes pass freely until refusals have shrunk a window. While a store refuses
 // only writes, those shrink windows of their own, which reads do not pass. A write or a list counts for one second at
 // most, so slow ones block nobody. Work that nobody waits for stops at the first refusal or delay, and gets half of a
-// window that has shrunk.
+// window that has shrunk. The parts of large objects also stop when the store stalls (stall.go).
 package congestion

@@ -1,0 +1,33 @@
+package congestion
+
+import "time"
+
+const (
+	// A request has stalled if it has waited stallFactor times as long as the last one, and at least shortestStall.
+	stallFactor, shortestStall = 4, 500 * time.Millisecond
+	// The pause of spare requests after a stall begins at shortestStallPause, and quadruples with each further one.
+	shortestStallPause = time.Second
+)
+
+// StallsAfter returns how long a HEAD or GET waits for its response before the caller should call Stall.
+func (c *Controller) StallsAfter(t *Ticket) time.Duration {
+	return max(shortestStall, stallFactor*c.newestTook[t.request.Class])
+}
+
+// Stall reports whether a request still waits, while the store responds to no other either. The bodies of spare
+// requests may then occupy all of its workers. So it pauses those, and the caller should end the running ones.
+func (c *Controller) Stall(t *Ticket, now time.Time) bool {
+	bucket := c.all.bucket
+	if t.hasEnded || now.Sub(bucket.succeededAt) < now.Sub(t.began)/2 {
+		return false
+	}
+	if now.Before(bucket.sparesFrom) {
+		return true
+	}
+	if now.Sub(bucket.sparesFrom) > calmAfter {
+		c.stallPause = 0
+	}
+	c.stallPause = min(max(shortestStallPause, 4*c.stallPause), calmAfter)
+	bucket.sparesFrom = now.Add(c.stallPause)
+	return true
+}
