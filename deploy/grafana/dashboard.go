@@ -10,6 +10,7 @@ import (
 type dashboard struct {
 	name, title, about string
 	oneNode            bool // the variable node selects a single node
+	hasBuckets         bool // the variable bucket selects buckets
 	panels             []panel
 }
 
@@ -94,11 +95,17 @@ func (d *dashboard) variables() []object {
 		}
 		return v
 	}
-	return []object{
+	all := []object{
 		{"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"},
 		choice("job", "Cluster", "label_values(rookery_build_info, job)"),
 		choice("node", "Node", `label_values(rookery_build_info{job=~"$job"}, instance)`),
 	}
+	if d.hasBuckets {
+		bucket := choice("bucket", "Bucket", `label_values(rookery_origin_healthy{job=~"$job"}, bucket)`)
+		bucket["allValue"] = ".*" // also matches requests without a bucket
+		all = append(all, bucket)
+	}
+	return all
 }
 
 // layout arranges the panels in rows.
@@ -113,7 +120,7 @@ func (d *dashboard) layout() []object {
 		if x+p.width > fullWidth {
 			x, y, row = 0, y+row, 0
 		}
-		encoded := p.encode()
+		encoded := p.encode(d.hasBuckets)
 		encoded["id"], encoded["gridPos"] = i+1, object{"x": x, "y": y, "w": p.width, "h": h}
 		all = append(all, encoded)
 		x, row = x+p.width, max(row, h)
@@ -121,7 +128,7 @@ func (d *dashboard) layout() []object {
 	return all
 }
 
-func (p *panel) encode() object {
+func (p *panel) encode(hasBuckets bool) object {
 	thresholds := []object{{"color": "green", "value": nil}}
 	for _, l := range p.limits {
 		if l.from == 0 { // the colour of the lowest values
@@ -147,7 +154,7 @@ func (p *panel) encode() object {
 	return object{
 		"type": p.kind, "title": p.title, "description": p.about, "datasource": source,
 		"fieldConfig": object{"defaults": defaults, "overrides": []object{}},
-		"options":     p.options(), "targets": p.targets(),
+		"options":     p.options(), "targets": p.targets(hasBuckets),
 	}
 }
 
@@ -169,9 +176,12 @@ func (p *panel) options() object {
 	}
 }
 
-func (p *panel) targets() []object {
+func (p *panel) targets(hasBuckets bool) []object {
 	all := make([]object, len(p.queries))
 	for i, q := range p.queries {
+		if hasBuckets {
+			q.expr = ofSelectedBuckets(q.expr)
+		}
 		all[i] = object{
 			"refId": string(rune('A' + i)), "datasource": source, "legendFormat": q.legend,
 			"expr":  strings.ReplaceAll(withFirstBursts(q.expr), "{node", `{job=~"$job",instance=~"$node"`),

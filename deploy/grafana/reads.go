@@ -28,7 +28,7 @@ func slowest(share float64, histogram, by string) string {
 func reads() dashboard {
 	return dashboard{
 		name: "rookery-reads", title: "Rookery: latency and hit ratio", about: "What clients notice.",
-		panels: slices.Concat(readStats(), readGraphs(), redisGraphs()),
+		hasBuckets: true, panels: slices.Concat(readStats(), readGraphs(), redisGraphs()),
 	}
 }
 
@@ -46,7 +46,7 @@ func readStats() []panel {
 		},
 		{
 			kind: stat, title: "Incomplete answers", width: 8, unit: plain, limits: []limit{{1, "red"}},
-			about:   "Bodies that were cut short because the rest of the object could not be read. See the log.",
+			about:   "Bodies of any bucket that were cut short because their rest could not be read. See the log.",
 			queries: []query{{`sum(increase(rookery_bodies_aborted_total{node,reason="source"}[$__range]))`, ""}},
 		},
 	}
@@ -94,7 +94,7 @@ func readGraphs() []panel {
 		},
 		{
 			kind: graph, title: "Refused by a limit", width: 12, unit: perSecond,
-			about: "Requests and connections beyond a limit of the configuration. The legend names the limit.",
+			about: "Requests and connections beyond a limit, for any bucket. The legend names the limit.",
 			queries: []query{{
 				`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}",
 			}},

@@ -3,7 +3,7 @@ package main
 func s3() dashboard {
 	return dashboard{
 		name: "rookery-s3", title: "Rookery: S3", about: "How S3 answers the nodes.",
-		panels: append(s3Stats(), s3Graphs()...),
+		hasBuckets: true, panels: append(s3Stats(), s3Graphs()...),
 	}
 }
 

@@ -50,16 +50,18 @@ const nodes = `sum by (job) ` +
 func costs() dashboard {
 	sum := func(expr string) string { return "sum by (currency) (\n" + expr + "\n)" }
 	const perCurrency = "{{currency}}"
+	// The price has no bucket, so it matches only the value for all buckets.
+	ofAll := "(" + sum(strings.Replace(nodes, "{node,", `{node,bucket=~"$bucket",`, 1)) + " or 0 * " + sum(nodes) + ")"
 	return dashboard{
-		name: "rookery-savings", title: "Rookery: savings",
+		name: "rookery-savings", title: "Rookery: savings", hasBuckets: true,
 		about: "What the cluster saves, at the prices of its configuration.",
 		panels: append([]panel{
 			{
 				kind: stat, title: "Saved", width: 5, unit: money, limits: []limit{{0, "red"}, {1e-9, "green"}},
 				about: "What S3 alone would have cost, less what you paid. " +
-					"Red: the cluster costs more than it saves.",
+					"Red: the cluster costs more than it saves. The nodes count only if all buckets are selected.",
 				queries: []query{{
-					sum(s3Alone("$__range")) + "\n- " + sum(paid("$__range")) + "\n- " + sum(nodes), perCurrency,
+					sum(s3Alone("$__range")) + "\n- " + sum(paid("$__range")) + "\n- " + ofAll, perCurrency,
 				}},
 			},
 			{

@@ -22,6 +22,7 @@ func TestChartRefuses(t *testing.T) {
 		{[]string{bucket}, "kubectl create secret generic rookery"},
 		{[]string{secret}, "config.buckets is empty"},
 		{[]string{secret, bucket, `config.server={"prot": 80}`}, "prot"},
+		{[]string{secret, bucket, "httpRoute.enabled=true"}, "httpRoute.parentRefs is empty"},
 		{[]string{secret, bucket, `replica=5`}, "replica"},
 		{[]string{secret, bucket, `zones=["a"]`, `zoneLabel="topology.kubernetes.io/zone"`}, "not both"},
 		{[]string{secret, bucket, `zones=["a", "a"]`}, "zones"},

@@ -15,7 +15,8 @@ var manifests = []struct {
 	values    []string
 }{
 	{"base", []string{"statefulset", "services", "disruption", "networkpolicy", "serviceaccount"}, []string{"zoneSource=none"}},
-	{"components/monitoring", []string{"monitoring"}, []string{"monitoring.podMonitor=true", "monitoring.rules=true"}},
+	// The PodMonitor's job has the namespace in its name, which an overlay chooses.
+	{"components/monitoring", []string{"monitoring"}, []string{"monitoring.podMonitor=true", "monitoring.rules=true", "monitoring.job=.+"}},
 	{
 		"components/ingress",
 		[]string{"ingress"},

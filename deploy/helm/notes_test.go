@@ -44,6 +44,8 @@ func TestChartWarnsOfExposedBuckets(t *testing.T) {
 		{[]string{balancer, "config.buckets=[" + private + "," + public + "]"}, "LoadBalancer and have no auth: public"},
 		{[]string{balancer, `service.loadBalancerSourceRanges=["0.0.0.0/0"]`}, "LoadBalancer and have no auth: products"},
 		{[]string{balancer, limited, "ingress.enabled=true"}, "Ingress and have no auth: products"},
+		{[]string{route}, "HTTPRoute and have no auth: products"},
+		{[]string{route, "config.buckets=[" + private + "]"}, ""},
 		{[]string{`service.type="NodePort"`}, "NodePort and have no auth: products"},
 	} {
 		if got := strings.Join(matches(`WARNING: .*? behind the (.*?)\.`, notes(t, c.values...)), ""); got != c.want {

@@ -31,7 +31,7 @@ func withAllParts(t *testing.T, values ...string) string {
 	t.Helper()
 	text, err := render(t, append([]string{
 		secret, bucket, daemonSet, `zones=["a", "b"]`, `zoneSource="machine"`, "ingress.enabled=true", "autoscaling.enabled=true",
-		`monitoring={"podMonitor": true, "rules": true, "dashboards": true}`,
+		`monitoring={"podMonitor": true, "rules": true, "dashboards": true}`, route,
 	}, values...)...)
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", values, err, text)

@@ -10,7 +10,24 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-const diskRequest = "daemonSet.volume.request=true"
+const (
+	diskRequest = "daemonSet.volume.request=true"
+	route       = `httpRoute={"enabled": true, "parentRefs": [{"name": "public"}], "hostnames": ["*.example.com"]}`
+)
+
+func TestHTTPRouteLeadsToTheService(t *testing.T) {
+	const tls = `config.server.tls={"cert": "/secrets/cert", "key": "/secrets/key"}`
+	const begin = `spec: parentRefs: [{"name":"public"}] hostnames: ["*.example.com"] rules: - backendRefs: [{name: rookery, port: `
+	for value, want := range map[string]string{
+		"replicas=3":              `80}] timeouts: {"request":"0s"}`,
+		tls:                       `443}] timeouts: {"request":"0s"}`,
+		"httpRoute.timeouts=null": `80}]`,
+	} {
+		if got := strings.Join(strings.Fields(rendered(t, route, value)["httproute"][0]), " "); !strings.HasSuffix(got, begin+want) {
+			t.Errorf("%s: got %s, want it to end with %s", value, got, begin+want)
+		}
+	}
+}
 
 // Each object and pod gets the common labels. Nothing else changes, so selectors and claims stay the same.
 func TestCommonLabels(t *testing.T) {

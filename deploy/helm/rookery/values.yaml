@@ -109,6 +109,15 @@ ingress:
   host: ""
   tlsSecret: "" # a Secret of type kubernetes.io/tls with the host's certificate
 
+# An HTTPRoute of the Gateway API, for the Service's port 80. With config.server.tls it is for port 443, and the
+# gateway needs a BackendTLSPolicy.
+httpRoute:
+  enabled: false
+  parentRefs: [] # the gateways, for example [{name: public, namespace: gateways}]
+  hostnames: []
+  annotations: {}
+  timeouts: {request: 0s} # none, because some gateways cut a download after 15 s. null: the gateway's own
+
 # Who reaches which port, if the cluster's network enforces policies.
 networkPolicy:
   enabled: true
@@ -128,6 +137,9 @@ monitoring:
   podMonitor: false
   rules: false
   disabledAlerts: [] # alerts to leave out of the rules, for example [RookeryNodeGone]
+  # The scrape jobs that the rules watch, as a regular expression. Default: that of the PodMonitor, and without it all (".+").
+  job: ""
+  runbookBaseURL: "" # where your copy of Rookery's repository is shown. Each alert then has a runbook_url
   dashboards: false
   labels: {} # with which the operator selects monitors and rules, for example release: prometheus
   # The PodMonitor's, with config.admin.tls. Default: the certificate is not verified. admin.tls.client_ca needs cert and keySecret.

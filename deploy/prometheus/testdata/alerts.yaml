@@ -182,6 +182,7 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
+          - {labels: '{alertname="RookeryClusterDown",job="empty"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="empty"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="pending"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="short"}', value: 1}
@@ -192,6 +193,56 @@ tests:
           - {labels: '{alertname="RookeryNodeGone",job="empty"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="pending"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="short"}', value: 1}
+  - name: targets that fail
+    interval: 5m
+    input_series:
+      # All nodes end.
+      - {series: 'up{job="dead",instance="a"}', values: '1x2 0x600'}
+      - {series: 'rookery_build_info{job="dead",instance="a"}', values: '1x2 stale'}
+      # All pods are replaced, and the new ones never start.
+      - {series: 'up{job="replaced",instance="old"}', values: '1x2 stale'}
+      - {series: 'rookery_build_info{job="replaced",instance="old"}', values: '1x2 stale'}
+      - {series: 'up{job="replaced",instance="new"}', values: '_x3 0x600'}
+      # One pod is replaced, and the new one never starts.
+      - {series: 'up{job="one replaced",instance="a"}', values: '1x600'}
+      - {series: 'rookery_build_info{job="one replaced",instance="a"}', values: '1x600'}
+      - {series: 'up{job="one replaced",instance="old"}', values: '1x2 stale'}
+      - {series: 'rookery_build_info{job="one replaced",instance="old"}', values: '1x2 stale'}
+      - {series: 'up{job="one replaced",instance="new"}', values: '_x3 0x600'}
+      # The first pod never starts.
+      - {series: 'up{job="cache/rookery",instance="a"}', values: '0x600'}
+      # Only a node that owns nothing remains.
+      - {series: 'up{job="owners",instance="a"}', values: '1x2 0x600'}
+      - {series: 'rookery_build_info{job="owners",instance="a"}', values: '1x2 stale'}
+      - {series: 'up{job="owners",instance="b",weight="0"}', values: '1x600'}
+      - {series: 'rookery_build_info{job="owners",instance="b",weight="0"}', values: '1x600'}
+      # The nodes fail for more than a day, and are then removed.
+      - {series: 'up{job="removed",instance="a"}', values: '1x2 0x400 stale'}
+      - {series: 'rookery_build_info{job="removed",instance="a"}', values: '1x2 stale'}
+      # Other software fails, in jobs of its own and beside a node.
+      - {series: 'up{job="rookery-minio",instance="a"}', values: '1x2 0x600'}
+      - {series: 'up{job="never",instance="a"}', values: '0x600'}
+      - {series: 'up{job="shared",instance="a"}', values: '1x600'}
+      - {series: 'rookery_build_info{job="shared",instance="a"}', values: '1x600'}
+      - {series: 'up{job="shared",instance="database"}', values: '1x600'}
+      - {series: 'up{job="shared",instance="mail"}', values: '1x2 0x600'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",job!="removed"})
+        eval_time: 30m
+        exp_samples: &failing
+          - {labels: '{alertname="RookeryClusterDown",job="dead"}', value: 1}
+          - {labels: '{alertname="RookeryClusterDown",job="replaced"}', value: 1}
+          - {labels: '{alertname="RookeryClusterDown",job="cache/rookery"}', value: 1}
+          - {labels: '{alertname="RookeryClusterDown",job="owners"}', value: 1}
+          - {labels: '{alertname="RookeryNodeDown",job="dead"}', value: 1}
+          - {labels: '{alertname="RookeryNodeDown",job="replaced"}', value: 1}
+          - {labels: '{alertname="RookeryNodeDown",job="one replaced"}', value: 1}
+          - {labels: '{alertname="RookeryNodeDown",job="cache/rookery"}', value: 1}
+          - {labels: '{alertname="RookeryNodeDown",job="owners"}', value: 1}
+      - {expr: 'count by (alertname, job) (ALERTS{alertstate="firing",job!="removed"})', eval_time: 36h, exp_samples: *failing}
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="removed"})
+        eval_time: 36h
+        exp_samples: [{labels: '{alertname="RookeryNodeGone"}', value: 1}]
   - name: refusals and errors
     interval: 1m
     input_series:

@@ -51,8 +51,8 @@ func dashboards(t *testing.T) (all []dashboard) {
 }
 
 // variables are what Grafana replaces in a query.
-func variables(node string) *strings.Replacer {
-	return strings.NewReplacer("$job", ".+", "$node", node, "$__range_s", "3600", "$__range", "1h",
+func variables(node, buckets string) *strings.Replacer {
+	return strings.NewReplacer("$job", ".+", "$node", node, "$bucket", buckets, "$__range_s", "3600", "$__range", "1h",
 		"$__rate_interval", "8s", "$__interval_ms", "1000", "$__interval", "1s")
 }
 
@@ -67,8 +67,14 @@ func TestDashboardsAndRules(t *testing.T) {
 		}
 		for _, panel := range d.Panels {
 			for _, target := range panel.Targets {
-				expr := variables(node).Replace(target.Expr)
-				p.until(fmt.Sprintf("%s: %s has data", d.Title, panel.Title), func() string { return p.problem(expr, target.Range) })
+				for _, buckets := range []string{".*", bucket} {
+					expr := variables(node, buckets).Replace(target.Expr)
+					p.until(fmt.Sprintf("%s: %s has data", d.Title, panel.Title), func() string { return p.problem(expr, target.Range) })
+				}
+				isOfBuckets := strings.Contains(target.Expr, "$bucket") && panel.Title != "Unhealthy" // which is 0 without data
+				if expr := variables(node, "another").Replace(target.Expr); isOfBuckets && p.problem(expr, target.Range) == "" {
+					t.Errorf("%s: %s has data for a bucket that does not exist", d.Title, panel.Title)
+				}
 			}
 		}
 	}
@@ -116,7 +122,7 @@ func (p *prometheus) checkRules() {
 				if r.Type == "alerting" && (r.State != "inactive") != (r.Name == "RookeryRedisFails") {
 					return r.Name + " is " + r.State
 				}
-				if r.Type == "recording" && p.problem(r.Name, false) != "" {
+				if r.Type == "recording" && r.Name != "rookery:target:down" && p.problem(r.Name, false) != "" {
 					return p.problem(r.Name, false)
 				}
 			}
@@ -137,7 +143,7 @@ func (p *prometheus) checkSavings(all []dashboard, ledger func() admin.SavingsRo
 	queries := map[string]string{}
 	for _, d := range all {
 		for _, panel := range d.Panels {
-			queries[panel.Title] = variables(".+").Replace(panel.Targets[0].Expr)
+			queries[panel.Title] = variables(".+", ".*").Replace(panel.Targets[0].Expr)
 		}
 	}
 	var found struct {

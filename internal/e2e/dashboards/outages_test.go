@@ -18,6 +18,7 @@ import (
 const (
 	deniesAccess       = "RookeryOriginDeniesAccess"
 	refusesCredentials = "RookeryOriginRefusesCredentials"
+	clusterDown        = "RookeryClusterDown"
 	slowHits           = "RookerySlowHitsFast"
 
 	withClientKey = `writes: true, auth: {enabled: true, sigv4: {keys: [{access_key: CLIENT, secret_key: ` + clientSecret +
@@ -64,7 +65,17 @@ func outages(slowPolicyURL string) map[string]*scene {
 			load: readCached, fault: func(s *scene) { _ = s.nodes[0].ReloadBuckets(s.t.Context(), "  - {nmae: typo}\n") },
 			status: 200, alerts: []string{"RookeryReloadFailed"},
 		},
-		"the node crashes": {load: readCached, fault: kill(1), status: 200, alerts: []string{"RookeryNodeDown"}},
+		"the node crashes": {load: readCached, fault: kill(1), status: 200, alerts: []string{"RookeryNodeDown", clusterDown}},
+		"all nodes crash":  {size: 3, load: readCached, fault: kill(3), status: 200, alerts: []string{clusterDown}},
+		"all pods vanish": {
+			load: readCached, fault: uninstall, vanishes: true, status: 200, alerts: []string{clusterDown, "RookeryNodeGone"},
+		},
+		"a replaced pod never starts": {
+			size: 3, load: readCached, fault: replaceByBrokenPods(1), status: 200, alerts: []string{"RookeryNodeDown"},
+		},
+		"no replaced pod starts": {
+			load: readCached, fault: replaceByBrokenPods(1), status: 200, alerts: []string{clusterDown, "RookeryNodeDown"},
+		},
 		"most voters crash": {
 			size: 3, load: readCached, fault: kill(2), status: 200, alerts: []string{"RookeryNoLeader", "RookeryNoLease"},
 		},
@@ -75,6 +86,8 @@ func healthyLoads() map[string]*scene {
 	return map[string]*scene{
 		"reads and writes": {keys: withClientKey, load: sendSigned(clientSecret, "GET", "HEAD", "PUT"), status: 200},
 		"slow downloads":   {load: readSlowly, status: 200},
+		"a rollout":        {size: 3, load: readCached, fault: rollOut, status: 200, warns: true},
+		"scaling down":     {size: 4, load: readCached, fault: scaleDown, status: 200, warns: true},
 		"missing objects":  {load: readMissing, status: 404},
 		"clients with a wrong key for the node": {
 			keys: withClientKey, load: sendSigned("wrong", "GET", "HEAD", "PUT"),
@@ -113,22 +126,27 @@ func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
 		jobs[name] = s.nodes
 	}
 	p := startPrometheus(t, jobs, ruleMinute)
-	for _, s := range scenes {
+	for name, s := range scenes {
+		s.discover = func(targets []target) { p.setTargets(name, targets) }
 		s.play()
 	}
 	for name, s := range scenes {
 		p.until(name, func() string { return p.lacking(name, s) })
 	}
 	for name, s := range scenes {
-		fired := p.fired(name)
+		fired := p.fired(name, ".+")
 		t.Logf("%s: %v", name, fired)
+		if s.warns {
+			fired = p.fired(name, "critical")
+		}
 		if p.wasStarved(name) {
 			t.Logf("%s: scrapes have timed out, so alerts on a stalled node are ignored", name)
 			fired = slices.DeleteFunc(fired, func(alert string) bool { return slices.Contains(ofStalls, alert) })
 		}
 		for _, alert := range fired {
 			// An outage may have further effects, but must not be blamed on another cause.
-			isWrong := slices.Contains([]string{deniesAccess, refusesCredentials, slowHits}, alert) && !slices.Contains(s.alerts, alert)
+			isWrong := slices.Contains([]string{deniesAccess, refusesCredentials, slowHits, clusterDown}, alert) &&
+				!slices.Contains(s.alerts, alert)
 			if len(s.alerts) == 0 || isWrong {
 				t.Errorf("%s: got %s, want %v", name, alert, s.alerts)
 			}
@@ -137,16 +155,17 @@ func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
 }
 
 // ofStalls are the alerts that rightly fire if a busy machine stalls a node.
-var ofStalls = []string{"RookeryNodeDown", "RookeryNoLease", "RookeryNoLeader", "RookeryWritesRefused"}
+var ofStalls = []string{"RookeryNodeDown", "RookeryNoLease", "RookeryNoLeader", "RookeryWritesRefused", clusterDown}
 
 // wasStarved reports whether a scrape of a job has timed out.
 func (p *prometheus) wasStarved(job string) bool {
 	return len(p.query(fmt.Sprintf(`max_over_time(scrape_duration_seconds{job=%q}[1h]) >= 2`, job))) > 0
 }
 
-// fired returns the alerts that have ever fired for a job.
-func (p *prometheus) fired(job string) (names []string) {
-	for _, s := range p.query(fmt.Sprintf(`count by (alertname) (last_over_time(ALERTS{job=%q,alertstate="firing"}[1h]))`, job)) {
+// fired returns the alerts that have ever fired for a job. severity is a regular expression.
+func (p *prometheus) fired(job, severity string) (names []string) {
+	const query = `count by (alertname) (last_over_time(ALERTS{job=%q,severity=~%q,alertstate="firing"}[1h]))`
+	for _, s := range p.query(fmt.Sprintf(query, job, severity)) {
 		names = append(names, s.Metric["alertname"])
 	}
 	return names
@@ -154,13 +173,14 @@ func (p *prometheus) fired(job string) (names []string) {
 
 // lacking says what a scene has not shown yet; "" if it is complete.
 func (p *prometheus) lacking(job string, s *scene) string {
-	if got := p.query(fmt.Sprintf(`count_over_time(up{job=%q}[1h])`, job)); len(got) == 0 || got[0].last() < leastScrapes {
-		return fmt.Sprintf("got %v scrapes, want %d", got, leastScrapes)
+	scrapes := p.query(fmt.Sprintf(`max(count_over_time(up{job=%q}[1h]))`, job))
+	if len(scrapes) == 0 || scrapes[0].last() < leastScrapes && !s.vanishes {
+		return fmt.Sprintf("got %v scrapes, want %d", scrapes, leastScrapes)
 	}
 	if s.expected.Load() == 0 {
 		return fmt.Sprintf("got no response with %d, want some", s.status)
 	}
-	fired := p.fired(job)
+	fired := p.fired(job, ".+")
 	if slices.ContainsFunc(s.alerts, func(alert string) bool { return !slices.Contains(fired, alert) }) {
 		return fmt.Sprintf("got the alerts %v, want %v", fired, s.alerts)
 	}

@@ -2,6 +2,7 @@ package dashboards
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -21,6 +22,7 @@ import (
 type prometheus struct {
 	t      *testing.T
 	url    string
+	dir    string
 	client *http.Client
 	late   time.Time // the deadline of all waits
 }
@@ -41,12 +43,11 @@ global: {scrape_interval: 2s, scrape_timeout: 2s, evaluation_interval: 2s}
 rule_files: ["*.yaml"]
 scrape_configs:
 `)
+	p := &prometheus{t: t, dir: dir, client: &http.Client{Timeout: 10 * time.Second}}
 	for job, all := range jobs {
-		text = fmt.Appendf(text, "  - job_name: %q\n    static_configs:\n", job)
-		for _, n := range all {
-			text = fmt.Appendf(text, "      - targets: [%q]\n", n.Admin)
-			targets++
-		}
+		text = fmt.Appendf(text, "  - {job_name: %q, file_sd_configs: [{files: [%q], refresh_interval: 1s}]}\n", job, p.targetsFile(job))
+		p.setTargets(job, targetsOf(all))
+		targets += len(all)
 	}
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
@@ -57,7 +58,7 @@ scrape_configs:
 	}
 	cmd := exec.Command(program, "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address)
 	nodes.Background(t, cmd)
-	p := &prometheus{t: t, url: "http://" + address, client: &http.Client{Timeout: 10 * time.Second}, late: time.Now().Add(limit)}
+	p.url, p.late = "http://"+address, time.Now().Add(limit)
 	p.until("Prometheus has scraped all nodes", func() string {
 		up := p.query(`count(rookery_build_info)`)
 		if len(up) != 1 || up[0].last() != float64(targets) {
@@ -69,6 +70,31 @@ scrape_configs:
 		t.FailNow()
 	}
 	return p
+}
+
+// target is a pod. In Kubernetes its instance is its address, which a new pod does not share with the one before.
+type target struct{ address, instance string }
+
+func targetsOf(all []*nodes.Process) (targets []target) {
+	for _, n := range all {
+		targets = append(targets, target{n.Admin, n.Admin})
+	}
+	return targets
+}
+
+func (p *prometheus) targetsFile(job string) string { return filepath.Join(p.dir, job+".json") }
+
+// setTargets replaces a job's targets, as the discovery of Kubernetes does.
+func (p *prometheus) setTargets(job string, targets []target) {
+	groups := []map[string]any{}
+	for _, one := range targets {
+		groups = append(groups, map[string]any{"targets": []string{one.address}, "labels": map[string]string{"instance": one.instance}})
+	}
+	text, _ := json.Marshal(groups) // it has only texts
+	file := p.targetsFile(job)
+	if err := errors.Join(os.WriteFile(file+".new", text, 0o600), os.Rename(file+".new", file)); err != nil {
+		p.t.Error(err)
+	}
 }
 
 // ruleDuration matches a window or a "for" in minutes or hours.

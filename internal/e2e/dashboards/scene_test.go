@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,16 +31,20 @@ type scene struct {
 	keys      string                // more keys of the bucket, as YAML
 	fromStart *s3test.Stub          // S3's response from before the nodes' start
 	fault     func(*scene)          // called once Prometheus has scraped the nodes
+	vanishes  bool                  // the fault removes all targets
 	load      func(s *scene, i int) // sends the i-th request
 
 	status int      // clients must get it, or else the scene does not stage what it should
 	alerts []string // they must fire; none for a healthy load
-	page   string   // /admin/nodes must have this text
+	// warns allows a healthy load to raise warnings.
+	warns bool
+	page  string // /admin/nodes must have this text
 
 	t        *testing.T
 	s3       *s3test.Server
 	nodes    []*nodes.Process
-	expected atomic.Int64 // responses with that status
+	discover func([]target) // replaces the targets of the scene's job
+	expected atomic.Int64   // responses with that status
 }
 
 // start starts the cluster, which ends with the test.
@@ -137,4 +142,38 @@ func kill(count int) func(*scene) {
 			testkit.Must(s.t, n.Kill())
 		}
 	}
+}
+
+// replaceByBrokenPods returns the fault of so many nodes whose new pods have new addresses, and never start.
+func replaceByBrokenPods(count int) func(*scene) {
+	return func(s *scene) {
+		kill(count)(s)
+		targets := targetsOf(s.nodes)
+		for i := len(targets) - count; i < len(targets); i++ {
+			targets[i].instance = fmt.Sprint("new-", i)
+		}
+		s.discover(targets)
+	}
+}
+
+func uninstall(s *scene) {
+	kill(len(s.nodes))(s)
+	s.discover(nil)
+}
+
+// rollOut replaces one node after the other, each by a pod with a new address.
+func rollOut(s *scene) {
+	targets := targetsOf(s.nodes)
+	for i, n := range slices.Backward(s.nodes) {
+		testkit.Must(s.t, nodes.Stop(s.nodes[i:i+1]))
+		targets[i].instance = fmt.Sprint("new-", i)
+		s.discover(targets)
+		testkit.Must(s.t, n.Restart(s.t.Context()))
+	}
+}
+
+func scaleDown(s *scene) {
+	last := len(s.nodes) - 1
+	testkit.Must(s.t, nodes.Stop(s.nodes[last:]))
+	s.discover(targetsOf(s.nodes[:last]))
 }

@@ -33,7 +33,13 @@ spec:
     {{- range $group := ($.Files.Get $path | fromYaml).groups }}
     {{- $kept := list }}
     {{- range $group.rules }}
-    {{- if has .alert $disabled }}{{ $unknown = without $unknown .alert }}{{ else }}{{ $kept = append $kept . }}{{ end }}
+    {{- if has .alert $disabled }}{{ $unknown = without $unknown .alert }}{{ else }}
+    {{- $_ := set . "expr" (include "rookery.ownJob" (list $ .expr)) }}
+    {{- if and .alert $.Values.monitoring.runbookBaseURL }}
+    {{- $_ := set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $.Values.monitoring.runbookBaseURL) .annotations.runbook) }}
+    {{- end }}
+    {{- $kept = append $kept . }}
+    {{- end }}
     {{- end }}
     {{- if $kept }}{{ list (set $group "rules" $kept) | toYaml | nindent 4 }}{{ end }}
     {{- end }}

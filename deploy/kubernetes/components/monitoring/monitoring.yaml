@@ -24,12 +24,30 @@ spec:
   groups:
     - name: rookery
       rules:
+      - expr: |-
+          up == 0 and on (job, instance) last_over_time(rookery_build_info[1d]) or (
+            up == 0 and on (job) (
+              last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]) or up{job=~"(.+/)?rookery"}
+            )
+            unless on (job) (up == 1 unless on (job, instance) rookery_build_info)
+          )
+        record: rookery:target:down
+      - alert: RookeryClusterDown
+        annotations:
+          runbook: docs/metrics.md#rookeryclusterdown
+          summary: No node of {{ $labels.job }} answers Prometheus, so clients are probably
+            not served.
+        expr: group by (job) (last_over_time(rookery:target:down{weight!="0"}[1h]) or
+          last_over_time(rookery_build_info{weight!="0"}[1h])) unless on (job) rookery_build_info{weight!="0"}
+        for: 2m
+        labels:
+          severity: critical
       - alert: RookeryNodeDown
         annotations:
           runbook: docs/metrics.md#rookerynodedown
-          summary: '{{ $labels.instance }} does not answer Prometheus. The other nodes
+          summary: '{{ $labels.instance }} does not answer Prometheus. Any other nodes
             serve its objects.'
-        expr: up == 0 and on (job, instance) last_over_time(rookery_build_info[1d])
+        expr: rookery:target:down
         for: 2m
         labels:
           severity: warning
@@ -42,7 +60,7 @@ spec:
           (
             count by (job) (up{weight!="0"} and on (job) last_over_time(rookery_build_info[1d]))
             or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
-          ) < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m]) unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"}) or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected)
+          ) < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m]) unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"}) or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected) or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
         for: 10m
         labels:
           severity: warning

@@ -4,11 +4,31 @@
 groups:
   - name: rookery
     rules:
+      - record: rookery:target:down
+        # The targets of Rookery that Prometheus cannot scrape. A replaced pod has a new address, and may never have
+        # had metrics. So a target also counts if its job is called rookery or has had nodes, unless other software
+        # answers in that job. The rule refers to itself, so that it outlasts the window.
+        expr: >-
+          up == 0 and on (job, instance) last_over_time(rookery_build_info[1d])
+          or (
+            up == 0 and on (job) (
+              last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]) or up{job=~"(.+/)?rookery"}
+            )
+            unless on (job) (up == 1 unless on (job, instance) rookery_build_info)
+          )
+      - alert: RookeryClusterDown
+        # Targets that fail keep the alert up. If they have all vanished, RookeryNodeGone remains after an hour.
+        expr: >-
+          group by (job) (last_over_time(rookery:target:down{weight!="0"}[1h]) or last_over_time(rookery_build_info{weight!="0"}[1h]))
+          unless on (job) rookery_build_info{weight!="0"}
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "No node of {{ $labels.job }} answers Prometheus, so clients are probably not served.", runbook: docs/metrics.md#rookeryclusterdown}
       - alert: RookeryNodeDown
-        expr: up == 0 and on (job, instance) last_over_time(rookery_build_info[1d])
+        expr: rookery:target:down
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} does not answer Prometheus. The other nodes serve its objects.", runbook: docs/metrics.md#rookerynodedown}
+        annotations: {summary: "{{ $labels.instance }} does not answer Prometheus. Any other nodes serve its objects.", runbook: docs/metrics.md#rookerynodedown}
       - alert: RookeryNodeGone
         # A pod that is deleted or cannot be scheduled is no target, so it has no "up". The targets are counted,
         # because their addresses change at each restart. The alert ends when the council has removed the missing
@@ -22,6 +42,7 @@ groups:
           < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m])
           unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"})
           or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected)
+          or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "A node of {{ $labels.job }} is gone: Prometheus finds only {{ $value }}. See whether a pod is pending.", runbook: docs/metrics.md#rookerynodegone}

@@ -1,0 +1,16 @@
+{{- /* Limits each selector in a rule's expression to the release's scrape job. The list has the root and the expression. */}}
+{{- define "rookery.ownJob" -}}
+{{- $root := first . }}
+{{- $expr := last . }}
+{{- $job := $root.Values.monitoring.job }}
+{{- if and (not $job) $root.Values.monitoring.podMonitor }}
+{{- $job = regexQuoteMeta (printf "%s/%s" $root.Release.Namespace (include "rookery.name" $root)) }}
+{{- end }}
+{{- if and $job (ne $job ".+") }}
+{{- /* All targets of this job are Rookery's, whatever its name. */}}
+{{- $expr = replace `up{job=~"(.+/)?rookery"}` "up" $expr }}
+{{- $expr = regexReplaceAll `\b(up|rookery[_:][a-z0-9_:]+)([^a-z0-9_:{]|$)` $expr "${1}{}${2}" }}
+{{- $expr = replace "{" (printf "{job=~%q," $job) $expr | replace ",}" "}" }}
+{{- end }}
+{{- $expr }}
+{{- end }}
