@@ -14,8 +14,8 @@ import (
 // clientsTimeout limits the wait for the ledgers of clients, so that a node that hangs does not delay a report twice.
 const clientsTimeout = 3 * time.Second
 
-const howApportioned = "Each client's requests are counted where they arrive. Clients share the requests to S3, " +
-	"so a bucket's cost is apportioned by their misses and bytes."
+const howApportioned = "A request to S3 and all its bytes are charged to the client whose read has started it. " +
+	"What has no such client is apportioned by the clients' misses and bytes."
 
 func (h *handler) savingsByClient(ctx context.Context, q savings.Query, now time.Time) (*Savings, error) {
 	buckets, err := h.Savings(ctx, savings.Query{From: q.From, To: q.To, By: savings.ByBucket})

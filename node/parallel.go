@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 	"rookery/node/flight"
 	"rookery/node/internal/host"
 	"rookery/store"
@@ -77,7 +78,7 @@ func (b *clusterBody) fetchAhead() {
 	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
 		nodes, parts = append(nodes, b.fetcherOf(from)), append(parts, b.rangeOf(from, object.ExtentEnd(from, to)))
 	}
-	ctx := b.router.validity.BucketOfRead(b.ctx, b.key).Within(b.router.Tasks.Context)
+	ctx := b.router.validity.BucketOfRead(b.ctx, b.key).Within(trace.ForClient(b.router.Tasks.Context, b.ctx))
 	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
 		for i, node := range nodes {

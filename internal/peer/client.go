@@ -297,6 +297,9 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))
 	}
+	if b.conn.clients {
+		r.client = payerOf(ctx)
+	}
 	if b.conn.observed {
 		r.observed = observedBy(ctx)
 	}

@@ -118,7 +118,7 @@ func (c *Client) sayHello(conn *conn) error {
 	}
 	conn.observed, conn.maxSize, conn.partial = other.observed, other.maxSize, other.partial
 	conn.variants, conn.progress, conn.trees, conn.batches = other.variants, other.progress, other.trees, other.batches
-	conn.reports = other.reports
+	conn.reports, conn.clients = other.reports, other.clients
 	if !self.clear || !other.clear {
 		conn.clear = nil
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"rookery/internal/obs/trace"
 )
 
 // responseContext is the context of one response. It ends when the client disconnects, when the server closes, and
@@ -11,6 +13,7 @@ import (
 // goroutine starts with the first call of Done. Safe for concurrent use.
 type responseContext struct {
 	session *session
+	client  payer
 
 	mu     sync.Mutex
 	state  responseState
@@ -80,6 +83,9 @@ func (c *responseContext) Err() error {
 
 // Value looks into the context that Done created, so that contexts derived from this one need no goroutine.
 func (c *responseContext) Value(key any) any {
+	if key == trace.ClientKey && c.client.isClient {
+		return &c.client.name
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waited == nil {

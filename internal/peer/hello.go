@@ -29,6 +29,7 @@ type hello struct {
 	trees                 bool   // the node supports object.TreeRequest, failedReferred and failedIndexed
 	batches               bool   // the node answers frameBatch
 	reports               bool   // the node supports object.TreeReport
+	clients               bool   // the node supports payer
 }
 
 const (
@@ -41,7 +42,7 @@ const (
 func (h *hello) flags() []*bool {
 	return []*bool{
 		&h.clear, &h.markers, &h.observed, &h.maxSize, &h.partial, &h.variants, &h.redis, &h.progress,
-		&h.sealed, &h.unchecked, &h.trees, &h.batches, &h.reports,
+		&h.sealed, &h.unchecked, &h.trees, &h.batches, &h.reports, &h.clients,
 	}
 }
 
@@ -49,7 +50,7 @@ func (h *hello) flags() []*bool {
 func (h *hello) supportAll() {
 	h.markers, h.observed, h.maxSize, h.partial = true, true, true, true
 	h.variants, h.redis, h.progress, h.sealed = true, true, true, canSeal()
-	h.trees, h.reports = true, true
+	h.trees, h.reports, h.clients = true, true, true
 }
 
 func (h *hello) append(dst []byte) []byte {

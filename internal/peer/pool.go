@@ -20,6 +20,7 @@ type conn struct {
 	progress    bool         // the node supports object.ReadRequest.Consumed and Confirm
 	trees       bool         // the node supports object.TreeRequest
 	reports     bool         // the node supports object.TreeReport
+	clients     bool         // the node supports payer
 	batches     bool         // the node answers frameBatch
 	unchecked   bool         // both nodes want frames without CRCs outside of TLS
 	council     [16]byte     // this node's council at the time of the hello

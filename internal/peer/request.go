@@ -51,6 +51,8 @@ type request struct {
 	trees    bool // the other node supports object.TreeRequest
 	// uncheckedAbove allows unchecked frames for a larger object; 0 for none. It is only sent to nodes that want them.
 	uncheckedAbove int64
+	// client is only sent to nodes whose hello says that they support it.
+	client payer
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -108,16 +110,17 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	if req.MaxSize > 0 {
 		dst = appendInt(dst, req.MaxSize)
 	}
-	return r.observed.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst)))), nil
+	return r.observed.append(r.client.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst))))), nil
 }
 
-// These bytes begin the optional parts of a request with Consumed, with uncheckedAbove and with a Tree. The part that
-// follows them begins with 0 or 1.
+// These bytes begin the optional parts of a request with Consumed, with uncheckedAbove, a Tree and a client. The part
+// that follows them begins with 0 or 1.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81
 	partUnchecked   = 0x82
 	partTree        = 0x83
+	partClient      = 0x84
 )
 
 // appendProgress encodes Confirm and Consumed, unless both are zero or the other node would reject them.
@@ -227,14 +230,15 @@ func decodeRequest(b []byte) (request, error) {
 			f.Fail()
 		}
 	}
-	progress, uncheckedAbove, trees, seen := f.progress(req), f.uncheckedAbove(), f.tree(req), f.observed()
+	progress, uncheckedAbove, trees := f.progress(req), f.uncheckedAbove(), f.tree(req)
+	client, seen := f.payer(), f.observed()
 	backwards := kind == object.FromTo && req.Range.First > req.Range.Last
 	if err != nil || !f.Done() || kind > object.Suffix || backwards {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	req.Key = key
 	return request{
-		read: req, budget: budget, blocks: flags&requestBlocks != 0, uncheckedAbove: uncheckedAbove,
+		read: req, budget: budget, blocks: flags&requestBlocks != 0, uncheckedAbove: uncheckedAbove, client: client,
 		partial: kindByte&(requestPartial|requestPurpose) != 0, progress: progress, trees: trees, observed: seen,
 	}, nil
 }

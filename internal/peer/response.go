@@ -21,6 +21,7 @@ func (s *session) respond(own *responseContext, r *request) bool {
 		return s.respondToBatch(r.batch)
 	}
 	s.server.counters.requests.Inc()
+	own.client = r.client
 	var ctx context.Context = own
 	if r.budget > 0 {
 		var cancel context.CancelFunc

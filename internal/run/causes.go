@@ -89,15 +89,16 @@ func (r listReceiver) ApplyListing(l *object.Listing) {
 type s3Counter struct {
 	live           *current
 	ledger         *savings.Ledger
+	clients        *savings.Ledger
 	refusedClients *metrics.Counter
 	// A node may have thousands of buckets with few causes each, so these series begin with their first count.
 	requests, bytes [object.CauseCount]func() *metrics.Counter
 }
 
-func newS3Counter(live *current, ledger *savings.Ledger, set *metrics.Set, bucket string) *s3Counter {
+func newS3Counter(t *telemetry, bucket string) *s3Counter {
+	set := t.metrics
 	c := &s3Counter{
-		live:           live,
-		ledger:         ledger,
+		live: t.live, ledger: t.ledger, clients: t.clients,
 		refusedClients: set.GetOrCreateCounter(fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", bucket)),
 	}
 	for cause := range object.CauseCount {
@@ -117,6 +118,10 @@ func newS3Counter(live *current, ledger *savings.Ledger, set *metrics.Set, bucke
 
 // count implements s3client.Options.Used.
 func (c *s3Counter) count(bucket, name string, u s3client.Usage) {
+	if u.IsOfClient && savings.IsCharged(u.Cause) {
+		c.clients.CountCharged(bucket, u.Client,
+			savings.Charged{Gets: uint64(u.Gets), Heads: uint64(u.Heads), Bytes: uint64(u.Bytes)})
+	}
 	if u.Requests == 0 {
 		c.bytes[u.Cause]().AddInt64(u.Bytes)
 		c.ledger.CountFetched(bucket, name, u.Cause, u.Bytes)

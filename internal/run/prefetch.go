@@ -17,7 +17,6 @@ import (
 	"rookery/internal/purge"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
-	"rookery/internal/serve/observe"
 	"rookery/node"
 	"rookery/store"
 )
@@ -81,7 +80,7 @@ func (p *prefetching) Done(e *serve.Event) {
 	if b != nil && hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
 		p.all.Report(&prefetch.Read{
 			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Sent,
-			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: observe.ClientKey(e),
+			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: e.ClientName(),
 		})
 	}
 }
@@ -175,8 +174,9 @@ func (p *prefetching) CountUse(u prefetch.Use) {
 	requests, bytes := uint64(u.Requests), uint64(u.Bytes)
 	p.telemetry.ledger.Add(u.Key.Bucket, u.Key.Name,
 		savings.Counts{savings.UsedGuesses: requests, savings.UsedGuessBytes: bytes})
-	if u.WasHit { // the client pays as for a miss
-		p.telemetry.clients.Add(u.Key.Bucket, u.Client,
-			savings.Counts{savings.S3Gets: requests, savings.S3Bytes: bytes})
+	if bytes > 0 {
+		p.telemetry.clients.CountCharged(u.Key.Bucket, u.Client, savings.Charged{Gets: requests, Bytes: bytes})
+	} else { // a revalidation
+		p.telemetry.clients.CountCharged(u.Key.Bucket, u.Client, savings.Charged{Heads: requests})
 	}
 }

@@ -125,7 +125,7 @@ func (t *telemetry) observers(r *serve.Route) []serve.Observer {
 // countS3 returns the function that counts a bucket's requests to S3.
 func (t *telemetry) countS3(configured string) func(bucket, name string, u s3client.Usage) {
 	t.zoneBytes(configured) // so that /metrics has it from the start
-	return newS3Counter(t.live, t.ledger, t.metrics, configured).count
+	return newS3Counter(t, configured).count
 }
 
 func (t *telemetry) explainS3() func(*object.Reply) (object.Cause, float64) { return t.causes.Explain }

@@ -127,7 +127,7 @@ func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 		Started: o.core.now(), Method: in.Method, Bucket: o.event.Bucket,
 		RequestID: o.event.RequestID, Remote: o.event.Remote, UserAgent: o.event.UserAgent,
 	}
-	x.context.client, x.context.now = ctx, o.core.options.Now
+	x.context.client, x.context.now, x.context.event = ctx, o.core.options.Now, &x.Event
 	o.core.inFlight.Add(1)
 	return x
 }

@@ -21,6 +21,7 @@ type requestContext struct {
 	started time.Time
 	within  time.Duration // 0: no limit
 	scope   *trace.Scope  // nil if the request is not observed
+	event   *Event        // names the client
 
 	mu       sync.Mutex
 	waited   context.Context // nil until Done is called
@@ -56,6 +57,9 @@ func (c *requestContext) Err() error { return c.inUse().Err() }
 func (c *requestContext) Value(key any) any {
 	if key == trace.ScopeKey {
 		return c.scope
+	}
+	if key == trace.ClientKey && c.event != nil {
+		return c.event
 	}
 	return c.inUse().Value(key)
 }

@@ -83,6 +83,31 @@ type Audited struct {
 	Who   *auth.Identity
 }
 
+// maxNameBytes limits a client's name.
+const maxNameBytes = 1024
+
+// anonymous client, and for credentials that were not accepted.
+func (e *Event) Client() (name, issuer string) {
+	switch who := e.Who; {
+	case who == nil || who.Anonymous():
+		return "", ""
+	case who.Subject == "":
+		return "(" + who.Scheme + ")", who.Issuer
+	default:
+		return who.Subject[:min(len(who.Subject), maxNameBytes)], who.Issuer
+	}
+}
+
+// ClientName returns the client's name in the bill: "" for an anonymous client, and otherwise its name, with a zero
+// byte and the issuer if it has one.
+func (e *Event) ClientName() string {
+	name, issuer := e.Client()
+	if issuer == "" {
+		return name
+	}
+	return name + "\x00" + issuer
+}
+
 // madeAt returns the time at which the response was made.
 func (e *Event) madeAt() time.Time {
 	if e.Answered.IsZero() {

@@ -9,9 +9,9 @@ import (
 	"rookery/internal/object"
 )
 
-// A node has a second ledger, whose accounts have a client in place of the prefix. It counts where requests arrive.
-// The requests to S3 are sent by owners and shared by clients, so its figures for S3 only say how much each client
-// needed it. Apportion divides the first ledger's figures by these.
+// A node has a second ledger, whose accounts have a client in place of the prefix. It counts a client's requests where
+// they arrive. The node that sends a request to S3 charges it to the client whose read has started it. Some requests
+// have no such client, such as those of 0.6.0. Apportion divides these by how much each client needed S3.
 
 // OfClients is the Options.Depth of a ledger of clients. Its keys are "" for anonymous clients, and otherwise a name,
 // with a zero byte and the issuer if there is one.
@@ -27,6 +27,32 @@ func (l *Ledger) CountMiss(bucket, client string, isList bool, bytes int64) {
 		requests = S3Lists
 	}
 	l.count(bucket, client, requests, S3Bytes, bytes)
+}
+
+// Charged are requests to S3 that a client has caused, and their bytes.
+type Charged struct{ Gets, Heads, Bytes uint64 }
+
+// A ledger of clients has no causes, and keeps Charged in their room.
+const (
+	chargedGets = firstCause + iota
+	chargedHeads
+	chargedBytes
+)
+
+// IsCharged reports whether requests with a cause are charged to the client in whose name they are sent. A guess is
+// charged when a client uses it.
+func IsCharged(cause object.Cause) bool {
+	isOwnWork := cause == object.CauseCheck || cause == object.CausePrewarm || cause == object.CausePrefetch
+	return !isOwnWork && Causes[cause].Item != ""
+}
+
+// CountCharged charges requests and bytes to a client.
+func (l *Ledger) CountCharged(bucket, client string, more Charged) {
+	c := l.live.hold(accountOf(bucket, client, l.live.depth))
+	defer l.live.release()
+	c[chargedGets].Add(more.Gets)
+	c[chargedHeads].Add(more.Heads)
+	c[chargedBytes].Add(more.Bytes)
 }
 
 // Payer is a client, or a group of requests that belongs to no single one.
@@ -128,12 +154,24 @@ func (s Shares) divideBucket(total *Counts, all []demand) {
 		s.divide(f, total[f], all, f)
 	}
 	own := ownWork(total, sumOf(all, S3Lists))
+	charged := map[Figure]Figure{S3Gets: chargedGets, S3Heads: chargedHeads, S3Bytes: chargedBytes}
+	for i := range all { // what was charged does not count again as a need
+		c := &all[i].counts
+		c[S3Gets] -= min(c[S3Gets], c[chargedGets]+c[chargedHeads])
+		c[S3Bytes] -= min(c[S3Bytes], c[chargedBytes])
+	}
 	for f, by := range map[Figure][]Figure{
 		S3Gets: {S3Gets}, S3Heads: {S3Gets}, S3Lists: {S3Lists}, S3Bytes: {S3Bytes},
 		ZoneBytes: {PeerBytes, OriginBytes}, S3Errors: nil, S3FailedReads: nil, S3FailedLists: nil, NodeSeconds: nil,
 	} {
 		s.add(Payer{Kind: Nodes}, f, own[f])
-		s.divide(f, total[f]-own[f], all, by...)
+		rest := total[f] - own[f]
+		if known, ok := charged[f]; ok {
+			amount := min(rest, sumOf(all, known))
+			s.divide(f, amount, all, known)
+			rest -= amount
+		}
+		s.divide(f, rest, all, by...)
 	}
 }
 

@@ -12,9 +12,10 @@ type Fetch struct {
 	times Times // of the fetch, not of a read
 }
 
-// Share begins a fetch for the read of ctx. It returns base with the fetch's scope. The caller ends
-// the fetch.
+// Share begins a fetch for the read of ctx. It returns base with the fetch's scope and the read's client. The
+// caller ends the fetch.
 func Share(base, ctx context.Context, name string) (context.Context, *Fetch) {
+	base = ForClient(base, ctx)
 	s := of(ctx)
 	if s.Span == nil && s.Times == nil {
 		return base, nil

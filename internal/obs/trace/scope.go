@@ -38,9 +38,10 @@ func of(ctx context.Context) *Scope {
 // TimesOf returns where the waits of the context's read are added up, or nil.
 func TimesOf(ctx context.Context) *Times { return of(ctx).Times }
 
-// Detach returns base with the span of ctx as the parent of new spans, for work that may outlive the
-// read.
+// Detach returns base with the client of ctx, and with its span as the parent of new spans, for work that may outlive
+// the read.
 func Detach(base, ctx context.Context) context.Context {
+	base = ForClient(base, ctx)
 	if s := of(ctx); s.Span != nil || s.Times != nil {
 		return With(base, s)
 	}

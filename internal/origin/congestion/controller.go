@@ -190,8 +190,8 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	return isOverloaded
 }
 
-// fitOptional halves the optional requests that have met a rising delay, and adds one for every four that were not late.
-// Otherwise they would return all at once after each pause, and fill the store's queue again.
+// fitOptional halves the optional requests that have met a rising delay, and adds one for every four that were not
+// late. Otherwise they would return all at once after each pause, and fill the store's queue again.
 func (c *Controller) fitOptional(t *Ticket, now time.Time) {
 	switch {
 	case !t.request.IsOptional:

@@ -101,8 +101,8 @@ type lateness struct {
 	until time.Time // the end of the pause after a sparse streak
 }
 
-// beginLike takes the usual time of other requests until l has its own. The first optional requests come in a burst, and
-// would take their own queue for the usual.
+// beginLike takes the usual time of other requests until l has its own. The first optional requests come in a burst,
+// and would take their own queue for the usual.
 func (l *lateness) beginLike(other *lateness, class Class) {
 	if l.usual[class].lowest == 0 {
 		l.usual[class].lowest = other.usual[class].lowest

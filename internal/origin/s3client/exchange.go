@@ -27,6 +27,8 @@ type exchange struct {
 	cause        object.Cause // set by answered, unless it is a check
 	unexplained  int64        // bytes that were received before that
 	isAnswered   bool
+	clientName   string // as Usage.Client, set by answered
+	isOfClient   bool
 	bringsObject bool // it is a client's own request, and the node sends none besides
 }
 
@@ -78,7 +80,7 @@ func (x *exchange) answered(err error) {
 	x.explain(&u, err)
 	x.client.used(x.client.view.Name, name, u)
 	if x.isAnswered = true; x.unexplained > 0 {
-		x.client.used(x.client.view.Name, name, Usage{Cause: x.cause, Bytes: x.unexplained})
+		x.client.used(x.client.view.Name, name, x.bytesUsage(x.unexplained))
 	}
 }
 
@@ -89,7 +91,7 @@ func (x *exchange) receive(n int) {
 		x.unexplained += int64(n)
 		return
 	}
-	x.client.used(x.client.view.Name, x.name, Usage{Cause: x.cause, Bytes: int64(n)})
+	x.client.used(x.client.view.Name, x.name, x.bytesUsage(int64(n)))
 }
 
 // reserveRoom waits for the memory of a document that S3 has begun to send. That wait is no silence of S3.

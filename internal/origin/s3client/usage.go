@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 )
 
 // Usage counts requests to S3 and their bytes, for the bill.
@@ -23,6 +24,9 @@ type Usage struct {
 	// bucket's owner, and they are only in Requests too.
 	RefusedClients int
 	Bytes          int64
+	// IsOfClient says that a client's read has caused the request, and Client is then its trace.Client's name.
+	IsOfClient bool
+	Client     string
 }
 
 func usageOf(k kind, err error) (u Usage) {
@@ -57,7 +61,7 @@ func usageOfRepeated(r *request) Usage {
 	return u
 }
 
-// explain sets the cause of an exchange's request, and how avoidable that was.
+// explain sets the cause and the client of an exchange's request, and how avoidable that was.
 func (x *exchange) explain(u *Usage, err error) {
 	switch isDocument := u.Documents > 0; {
 	case x.kind == writeKind:
@@ -82,7 +86,15 @@ func (x *exchange) explain(u *Usage, err error) {
 		r.IsBackground = object.PriorityOf(x.caller).Kind() == object.KindBackground
 		u.Cause, u.Avoidable = x.client.explainer(r)
 	}
-	x.cause = u.Cause
+	if x.kind != permissionKind { // only its response says who the client is
+		u.Client, u.IsOfClient = trace.ClientOf(x.caller)
+	}
+	x.cause, x.clientName, x.isOfClient = u.Cause, u.Client, u.IsOfClient
+}
+
+// bytesUsage returns the usage of some bytes of the response.
+func (x *exchange) bytesUsage(n int64) Usage {
+	return Usage{Cause: x.cause, Bytes: n, IsOfClient: x.isOfClient, Client: x.clientName}
 }
 
 // explainPermission counts a client's own request. One that brings the object would be needed with any credentials.

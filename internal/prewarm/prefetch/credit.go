@@ -93,9 +93,7 @@ func (g *guess) isUsed() bool {
 type Use struct {
 	Key             object.Key
 	Requests, Bytes int64
-	// Client is that of the Read. WasHit says that it has not counted as a miss.
-	Client string
-	WasHit bool
+	Client          string // of the Read
 }
 
 // settle returns the cost of a guess to the credit, as far as it was used.
@@ -105,7 +103,7 @@ func (p *planner) settle(g *guess) {
 	}
 	u := Use{
 		Key: g.Path.key(), Bytes: min(g.covered.bytes(&g.span), g.outcome.Bytes) - g.paidBytes,
-		Client: g.first.Client, WasHit: g.first.Source == fromCache,
+		Client: g.first.Client,
 	}
 	if !g.isPaid {
 		u.Requests = g.outcome.Requests

@@ -94,7 +94,7 @@ func appendWhoAndWhy(attrs []slog.Attr, e *serve.Event) []slog.Attr {
 			attrs = append(attrs, slog.String(key, value))
 		}
 	}
-	client, issuer := clientOf(e)
+	client, issuer := e.Client()
 	add("client", client)
 	add("issuer", issuer)
 	add("session", e.Who.SessionName())

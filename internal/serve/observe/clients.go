@@ -5,16 +5,7 @@ import (
 	"rookery/internal/serve"
 )
 
-// ClientKey returns "" for an anonymous client, and otherwise its name, with a zero byte and the issuer if it has one.
-func ClientKey(e *serve.Event) string {
-	client, issuer := clientOf(e)
-	if issuer == "" {
-		return client
-	}
-	return client + "\x00" + issuer
-}
-
-// ClientLedger is a Ledger whose names are those of ClientKey.
+// ClientLedger is a Ledger whose names are those of serve.Event.ClientName.
 type ClientLedger interface {
 	Ledger
 	// CountMiss also counts a request that needed S3, and the bytes that it got from there.
@@ -25,7 +16,7 @@ type ClientLedger interface {
 func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
 	counter := &ledgerCounter{ledger: ledger, isEvery: r.Bucket == object.Every}
 	return observerFunc(func(e *serve.Event) {
-		client := ClientKey(e)
+		client := e.ClientName()
 		counter.count(e, client, client)
 		bucketExists := e.Cached || !counter.isEvery || (isNotFound(e) && !e.Answered.IsZero())
 		if !neededS3(e) || !bucketExists || e.Denied != "" {

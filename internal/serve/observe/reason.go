@@ -12,22 +12,10 @@ import (
 	"rookery/internal/serve"
 )
 
-// maxTextBytes limits a client's name, and a message from S3.
+// maxTextBytes limits a message from S3.
 const maxTextBytes = 1024
 
 // clientOf returns the name of the verified client, and the issuer within which that is unique. Both are empty for an
-// anonymous client, and for credentials that were not accepted.
-func clientOf(e *serve.Event) (name, issuer string) {
-	switch who := e.Who; {
-	case who == nil || who.Anonymous():
-		return "", ""
-	case who.Subject == "":
-		return "(" + who.Scheme + ")", who.Issuer
-	default:
-		return shortened(who.Subject), who.Issuer
-	}
-}
-
 func shortened(text string) string { return text[:min(len(text), maxTextBytes)] }
 
 // reasonOf says in a word why a request was refused or needed S3. It is empty for a hit and for an accepted write.

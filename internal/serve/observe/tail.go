@@ -24,7 +24,7 @@ func lineOf(e *serve.Event) *tail.Line {
 		NeededS3: neededS3(e), Reason: reasonOf(e), Error: e.Failure, S3Error: errorOfS3(e),
 		Duration: milliseconds(e.Took),
 	}
-	l.Client, l.Issuer = clientOf(e)
+	l.Client, l.Issuer = e.Client()
 	l.Session = e.Who.SessionName()
 	if e.Bucket == "" {
 		l.Path = e.Path
