@@ -24,7 +24,11 @@ type Why struct {
 
 	Total   []CauseRow     `json:"total"`
 	Buckets []BucketCauses `json:"buckets"` // the dearest first
-	Advice  []advice.Piece `json:"advice"`  // the largest saving first
+	// Transfers are the bytes that have cost money after S3, the dearest first.
+	Transfers []TransferRow `json:"transfers"`
+	// Paid is Cost.Paid of the same time, which the causes and the transfers add up to.
+	Paid   float64        `json:"paid"`
+	Advice []advice.Piece `json:"advice"` // the largest saving first
 	// TooFew has a sentence for each cause that would get advice if it had more requests.
 	TooFew []string `json:"too_few"`
 }
@@ -131,7 +135,8 @@ func whyView(q savings.Query, l *Ledgers) (v *Why, hours float64) {
 	slices.SortFunc(v.Buckets, func(a, b BucketCauses) int {
 		return cmp.Or(cmp.Compare(costOf(b.Causes), costOf(a.Causes)), cmp.Compare(a.Bucket, b.Bucket))
 	})
-	v.Total = causeRows(&total, &l.Prices)
+	v.Total, v.Transfers = causeRows(&total, &l.Prices), transferRows(byBucket, &l.Prices)
+	v.Paid = rounded(l.Prices.Bill(&total).Paid)
 	return v, float64(total[savings.CauseSeconds]) / 3600 / float64(max(len(l.Nodes), 1))
 }
 

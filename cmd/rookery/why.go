@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -13,7 +14,7 @@ import (
 	"rookery/internal/cli/terminal"
 )
 
-// runWhy prints the causes of the requests to S3, and advice.
+// runWhy prints what the cluster pays for, and advice.
 func (c *savingsCmd) runWhy(ctx context.Context, p *process, period url.Values) error {
 	node := c.client()
 	defer node.close()
@@ -41,6 +42,11 @@ func whyText(v *admin.Why) string {
 			total.Cost += row.Cost
 		}
 	}
+	for _, row := range v.Transfers {
+		fmt.Fprintf(table, "%s\t%s %s\t-\t-\t%s\n", cmp.Or(quoted(row.Bucket), "(other buckets)"),
+			size(int64(row.Bytes)), quoted(row.Title), money(row.Cost))
+		total.Cost += row.Cost
+	}
 	causeLine(table, "total", total)
 	_ = table.Flush() // a strings.Builder returns no errors
 	for _, note := range v.Notes() {
@@ -53,7 +59,21 @@ func whyText(v *admin.Why) string {
 	if sentences = append(sentences, v.TooFew...); len(sentences) == 0 {
 		sentences = []string{"None. By these counts, no setting would save a twentieth of what a bucket costs at S3."}
 	}
-	return out.String() + listText("Advice", sentences)
+	return out.String() + listText("Advice", sentences) + transfersText(v.Transfers)
+}
+
+// transfersText returns the remedy for each way of the transfers.
+func transfersText(rows []admin.TransferRow) string {
+	var remedies []string
+	for _, row := range rows {
+		if !slices.Contains(remedies, row.Remedy) {
+			remedies = append(remedies, row.Remedy)
+		}
+	}
+	if len(remedies) == 0 {
+		return ""
+	}
+	return listText("Advice for transfers", remedies)
 }
 
 func causeLine(w io.Writer, bucket string, row admin.CauseRow) {

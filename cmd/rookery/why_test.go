@@ -61,3 +61,31 @@ func TestWhatIfLeavesConfirmedReadsOutOfHits(t *testing.T) {
 		t.Errorf("got %s, want 9.0 %% of hits", got)
 	}
 }
+
+func TestTheRowsOfWhyAddUpToWhatIsPaid(t *testing.T) {
+	const gb = 1 << 30
+	counts := savings.Counts{savings.HotBytes: 90 * gb, savings.OriginBytes: 10 * gb, savings.ZoneBytes: 7 * gb, savings.S3Gets: 3}
+	counts.AddCaused(object.CauseUncached, savings.Caused{Requests: 3})
+	env := node(t, func(o *admin.Options) {
+		o.Savings = func(context.Context, savings.Query) (admin.Ledgers, error) {
+			sum := savings.Sum{0: {{Bucket: "b"}: counts, {Bucket: "hits"}: {savings.DiskBytes: gb}}}
+			return admin.Ledgers{Sum: sum, Prices: savings.Prices{Get: 1000, Serve: 1, Balancer: 2, Zone: 8, CrossZoneReaders: 0.5}}, nil
+		}
+	})
+	for flags, wanted := range map[string][]string{
+		"": {" 766.00 "},
+		"--why": {
+			"b 100.0 GiB from the nodes to readers - - 100.00", "b 100.0 GiB through the load balancer - - 200.00",
+			"b 50.0 GiB to readers in other zones - - 400.00", "b 7.0 GiB between nodes in different zones - - 56.00",
+			"hits 1.0 GiB through the load balancer - - 2.00", "total 3 0 B 766.00", "cluster.spread: auto",
+		},
+		"--why --json": {`"paid": 766`, `"way": "balancer"`},
+	} {
+		r := rookery(t, env, strings.Fields("savings "+flags)...)
+		for _, want := range wanted {
+			if !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), want) {
+				t.Errorf("savings %s: got %+v, want %q", flags, r, want)
+			}
+		}
+	}
+}
