@@ -101,11 +101,14 @@ type client struct {
 // that only the node receives the token.
 func (f *nodeFlags) client() *client {
 	secure, err := f.tls()
-	token := cmp.Or(f.Token, f.local.token)
+	token := cmp.Or(strings.TrimSpace(f.Token), f.local.token) // a variable from a Secret often ends with a line break
 	if f.TokenFile != "" && err == nil {
 		if token, err = readSecret(f.TokenFile); err != nil {
 			err = fmt.Errorf("--token-file or ROOKERY_TOKEN_FILE: %w", err)
 		}
+	}
+	if strings.ContainsAny(token, "\r\n") && err == nil {
+		err = errors.New("the token has several lines: give the admin token alone")
 	}
 	return &client{
 		base: string(f.Admin), token: token, fault: cmp.Or(f.local.fault, err), fileErrors: f.local.fileErrors,

@@ -123,3 +123,15 @@ func TestAnswersOfOtherServers(t *testing.T) {
 		})
 	}
 }
+
+func TestBlanksAroundTheTokenDoNotMatter(t *testing.T) {
+	env := node(t, func(o *admin.Options) { o.Council = done() })
+	token := env["ROOKERY_TOKEN"]
+	for text, want := range map[string]string{token + "\n": "", " " + token + "\r\n": "", token + "\nmore": "several lines"} {
+		env["ROOKERY_TOKEN"] = text
+		r := rookery(t, env, "purge", "--all")
+		if (r.code == exitDone) != (want == "") || !strings.Contains(r.stderr, want) || strings.Contains(r.stderr, token+"\n") {
+			t.Errorf("%q: got %+v, want the error %q", text, r, want)
+		}
+	}
+}

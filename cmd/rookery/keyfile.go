@@ -13,6 +13,9 @@ import (
 	"rookery/internal/prewarm"
 )
 
+// checkedLines is how many lines of a list are compared with the output of programs.
+const checkedLines = 1000
+
 // keyFile is the list of --keys.
 type keyFile struct {
 	path     string // "-" for stdin
@@ -20,11 +23,12 @@ type keyFile struct {
 	outdated bool // see prewarm.ListReader.Outdated
 
 	s3Bucket string // set by read: the bucket at S3 that the list names; "" for none
+	warning  string // set by read if the list looks like a program's output
 }
 
 // read passes the objects to add. An empty list is an error.
 func (f *keyFile) read(ctx context.Context, add func(object.Listed) error) error {
-	empty := true
+	empty, checked := true, 0
 	reader := prewarm.ListReader{
 		Open: f.open, Outdated: f.outdated,
 		IsSource: func(bucket string) bool { // the node decides whether it is the right one
@@ -35,12 +39,18 @@ func (f *keyFile) read(ctx context.Context, add func(object.Listed) error) error
 		},
 		Add: func(o object.Listed) error {
 			empty = false
+			if checked++; f.warning == "" && checked <= checkedLines {
+				f.warning = outputWarning(o.Name)
+			}
 			return add(o)
 		},
 	}
 	err := reader.Read(ctx, f.path)
 	if err == nil && empty {
 		return errors.New("there are no keys in it")
+	}
+	if err != nil && f.warning != "" {
+		return fmt.Errorf("%w; also, %s", err, f.warning)
 	}
 	return err
 }

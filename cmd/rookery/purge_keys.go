@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"rookery/internal/cli/terminal"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
@@ -26,6 +27,10 @@ func (c *purgeCmd) purgeList(ctx context.Context, p *process, node *client, id s
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", list.path, err)
+	}
+	terminal.Fprintf(p.stderr, "rookery: keys in the list: %d; the first is %q\n", len(keys), keys[0])
+	if list.warning != "" {
+		warn(p.stderr, list.warning)
 	}
 	sent := 0
 	for part := range slices.Chunk(keys, purge.MaxScopes) {

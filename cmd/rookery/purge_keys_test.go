@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,13 +34,14 @@ func purgeFile(t *testing.T, f *fakeCouncil, file, text string, flags ...string)
 }
 
 func TestPurgeAList(t *testing.T) {
+	summary := regexp.MustCompile(`^rookery: keys in the list: 2; the first is "(team-a/)?a b"\n$`)
 	for _, c := range [][2]string{
 		{"l.txt", "\ufeffa b\r\nc;d\r\n"},
 		{"l.csv", "Key;Size\na b;1\n\"c;d\";2"},
 		{"l.csv", "bucket,key,is_delete_marker\nacme,team-a/a+b,true\nacme,team-a/c%3Bd,false"},
 	} {
 		r, names := purgeFile(t, done(), c[0], c[1])
-		if r.code != exitDone || r.stderr != "" || !slices.Equal(names, []string{"a b", "c;d"}) {
+		if r.code != exitDone || !summary.MatchString(r.stderr) || !slices.Equal(names, []string{"a b", "c;d"}) {
 			t.Errorf("%q: %q, %+v", c, names, r)
 		}
 	}
@@ -97,5 +99,40 @@ func TestCommandsPrintWarnings(t *testing.T) {
 				t.Errorf("%s%s: %+v", command, flags, r)
 			}
 		}
+	}
+}
+
+func TestAListThatLooksLikeOutputIsPurgedAsWrittenWithAWarning(t *testing.T) {
+	const s3api, jq = "'Contents[].[Key]' --output text", "jq -r"
+	for text, want := range map[string]string{
+		"2026-12-01 10:00:00      48211 img/a.jpg\n":                 s3api,
+		"2026-12-01 10:00:00   47.1 KiB img/a.jpg\r\n":               s3api,
+		"                           PRE img/\n":                      s3api,
+		"[2026-12-01 10:00:00 UTC]  47KiB STANDARD a.jpg\n":          s3api,
+		"img/a.jpg\timg/b.jpg\n":                                     s3api,
+		"CONTENTS\t\"e\"\timg/a.jpg\t2026-12-01T10:00:00+00:00\t9\n": s3api,
+		"None\n":                                      s3api,
+		"[\n    \"a.jpg\",\n    \"b.jpg\"\n]\n":       s3api,
+		"[\"a.jpg\",\"b.jpg\"]\n":                     s3api,
+		"{\n  \"Contents\": [{\"Key\": \"a\"}]\n}\n":  s3api,
+		"\ufeff\"img/a.jpg\"\r\n\"img/b.jpg\"\r\n":    jq,
+		"img/a.jpg\n\"img/b.jpg\"\n":                  jq,
+		"2026-12-01/10:00.log\n[draft] a.txt\n{id}\n": "",
+		"2026-12-01 10:00.log\nsay \"a\".txt\n":       "",
+	} {
+		r, names := purgeFile(t, done(), "keys.txt", text)
+		isWarned := strings.Contains(r.stderr, "warning: the line")
+		if r.code != exitDone || isWarned != (want != "") || !strings.Contains(r.stderr, want) {
+			t.Errorf("%q: got %+v, want success, and a warning only with %q", text, r, want)
+		}
+		if len(names) != strings.Count(text, "\n") || !strings.Contains(text, names[0]) {
+			t.Errorf("%q: purged %q, want each line as it is written", text, names)
+		}
+	}
+}
+
+func TestTheFirstKeyIsEscaped(t *testing.T) {
+	if r, _ := purgeFile(t, done(), "keys.txt", "a\x1b[2J\n"); !strings.Contains(r.stderr, `1; the first is "a\x1b[2J"`) {
+		t.Errorf("got %q, want the count and the escaped key", r.stderr)
 	}
 }

@@ -37,9 +37,9 @@ func sendKeys(
 	node.http.Timeout = uploadTimeout
 	defer func() { node.http.Timeout = timeout }()
 	read, write := io.Pipe()
-	listed := make(chan error, 1)
+	listed, file := make(chan error, 1), &keyFile{path: list, stdin: stdin}
 	go func() {
-		err := writeKeys(ctx, write, body, list, stdin)
+		err := writeKeys(ctx, write, body, file)
 		write.CloseWithError(err)
 		listed <- err
 	}()
@@ -48,18 +48,21 @@ func sendKeys(
 	if failed := <-listed; failed != nil && !errors.Is(failed, io.ErrClosedPipe) {
 		return fmt.Errorf("%s: %w", list, failed)
 	}
+	if file.warning != "" {
+		task.Warnings = append(task.Warnings, file.warning)
+	}
 	return err
 }
 
 // writeKeys writes the request's JSON.
-func writeKeys(ctx context.Context, w io.Writer, body map[string]any, list string, stdin io.Reader) error {
+func writeKeys(ctx context.Context, w io.Writer, body map[string]any, file *keyFile) error {
 	head, err := json.Marshal(body)
 	if err != nil {
 		return err
 	}
 	to := bufio.NewWriter(w)
 	_, _ = to.Write(head[:len(head)-1]) // without the brace; Flush returns the error
-	separator, file := `,"keys":[`, keyFile{path: list, stdin: stdin}
+	separator := `,"keys":[`
 	err = file.read(ctx, func(o object.Listed) error {
 		_, _ = to.WriteString(separator)
 		separator = ","

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/goccy/go-yaml/ast"
@@ -233,9 +234,15 @@ func (s *section) failUnknown() {
 		if near := nearest(key, s.known); near != "" {
 			hint = "; did you mean " + near + "?"
 		}
+		if guessedTTL.MatchString(s.key(key)) {
+			hint = "; each bucket has its own TTL: set buckets[].cache.freshness.default, for example to 1h"
+		}
 		s.doc.fail(s.fields[key].key, "%s: unknown key%s", s.key(key), hint)
 	}
 }
+
+// guessedTTL matches the keys under which people look for the lifetime of objects.
+var guessedTTL = regexp.MustCompile(`(^|\.)(cache|freshness)\.(default_)?ttl$`)
 
 // kindOf names the type of a value, for errors.
 func kindOf(n ast.Node) string {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -31,6 +32,9 @@ func parseSize(text string) (int64, error) {
 	digits := strings.TrimRight(text, "BKMGTi")
 	unit, ok := sizeUnits[text[len(digits):]]
 	if !ok {
+		if _, err := strconv.ParseUint(digits, 10, 63); err == nil && sizeUnits[text[len(digits):]+"B"] > 0 {
+			return 0, fmt.Errorf("%w: write %sB, because units end with B here, unlike in Kubernetes", errSize, text)
+		}
 		return 0, errSize
 	}
 	n, err := strconv.ParseUint(digits, 10, 63)
