@@ -125,6 +125,7 @@ func New(opts Options) http.Handler {
 		{path: "/ready", open: true, serve: h.ready},
 		{path: "/metrics", open: true, serve: h.WriteMetrics},
 		{path: "/admin/cluster", view: true, serve: h.cluster},
+		{path: "/admin/token", anyToken: true, serve: holder},
 		{path: "/admin/nodes", view: true, serve: h.nodes},
 		{path: "/admin/traffic", view: true, serve: h.traffic},
 		{path: "/admin/tail", view: true, serve: h.tail},
@@ -146,7 +147,7 @@ func New(opts Options) http.Handler {
 		{path: purgePath + "/", deep: true, post: true, action: actionPurge, serve: h.purgeShort},
 		{path: "/admin/cache/purges", view: true, serve: h.purgeHistory},
 		{path: purgesPath, deep: true, view: true, action: actionPurge, serve: h.progress},
-		{path: eventsPath, post: true, basic: true, serve: h.events},
+		{path: eventsPath, post: true, basic: true, action: actionPurge, serve: h.events},
 		{path: "/admin/forget", post: true, serve: h.forget},
 		{path: "/admin/council/new", post: true, serve: h.found},
 		{path: "/admin/reload", post: true, serve: h.reload},
@@ -175,10 +176,10 @@ type endpoint struct {
 	// remove: it answers DELETE too.
 	remove bool
 	// view opens GET and HEAD to named tokens with that action, and action opens all methods to those that have it.
-	// Without both, no named token is accepted.
-	view   bool
-	action string
-	serve  func(http.ResponseWriter, *http.Request)
+	// anyToken opens the endpoint to all of them. Without these three, no named token is accepted.
+	view, anyToken bool
+	action         string
+	serve          func(http.ResponseWriter, *http.Request)
 }
 
 func (e *endpoint) matches(path string) bool {

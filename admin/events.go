@@ -16,7 +16,7 @@ type Events struct {
 	Records    int      `json:"records"`
 	Purged     int      `json:"purged"`
 	Duplicates int      `json:"duplicates"` // received before, with the same bytes
-	Ignored    int      `json:"ignored"`    // of a kind that changes no object, or of a bucket that is not configured
+	Ignored    int      `json:"ignored"`    // of a kind that changes no object, or of no bucket that is configured for the token
 	IDs        []string `json:"ids"`        // of the purges, for GET /admin/cache/purges/{id}; they may include events of other requests
 }
 
@@ -34,8 +34,10 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := h.Settings()
-	b := h.webhook.NewBatch(s3event.Buckets{Views: s.views, Places: s.places},
-		cmp.Or(r.URL.Query().Get("endpoint"), s.webhookEndpoint))
+	buckets := s3event.Buckets{
+		Views: s.views, Places: s.places, IsForeign: func(bucket string) bool { return isForeign(r.Context(), bucket) },
+	}
+	b := h.webhook.NewBatch(buckets, cmp.Or(r.URL.Query().Get("endpoint"), s.webhookEndpoint))
 	unreadable := b.Add(records)
 	ids, err := h.purgeBatch(r, b)
 	switch {

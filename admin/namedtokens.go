@@ -37,7 +37,7 @@ func (t *NamedToken) covers(bucket string) bool {
 func (t *NamedToken) opens(e *endpoint, method string) bool {
 	isRead := method == http.MethodGet || method == http.MethodHead
 	mayView := e.view && isRead && slices.Contains(t.Actions, actionView)
-	return mayView || (e.action != "" && slices.Contains(t.Actions, e.action))
+	return e.anyToken || mayView || (e.action != "" && slices.Contains(t.Actions, e.action))
 }
 
 type namedGuard struct {

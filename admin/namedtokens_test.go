@@ -22,7 +22,8 @@ func TestEveryRouteAgainstEveryKindOfToken(t *testing.T) {
 		"POST /admin/cache/prewarm": "warm", "GET /admin/cache/prewarm/tasks": "view warm",
 		"GET /admin/cache/prewarm/x": "view warm", "DELETE /admin/cache/prewarm/x": "warm",
 		"POST /admin/cache/purge": "purge", "POST /admin/cache/purge/x": "purge", "GET /admin/cache/purges/x": "view purge",
-		"POST /admin/events/s3": nobody, "POST /admin/forget": nobody, "POST /admin/council/new": nobody,
+		"GET /admin/token": "view purge warm", "POST /admin/events/s3": "purge",
+		"POST /admin/forget": nobody, "POST /admin/council/new": nobody,
 		"POST /admin/reload": nobody, "POST /admin/drain": nobody, "GET /admin/debug/pprof/x": nobody,
 	}
 	var named []NamedToken

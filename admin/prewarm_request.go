@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -27,6 +28,9 @@ type prewarmRequest struct {
 	firstKeys []string
 }
 
+// allOperators is the prewarm.Order.Token of operators' own tokens. Their number has no limit, so they share it.
+const allOperators = "(operators)"
+
 // checkedKeys is how many keys of a request are checked for mistakes.
 const checkedKeys = 1000
 
@@ -39,6 +43,9 @@ func (q *prewarmRequest) drop() {
 // readPrewarm reads a request. Its keys go to a file one by one, because there may be millions.
 func (h *handler) readPrewarm(w http.ResponseWriter, r *http.Request) (prewarmRequest, error) {
 	q := prewarmRequest{order: prewarm.Order{ID: rand.Text(), Created: h.Now().UTC(), Limits: prewarm.DefaultLimits}}
+	if v := viewerOf(r.Context()); v != nil {
+		q.order.Token = cmp.Or(tokenOf(r.Context()), allOperators)
+	}
 	if r.ContentLength > prewarm.MaxListBytes {
 		return q, &http.MaxBytesError{Limit: prewarm.MaxListBytes}
 	}

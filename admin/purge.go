@@ -90,14 +90,16 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	if c == nil {
 		return
 	}
-	report, err := c.Purge(r.Context(), request.order, request.wait)
+	logged := request.order
+	logged.ID = loggedID(tokenOf(r.Context()), logged.ID)
+	report, err := c.Purge(r.Context(), logged, request.wait)
 	if err != nil {
 		h.councilFailed(w, fmt.Sprintf("purge %q", request.order.ID), err)
 		return
 	}
 	h.recordPurge(r, &request.order)
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
-	h.writePurge(w, report, h.purgeWarnings(r.Context(), request.order.Scopes))
+	h.writePurge(w, withID(report, request.order.ID), h.purgeWarnings(r.Context(), request.order.Scopes))
 }
 
 // progress answers GET /admin/cache/purges/{id}.
@@ -111,16 +113,15 @@ func (h *handler) progress(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	id := strings.TrimPrefix(r.URL.Path, purgesPath)
-	report, err := c.Progress(r.Context(), id)
+	report, err := h.findPurge(r.Context(), c, id)
 	if err != nil {
 		h.councilFailed(w, fmt.Sprintf("purge %q", id), err)
 		return
 	}
+	report = withID(report, id)
 	sees := sight(r.Context())
 	if slices.ContainsFunc(report.Order.Scopes, func(s purge.Scope) bool { return s.Name != "" && !sees(s.Bucket) }) {
-		hidden := *report
-		hidden.Order.Scopes = nil
-		report = &hidden
+		report.Order.Scopes = nil
 	}
 	h.writePurge(w, report, nil)
 }

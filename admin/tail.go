@@ -46,9 +46,16 @@ func (h *handler) tail(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot show its requests")
 	default:
 		f.Buckets = h.Settings().watchedBuckets(r.Context(), bucket, sees)
-		token, _ := bearer(r.Header)
-		writeJSON(w, http.StatusOK, tailView(h.Tail(r.Context(), fingerprint(token)+"\x00"+viewer, f), viewer))
+		writeJSON(w, http.StatusOK, tailView(h.Tail(r.Context(), tailCaller(r.Context())+"\x00"+viewer, f), viewer))
 	}
+}
+
+// tailCaller names the sender of a request for tail.Watches.Poll.
+func tailCaller(ctx context.Context) string {
+	if v := viewerOf(ctx); v != nil && v.named == nil {
+		return fingerprint(v.token)
+	}
+	return tail.OwnPlaces + tokenOf(ctx)
 }
 
 func tailView(v Tail, viewer string) Tail {

@@ -102,8 +102,17 @@ interface TailLine extends Record<`${"duration" | "auth" | "lookup" | "place" | 
 interface Why {
   currency: string;
   buckets: { bucket: string; causes: { cause: string; title: string; requests: number; bytes: number; cost: number }[] }[];
+  transfers?: { bucket: string; title: string; bytes: number; cost: number; remedy: string }[];
   advice: { text: string; gives_up: string }[];
   too_few: string[];
+}
+
+/** GET /admin/token */
+interface Holder {
+  kind: "admin" | "named" | "operator" | "unknown";
+  name: string;
+  actions: string[];
+  buckets: string[] | null;
 }
 
 /** GET /admin/traffic */

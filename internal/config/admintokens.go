@@ -8,7 +8,7 @@ import (
 // AdminToken is a named token that opens a part of the admin API.
 type AdminToken struct {
 	Name      string
-	Token     Secret
+	Token     Secret // "" while TokenFile is missing
 	TokenFile string // the file that Token is from; "" for none
 	Actions   []string
 	Buckets   []string // nil for all
@@ -22,12 +22,32 @@ func (t *AdminToken) keys() keys {
 	return slices.Concat(keys{
 		key("name", text(&t.Name, keyID, "").must(), "ci",
 			"Name of a [limited token](security.md#tokens-with-limited-rights), for the audit log and purge history"),
-	}, orFile(token, &t.TokenFile, "/secrets/ci-token"), keys{
+	}, orFileUnless(token, &t.TokenFile, "/secrets/ci-token", t.skipMissingFile), keys{
 		key("actions", texts(&t.Actions, adminAction).must(), "[purge, warm]",
 			"Any of `view`, `purge` and `warm`"),
 		key("buckets", texts(&t.Buckets, plainText).as("", "all"), "[products]",
 			"The `name` of each allowed bucket"),
 	})
+}
+
+// skipMissingFile warns if the token's file is missing. Deleting it revokes the token, and blocks nothing else.
+func (t *AdminToken) skipMissingFile(s *section, key string) bool {
+	isMissing := s.doc.readSecret != nil && s.doc.readSecret(t.TokenFile).isMissing
+	if isMissing {
+		s.doc.warn(s.where(key), "%s: %s is missing, so the token matches nothing until the file is there",
+			s.key(key), t.TokenFile)
+	}
+	return isMissing
+}
+
+// MissingTokens returns the names of the tokens whose files are missing.
+func (a *Admin) MissingTokens() (names []string) {
+	for _, t := range a.Tokens {
+		if t.Token == "" && t.TokenFile != "" {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 func (a *Admin) checkToken(t *AdminToken, s *section) {

@@ -20,11 +20,15 @@ const maxSecretBytes = 64 << 10
 type secretFile struct {
 	text, problem string
 	isDirectory   bool
+	isMissing     bool
 }
 
 // orFile adds a second key to a secret: <name>_file, a file that has the secret alone. path is its
 // field. One of the two keys may be given.
-func orFile(k keySpec, path *string, example string) keys {
+func orFile(k keySpec, path *string, example string) keys { return orFileUnless(k, path, example, nil) }
+
+// orFileUnless is orFile for a secret that may be left unset. That happens if skips returns true for its file.
+func orFileUnless(k keySpec, path *string, example string, skips func(s *section, key string) bool) keys {
 	name := k.name + "_file"
 	v := text(path, filePath, "")
 	v.reloadable = k.reloadable
@@ -36,7 +40,7 @@ func orFile(k keySpec, path *string, example string) keys {
 			s.missing(k.name)
 		case s.has(key) && s.has(k.name):
 			s.fail(key, "give %s or %s, not both", k.name, key)
-		case *path != "":
+		case *path != "" && (skips == nil || !skips(s, key)):
 			s.readSecret(key, *path, func(file secretFile) string {
 				if file.isDirectory {
 					return "is a directory"
@@ -82,7 +86,7 @@ func readSecretFile(path string) secretFile {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return secretFile{problem: cause(err)}
+		return secretFile{problem: cause(err), isMissing: errors.Is(err, fs.ErrNotExist)}
 	case info.IsDir():
 		return readCredentialsDirectory(path)
 	case !info.Mode().IsRegular():

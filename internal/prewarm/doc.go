@@ -2,5 +2,6 @@
 // in a file, and reads each of them as a client would. So all rules of the cache apply: fresh objects
 // cost no request to S3, purges win, and nothing is stored that must not be.
 //
-// Tasks yield to clients: they have limits of their own, and pause while clients need the node.
+// Tasks yield to clients: they have limits of their own, and pause while clients need the node. The tasks
+// of one token run one after the other, and those of several tokens take turns (turns.go).
 package prewarm

@@ -81,7 +81,7 @@ func Handle(mux *http.ServeMux, current func() *Tasks) {
 		}
 	})
 	handle("GET "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
-		_ = json.NewEncoder(w).Encode(zoneHost{tasks}.byID(r.URL.Query()["id"])) // as above
+		_ = json.NewEncoder(w).Encode(zoneHost{tasks}.views(r.URL.Query())) // as above
 	})
 	handle("POST "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
 		if err := (zoneHost{tasks}).receive(r.Body); err != nil {

@@ -34,6 +34,9 @@ type Order struct {
 	// without that of Node, whether or not they take part. Zones.Start sets it.
 	AllZones   bool     `json:"all_zones,omitempty"`
 	OtherZones []string `json:"other_zones,omitempty"`
+	// Token names the token that has started the task; "" for the admin token. Each token has its own places for tasks,
+	// and tokens take turns.
+	Token string `json:"token,omitempty"`
 	// Node is the node that got the request. New sets it.
 	Node string `json:"node"`
 	Limits
@@ -67,6 +70,11 @@ func (l *Limits) Check() error {
 		return fmt.Errorf("concurrency must be 1 to %d", maxConcurrency)
 	}
 	return nil
+}
+
+// sharesPlaces reports whether two orders count against the same limit of tasks in progress.
+func (o *Order) sharesPlaces(other *Order) bool {
+	return o.Token == other.Token && o.OnlyCheck == other.OnlyCheck
 }
 
 // isValid checks an order from another node.

@@ -16,8 +16,15 @@ type rateLimit struct {
 	next time.Time // when the next read may begin
 }
 
-func newRateLimit(perSecond float64) *rateLimit {
-	return &rateLimit{unit: float64(time.Second) / perSecond}
+// setRate must be called before the first use. A higher rate also shortens the wait for what was spent before.
+func (p *rateLimit) setRate(perSecond float64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	unit := float64(time.Second) / perSecond
+	if left := time.Until(p.next); left > 0 && unit < p.unit {
+		p.next = time.Now().Add(time.Duration(float64(left) * unit / p.unit))
+	}
+	p.unit = unit
 }
 
 // wait returns when the next read may begin. It returns ctx's error if ctx ends first.
@@ -29,7 +36,7 @@ func (p *rateLimit) wait(ctx context.Context) error {
 		if left <= 0 {
 			return ctx.Err()
 		}
-		if err := pause.For(ctx, left); err != nil {
+		if err := pause.For(ctx, min(left, lookInterval)); err != nil { // the rate may rise
 			return err
 		}
 	}

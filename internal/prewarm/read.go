@@ -33,6 +33,8 @@ const (
 	maxQuotaPause = time.Hour
 	// busyPause is the time between two checks whether clients still need the node.
 	busyPause = 250 * time.Millisecond
+	// longTurn is the wait for a turn after which a task says why it waits.
+	longTurn = 2 * time.Second
 )
 
 // try sends a request when clients and the limits allow it, until it succeeds, its failure is
@@ -43,7 +45,7 @@ func (t *task) try(request func() error) error {
 		if err := t.admit(t.ctx); err != nil {
 			return err
 		}
-		err := request()
+		err := t.inTurn(request)
 		if err == nil || t.ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
 			return err
 		}
@@ -52,6 +54,20 @@ func (t *task) try(request func() error) error {
 		}
 		wait = min(2*wait, maxPause)
 	}
+}
+
+// inTurn sends a request when it is the task's turn.
+func (t *task) inTurn(request func() error) error {
+	late := time.AfterFunc(longTurn, func() { t.setPause("other tasks have their turn") })
+	own, err := t.turns.take(t.ctx, &t.order)
+	if !late.Stop() {
+		t.setPause("")
+	}
+	if err != nil {
+		return err
+	}
+	defer t.turns.leave(own)
+	return request()
 }
 
 // rest waits after a failure. After a 429 it waits until the origin's quota is renewed, if that takes longer.
@@ -161,6 +177,7 @@ func (t *task) requestOnce(req *object.ReadRequest) (*object.Info, result, error
 		return &a.Info, refused, nil
 	}
 	t.bytes.spend(a.Length)
+	t.turns.bytes.spend(a.Length)
 	if a.Body != nil {
 		if err := t.drain(a.Body); err != nil {
 			return nil, failed, err

@@ -10,7 +10,7 @@ type State string
 // The states. The last three are final.
 const (
 	Listing   State = "listing" // the list is being made
-	Waiting   State = "waiting" // another task is before this one
+	Waiting   State = "waiting" // another task of its token is before this one
 	Warming   State = "warming"
 	Complete  State = "complete"
 	Cancelled State = "cancelled"

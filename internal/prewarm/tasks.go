@@ -45,14 +45,15 @@ type Options struct {
 
 // Tasks are the prewarming tasks of a node. Safe for concurrent use.
 type Tasks struct {
-	name    string
-	dir     string
-	node    Node
-	peers   Peers
-	finder  Finder
-	log     *slog.Logger
-	met     meter
-	walking chan struct{} // full while a task reads objects
+	name   string
+	dir    string
+	node   Node
+	peers  Peers
+	finder Finder
+	log    *slog.Logger
+	met    meter
+	// Checks have turns of their own, so that they never wait for reads.
+	ofReads, ofChecks turns
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -62,23 +63,26 @@ type Tasks struct {
 	all    []*task         // the newest first
 	absent map[string]bool // see division
 	silent map[string]int  // how often a node has failed to answer in a row
+	// walking has an element for each token, which is full while one of its tasks reads objects.
+	walking map[string]chan struct{}
 }
 
 const (
-	// maxUnended is how many tasks may be in progress.
+	// maxUnended is how many tasks each token may have in progress, and how many checks beside them.
 	maxUnended = 16
 	// maxEnded is how many ended tasks are kept for operators.
 	maxEnded = 50
 )
 
 // ErrTooMany refuses a task.
-var ErrTooMany = fmt.Errorf("%d tasks are in progress: wait until one has ended, or cancel one", maxUnended)
+var ErrTooMany = fmt.Errorf(
+	"%d tasks are in progress for your token: wait until one has ended, or cancel one", maxUnended)
 
 // New returns the tasks of a node. Close them before the node.
 func New(o Options) *Tasks {
 	t := &Tasks{
 		name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, finder: o.Find, log: o.Log,
-		absent: map[string]bool{}, silent: map[string]int{}, walking: make(chan struct{}, 1),
+		absent: map[string]bool{}, silent: map[string]int{}, walking: map[string]chan struct{}{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.met = newMeter(o.Metrics, func() float64 { return float64(t.unended()) })
@@ -141,14 +145,23 @@ func (t *Tasks) begin(order Order, l *list) (*task, error) {
 		return t.all[i], nil
 	case t.ctx.Err() != nil:
 		return nil, errors.New("the node is closing")
-	case t.countUnended() >= maxUnended:
+	case t.countUnended(order.sharesPlaces) >= maxUnended:
 		return nil, ErrTooMany
 	}
 	one := &task{
 		Tasks: t, order: order, state: Listing, own: Share{Node: t.name},
 		others: map[string]Record{}, ready: make(chan struct{}),
-		requests: newRateLimit(float64(order.Requests)), bytes: newRateLimit(float64(order.Limits.Bytes)),
+		turns: &t.ofReads,
 	}
+	one.requests.setRate(float64(order.Requests))
+	one.bytes.setRate(float64(order.Limits.Bytes))
+	if order.OnlyCheck {
+		one.turns = &t.ofChecks
+	}
+	if t.walking[order.Token] == nil {
+		t.walking[order.Token] = make(chan struct{}, 1)
+	}
+	one.lane = t.walking[order.Token]
 	if l != nil {
 		one.listed = l.Listed
 	}
@@ -159,27 +172,39 @@ func (t *Tasks) begin(order Order, l *list) (*task, error) {
 	return one, nil
 }
 
-// forget drops the oldest ended tasks. The caller holds mu.
+// forget drops ended tasks while there are too many, each time the oldest of the token that has the most. The caller
+// holds mu.
 func (t *Tasks) forget() {
-	ended := 0
-	t.all = slices.DeleteFunc(t.all, func(one *task) bool {
-		if one.isEnded() {
+	for {
+		ended, most, oldest := 0, 0, 0
+		ofToken := map[string]int{}
+		for i, one := range t.all {
+			if !one.isEnded() {
+				continue
+			}
 			ended++
+			ofToken[one.order.Token]++
+			if n := ofToken[one.order.Token]; n >= most {
+				most, oldest = n, i
+			}
 		}
-		return ended > maxEnded && one.isEnded()
-	})
+		if ended <= maxEnded {
+			return
+		}
+		t.all = slices.Delete(t.all, oldest, oldest+1)
+	}
 }
 
 func (t *Tasks) unended() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.countUnended()
+	return t.countUnended(func(*Order) bool { return true })
 }
 
 // countUnended requires mu.
-func (t *Tasks) countUnended() (n int) {
+func (t *Tasks) countUnended(counts func(*Order) bool) (n int) {
 	for _, one := range t.all {
-		if !one.isEnded() {
+		if !one.isEnded() && counts(&one.order) {
 			n++
 		}
 	}

@@ -16,8 +16,10 @@ import (
 type task struct {
 	*Tasks
 	order    Order
-	requests *rateLimit
-	bytes    *rateLimit
+	requests rateLimit
+	bytes    rateLimit
+	turns    *turns
+	lane     chan struct{} // the token's element of Tasks.walking
 	ctx      context.Context
 	cancel   context.CancelFunc
 
@@ -122,12 +124,16 @@ func (t *task) setReady() {
 // walk reads this node's share of the objects, without what it had in former divisions.
 func (t *task) walk(l *list, d *division, former []*division) error {
 	t.setState(Waiting)
-	select { // one task at a time, so that the limits hold for the node
-	case t.walking <- struct{}{}:
-		defer func() { <-t.walking }()
+	if len(t.lane) > 0 {
+		t.setPause("another task of the same token comes first")
+	}
+	select {
+	case t.lane <- struct{}{}:
+		defer func() { <-t.lane }()
 	case <-t.ctx.Done():
 		return t.ctx.Err()
 	}
+	t.setPause("")
 	t.setState(Warming)
 	isOwn := func(name string, extent int64) bool {
 		key := t.key(name)

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
-// zoneHost runs tasks in this node's zone for a node of another zone.
+// zoneHost runs and shows tasks for a node that takes no part in them.
 type zoneHost struct{ tasks *Tasks }
 
 // receive starts the task that Zones.send has sent.
@@ -32,12 +34,12 @@ func (h zoneHost) receive(body io.Reader) (err error) {
 	return err
 }
 
-// byID returns those of some tasks that this node has.
-func (h zoneHost) byID(ids []string) map[string]Task {
+// views returns the tasks that a query names by their ids, and with "started" those that this node has started.
+func (h zoneHost) views(query url.Values) map[string]Task {
 	found := map[string]Task{}
-	for _, id := range ids {
-		if v, ok := h.tasks.Get(id); ok {
-			found[id] = v
+	for _, v := range h.tasks.All() {
+		if slices.Contains(query["id"], v.ID) || query.Has("started") && v.Node == h.tasks.name {
+			found[v.ID] = v
 		}
 	}
 	return found

@@ -106,9 +106,6 @@ func (z *Zones) send(node string, o zoneOrder, l *list) error {
 	return err
 }
 
-// All is Tasks.All with the progress of other zones.
-func (z *Zones) All() []Task { return z.addZones(z.Tasks.All()) }
-
 // Get is Tasks.Get with the progress of other zones.
 func (z *Zones) Get(id string) (Task, bool) {
 	own, ok := z.Tasks.Get(id)

@@ -22,7 +22,11 @@ func (z *Zones) addZones(tasks []Task) []Task {
 	replies := mesh.Gather[map[string]Task](z.ctx, z.Mesh, zonePath, query, nil)
 	for i := range tasks {
 		if v := &tasks[i]; v.spansZones() {
-			v.Zones = []ZoneShare{{z.ownZone(), v.State, v.Counts}}
+			base := z.ownZone()
+			if slices.Contains(v.OtherZones, base) { // the view is from another zone
+				base = z.Mesh.Members().Zone(v.Node)
+			}
+			v.Zones = []ZoneShare{{base, v.State, v.Counts}}
 			for _, zone := range v.OtherZones {
 				v.addZone(zone, z.viewIn(zone, v.ID, replies))
 			}

@@ -141,7 +141,8 @@ func (v *views) adminOptions(e env, s adminSources) admin.Options {
 		},
 		RecentTraffic: v.traffic.Recent, PurgeLog: v.purges, Savings: v.savings.Sum, Forecasts: v.forecasts.Sum,
 		AdviceSettings: s.telemetry.adviceSettings,
-		Council:        s.purges.council, Prewarm: s.prewarm, Reload: s.reloader.tryReload, Drain: e.options.Drain,
+		Council:        s.purges.council, Prewarm: prewarm.Anywhere{Zones: s.prewarm},
+		Reload: s.reloader.tryReload, Drain: e.options.Drain,
 		Log: e.log, Metrics: e.metrics, Audit: s.telemetry.outputs.audit,
 	}
 }

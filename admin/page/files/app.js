@@ -1,6 +1,7 @@
 // @ts-nocheck
 import { dropToken, get, hasToken, setToken } from "./api.js";
 import { byId, el, say } from "./dom.js";
+import { identify, ownBuckets } from "./holder.js";
 import * as nodes from "./nodes.js";
 import * as objects from "./objects.js";
 import * as overview from "./overview.js";
@@ -104,9 +105,9 @@ async function refresh() {
     return;
   }
   await show(async () => {
-    const all = await get("admin/nodes");
+    const [all] = await Promise.all([get("admin/nodes"), identify()]);
     record(all.nodes);
-    offerBuckets(nodes.bucketsOf(all.nodes));
+    offerBuckets(ownBuckets(nodes.bucketsOf(all.nodes)));
     await pages[page].refresh(all.nodes, all.refusing ?? []);
   });
   if (page === current) {

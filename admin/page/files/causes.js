@@ -1,4 +1,4 @@
-// The causes of the requests to S3, and the advice, on the page of the savings.
+// The causes of the requests to S3, the transfers, and the advice, on the page of the savings.
 
 import { byId, el, fill, heads, row, say } from "./dom.js";
 import { bytes, count, money } from "./format.js";
@@ -12,15 +12,24 @@ export function showCauses(why) {
   byId("advice").replaceChildren(...(why?.advice ?? []).map((piece) =>
     el("li", null, el("p", null, piece.text), el("p", { class: "hint" }, `What it gives up: ${piece.gives_up}`))));
   say(byId("advice-note"), noteOf(why));
+  const transfers = why?.transfers ?? [];
+  byId("remedies").replaceChildren(...[...new Set(transfers.map((t) => t.remedy))].map((remedy) => el("li", null, remedy)));
   if (!why) {
     return;
   }
   byId("causes-head").replaceChildren(...heads("Cause", "Bucket", ["Requests"], ["From S3"], ["Paid"]));
-  const rows = why.buckets.flatMap(({ bucket, causes }) => causes.map((cause) => ({ bucket, ...cause })));
+  const bucketName = (/** @type {string} */ bucket) => el("span", { class: "name" }, bucket || "other buckets");
+  const rows = [
+    ...why.buckets.flatMap(({ bucket, causes }) => causes.map((c) => ({
+      ...c, shown: row(c.title, bucketName(bucket), [count(c.requests)], [bytes(c.bytes)],
+        [c.cause === "write" ? "as without a cache" : money(c.cost, why.currency)]),
+    }))),
+    ...transfers.map((t) => ({
+      cost: t.cost, requests: 0, shown: row(`${bytes(t.bytes)} ${t.title}`, bucketName(t.bucket), ["–"], ["–"], [money(t.cost, why.currency)]),
+    })),
+  ];
   rows.sort((a, b) => b.cost - a.cost || b.requests - a.requests);
-  fill(byId("causes-rows"), rows.map((r) => row(r.title, el("span", { class: "name" }, r.bucket || "other buckets"),
-    [count(r.requests)], [bytes(r.bytes)], [r.cause === "write" ? "as without a cache" : money(r.cost, why.currency)])),
-  "S3 got no request in this time.");
+  fill(byId("causes-rows"), rows.map((r) => r.shown), "S3 got no request in this time.");
 }
 
 /** @param {Why | null} why */

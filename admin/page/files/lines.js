@@ -14,19 +14,24 @@ const phases = /** @type {const} */ ([
 /** @type {(text: string) => HTMLElement} */
 const name = (text) => el("span", { class: "name" }, text);
 
-/** @type {(value: string | HTMLElement, ...notes: (string | undefined)[]) => HTMLElement} puts each note below a value */
-const noted = (value, ...notes) => el("div", null, value, ...notes.filter(Boolean).map((note) => el("div", { class: "hint" }, note)));
+/** @type {(value: string | HTMLElement, ...notes: (string | undefined)[]) => HTMLElement} puts notes after a value */
+function noted(value, ...notes) {
+  const given = notes.filter(Boolean);
+  const title = [typeof value === "string" ? value : value.textContent, ...given].join("\n");
+  return el("div", { title }, value, ...given.map((note) => el("span", { class: "hint" }, ` ${note}`)));
+}
 
 /**
- * lineRow describes a request. It leaves out the phases that took less than a tenth of the time.
+ * lineRow describes a request in one line, which a click opens. It leaves out the phases that took less than a tenth of the time.
  * @param {TailLine} line
  * @returns {HTMLElement}
  */
 export function lineRow(line) {
   const longPhases = phases.filter(([key]) => line[key] > 0 && line[key] >= line.duration_ms / 10);
-  return row(
+  const shown = row(
     noted(name(`${line.method} ${line.path ?? `${line.bucket}/${line.key}`}`), line.range),
-    noted(clock.format(new Date(line.time)), line.node),
+    clock.format(new Date(line.time)),
+    noted(line.node),
     noted(line.client ? name(line.client) : "–", line.issuer, line.remote),
     el("span", { class: line.status >= 400 && "bad" }, String(line.status)),
     line.source ? answerNames[line.source] ?? line.source : "",
@@ -34,4 +39,6 @@ export function lineRow(line) {
     [bytes(line.bytes)],
     [noted(milliseconds(line.duration_ms / 1000), ...longPhases.map(([key, title]) => `${title} ${milliseconds(line[key] / 1000)}`))],
   );
+  shown.addEventListener("click", () => getSelection()?.isCollapsed && shown.classList.toggle("open"));
+  return shown;
 }

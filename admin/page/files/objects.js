@@ -3,6 +3,7 @@ import { Failure, get } from "./api.js";
 import { byId, el, fill, heads, row, say, withCode } from "./dom.js";
 import * as folders from "./folders.js";
 import { bytes, count, decimal, duration, time } from "./format.js";
+import { ownBuckets } from "./holder.js";
 import { bucketsOf } from "./nodes.js";
 import { showWarnings } from "./notices.js";
 import { confirmed, Progress } from "./purging.js";
@@ -15,7 +16,7 @@ let selected = null; // the object whose copies are shown
 
 // refresh shows the buckets, and what clients read most.
 export async function refresh(nodes) {
-  folders.offer(bucketsOf(nodes));
+  folders.offer(ownBuckets(bucketsOf(nodes)));
   await showHottest();
 }
 
@@ -106,7 +107,7 @@ function purgeButton(bucket, scope) {
       show(() => progress.send(body).then(() => Promise.all([selected && showObject(), folders.reload()])));
     }
   };
-  return el("button", { type: "button", class: "small", "aria-label": `Purge ${name}`, onclick }, "Purge…");
+  return el("button", { type: "button", class: "small", "data-needs": "purge", "aria-label": `Purge ${name}`, onclick }, "Purge…");
 }
 
 // explain says what the next read of the object does. The reasons are shown below it.

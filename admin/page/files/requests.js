@@ -3,6 +3,7 @@
 import { Failure, get } from "./api.js";
 import { byId, el, fill, say } from "./dom.js";
 import { count, time } from "./format.js";
+import { ownBuckets } from "./holder.js";
 import { lineRow } from "./lines.js";
 import { bucketsOf } from "./nodes.js";
 import { missing, showWarnings } from "./notices.js";
@@ -56,7 +57,7 @@ export class Watch {
 }
 
 let watch = new Watch({});
-let viewer = ""; // all filters use one id, because a node serves only 16 viewers
+let viewer = ""; // all filters use one id, because a node serves only 8 viewers for a token
 let isPaused = false;
 let isPolling = false;
 
@@ -91,7 +92,7 @@ function filterOfForm() {
  */
 export function refresh(nodes) {
   const list = byId("requests-buckets");
-  const names = bucketsOf(nodes).filter((name) => name !== "*");
+  const names = ownBuckets(bucketsOf(nodes)).filter((name) => name !== "*");
   if (list.textContent !== names.join("")) {
     list.replaceChildren(...names.map((name) => el("option", null, name)));
   }
@@ -134,7 +135,7 @@ function state() {
   if (watch.failure) {
     return watch.isRefused() ? "Stopped." : "Trying again…";
   }
-  return watch.hasBegun ? `Watching. The page keeps the newest ${keptLines} lines.` : "Asking the nodes…";
+  return watch.hasBegun ? `Watching. The page keeps the newest ${keptLines} lines. Click a line for its details.` : "Asking the nodes…";
 }
 
 /** init is called once. */

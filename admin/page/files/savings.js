@@ -94,9 +94,12 @@ function showTotal(cost) {
 
 function showTimes(sums, hours) {
   chart ??= new Chart(byId("savings-chart"), { series: ["S3 alone", "Paid"], format: (value) => money(value, currency) });
-  const rows = sums.rows;
+  // An unfinished day would look like a fall in cost.
+  const isOver = (r) => Date.parse(r.time) + (hours ? 1 : 24) * 3600_000 <= Date.parse(sums.to);
+  const rows = sums.rows.some(isOver) ? sums.rows.filter(isOver) : sums.rows;
+  const unit = hours ? "hour" : "day";
   chart.show({
-    caption: hours ? "Cost per hour" : "Cost per day",
+    caption: `Cost per ${unit}${rows.length < sums.rows.length ? `, without the current ${unit}` : ""}`,
     utc: !hours,
     from: Math.min(Date.parse(sums.from), Date.parse(rows[0]?.time ?? sums.from)) / 1000,
     to: Date.parse(sums.to) / 1000,

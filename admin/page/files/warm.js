@@ -60,7 +60,7 @@ function change(send) {
 
 function taskRow(task) {
   const cancel = task.ended ? null : el("button", {
-    type: "button", onclick: (event) => {
+    type: "button", "data-needs": "warm", onclick: (event) => {
       event.target.blur(); // so that the table can be replaced
       change(() => remove(`admin/cache/prewarm/${task.id}`));
     },

@@ -17,13 +17,17 @@ import (
 // markup is a name that the page must show as text.
 const markup = "<img src=x>"
 
-// withTeams adds a client whose name is markup, a price of nodes, and the named tokens viewer and ci for the bucket b.
+// withTeams adds a client whose name is markup, a price of nodes, another bucket, and named tokens for the bucket b.
 func withTeams(cfg *config.Config, _ *run.Options) {
 	a := &cfg.Buckets[0].Auth
 	a.Enabled, a.Public = true, true
 	a.SigV4 = []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Subject: markup}}
 	cfg.Prices.NodePerHour = 0.1
+	other := cfg.Buckets[0]
+	other.Name, other.PathPrefix = "other", "/other"
+	cfg.Buckets = append(cfg.Buckets, other)
 	cfg.Admin.Tokens = []config.AdminToken{
+		{Name: "team", Token: "team-secret", Actions: []string{"view", "purge"}, Buckets: []string{bucket}},
 		{Name: "viewer", Token: "view-secret", Actions: []string{"view"}, Buckets: []string{bucket}},
 		{Name: "ci", Token: "ci-secret", Actions: []string{"purge"}, Buckets: []string{bucket}},
 	}
@@ -82,6 +86,11 @@ func TestPageOfRequests(t *testing.T) {
 			b.await("#requests-rows", text)
 		}
 		b.await("#requests-rows td[data-label=Client]", markup)
+		const isOneLine = `String(document.querySelector("#requests-rows tr").offsetHeight < 40)`
+		b.do(chromedp.EmulateViewport(1200, 900))
+		b.expectScript(isOneLine, "true")
+		b.do(chromedp.Click(chromedp.CSS("#requests-rows tr")))
+		b.expectScript(isOneLine, "false")
 		b.await("#requests-rows td[data-label=Took] .hint", " ms")
 	})
 	b.step("a paused page does not poll", func(t *testing.T) {
@@ -190,16 +199,14 @@ func TestPageOfAViewer(t *testing.T) {
 		b.await("#folder-rows", "unread\t1 KiB\tnone")
 		b.await("#folder-count", "Cached: 2 KiB of 3 KiB")
 	})
-	b.step("changes are refused", func(t *testing.T) {
-		b.press("#folder-rows", "Purge b/read")
-		b.press("#confirm", "Purge")
-		b.await("#objects-purge", "Nothing was purged: the token viewer may only view")
-		b.refused("403")
+	b.step("only the token's actions and buckets are offered", func(t *testing.T) {
+		b.await("#holder", "Token viewer")
 		b.fits("viewer")
-		b.open("warm")
-		b.press("#warm-form", "Start")
-		b.await("#warm-warnings", "token viewer may only view")
-		b.refused("403")
+		for _, page := range []string{"objects", "warm", "purge"} {
+			b.open(page)
+			b.expectScript(offered, "")
+		}
+		b.expectScript(`[...new Set(Array.from(document.querySelectorAll("select.buckets option"), (o) => o.value))].join()`, "b,")
 	})
 	b.step("the history names a token", func(t *testing.T) {
 		c.asOperator("ci-secret", 0, http.MethodPost, purgePath+"/b", new(any))
@@ -207,6 +214,20 @@ func TestPageOfAViewer(t *testing.T) {
 		b.await("#purges-rows", "token ci")
 	})
 	b.quiet(host, "view-secret")
+}
+
+// offered is a script that returns what the open page offers of the actions that need a right.
+const offered = `Array.from(document.querySelectorAll("[data-needs]")).filter((e) => e.checkVisibility()).map((e) => e.dataset.needs).join()`
+
+func TestPageOfATeam(t *testing.T) {
+	b := newRequestedBrowser(t)
+	c := newCluster(t, 1, withTeams)
+	b.login("http://"+c.nodes[0].AdminAddr().String()+"/#purge", "team-secret")
+	b.await("#holder", "Token team")
+	b.expectScript(offered, "purge") // but not of everything
+	b.fits("team")
+	b.open("warm")
+	b.expectScript(offered, "")
 }
 
 // TestPageOfZones prewarms and checks a cluster whose three zones cache objects separately.

@@ -38,7 +38,12 @@ func newSharedCluster(t *testing.T) *testCluster {
 // withToken calls the admin API of the first node.
 func (c *testCluster) withToken(token, method, path, body string) (status int, text string) {
 	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.nodes[0].AdminAddr().String()+path, strings.NewReader(body))
+	return c.withTokenAt(0, token, method, path, body)
+}
+
+func (c *testCluster) withTokenAt(i int, token, method, path, body string) (status int, text string) {
+	c.t.Helper()
+	r, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.nodes[i].AdminAddr().String()+path, strings.NewReader(body))
 	testkit.Must(c.t, err)
 	r.Header.Set("Authorization", "Bearer "+token)
 	response, err := c.client.Do(r)

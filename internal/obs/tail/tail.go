@@ -17,8 +17,13 @@ import (
 const (
 	// MaxLines is how many lines a node keeps for a viewer between two polls. It counts further ones as lost.
 	MaxLines = 1000
-	// MaxViewers is how many watches a node has at once. One caller may have half of them.
-	MaxViewers = 16
+	// MaxPerCaller is how many watches one caller may have at once.
+	MaxPerCaller = 8
+	// MaxShared is how many watches all callers without OwnPlaces may have together.
+	MaxShared = 16
+	// OwnPlaces begins the name of a caller whose watches no other caller can keep out. The configuration must limit
+	// the number of such callers.
+	OwnPlaces = "token:"
 	// Patience is how long a watch lasts without a poll.
 	Patience = 10 * time.Second
 )
@@ -98,17 +103,28 @@ func (s *Watches) Poll(viewer string, f Filter) Batch {
 			return w.take()
 		}
 	}
-	caller, _, _ := strings.Cut(viewer, "\x00")
-	own := slices.DeleteFunc(slices.Clone(others), func(w *watch) bool {
-		return !strings.HasPrefix(w.viewer, caller+"\x00")
-	})
-	if len(others) >= MaxViewers || len(own) >= MaxViewers/2 {
+	if !hasRoom(others, viewer) {
 		return Batch{IsFull: true}
 	}
 	w := &watch{viewer: viewer, filter: f}
 	w.end = time.AfterFunc(Patience, func() { s.remove(w) })
 	s.all.Store(new(append(others, w)))
 	return Batch{Began: true}
+}
+
+// hasRoom reports whether a viewer may have a watch beside the others.
+func hasRoom(others []*watch, viewer string) bool {
+	caller, _, _ := strings.Cut(viewer, "\x00")
+	own, shared := 0, 0
+	for _, w := range others {
+		if strings.HasPrefix(w.viewer, caller+"\x00") {
+			own++
+		}
+		if !strings.HasPrefix(w.viewer, OwnPlaces) {
+			shared++
+		}
+	}
+	return own < MaxPerCaller && (shared < MaxShared || strings.HasPrefix(caller, OwnPlaces))
 }
 
 func (s *Watches) remove(ended *watch) {

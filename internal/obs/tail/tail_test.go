@@ -69,8 +69,8 @@ func TestASlowViewerLosesLinesAndIsTold(t *testing.T) {
 		if s.IsWatched() || !s.Poll("all", Filter{}).Began {
 			t.Error("watches without polls go on, want them ended")
 		}
-		for i := range MaxViewers {
-			if got, want := s.Poll(strconv.Itoa(i), Filter{}).IsFull, i == MaxViewers-1; got != want {
+		for i := range MaxShared {
+			if got, want := s.Poll(strconv.Itoa(i), Filter{}).IsFull, i == MaxShared-1; got != want {
 				t.Errorf("viewer %d is refused: %t, want %t", i+2, got, want)
 			}
 		}
@@ -80,11 +80,27 @@ func TestASlowViewerLosesLinesAndIsTold(t *testing.T) {
 func TestOneCallerLeavesRoomForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s Watches
-		for i := range MaxViewers {
+		for i := range MaxShared {
 			s.Poll(fmt.Sprint("ci\x00", i), Filter{})
 		}
 		if got := s.Poll("admin\x000", Filter{}); !got.Began {
 			t.Errorf("got %+v, want a new watch", got)
+		}
+	})
+}
+
+func TestConfiguredTokensAlwaysHaveRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Watches
+		for i := range MaxShared {
+			s.Poll(fmt.Sprint(i, "\x000"), Filter{})
+		}
+		for _, name := range []string{"shop", "ml", "lake", ""} {
+			for i := range MaxPerCaller + 1 {
+				if got, want := s.Poll(fmt.Sprint(OwnPlaces, name, "\x00", i), Filter{}).IsFull, i == MaxPerCaller; got != want {
+					t.Errorf("viewer %d of %q is refused: %t, want %t", i+1, name, got, want)
+				}
+			}
 		}
 	})
 }

@@ -44,6 +44,8 @@ type Purge struct {
 type Buckets struct {
 	Views  object.Views
 	Places object.Places
+	// IsForeign reports whether the sender may not purge a bucket. If it is nil, the sender may purge all.
+	IsForeign func(bucket string) bool
 }
 
 // Orders returns the fewest orders that hold the purges, with new ids.
@@ -91,21 +93,24 @@ func (s *Source) NewBatch(buckets Buckets, endpoint string) *Batch {
 // Add classifies the records of a message. It returns the error of the first one that cannot be parsed, which does
 // not stop the others.
 //
-// A duplicate is a record whose purge is already stored. The sequencer does not matter: events may arrive out of
-// order, and senders count different things in it (MinIO puts the object's time there).
+// A duplicate is a record whose purges are already stored, for each bucket that it is for. The sequencer does not
+// matter: events may arrive out of order, and senders count different things in it (MinIO puts the object's time
+// there).
 func (b *Batch) Add(records []json.RawMessage) (first error) {
 	for i, raw := range records {
 		e, err := parseEvent(raw)
 		purges := b.purgesOf(&e)
+		isIgnored := len(purges) == 0
+		purges = slices.DeleteFunc(purges, func(p Purge) bool { return b.isDuplicate(&e, p.Key.Bucket) })
 		switch {
 		case err != nil:
 			b.source.malformed.Inc()
 			if first == nil {
 				first = fmt.Errorf("record %d: %w", i, err)
 			}
-		case len(purges) == 0:
+		case isIgnored:
 			b.Ignored++
-		case e.exact && (b.here[e.mark] || b.source.seen.has(e.mark)):
+		case len(purges) == 0:
 			b.Duplicates++
 		default:
 			b.Purged++
@@ -122,6 +127,9 @@ func (b *Batch) purgesOf(e *event) (all []Purge) {
 	for _, name := range e.names {
 		notice := object.Notice{Store: b.store, Bucket: e.bucket, Key: name}
 		for _, key := range b.buckets.Views.Shown(e.bucket, name) {
+			if b.buckets.IsForeign != nil && b.buckets.IsForeign(key.Bucket) {
+				continue
+			}
 			p := Purge{Key: key, Details: details}
 			p.Relation, p.Details.Origin = b.buckets.Places.Relate(notice, key.Bucket)
 			all = append(all, p)
@@ -131,12 +139,19 @@ func (b *Batch) purgesOf(e *event) (all []Purge) {
 	return all
 }
 
+// isDuplicate reports whether an event was received for a bucket before. A sender may be limited to some buckets, so
+// its delivery says nothing about the others.
+func (b *Batch) isDuplicate(e *event, bucket string) bool {
+	mark := e.mark.in(bucket)
+	return e.exact && (b.here[mark] || b.source.seen.has(mark))
+}
+
 func (b *Batch) add(e *event, purges []Purge) {
-	if e.exact {
-		b.here[e.mark] = true
-		b.marks = append(b.marks, e.mark)
-	}
 	for _, p := range purges {
+		if mark := e.mark.in(p.Key.Bucket); e.exact && !b.here[mark] {
+			b.here[mark] = true
+			b.marks = append(b.marks, mark)
+		}
 		if !b.covered[p] {
 			b.covered[p] = true
 			b.Purges = append(b.Purges, p)

@@ -31,6 +31,12 @@ type event struct {
 // eventMark identifies a record by its bytes: 128 bits of their SHA-256.
 type eventMark [16]byte
 
+// in returns the mark of the record's delivery for one bucket.
+func (m eventMark) in(bucket string) eventMark {
+	sum := sha256.Sum256(append(m[:], bucket...))
+	return eventMark(sum[:len(m)])
+}
+
 // record is a record of S3 or MinIO, or an event of EventBridge.
 type record struct {
 	EventName string

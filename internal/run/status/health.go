@@ -192,6 +192,10 @@ func (h *Health) refusals() (all []string) {
 	if why := h.RefusedSecrets(); why != nil {
 		all = append(all, secretRefused.text(*why))
 	}
+	cfg, _ := h.Current()
+	if names := cfg.Admin.MissingTokens(); len(names) > 0 {
+		all = append(all, tokenMissing.text(strings.Join(names, ", ")))
+	}
 	return all
 }
 

@@ -21,6 +21,7 @@ const (
 	unseenWriter
 	reloadRefused
 	secretRefused
+	tokenMissing
 	certificateExpires
 	certificateExpired
 	notIssued
@@ -98,6 +99,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	secretRefused: {
 		"a changed file with secrets is refused, its former content stays in use: %s",
 		"correct or restore the file that the log names; the node reads it again by itself",
+	},
+	tokenMissing: {
+		"the file of a limited token is missing, so it matches nothing: %s",
+		"restore its token_file, or remove the entry from admin.tokens",
 	},
 	certificateExpires: {"the certificate for other nodes (cluster.peer_tls) expires at %s", renewCertificate},
 	certificateExpired: {

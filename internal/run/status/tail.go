@@ -54,7 +54,8 @@ func (t *Tail) Poll(ctx context.Context, viewer string, f tail.Filter) admin.Tai
 			v.Began = append(v.Began, a.Node)
 		}
 		if a.Value.IsFull {
-			reason := fmt.Sprintf("a node serves %d viewers, and half as many for one token", tail.MaxViewers)
+			reason := fmt.Sprintf("a node serves %d viewers for one token, and %d for all operators' own tokens",
+				tail.MaxPerCaller, tail.MaxShared)
 			v.Missing = append(v.Missing, admin.NodeFault{Node: a.Node, Reason: reason})
 		}
 	}

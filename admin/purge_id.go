@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"rookery/internal/obs/history"
+	"rookery/internal/purge"
+	"rookery/internal/purge/council"
+)
+
+// The council takes two orders with one id for the same purge. So the id that a named token chooses goes into the log
+// with the token's name, which nodes of every release keep apart. Clients only see the id that they have chosen.
+
+// loggedID returns the id under which the council has a purge. token is "" for the admin token and for operators.
+func loggedID(token, id string) string {
+	if token == "" {
+		return id
+	}
+	logged := "token:" + token + ":" + id
+	if len(logged) > purge.MaxIDBytes {
+		return fmt.Sprintf("token:%x", sha256.Sum256([]byte(logged)))
+	}
+	return logged
+}
+
+// tokenOf returns the name of a request's named token; "" if it has another one.
+func tokenOf(ctx context.Context) string {
+	if v := viewerOf(ctx); v != nil && v.named != nil {
+		return v.named.Name
+	}
+	return ""
+}
+
+// findPurge returns the progress of the sender's own purge with an id, or else that of another token's.
+func (h *handler) findPurge(ctx context.Context, c Council, id string) (*council.Report, error) {
+	own := tokenOf(ctx)
+	report, err := c.Progress(ctx, loggedID(own, id))
+	if !errors.Is(err, council.ErrUnknown) {
+		return report, err
+	}
+	for _, token := range h.likelySenders(ctx, id) {
+		if token == own {
+			continue
+		}
+		if report, err = c.Progress(ctx, loggedID(token, id)); !errors.Is(err, council.ErrUnknown) {
+			return report, err
+		}
+	}
+	return nil, fmt.Errorf("%w: %q", council.ErrUnknown, id)
+}
+
+// likelySenders returns the tokens that may have sent a purge. Those in the history come first: for the sender's
+// buckets before others, and then the newest first. The history also has tokens that were revoked since.
+func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string) {
+	add := func(token string) {
+		if !slices.Contains(tokens, token) {
+			tokens = append(tokens, token)
+		}
+	}
+	if h.PurgeLog != nil {
+		past, _ := h.PurgeLog.Newest(ctx, history.MaxPurges) // the configured tokens stand in for missing nodes
+		past = slices.DeleteFunc(past, func(p history.Purge) bool { return p.ID != id })
+		rank := map[bool]int{false: 0, true: 1}
+		slices.SortStableFunc(past, func(a, b history.Purge) int {
+			return cmp.Compare(rank[isForeign(ctx, a.Bucket)], rank[isForeign(ctx, b.Bucket)])
+		})
+		for i := range past {
+			add(past[i].Token)
+		}
+	}
+	add("")
+	for _, t := range h.Settings().tokens {
+		add(t.Name)
+	}
+	return tokens
+}
+
+// withID returns a copy of a report with the id that its sender has chosen.
+func withID(r *council.Report, id string) *council.Report {
+	shown := *r
+	shown.ID = id
+	return &shown
+}
