@@ -93,6 +93,9 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	logged := request.order
 	logged.ID = loggedID(tokenOf(r.Context()), logged.ID)
 	report, err := c.Purge(r.Context(), logged, request.wait)
+	if errors.Is(err, council.ErrConflict) && logged.ID != request.order.ID {
+		err = fmt.Errorf("%w: %q", council.ErrConflict, request.order.ID)
+	}
 	if err != nil {
 		h.councilFailed(w, fmt.Sprintf("purge %q", request.order.ID), err)
 		return

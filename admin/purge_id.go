@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -54,8 +53,8 @@ func (h *handler) findPurge(ctx context.Context, c Council, id string) (*council
 	return nil, fmt.Errorf("%w: %q", council.ErrUnknown, id)
 }
 
-// likelySenders returns the tokens that may have sent a purge. Those in the history come first: for the sender's
-// buckets before others, and then the newest first. The history also has tokens that were revoked since.
+// likelySenders returns the tokens that may have sent a purge. Those in the history come first: by their
+// distance, and then the newest first. The history also has tokens that were revoked since.
 func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string) {
 	add := func(token string) {
 		if !slices.Contains(tokens, token) {
@@ -65,12 +64,10 @@ func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string
 	if h.PurgeLog != nil {
 		past, _ := h.PurgeLog.Newest(ctx, history.MaxPurges) // the configured tokens stand in for missing nodes
 		past = slices.DeleteFunc(past, func(p history.Purge) bool { return p.ID != id })
-		rank := map[bool]int{false: 0, true: 1}
-		slices.SortStableFunc(past, func(a, b history.Purge) int {
-			return cmp.Compare(rank[isForeign(ctx, a.Bucket)], rank[isForeign(ctx, b.Bucket)])
-		})
+		slices.SortStableFunc(past, func(a, b history.Purge) int { return distance(ctx, &a) - distance(ctx, &b) })
 		for i := range past {
 			add(past[i].Token)
+			add("") // a node of 0.6.0 logs every id as it is
 		}
 	}
 	add("")
@@ -78,6 +75,17 @@ func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string
 		add(t.Name)
 	}
 	return tokens
+}
+
+// distance is 0 for a purge of the sender's own token, 1 for another one in its buckets, and otherwise 2.
+func distance(ctx context.Context, p *history.Purge) int {
+	switch {
+	case p.Token == tokenOf(ctx):
+		return 0
+	case isForeign(ctx, p.Bucket):
+		return 2
+	}
+	return 1
 }
 
 // withID returns a copy of a report with the id that its sender has chosen.

@@ -4,17 +4,20 @@
 groups:
   - name: rookery
     rules:
+      - record: rookery:job:shared
+        # The jobs in which other software answers beside Rookery.
+        expr: group by (job) (up == 1 unless on (job, instance) rookery_build_info) and on (job) last_over_time(rookery_build_info[1d])
       - record: rookery:target:down
         # The targets of Rookery that Prometheus cannot scrape. A replaced pod has a new address, and may never have
         # had metrics. So a target also counts if its job is called rookery or has had nodes, unless other software
-        # answers in that job. The rule refers to itself, so that it outlasts the window.
+        # shares that job. The rule refers to itself, so that it outlasts the window.
         expr: >-
           up == 0 and on (job, instance) last_over_time(rookery_build_info[1d])
           or (
             up == 0 and on (job) (
               last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]) or up{job=~"(.+/)?rookery"}
             )
-            unless on (job) (up == 1 unless on (job, instance) rookery_build_info)
+            unless on (job) last_over_time(rookery:job:shared[1d])
           )
       - alert: RookeryClusterDown
         # Targets that fail keep the alert up. If they have all vanished, RookeryNodeGone remains after an hour.

@@ -13,7 +13,9 @@ var toolOutputs = []struct {
 	line          *regexp.Regexp
 	source, plain string
 }{
-	{regexp.MustCompile(`^\[?\d{4}-\d\d-\d\d \d\d:\d\d\S* +\S+ .|^\s*PRE .`), "a listing, such as that of aws s3 ls", listKeys},
+	{regexp.MustCompile(`^\[?\d{4}-\d\d-\d\d \d\d:\d\d\S* +\S+ .|^\s*PRE .`), "the output of aws s3 ls", listKeys},
+	{regexp.MustCompile(`\b(upload|download|copy|move|delete): .*s3://`), "the output of aws s3 sync or rm", listKeys},
+	{regexp.MustCompile(`^(-{8,}|\|.*\|)$`), "the output of aws s3api with --output table", listKeys},
 	{regexp.MustCompile(`\t|^None$`), "the output of aws s3api with --output text", listKeys},
 	{regexp.MustCompile(`^\s*([\[{]\s*($|["{\]}])|".*",$|"\w+": )`), "JSON, such as that of aws s3api", listKeys},
 	{regexp.MustCompile(`^\s*".*"$`), "the output of jq without -r", "jq -r '.Contents[].Key'"},

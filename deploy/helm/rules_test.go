@@ -41,7 +41,8 @@ func runRuleTests(t *testing.T, rules ruleFile, tests string) {
 	testkit.Must(t, err)
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "rules.yaml"), text, 0o600))
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "tests.yaml"), []byte(tests), 0o600))
-	if out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", filepath.Join(dir, "tests.yaml")).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(t.Context(), promtool, "test", "rules", filepath.Join(dir, "tests.yaml"))
+	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
 }

@@ -16,7 +16,8 @@ func TestCommonMistakesGetTheirRemedy(t *testing.T) {
 		"buckets: [" + bucket + ", cache: {ttl: 1h}}]":                    ttl,
 		"buckets: [" + bucket + ", cache: {freshness: {ttl: 1h}}}]":       ttl,
 	} {
-		if _, _, err := Parse("c.yaml", []byte("node: {name: n}\n"+text), environment()); err == nil || !strings.Contains(err.Error(), want) {
+		_, _, err := Parse("c.yaml", []byte("node: {name: n}\n"+text), environment())
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", text, err, want)
 		}
 	}

@@ -50,9 +50,10 @@ func (a Anywhere) Cancel(id string) (Task, bool) {
 	ctx, cancel := context.WithTimeout(a.ctx, syncTimeout)
 	defer cancel()
 	var all sync.WaitGroup
-	for _, r := range a.ask(url.Values{"id": {id}}) {
+	query := url.Values{"id": {id}}
+	for _, r := range a.ask(query) {
 		if _, has := r.Value[id]; has {
-			request := mesh.Request{Method: http.MethodDelete, Node: r.Node, Path: zonePath, Query: url.Values{"id": {id}}}
+			request := mesh.Request{Method: http.MethodDelete, Node: r.Node, Path: zonePath, Query: query}
 			all.Go(func() { _, _ = a.Mesh.Do(ctx, request) }) // the task's view shows whether it goes on
 		}
 	}

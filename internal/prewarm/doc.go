@@ -3,5 +3,5 @@
 // cost no request to S3, purges win, and nothing is stored that must not be.
 //
 // Tasks yield to clients: they have limits of their own, and pause while clients need the node. The tasks
-// of one token run one after the other, and those of several tokens take turns (turns.go).
+// of one token run one after the other, and those of several tokens share the node (turns.go, rates.go).
 package prewarm

@@ -21,6 +21,7 @@ type fakeNode struct {
 	objects []object.Listed
 	disk    int64
 	ring    ring.Ring
+	hangs   string // a prefix whose reads never end
 
 	mu     sync.Mutex
 	busy   string
@@ -30,7 +31,11 @@ type fakeNode struct {
 	bypass map[string]bool
 }
 
-func (f *fakeNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (f *fakeNode) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if f.hangs != "" && strings.HasPrefix(req.Key.Name, f.hangs) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads = append(f.reads, time.Now())

@@ -33,8 +33,6 @@ const (
 	maxQuotaPause = time.Hour
 	// busyPause is the time between two checks whether clients still need the node.
 	busyPause = 250 * time.Millisecond
-	// longTurn is the wait for a turn after which a task says why it waits.
-	longTurn = 2 * time.Second
 )
 
 // try sends a request when clients and the limits allow it, until it succeeds, its failure is
@@ -58,15 +56,18 @@ func (t *task) try(request func() error) error {
 
 // inTurn sends a request when it is the task's turn.
 func (t *task) inTurn(request func() error) error {
-	late := time.AfterFunc(longTurn, func() { t.setPause("other tasks have their turn") })
-	own, err := t.turns.take(t.ctx, &t.order)
-	if !late.Stop() {
+	isLate := false
+	own := t.turns.take(t.ctx, &t.order, func() {
+		isLate = true
+		t.setPause("other tasks have their turn")
+	})
+	defer t.turns.leave(own)
+	if isLate {
 		t.setPause("")
 	}
-	if err != nil {
+	if err := t.ctx.Err(); err != nil {
 		return err
 	}
-	defer t.turns.leave(own)
 	return request()
 }
 
@@ -104,7 +105,8 @@ func (t *task) admit(ctx context.Context) error {
 	if err := t.bytes.wait(ctx); err != nil {
 		return err
 	}
-	return t.requests.take(ctx)
+	weight, _ := t.rates.weights()
+	return t.requests.take(ctx, weight)
 }
 
 // owns reports whether this node reads an extent of an object.
@@ -176,8 +178,8 @@ func (t *task) requestOnce(req *object.ReadRequest) (*object.Info, result, error
 	if a.Outcome == object.Bypass {
 		return &a.Info, refused, nil
 	}
-	t.bytes.spend(a.Length)
-	t.turns.bytes.spend(a.Length)
+	_, weight := t.rates.weights()
+	t.bytes.spend(weight * float64(a.Length))
 	if a.Body != nil {
 		if err := t.drain(a.Body); err != nil {
 			return nil, failed, err

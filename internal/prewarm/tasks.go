@@ -54,6 +54,7 @@ type Tasks struct {
 	met    meter
 	// Checks have turns of their own, so that they never wait for reads.
 	ofReads, ofChecks turns
+	rates             rates
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -151,10 +152,9 @@ func (t *Tasks) begin(order Order, l *list) (*task, error) {
 	one := &task{
 		Tasks: t, order: order, state: Listing, own: Share{Node: t.name},
 		others: map[string]Record{}, ready: make(chan struct{}),
+		requests: newRateLimit(float64(order.Requests)), bytes: newRateLimit(float64(order.Limits.Bytes)),
 		turns: &t.ofReads,
 	}
-	one.requests.setRate(float64(order.Requests))
-	one.bytes.setRate(float64(order.Limits.Bytes))
 	if order.OnlyCheck {
 		one.turns = &t.ofChecks
 	}

@@ -4,14 +4,17 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 )
 
-// turns shares a node among the requests of several tasks. Together they get the highest limits that any one of them
-// has, so a further task adds no load. A free place goes to the token that has the fewest. The zero value is ready for
-// use. Safe for concurrent use.
-type turns struct {
-	requests, bytes rateLimit
+// longTurn is how long a token waits for a place before it gets a further one. The requests that hold all places may
+// hang.
+const longTurn = time.Second
 
+// turns shares a node's places among the requests of several tasks. There are as many as the highest concurrency among
+// these tasks, and a free place goes to the token that has the fewest. The zero value is ready for use. Safe for
+// concurrent use.
+type turns struct {
 	mu      sync.Mutex
 	waiting []*turn // the oldest first
 	running []*turn
@@ -21,57 +24,46 @@ type turns struct {
 
 // turn is one request's place.
 type turn struct {
-	order *Order
-	ready chan struct{} // closed when it runs
+	order     *Order
+	ready     chan struct{} // closed when it runs
+	isOverdue bool          // it has waited for longTurn
 }
 
-// take returns when a request of an order may be sent. Unless it returns an error, the caller must call leave.
-func (s *turns) take(ctx context.Context, o *Order) (*turn, error) {
+// take returns when a request of an order may be sent, or ctx has ended. It calls onLate if that takes long. The caller
+// must call leave.
+func (s *turns) take(ctx context.Context, o *Order, onLate func()) *turn {
 	t := &turn{order: o, ready: make(chan struct{})}
-	s.mu.Lock()
-	s.waiting = append(s.waiting, t)
-	s.grant()
-	s.mu.Unlock()
-	select {
-	case <-t.ready:
-	case <-ctx.Done():
+	s.change(func() { s.waiting = append(s.waiting, t) })
+	late := time.NewTimer(longTurn)
+	defer late.Stop()
+	for {
+		select {
+		case <-t.ready:
+			return t
+		case <-ctx.Done():
+			return t
+		case <-late.C:
+			s.change(func() { t.isOverdue = true })
+			onLate()
+		}
 	}
-	err := s.bytes.wait(ctx)
-	if err == nil {
-		err = s.requests.take(ctx)
-	}
-	if err != nil {
-		s.leave(t)
-	}
-	return t, err
 }
 
 // leave ends a turn, or the wait for it.
 func (s *turns) leave(t *turn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	isIt := func(other *turn) bool { return other == t }
-	s.waiting, s.running = slices.DeleteFunc(s.waiting, isIt), slices.DeleteFunc(s.running, isIt)
-	s.grant()
+	s.change(func() { s.waiting, s.running = slices.DeleteFunc(s.waiting, isIt), slices.DeleteFunc(s.running, isIt) })
 }
 
-// grant sets the limits, and gives free places to waiting requests. The caller holds mu.
-func (s *turns) grant() {
-	if len(s.waiting) == 0 {
-		return
-	}
-	var most Limits
-	for _, t := range slices.Concat(s.running, s.waiting) {
-		l := t.order.Limits
-		most = Limits{max(most.Requests, l.Requests), max(most.Bytes, l.Bytes), max(most.Concurrency, l.Concurrency)}
-	}
-	s.requests.setRate(float64(most.Requests))
-	s.bytes.setRate(float64(most.Bytes))
-	if s.last == nil || len(s.running) == 0 && len(s.waiting) == 1 {
+// change calls do with the lock held, and then gives free places to waiting requests.
+func (s *turns) change(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+	if s.last == nil {
 		s.last = map[string]uint64{}
 	}
-	for len(s.waiting) > 0 && len(s.running) < most.Concurrency {
-		i := s.next()
+	for i := s.next(); i >= 0; i = s.next() {
 		t := s.waiting[i]
 		s.waiting, s.running = slices.Delete(s.waiting, i, i+1), append(s.running, t)
 		s.granted++
@@ -80,17 +72,25 @@ func (s *turns) grant() {
 	}
 }
 
-// next returns the index of the oldest request of the token with the fewest places. Among several such tokens, it
-// chooses the one whose last turn was longest ago. The caller holds mu.
-func (s *turns) next() (best int) {
-	places := map[string]int{}
+// next returns the index of the waiting request that may run now; -1 for none. It is the oldest of the token with the
+// fewest places, and among several such tokens of the one whose last turn was longest ago. The caller holds mu.
+func (s *turns) next() int {
+	all, held := 0, map[string]int{}
 	for _, t := range s.running {
-		places[t.order.Token]++
+		all = max(all, t.order.Concurrency)
+		held[t.order.Token]++
 	}
+	for _, t := range s.waiting {
+		all = max(all, t.order.Concurrency)
+	}
+	if len(s.running) >= all {
+		return slices.IndexFunc(s.waiting, func(t *turn) bool { return t.isOverdue && held[t.order.Token] == 0 })
+	}
+	best := min(0, len(s.waiting)-1)
 	for i, t := range s.waiting {
 		token, leading := t.order.Token, s.waiting[best].order.Token
-		isEarlier := places[token] == places[leading] && s.last[token] < s.last[leading]
-		if places[token] < places[leading] || isEarlier {
+		isEarlier := held[token] == held[leading] && s.last[token] < s.last[leading]
+		if held[token] < held[leading] || isEarlier {
 			best = i
 		}
 	}

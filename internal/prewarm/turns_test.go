@@ -58,6 +58,24 @@ func TestASlowTaskDelaysNoOtherToken(t *testing.T) {
 	}
 }
 
+func TestLongReadsBlockNoOtherToken(t *testing.T) {
+	for _, hangs := range []string{"ml/", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			large, small := folders(100, 4<<20, "ml"), folders(3, 100, "shop")
+			tasks, f := newTasks(t, slices.Concat(large, small)...)
+			f.hangs = hangs
+			limits := prewarm.Limits{Requests: 200, Bytes: 200_000, Concurrency: 8}
+			startKeys(t, tasks, "ml", limits, large)
+			time.Sleep(time.Second)
+			startKeys(t, tasks, "shop", limits, small)
+			time.Sleep(2 * time.Second)
+			if got, _ := tasks.Get("shop"); got.State != prewarm.Complete {
+				t.Errorf("reads of %q hang: after 2 s the other token has %d of 3 objects, want all", hangs, got.Objects)
+			}
+		})
+	}
+}
+
 func TestTokensShareTheLimitsOfOneTask(t *testing.T) {
 	for name, limits := range map[string]prewarm.Limits{
 		"requests": {Requests: 30, Bytes: 100 << 30, Concurrency: 8},
@@ -125,7 +143,8 @@ func TestOneTokensTasksDoNotPushOutTheResultsOfAnother(t *testing.T) {
 		}
 		_, hasFirst := tasks.Get("0")
 		if _, hasSecond := tasks.Get("1"); !hasFirst || hasSecond || len(tasks.All()) != 51 {
-			t.Errorf("of %d tasks, the first is kept: %v, and the second: %v; want 51, true and false", len(tasks.All()), hasFirst, hasSecond)
+			t.Errorf("of %d tasks, the first is kept: %v, and the second: %v; want 51, true and false",
+				len(tasks.All()), hasFirst, hasSecond)
 		}
 	})
 }

@@ -16,8 +16,8 @@ import (
 type task struct {
 	*Tasks
 	order    Order
-	requests rateLimit
-	bytes    rateLimit
+	requests *rateLimit
+	bytes    *rateLimit
 	turns    *turns
 	lane     chan struct{} // the token's element of Tasks.walking
 	ctx      context.Context
@@ -133,6 +133,7 @@ func (t *task) walk(l *list, d *division, former []*division) error {
 	case <-t.ctx.Done():
 		return t.ctx.Err()
 	}
+	defer t.rates.join(&t.order.Limits)()
 	t.setPause("")
 	t.setState(Warming)
 	isOwn := func(name string, extent int64) bool {

@@ -226,6 +226,9 @@ tests:
       - {series: 'rookery_build_info{job="shared",instance="a"}', values: '1x600'}
       - {series: 'up{job="shared",instance="database"}', values: '1x600'}
       - {series: 'up{job="shared",instance="mail"}', values: '1x2 0x600'}
+      - {series: 'up{job="pair",instance="a"}', values: '1x600'}
+      - {series: 'rookery_build_info{job="pair",instance="a"}', values: '1x600'}
+      - {series: 'up{job="pair",instance="mail"}', values: '1x2 0x100 1x500'}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing",job!="removed"})
         eval_time: 30m

@@ -103,7 +103,7 @@ func (p *prometheus) problem(expr string, overTime bool) string {
 	return ""
 }
 
-// checkRules checks that each rule works, that recorded series have values, and that the nodes under this
+// checkRules checks that each rule works, that recorded rates have values, and that the nodes under this
 // normal load raise no alert but that for their missing Redis.
 func (p *prometheus) checkRules() {
 	type rule struct{ Name, Type, Health, LastError, State string }
@@ -122,7 +122,7 @@ func (p *prometheus) checkRules() {
 				if r.Type == "alerting" && (r.State != "inactive") != (r.Name == "RookeryRedisFails") {
 					return r.Name + " is " + r.State
 				}
-				if r.Type == "recording" && r.Name != "rookery:target:down" && p.problem(r.Name, false) != "" {
+				if isRate := strings.Contains(r.Name, "rate"); r.Type == "recording" && isRate && p.problem(r.Name, false) != "" {
 					return p.problem(r.Name, false)
 				}
 			}

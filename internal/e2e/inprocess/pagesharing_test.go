@@ -131,7 +131,7 @@ func TestPageOfRequests(t *testing.T) {
 	b.step("lost lines and gaps are reported", func(t *testing.T) {
 		b.expectScript(`import("/page/requests.js").then(({Watch}) => {
 			const watch = new Watch({});
-			const lines = Array.from({length: 203}, (_, key) => ({time: 0, method: "GET", bucket: "b", key}));
+			const lines = Array.from({length: 203}, (_, key) => ({time: 0, node: "x", method: "GET", bucket: "b", key}));
 			watch.add({lines, lost: 10, began: ["x", "y"], missing: []});
 			watch.add({lines: lines.slice(0, 1), lost: 1, began: ["y"], missing: []});
 			return [watch.rows.length, watch.rows[1].cells[0].textContent, ...watch.warnings()].join("|").replace(/ from before.*/, "");
@@ -217,7 +217,8 @@ func TestPageOfAViewer(t *testing.T) {
 }
 
 // offered is a script that returns what the open page offers of the actions that need a right.
-const offered = `Array.from(document.querySelectorAll("[data-needs]")).filter((e) => e.checkVisibility()).map((e) => e.dataset.needs).join()`
+const offered = `Array.from(document.querySelectorAll("[data-needs]"))
+	.filter((e) => e.checkVisibility()).map((e) => e.dataset.needs).join()`
 
 func TestPageOfATeam(t *testing.T) {
 	b := newRequestedBrowser(t)

@@ -64,6 +64,9 @@ func TestEqualIDsOfTwoTokensAreTwoPurges(t *testing.T) {
 		numbers := map[string]uint64{bucket: first.Number}
 		for _, sender := range [][2]string{{"second", bucket}, {"other", "other"}, {token, bucket}} {
 			got := purge(1, sender[0], sender[1])
+			if newest := follow(token); newest.Number != got.Number {
+				t.Errorf("the admin token follows the purge %d, want the newest, %d", newest.Number, got.Number)
+			}
 			for earlier, number := range numbers {
 				if got.ID != id || got.Number <= number {
 					t.Errorf("the token %s got %+v, want a purge after number %d of the token %s", sender[0], got, number, earlier)

@@ -70,12 +70,13 @@ func newestFirst(a, b Purge) int {
 	return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node))
 }
 
-// Add adds purges. Of several with one id it keeps the oldest, because a repeated request has no effect.
+// Add adds purges. Of several with one id and token it keeps the oldest, because a repeated request has no effect.
 func (p *Purges) Add(more ...Purge) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, added := range more {
-		if same := slices.IndexFunc(p.all, func(kept Purge) bool { return kept.ID == added.ID }); same >= 0 {
+		isSame := func(kept Purge) bool { return kept.ID == added.ID && kept.Token == added.Token }
+		if same := slices.IndexFunc(p.all, isSame); same >= 0 {
 			if newestFirst(added, p.all[same]) <= 0 {
 				continue
 			}

@@ -24,12 +24,15 @@ spec:
   groups:
     - name: rookery
       rules:
+      - expr: group by (job) (up == 1 unless on (job, instance) rookery_build_info) and
+          on (job) last_over_time(rookery_build_info[1d])
+        record: rookery:job:shared
       - expr: |-
           up == 0 and on (job, instance) last_over_time(rookery_build_info[1d]) or (
             up == 0 and on (job) (
               last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]) or up{job=~"(.+/)?rookery"}
             )
-            unless on (job) (up == 1 unless on (job, instance) rookery_build_info)
+            unless on (job) last_over_time(rookery:job:shared[1d])
           )
         record: rookery:target:down
       - alert: RookeryClusterDown
