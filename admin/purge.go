@@ -116,7 +116,7 @@ func (h *handler) progress(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	id := strings.TrimPrefix(r.URL.Path, purgesPath)
-	report, err := h.findPurge(r.Context(), c, id)
+	report, err := purgeFinder{c, h.PurgeLog, h.Settings().tokens}.find(r.Context(), id)
 	if err != nil {
 		h.councilFailed(w, fmt.Sprintf("purge %q", id), err)
 		return

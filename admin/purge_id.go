@@ -35,18 +35,25 @@ func tokenOf(ctx context.Context) string {
 	return ""
 }
 
-// findPurge returns the progress of the sender's own purge with an id, or else that of another token's.
-func (h *handler) findPurge(ctx context.Context, c Council, id string) (*council.Report, error) {
+// purgeFinder finds a purge by the id that its sender has chosen.
+type purgeFinder struct {
+	council Council
+	log     PurgeLog // may be nil
+	tokens  []namedGuard
+}
+
+// find returns the progress of the sender's own purge with an id, or else that of another token's.
+func (f purgeFinder) find(ctx context.Context, id string) (*council.Report, error) {
 	own := tokenOf(ctx)
-	report, err := c.Progress(ctx, loggedID(own, id))
+	report, err := f.council.Progress(ctx, loggedID(own, id))
 	if !errors.Is(err, council.ErrUnknown) {
 		return report, err
 	}
-	for _, token := range h.likelySenders(ctx, id) {
+	for _, token := range f.likelySenders(ctx, id) {
 		if token == own {
 			continue
 		}
-		if report, err = c.Progress(ctx, loggedID(token, id)); !errors.Is(err, council.ErrUnknown) {
+		if report, err = f.council.Progress(ctx, loggedID(token, id)); !errors.Is(err, council.ErrUnknown) {
 			return report, err
 		}
 	}
@@ -55,14 +62,14 @@ func (h *handler) findPurge(ctx context.Context, c Council, id string) (*council
 
 // likelySenders returns the tokens that may have sent a purge. Those in the history come first: by their
 // distance, and then the newest first. The history also has tokens that were revoked since.
-func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string) {
+func (f purgeFinder) likelySenders(ctx context.Context, id string) (tokens []string) {
 	add := func(token string) {
 		if !slices.Contains(tokens, token) {
 			tokens = append(tokens, token)
 		}
 	}
-	if h.PurgeLog != nil {
-		past, _ := h.PurgeLog.Newest(ctx, history.MaxPurges) // the configured tokens stand in for missing nodes
+	if f.log != nil {
+		past, _ := f.log.Newest(ctx, history.MaxPurges) // the configured tokens stand in for missing nodes
 		past = slices.DeleteFunc(past, func(p history.Purge) bool { return p.ID != id })
 		slices.SortStableFunc(past, func(a, b history.Purge) int { return distance(ctx, &a) - distance(ctx, &b) })
 		for i := range past {
@@ -71,7 +78,7 @@ func (h *handler) likelySenders(ctx context.Context, id string) (tokens []string
 		}
 	}
 	add("")
-	for _, t := range h.Settings().tokens {
+	for _, t := range f.tokens {
 		add(t.Name)
 	}
 	return tokens

@@ -43,7 +43,7 @@ func (t *task) try(request func() error) error {
 		if err := t.admit(t.ctx); err != nil {
 			return err
 		}
-		err := t.inTurn(request)
+		err := t.turns.send(t.ctx, &t.order, t.setPause, request)
 		if err == nil || t.ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
 			return err
 		}
@@ -52,23 +52,6 @@ func (t *task) try(request func() error) error {
 		}
 		wait = min(2*wait, maxPause)
 	}
-}
-
-// inTurn sends a request when it is the task's turn.
-func (t *task) inTurn(request func() error) error {
-	isLate := false
-	own := t.turns.take(t.ctx, &t.order, func() {
-		isLate = true
-		t.setPause("other tasks have their turn")
-	})
-	defer t.turns.leave(own)
-	if isLate {
-		t.setPause("")
-	}
-	if err := t.ctx.Err(); err != nil {
-		return err
-	}
-	return request()
 }
 
 // rest waits after a failure. After a 429 it waits until the origin's quota is renewed, if that takes longer.

@@ -29,22 +29,25 @@ type turn struct {
 	isOverdue bool          // it has waited for longTurn
 }
 
-// take returns when a request of an order may be sent, or ctx has ended. It calls onLate if that takes long. The caller
-// must call leave.
-func (s *turns) take(ctx context.Context, o *Order, onLate func()) *turn {
+// send calls request when it is the order's turn. If that takes long, setPause gets the reason until then.
+func (s *turns) send(ctx context.Context, o *Order, setPause func(why string), request func() error) error {
 	t := &turn{order: o, ready: make(chan struct{})}
 	s.change(func() { s.waiting = append(s.waiting, t) })
+	defer s.leave(t)
 	late := time.NewTimer(longTurn)
 	defer late.Stop()
 	for {
 		select {
 		case <-t.ready:
-			return t
+			if t.isOverdue {
+				setPause("")
+			}
+			return request()
 		case <-ctx.Done():
-			return t
+			return ctx.Err()
 		case <-late.C:
 			s.change(func() { t.isOverdue = true })
-			onLate()
+			setPause("other tasks have their turn")
 		}
 	}
 }

@@ -86,6 +86,7 @@ type Audited struct {
 // maxNameBytes limits a client's name.
 const maxNameBytes = 1024
 
+// Client returns the name of the verified client, and the issuer within which that is unique. Both are empty for an
 // anonymous client, and for credentials that were not accepted.
 func (e *Event) Client() (name, issuer string) {
 	switch who := e.Who; {

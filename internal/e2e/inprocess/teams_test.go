@@ -181,7 +181,10 @@ func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
 			_, health := c.withToken(token, http.MethodGet, "/health", "")
 			return status == want && strings.Contains(health, "matches nothing: ci") == (want == http.StatusUnauthorized)
 		})
-		decoded[admin.Reloaded](c, 0, token, http.MethodPost, "/admin/reload", "")
+		testkit.Until(t, "a reload succeeds", func() bool { // the watch of the files may still have its turn
+			status, _ := c.withToken(token, http.MethodPost, "/admin/reload", "")
+			return status == http.StatusOK
+		})
 	}
 	await(http.StatusUnauthorized)
 	writeFile(t, file, []byte("secret\n"))

@@ -15,7 +15,6 @@ import (
 // maxTextBytes limits a message from S3.
 const maxTextBytes = 1024
 
-// clientOf returns the name of the verified client, and the issuer within which that is unique. Both are empty for an
 func shortened(text string) string { return text[:min(len(text), maxTextBytes)] }
 
 // reasonOf says in a word why a request was refused or needed S3. It is empty for a hit and for an accepted write.
