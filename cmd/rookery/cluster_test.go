@@ -79,7 +79,7 @@ func (m *machines) configure(n *machine, key string) {
 	n.file = writeConfig(m.t, fmt.Sprintf(`
 node: {name: %s, data_dir: %q}
 server: {address: %[3]s, port: %[4]d, drain: %[5]s}
-admin: {address: %[3]s, port: %[6]d, token: %[7]s}
+admin: {address: %[3]s, port: %[6]d, token: %[7]s, tokens: [{name: ci, token: of-ci, actions: [purge], buckets: [products]}]}
 cluster: {bind: "%[3]s:%[8]d", peer_bind: "%[3]s:%[9]d", join: ["%[10]s"], gossip_key: "%[11]s", expect: 3, lease: 5s}
 cache: {memory: 64MiB, disk: %[13]s}
 buckets:

@@ -51,7 +51,7 @@ func newProcedures(t *testing.T) *procedures {
 		}
 	}
 	program := fmt.Sprintf("#!/bin/sh\n%s=1 exec '%s' \"$@\"\n", asRookery, os.Args[0])
-	for name, text := range map[string]string{"rookery": program, "admin-token": token} {
+	for name, text := range map[string]string{"rookery": program, "admin-token": token, "ci-token": "of-ci"} {
 		if err := os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +148,7 @@ func (p *procedures) deploy(t *testing.T, _ pattern.Object) {
 	p.s3.Put(now, s3test.Meta{})
 	p.readAll([]pattern.Object{o}) // still the old one
 	for range 2 {                  // the second purge is the same one
-		p.must(t, p.nodes[0], "", "complete", "export ROOKERY_ADMIN="+exampleAdmin+" ROOKERY_TOKEN_FILE=admin-token",
+		p.must(t, p.nodes[0], "", "complete", "export ROOKERY_ADMIN="+exampleAdmin+" ROOKERY_TOKEN_FILE=ci-token",
 			`rookery purge --bucket products --prefix img/ --id "deploy-$CI_JOB_ID"`)
 		p.readAll([]pattern.Object{now})
 	}
