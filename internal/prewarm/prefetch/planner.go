@@ -13,8 +13,9 @@ const (
 	recent = 3 * time.Second
 	// maxAheadBytes is the most that is fetched ahead of one reader.
 	maxAheadBytes = 64 << 20
-	// followFor is how long nodes report the hits below a prefix, unless the planner asks again.
-	followFor = 10 * time.Second
+	// followFor is how long nodes report the hits below a prefix, unless the planner asks again. The reports cost CPU
+	// time, so it is as short as possible: the planner asks again after half of it, and the rest covers a reader's pause.
+	followFor = 2 * recent
 	// awaitFor is how long a guess waits for its reader.
 	awaitFor = maxRun * recent
 	// The sizes of the tables. The entries that were used longest ago make room.
