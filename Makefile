@@ -44,9 +44,14 @@ GOTEST = go test -vet=off $(COVER_TEST)
 
 .DEFAULT_GOAL := help
 
+# make lists these targets first. It lists each other target in the group of the last line before it that begins with ##@.
+EVERYDAY = demo build install test test-slow test-race lint fmt ci plants bench clean
+
 .PHONY: help
-help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@awk -v everyday='$(EVERYDAY)' -f .ci/help.awk $(MAKEFILE_LIST)
+
+##@ Build and release
 
 BUILD = CGO_ENABLED=0 go build $(COVER_BUILD) -ldflags '$(LDFLAGS)'
 
@@ -106,6 +111,8 @@ dist: build ## Build archives, Debian and RPM packages, and their checksums in d
 test-packages: PLATFORMS = linux/$(shell go env GOARCH)
 test-packages: dist ## Install each package in a clean root and run the demo there (root)
 	deploy/packages/check
+
+##@ Further checks
 
 # $(call selected,LIST) keeps those packages of the list that PACKAGES names.
 selected = $(filter $(PACKAGES:/=) $(PACKAGES:/...=) $(PACKAGES:...=%),$(1))
@@ -167,8 +174,6 @@ fmt: ## Format the code
 fuzz: ## Fuzz every target (FUZZTIME=1m each)
 	@.ci/fuzz $(FUZZTIME)
 
-include internal/e2e/suites.mk
-
 .PHONY: plants
 plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS=-check)
 	.ci/plants $(ARGS)
@@ -177,8 +182,6 @@ plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS
 cover: ## Measure which statements the suites run, and fail at 90 % or less (ARGS='-add images ./ring', ARGS=-report)
 	@.ci/cover $(ARGS)
 
-include bench/targets.mk
-
 .PHONY: ci
 ci: ## Run the checks for each change (ARGS=all for a release, ARGS='STEP...' for some)
 	bash .ci/run $(ARGS)
@@ -186,3 +189,6 @@ ci: ## Run the checks for each change (ARGS=all for a release, ARGS='STEP...' fo
 .PHONY: clean
 clean: ## Remove all built files
 	rm -rf bin dist .tools
+
+include internal/e2e/suites.mk
+include bench/targets.mk

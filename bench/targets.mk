@@ -1,5 +1,7 @@
 # The benchmarks. The Makefile in the root includes this file.
 
+##@ Benchmarks
+
 BENCH = CGO_ENABLED=0 go run ./bench
 
 .PHONY: bench

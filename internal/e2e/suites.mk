@@ -24,6 +24,8 @@ TOOLS = '$(CURDIR)/.tools'
 # $(call need,VARIABLE,NOUN) is a shell command that fails if the variable is empty.
 need = { test -n "$$$(1)" || { echo '$(1) names no $(2)'; exit 1; }; }
 
+##@ Suites with real stores and clients
+
 SUITES += test-real
 test-real: build ## Test against versitygw, MinIO, SeaweedFS and rclone, each in its own process (needs micromamba)
 test-real: tools = versitygw minio mc
@@ -87,6 +89,14 @@ test-sessions: env = ROOKERY_SESSIONS_PYTHON=$(TOOLS)/sessions/bin/python ROOKER
 	ROOKERY_SESSIONS_TOOLS=$(TOOLS)
 test-sessions: tools = minio
 
+SUITES += test-fronts
+test-fronts: ## Test behind Debian's nginx, haproxy and varnish
+test-fronts: env = ROOKERY_FRONTS=1
+test-fronts: suite = ./internal/e2e/inprocess ./internal/e2e/hooks
+test-fronts: flags = -run 'Front|ThroughProxies|FromHAProxy'
+
+##@ Suites of features
+
 SUITES += test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
 test-vips: env = $(VIPS_ENV)
@@ -139,25 +149,10 @@ SUITES += test-certificates
 test-certificates: build ## Test certificates of clients with Debian's curl, rclone, python3-boto3, chromium, libnss3-tools, haproxy and nginx
 test-certificates: env = ROOKERY_CERTIFICATES=$(PROGRAM)
 
-SUITES += test-fronts
-test-fronts: ## Test behind Debian's nginx, haproxy and varnish
-test-fronts: env = ROOKERY_FRONTS=1
-test-fronts: suite = ./internal/e2e/inprocess ./internal/e2e/hooks
-test-fronts: flags = -run 'Front|ThroughProxies|FromHAProxy'
-
 SUITES += test-neighbours
 test-neighbours: ## Test each pair of a bucket's features behind Debian's nginx and varnish (TESTARGS='-seed 2')
 test-neighbours: env = ROOKERY_NEIGHBOURS=1
 test-neighbours: limit = 20m
-
-SUITES += test-crowds
-test-crowds: build ## Stall more clients than a node accepts on each route, and check its memory and its hits
-test-crowds: env = ROOKERY_CROWDS=$(PROGRAM)
-test-crowds: flags = -parallel 6
-
-SUITES += test-model
-test-model: build ## Compare reads through three nodes with reads straight at an S3 that has faults (TESTARGS='-seed 2')
-test-model: env = ROOKERY_MODEL=$(PROGRAM)
 
 SUITES += test-page
 test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves screenshots)
@@ -177,6 +172,8 @@ test-image-sets: suite = ./internal/e2e/imagesets
 test-image-sets: flags = -v=false
 test-image-sets: limit = 15m
 
+##@ Suites of installation and upgrades
+
 SUITES += test-compose
 test-compose: image ## Test docker-compose.cluster.yml with a Docker engine
 test-compose: tools = versitygw
@@ -194,6 +191,27 @@ SUITES += test-tutorials
 test-tutorials: build ## Follow the README and the tutorials for machines to the letter, in namespaces (root)
 test-tutorials: env = ROOKERY_TUTORIALS=$(PROGRAM)
 test-tutorials: flags = -exec 'unshare --net'
+
+SUITES += test-compat
+test-compat: build ## Compare with each release: commands, keys, routes, disks, an upgrade, a rollback and the Go API (RELEASES=newest)
+test-compat: tools = apidiff
+test-compat: env = ROOKERY_COMPAT=$(PROGRAM) ROOKERY_APIDIFF=$(TOOLS)/apidiff ROOKERY_COMPAT_RELEASES='$(RELEASES)'
+test-compat: limit = 25m
+
+SUITES += test-yatagarasu
+test-yatagarasu: build ## Start nodes on configuration files of Yatagarasu (ROOKERY_YATAGARASU_FILES=FOLDER adds files)
+test-yatagarasu: env = ROOKERY_YATAGARASU=$(PROGRAM)
+
+##@ Suites with faults and load
+
+SUITES += test-crowds
+test-crowds: build ## Stall more clients than a node accepts on each route, and check its memory and its hits
+test-crowds: env = ROOKERY_CROWDS=$(PROGRAM)
+test-crowds: flags = -parallel 6
+
+SUITES += test-model
+test-model: build ## Compare reads through three nodes with reads straight at an S3 that has faults (TESTARGS='-seed 2')
+test-model: env = ROOKERY_MODEL=$(PROGRAM)
 
 SUITES += test-cluster
 test-cluster: build ## Kill, stop and disconnect nodes under load (root; DURATION=4m, FAULTS='kill -9,stop', HOP=clear or unchecked)
@@ -216,16 +234,6 @@ soak: env = ROOKERY_SOAK=$(PROGRAM) ROOKERY_SOAK_REPORT='$(CURDIR)/bin/soak' ROO
 soak: suite = ./internal/e2e/faults
 soak: flags = -run '^TestSoak$$'
 soak: limit = 0
-
-SUITES += test-compat
-test-compat: build ## Compare with each release: commands, keys, routes, disks, an upgrade, a rollback and the Go API (RELEASES=newest)
-test-compat: tools = apidiff
-test-compat: env = ROOKERY_COMPAT=$(PROGRAM) ROOKERY_APIDIFF=$(TOOLS)/apidiff ROOKERY_COMPAT_RELEASES='$(RELEASES)'
-test-compat: limit = 25m
-
-SUITES += test-yatagarasu
-test-yatagarasu: build ## Start nodes on configuration files of Yatagarasu (ROOKERY_YATAGARASU_FILES=FOLDER adds files)
-test-yatagarasu: env = ROOKERY_YATAGARASU=$(PROGRAM)
 
 SUITES += purge-sim
 purge-sim: ## Simulate purges, overwrites and reads with failures, and an hour of churn (OPS=1000000; SEED=0 uses the time)
