@@ -57,6 +57,7 @@ func plain() []row {
 // loggedRows returns the rows for servers that write access logs.
 func loggedRows() []row {
 	return []row{
+		{name: "signed-log", title: "4 KiB, boto3, access log", contenders: eachAtRandom("signed", 64, newFromBoto3)},
 		{name: "4k-log", title: "4 KiB, memory, access log", bar: 1.3, contenders: eachReads("4k", 64, newTarget)},
 	}
 }

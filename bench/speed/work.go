@@ -4,14 +4,10 @@ package speed
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
-
-	"rookery/internal/testkit/sigtest"
 )
 
 // beyondMemory returns the rows for a node with 128 MiB of cache.memory.
@@ -125,43 +121,4 @@ func newRangeAt(path string, from, length int64) *target {
 	t := withFields(path, fmt.Sprintf("Range: bytes=%d-%d\r\n", from, from+length-1))
 	t.status, t.from, t.length = "206", from, length
 	return t
-}
-
-// The key of the bucket "signed".
-const accessKey, secretKey = "AKBENCH", "a-secret-of-thirty-two-bytes-or-more"
-
-// invocations makes every signature differ, as the SDKs' ids do.
-var invocations atomic.Uint64
-
-// newSigned returns a request with the header fields that AWS's SDKs sign.
-func newSigned(path string, _ *rand.Rand) *target {
-	return newSignedBy(&sigtest.Signer{AccessKey: accessKey, Secret: secretKey}, path)
-}
-
-// newSignedBy is newSigned with other credentials, which may be those of a session.
-func newSignedBy(keys *sigtest.Signer, path string) *target {
-	const payload = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-	names := "amz-sdk-invocation-id;amz-sdk-request;host;x-amz-content-sha256;x-amz-date"
-	var signedToken, sentToken string
-	if keys.Token != "" {
-		names += ";x-amz-security-token"
-		signedToken, sentToken = "x-amz-security-token:"+keys.Token+"\n", "X-Amz-Security-Token: "+keys.Token+"\r\n"
-	}
-	now := time.Now().UTC().Format("20060102T150405Z")
-	id, scope := fmt.Sprintf("%036d", invocations.Add(1)), now[:8]+"/us-east-1/s3/aws4_request"
-	canonical := sha256.Sum256(fmt.Appendf(nil,
-		"GET\n%s\n\namz-sdk-invocation-id:%s\namz-sdk-request:attempt=1\nhost:bench\n"+
-			"x-amz-content-sha256:%s\nx-amz-date:%s\n%s\n%s\n%[3]s",
-		path, id, payload, now, signedToken, names))
-	signature := []byte("AWS4" + keys.Secret)
-	toSign := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, canonical)
-	for _, text := range []string{now[:8], "us-east-1", "s3", "aws4_request", toSign} {
-		mac := hmac.New(sha256.New, signature)
-		mac.Write([]byte(text))
-		signature = mac.Sum(nil)
-	}
-	return withFields(path, fmt.Sprintf("Amz-Sdk-Invocation-Id: %s\r\nAmz-Sdk-Request: attempt=1\r\n"+
-		"X-Amz-Content-Sha256: %s\r\nX-Amz-Date: %s\r\n%s"+
-		"Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n",
-		id, payload, now, sentToken, keys.AccessKey, scope, names, signature))
 }
