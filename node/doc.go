@@ -21,10 +21,11 @@
 // # The path of a read
 //
 // Buckets.Open calls router.read. That tries the hot set, a plain hit on the disk and this node's copies, and then
-// router.askOwner. On the owner, Node.OpenLocal calls owner.read. There finder.find returns the stored info, or waits
-// in infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On
-// the client's node, a clusterBody reads further extents from their owners, or from the nodes that these refer it to.
-// Every read checks the lease before it reads the purge marks. The other operations between nodes are in dispatch.go.
+// router.askOwner. On the owner, Node.OpenLocal decodes the request, and owner.perform passes a read on to
+// owner.readCurrent. There finder.find returns the stored info, or waits in infoFetches.fetch while resolver.resolve
+// asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the client's node, a clusterBody reads further
+// extents from their owners, or from the nodes that these refer it to. Every read checks the lease before it reads the
+// purge marks. The other operations between nodes are in operations.go.
 //
 // # A new source of bytes
 //

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
-	"rookery/node/internal/remote"
 	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
@@ -118,7 +118,7 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 // copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
 func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 	name := fd.remote.HolderOf(ctx, fd.Rings.Far, key)
-	return name != "" && fd.fetches.acceptInfo(ctx, &remote.Offer{From: name, Key: key}) == nil
+	return name != "" && fd.fetches.acceptInfo(ctx, &peerop.Offer{From: name, Key: key}) == nil
 }
 
 // useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the

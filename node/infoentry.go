@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/internal/buckets"
-	"rookery/node/internal/remote"
 	"rookery/node/internal/validity"
 )
 
@@ -208,7 +208,7 @@ func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
 
 // acceptInfo copies an offered info in an info fetch, unless this node has that version. Another version may
 // be left from a time when this node owned the key.
-func (t *infoFetches) acceptInfo(ctx context.Context, offered *remote.Offer) error {
+func (t *infoFetches) acceptInfo(ctx context.Context, offered *peerop.Offer) error {
 	info, ok := t.Store.Info(offered.Key)
 	if ok && info.Version == offered.Pin.Version && t.validity.CheckPurges(offered.Key, &info) == purge.Alive {
 		return nil

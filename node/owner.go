@@ -4,15 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
-	"time"
 
-	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/internal/obs/trace"
+	"rookery/internal/object/peerop"
 	"rookery/node/flight"
 	"rookery/node/internal/lists"
-	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
 
@@ -27,28 +23,37 @@ type owner struct {
 	rechecks rechecks
 }
 
-// variantOwner answers the reads of variants that owner cannot answer with a plain hit. It stands above owner, because
-// it reads each variant's source like a client.
+// variantOwner serves the reads of variants that are not plain hits. It is a higher part than owner, because it reads
+// each variant's source as a client does.
 type variantOwner interface {
 	ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	ReadPinned(context.Context, *object.ReadRequest, object.PurgeIndex, *object.Result) (*object.Result, error)
-	MakeAhead(ctx context.Context, key object.Key) (*object.Result, error)
+	MakeAhead(ctx context.Context, key object.Key) error
 }
 
-// read implements Node.OpenLocal, and records a span.
+// read executes a read for a client of this node.
 func (o *owner) read(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
-	res, err := o.dispatch(ctx, req)
-	if err == nil {
-		span.Text(trace.Source, res.Source.String())
-		span.Text(trace.Outcome, res.Outcome.String())
+	return o.perform(ctx, peerop.Read{ReadRequest: req})
+}
+
+// readUntraced executes a read, for a client or for another node, without recording a span.
+func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	b := o.validity.BucketOfRead(ctx, req.Key)
+	if b == nil {
+		return nil, object.ErrUnknownBucket
 	}
-	if errors.Is(err, object.ErrNotHeld) {
-		span.End(nil)
-	} else {
-		span.End(err)
+	ctx = b.Within(ctx)
+	if req.Prewarm {
+		o.Store.Prewarm(req.Key)
+		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
 	}
-	return res, err
+	if req.Pin != nil {
+		return o.readPinned(ctx, req)
+	}
+	if err := o.validity.AwaitPurge(ctx, req.Floor); err != nil {
+		return nil, err
+	}
+	return o.readCurrent(ctx, req)
 }
 
 // readCurrent answers a request without a Pin.
@@ -115,8 +120,31 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	return res, nil
 }
 
-// readPinned answers with the bytes that a request with a Pin names.
-func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest, p *flight.Part) (*object.Result, error) {
+// readPinned answers a request with a Pin.
+func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	ctx, p, err := o.resolvePart(ctx, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.Floor})
+	switch {
+	case err != nil:
+		return nil, err
+	case req.Tree.Role == object.TreeChild:
+		return o.trees.OpenForChild(ctx, p, storedResult(p))
+	case req.Tree.Role == object.TreeReport:
+		return hitOrMiss(req.Pin, !o.trees.ShouldLeave(req, p)), nil
+	case req.Key.Variant != "" && !req.OnlyIfHave: // stored bytes of a variant are read like any others
+		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
+	}
+	return o.readPart(ctx, req, p)
+}
+
+// storedResult returns the result of a hit on the disk, without its body.
+func storedResult(p *flight.Part) *object.Result {
+	res := hitOrMiss(&p.Pin, true)
+	res.Offset, res.Length, res.Source = p.From, p.To-p.From, object.SourceDisk
+	return res
+}
+
+// readPart returns the bytes of a part. It fetches the missing ones, unless the request is only for stored bytes.
+func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight.Part) (*object.Result, error) {
 	res := storedResult(p)
 	if res.Length == 0 {
 		return res, nil
@@ -135,10 +163,10 @@ func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest, p *flig
 	return res, nil
 }
 
-// Resume implements entries.Resumer. The read ends with the node and not with its client, whose request is reused after
-// a hit.
+// Resume implements entries.Resumer. The read uses the node's context and not the client's, because the gateway reuses
+// the client's request after a hit.
 func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
-	res, err := o.dispatch(o.Tasks.Context, &object.ReadRequest{
+	res, err := o.readUntraced(o.Tasks.Context, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), Floor: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
 		Range: object.Range{Kind: object.FromTo, First: from, Last: info.Size - 1},
 	})
@@ -146,48 +174,4 @@ func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCl
 		return nil, err
 	}
 	return res.Body, nil
-}
-
-// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
-const maxRechecks = 10_000
-
-// rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
-type rechecks struct {
-	mu   sync.Mutex
-	last cache.LRU[object.Hash, recheck]
-}
-
-type recheck struct {
-	began time.Time
-	done  chan struct{}
-}
-
-// begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
-func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if found, ok := r.last.Get(key); ok && now.Sub(found.began) < timing.RecheckEvery {
-		return found.done, false
-	}
-	done = make(chan struct{})
-	r.last.Add(key, recheck{now, done})
-	return done, true
-}
-
-// recheck answers a request with object.ToRecheck on the key's owner. If another recheck began a moment ago,
-// it waits for that one, and answers from the cache.
-func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	own := *req
-	own.Purpose = object.ToRead
-	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
-		defer close(done)
-		own.Wish = req.Wish.WithNoCache()
-	} else {
-		select {
-		case <-done:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-	return o.dispatch(ctx, &own)
 }

@@ -79,7 +79,7 @@ func assemble(o *Options) *Node {
 	derived.UseDeriver(o.Deriver)
 
 	*forFlights = flightNode{b, replaced, []byteSource{b.tiers.OpenHeld, b.remote.OpenBytes, b.tiers.Open}}
-	fetches.resolve, b.remote.Local, owner.variants = resolver.resolve, owner.read, derived
+	fetches.resolve, b.remote.Local, owner.variants = resolver.resolve, owner.perform, derived
 	return &Node{parts: b, lists: queries, owner: owner, router: router, variants: derived}
 }
 

@@ -47,15 +47,15 @@ func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 // this node acts as the key's owner. The result may end before the range does, at the first extent that another
 // node owns. If the request allows it, a referral to another node may replace the bytes.
 func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	res, err := n.owner.read(ctx, req)
+	res, err := n.owner.serve(ctx, req)
 	if err == nil && req.Tree.Role != object.NoTree {
 		n.parts.trees.Refer(req, res)
 	}
 	return res, err
 }
 
-// OpenHit is OpenLocal for a request that must not wait. It returns nil unless the result is a plain hit from memory or
-// from one read of the disk, with at most so many bytes.
+// OpenHit answers a request of another node without waiting. It returns nil unless the result is a plain hit, from
+// memory or from one read of the disk, whose length does not exceed most. The caller then uses OpenLocal.
 func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 	return n.owner.readHit(req, most)
 }
@@ -92,8 +92,8 @@ func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheC
 	return n.inUse.Load().Query(ctx, q, control)
 }
 
-// OwnQuery is Query for the node's own work, such as prewarming. The metrics do not count it as a client's query,
-// and a list renews no objects unless a client shares it.
+// OwnQuery works like Query, but serves the node's own work, such as prewarming. The metrics do not count it as a
+// client's query, and its list renews no cached objects unless a client shares the request.
 func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	b, err := n.inUse.Load().placeQuery(&q)
 	if err != nil {
@@ -122,8 +122,8 @@ func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 // afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
-// Keeps reports whether this node is the one to store a chunk of an object of size bytes: it is the owner, or it is
-// not in the ring, because it owns nothing or is handing its objects over.
+// Keeps reports whether this node should store a chunk of an object of size bytes. That is true for the chunk's owner,
+// and for a node outside the ring, which owns nothing or is handing its objects over.
 func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
 	return !n.parts.Rings.Near.Load().Has(n.parts.Name) || n.parts.Rings.Owns(key, chunk/object.ExtentChunks, size)
 }

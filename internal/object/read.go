@@ -32,28 +32,14 @@ type ReadRequest struct {
 	// PassedOver tells the receiving node that other nodes have recently served its keys because it
 	// did not answer, so they may have stored its objects.
 	PassedOver bool
-	// Offer says that the node Asker is leaving, stores the bytes that Pin and Range name (or the
-	// info if Range is Whole), and offers them to the receiving node. The result has no bytes.
-	// HeadOnly and OnlyIfHave are also set.
-	Offer bool
-	// Spare says that nobody has read the offered bytes since they were stored, so nothing should
-	// be evicted for them.
-	Spare bool
-	// Ahead asks the receiving node to fetch the bytes that Pin and Range name in parallel, for a reader
-	// that will get there later. The result has no bytes. HeadOnly is also set.
-	//
-	// For a variant it needs no Pin, and a client may set it: the owner makes and stores the variant if it has room for
-	// that. The result is empty, and does not wait for any other node.
-	Ahead bool
+	// Offer, Spare, Ahead and Confirm encode the operations other than a read for the peer protocol. Use the types of
+	// package peerop instead of these flags.
+	Offer, Spare, Ahead, Confirm bool
 	// NoReadAhead says that the range is no sign of what the reader will need next.
 	NoReadAhead bool
 	// Consumed is how many bytes the reader has had before this range. The more, the more is fetched ahead of it.
 	// It is at least 1 if the client's response has begun.
 	Consumed int64
-	// Confirm asks the receiving node to send the GET for the first bytes that it owns and lacks of those that Pin and
-	// Range name. The error is ErrGone if S3 refuses. The result has no bytes, and is a Hit if S3 was not asked.
-	// With OnlyIfHave nothing is sent, and it is a Hit if the node has or is fetching the bytes. HeadOnly is also set.
-	Confirm bool
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
 	// Floor is the purge mark that invalidated an earlier result. The receiving node must have applied that

@@ -10,25 +10,27 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
 )
 
-// A batch is the requests for one node that a busy client has at the same moment. They share one connection, one
-// write, and the writes of their responses. The goroutine of the first request lets the others that are ready join,
-// and then does the exchange for all. The owner sends only small hits. Every other request is then sent by itself, and
-// so are all that are left if the batch fails or is late. So a batch needs no keep-alives and no flow control, and
-// decides nothing about a node's liveness. Batches pause while they do not pay, or while packets are lost.
+// A batch combines the requests that a busy client sends to one node at the same moment. They share one connection, one
+// write, and the writes of their responses. The goroutine of the first request yields so that other requests can join,
+// and then does the exchange for all of them. The owner responds only to small hits. The client sends each other
+// request again separately, and does the same with all remaining requests if the batch fails or is late. A batch
+// therefore needs no keep-alives and no flow control, and does not affect a node's liveness. Batching pauses while few
+// requests are hits, and while packets are lost.
 
 const (
-	// skipsForRefusal is how many requests are sent by themselves for each one that a batch has in vain, beyond the
-	// number of its hits. So misses and large objects pay for few attempts.
+	// skipsForRefusal is how many requests bypass batching for each miss by which a batch's misses outnumber its hits.
+	// A load of misses or large objects therefore wastes few attempts.
 	skipsForRefusal = 16
-	// skipsForFailure is the same after a batch that failed or was late, as on a long link. It doubles with each
-	// further one, up to maxFailures times.
+	// skipsForFailure is how many requests bypass batching after a batch has failed or was late, as on a long link. The
+	// number doubles with each further failure, up to maxFailures times.
 	skipsForFailure = 512
 	maxFailures     = 4
-	// skipsForLoss is the same after a lost packet, for which all later hits of its batch have to wait. It keeps their
-	// share far below a hundredth of all requests.
+	// skipsForLoss is how many requests bypass batching after a lost packet. Such a loss delays all later hits of its
+	// batch, and this pause keeps the delayed hits far below 1 % of all requests.
 	skipsForLoss = 16 << 10
 )
 
@@ -43,7 +45,7 @@ type batcher struct {
 	failures  int // batches in a row
 }
 
-// batch has each request's result, or nil, when done is closed.
+// batch holds the requests of one batch. Once done is closed, results has the result of each, or nil if it has none.
 type batch struct {
 	requests []*object.ReadRequest
 	results  [maxBatch]*object.Result
@@ -51,9 +53,9 @@ type batch struct {
 	room     [maxBatch]*object.ReadRequest
 }
 
-// isForBatch reports whether a request may be for a small hit, and needs nothing that a batch lacks.
+// isForBatch reports whether a request could be a small hit, and uses only features that batches support.
 func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
-	if req.Pin != nil || req.Key.Variant != "" || req.Offer || req.Ahead || req.Confirm || req.Prewarm ||
+	if req.Pin != nil || req.Key.Variant != "" || !peerop.IsRead(req) || req.Prewarm ||
 		req.PassedOver || req.Floor.Applied != 0 || req.Wish.Strict() {
 		return false
 	}
@@ -120,7 +122,7 @@ func (q *batcher) learn(b *batch, err error) {
 	}
 }
 
-// pause makes at least so many requests go by themselves.
+// pause makes at least the next skips requests bypass batching.
 func (q *batcher) pause(skips int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -226,7 +228,7 @@ func (c *Client) readHit(conn *conn, req *object.ReadRequest) (*object.Result, e
 	return c.resultOfHit(conn.node, &h, req, payload, b), nil
 }
 
-// resultOfHit counts a hit of a batch, and returns its result. The bytes are those of lender.
+// resultOfHit counts a hit of a batch, and returns its result. The result borrows its bytes from lender.
 func (c *Client) resultOfHit(node string, h *head, req *object.ReadRequest, bytes []byte, lender *body) *object.Result {
 	res := h.newResult(req, true)
 	res.Owner = node

@@ -272,16 +272,6 @@ func (c *Client) exchange(
 	return result, nil
 }
 
-// supports reports whether the node would do what a request asks.
-func (c *conn) supports(req *object.ReadRequest) bool {
-	lacksMaxSize := req.MaxSize != 0 && !c.maxSize
-	lacksPartial := req.Ahead && !c.partial
-	lacksProgress := req.Confirm && !c.progress
-	lacksTrees := req.Tree.Role == object.TreeChild && !c.trees
-	lacksReports := req.Tree.Role == object.TreeReport && !c.reports
-	return !lacksMaxSize && !lacksPartial && !lacksProgress && !lacksTrees && !lacksReports
-}
-
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
 	if req.NoReadAhead && !b.conn.variants { // it would reject the request

@@ -39,7 +39,7 @@ const (
 	requestPurpose = 3 << purposeShift
 )
 
-// request is an object.ReadRequest with what else is sent along.
+// request is an object.ReadRequest together with the other fields of its frame.
 type request struct {
 	read    *object.ReadRequest
 	batch   []*object.ReadRequest // replaces all other fields in a frameBatch
@@ -55,6 +55,16 @@ type request struct {
 	client payer
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
+}
+
+// supports reports whether the other node's release understands all flags that a request depends on.
+func (c *conn) supports(req *object.ReadRequest) bool {
+	lacksMaxSize := req.MaxSize != 0 && !c.maxSize
+	lacksPartial := req.Ahead && !c.partial
+	lacksProgress := req.Confirm && !c.progress
+	lacksTrees := req.Tree.Role == object.TreeChild && !c.trees
+	lacksReports := req.Tree.Role == object.TreeReport && !c.reports
+	return !lacksMaxSize && !lacksPartial && !lacksProgress && !lacksTrees && !lacksReports
 }
 
 // appendRequest encodes a request.
@@ -113,8 +123,8 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	return r.observed.append(r.client.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst))))), nil
 }
 
-// These bytes begin the optional parts of a request with Consumed, with uncheckedAbove, a Tree and a client. The part
-// that follows them begins with 0 or 1.
+// Each of these bytes begins an optional part of a request: Consumed (without or with Confirm), uncheckedAbove, the
+// Tree and the client. They cannot be confused with the trace, which comes last and begins with 0 or 1.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81

@@ -7,6 +7,7 @@ import (
 	"rookery/internal/derive/image"
 	"rookery/internal/derive/video/ffmpeg"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/serve"
 )
 
@@ -189,7 +190,7 @@ func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address
 	last := min(a.number+int64(h.Ahead), int64(count-1))
 	for a.number < last {
 		a.number++
-		ahead := &object.ReadRequest{Key: h.keyOf(x.Key(), a), HeadOnly: true, Ahead: true, Wish: wish(x)}
+		ahead := peerop.MakeAhead{Key: h.keyOf(x.Key(), a), Wish: wish(x)}.Request()
 		_, _ = serve.Unchecked(x).LookUp(ctx, ahead) // the player's own request will get the error
 	}
 	return nil

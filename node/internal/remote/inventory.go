@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
@@ -64,7 +65,9 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 		return nil
 	}
 	before := r.validity.PurgeIndex()
-	res, err := v.lookUp(ctx, node, &object.ReadRequest{Key: key, AcceptsPartial: true})
+	req := storedInfoRequest(key, false)
+	req.IsOnlySource = true
+	res, err := v.lookUp(ctx, node, peerop.Read{ReadRequest: req})
 	if err != nil {
 		return nil
 	}
@@ -72,12 +75,11 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 	return &res.Info
 }
 
-// lookUp sends a request for what a node has stored, whose result has no body.
-func (v Inventory) lookUp(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+// lookUp executes an operation on a node, and limits the wait for it. The result must have no body.
+func (v Inventory) lookUp(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.InventoryWait)
 	defer cancel()
-	req.HeadOnly, req.OnlyIfHave, req.IsOnlySource = true, true, true
-	return v.nodes.call(ctx, node, req)
+	return v.nodes.call(ctx, node, op)
 }
 
 // memoField has the text of a memo.
@@ -159,9 +161,7 @@ func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.
 }
 
 func (v Inventory) holds(ctx context.Context, node string, p *flight.Part) bool {
-	req := RequestFor(p, "")
-	req.Confirm = true
-	res, err := v.lookUp(ctx, node, req)
+	res, err := v.lookUp(ctx, node, peerop.Question{Part: partOf(p, ""), AsksSlowNode: true})
 	return err == nil && res.Outcome == object.Hit
 }
 
@@ -178,7 +178,7 @@ func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser 
 	for _, node := range v.holders(p.Key, object.ExtentOf(p.From), p.Pin.Size) {
 		req := RequestFor(p, "")
 		req.OnlyIfHave, req.IsOnlySource = true, true
-		res, err := v.nodes.call(ctx, node, req)
+		res, err := v.nodes.call(ctx, node, peerop.Read{ReadRequest: req})
 		if err != nil {
 			continue
 		}

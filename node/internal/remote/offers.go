@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/ring"
@@ -55,9 +56,9 @@ func (r *Nodes) HandOver(ctx context.Context) {
 		"all", ctx.Err() == nil, "after", r.Now().Sub(began).Round(time.Millisecond).String())
 }
 
-// IsHandOver reports whether an offer comes from a node that is leaving the ring. An early offer has arrived before the
-// news of that, so it comes from the owner.
-func (r *Nodes) IsHandOver(o *Offer) (isHandOver, isEarly bool) {
+// IsHandOver reports whether an offer comes from a node that is leaving the ring. isEarly is true if the offer has
+// arrived before the gossip about that departure, so that the sender is still the owner in this node's ring.
+func (r *Nodes) IsHandOver(o *peerop.Offer) (isHandOver, isEarly bool) {
 	in := r.Rings.RingFor(o.Key, o.Pin.Size)
 	if now := in.Load(); now.Has(o.From) {
 		isOwner := now.Owners(o.Key, object.ExtentOf(o.Bytes.First))[0] == o.From
@@ -66,7 +67,7 @@ func (r *Nodes) IsHandOver(o *Offer) (isHandOver, isEarly bool) {
 	return slices.ContainsFunc(in.Former(), func(former *ring.Snapshot) bool { return former.Has(o.From) }), false
 }
 
-// leftRings returns the former states of the rings that this node has left, as far as they had this node.
+// leftRings returns, for each ring that this node has left, the former states in which it was a member.
 func (r *Nodes) leftRings() map[*ring.Ring][]*ring.Snapshot {
 	left := make(map[*ring.Ring][]*ring.Snapshot)
 	for _, in := range r.Rings.InUse {
@@ -106,7 +107,7 @@ func bytesOf(r *store.Record) (from, to int64) {
 
 // Offer offers a record to its owner, or to a successor if the owner does not answer.
 func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
-	offered := &Offer{
+	offered := &peerop.Offer{
 		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
 		IsSpare: !record.Read && !record.Reserved,
 	}
@@ -185,7 +186,7 @@ func (r *Nodes) share(key object.Key, info *object.Info) {
 }
 
 // AcceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
-func (r *Nodes) AcceptChunk(ctx context.Context, o *Offer) error {
+func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	mark := r.validity.PurgeMark(o.Key, nil)
 	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.Note, mark) {
 		return nil

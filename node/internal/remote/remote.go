@@ -15,6 +15,7 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
@@ -34,8 +35,8 @@ type Peers interface {
 // concurrent use.
 type Nodes struct {
 	host.Host
-	// Local answers a request as this node does for another one. Set it before the first request.
-	Local func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
+	// Local executes an operation on this node. Set it before the first request.
+	Local func(ctx context.Context, op peerop.Operation) (*object.Result, error)
 	// Sharing has the objects that are being given to the owner for all zones.
 	Sharing host.Backlog
 
@@ -94,7 +95,7 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 	return res, nil
 }
 
-// setValidated computes by this node's clock when another node's result was validated, because the clocks may
+// setValidated converts the validation time of another node's result to this node's clock, because the clocks may
 // differ. The time that the request took counts as its age (RFC 9111 §4.2.3). The age of a stale result is
 // not known: it may be stale because of a soft purge.
 func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
@@ -108,14 +109,14 @@ func NotApplied(node string, mark object.PurgeIndex) error {
 	return fmt.Errorf("%s has not applied purge %d: %w", node, mark.Applied, object.ErrUnreachable)
 }
 
-// ringChange is when this node first used a ring.
+// ringChange records when this node first used a state of a ring.
 type ringChange struct {
 	ring  *ring.Snapshot
 	since time.Time
 }
 
-// watchRing notices a change of a ring. Nodes that have left the ring are skipped from now on. They may
-// not have noticed, so they are told.
+// watchRing returns the last change of a ring. It marks the nodes that have left the ring as skipped, so that requests
+// to them say so: they may still consider themselves members.
 func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	now, window := watched.Load(), &r.near
 	if watched == r.Rings.Far {

@@ -62,7 +62,7 @@ func (j *job) await(ctx context.Context) error {
 }
 
 // run is the job's goroutine. It removes the job when later readers can find the variant in the store.
-func (j *job) run(ctx context.Context, d Deriver, when trust) {
+func (j *job) run(ctx context.Context, d Deriver, when occasion) {
 	defer j.Release()
 	if when == evenIfStored || !j.findStored() {
 		j.derive(ctx, d)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/internal/validity"
 )
@@ -105,7 +106,7 @@ func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
 	source := sourceRequest(req)
 	if cached, _ := v.entries.Negative.Get(source.Key); cached != nil && !req.OnlyIfHave {
 		source.HeadOnly = true
-		if _, err := v.remote.Local(ctx, source); validity.IsAbsent(err) {
+		if _, err := v.remote.Local(ctx, peerop.Read{ReadRequest: source}); validity.IsAbsent(err) {
 			return err
 		}
 	}
@@ -124,7 +125,8 @@ func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Res
 	return f
 }
 
-// serveCounted is serve for a read that did not need the source. Other reads are counted as the source's.
+// serveCounted calls serve, and counts the result in the metrics. It is for reads that did not need the source: the
+// others are already counted as reads of the source.
 func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
 	res, err := v.serve(ctx, req, f)
 	if err == nil {

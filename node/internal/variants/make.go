@@ -10,19 +10,21 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// trust says whether a job trusts the store.
-type trust bool
+// occasion is the reason for making a variant. It decides whether the job may use a stored variant.
+type occasion uint8
 
 const (
-	// ifMissing means that a job uses a variant that another job has stored since the reader looked.
-	ifMissing trust = false
-	// evenIfStored means that the reader could not read the stored bytes. It gets the job's from memory.
-	evenIfStored trust = true
+	// ifMissing means that the reader has found no stored variant. The job uses one that has been stored since then.
+	ifMissing occasion = iota
+	// evenIfStored means that the reader could not read the stored bytes, so it gets the job's bytes from memory.
+	evenIfStored
+	// withoutReader is like ifMissing, but no client has requested the variant yet.
+	withoutReader
 )
 
 // make reads the source, and answers with the result of a job for that version.
 func (v *Reader) make(
-	ctx context.Context, req *object.ReadRequest, when trust,
+	ctx context.Context, req *object.ReadRequest, when occasion,
 ) (*object.Result, error) {
 	deriver := *v.deriver.Load()
 	switch {
@@ -35,7 +37,7 @@ func (v *Reader) make(
 	if err != nil {
 		return nil, err
 	}
-	j, joined, err := v.share(ctx, req, s, func(ctx context.Context, j *job) { j.run(ctx, deriver, when) })
+	j, joined, err := v.share(ctx, req, s, when, func(ctx context.Context, j *job) { j.run(ctx, deriver, when) })
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +57,7 @@ func (v *Reader) make(
 // serveDerived answers with the bytes that a job has made. Many bytes come from the disk if possible, so that a slow
 // client does not hold the Deriver's memory.
 func (v *Reader) serveDerived(
-	ctx context.Context, req *object.ReadRequest, j *job, f validity.Found, when trust,
+	ctx context.Context, req *object.ReadRequest, j *job, f validity.Found, when occasion,
 ) (*object.Result, error) {
 	if !j.id.stores || !f.Life.Keep {
 		f.Outcome = object.Bypass
@@ -79,7 +81,7 @@ var errNotAhead = errors.New("the variant is being made, or cannot be stored")
 // share waits for a job for the reader's version of the source, and takes the source over. If the job is a new one,
 // run is its goroutine. The caller releases the job.
 func (v *Reader) share(
-	ctx context.Context, req *object.ReadRequest, s *source, run func(context.Context, *job),
+	ctx context.Context, req *object.ReadRequest, s *source, when occasion, run func(context.Context, *job),
 ) (j *job, joined bool, err error) {
 	if err := v.Gate.Enter(); err != nil {
 		s.close()
@@ -91,7 +93,7 @@ func (v *Reader) share(
 		return nil, false, ctx.Err()
 	}
 	jobCtx, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
-	if j, joined = v.enter(req, s, cancel); j == nil || joined {
+	if j, joined = v.enter(req, s, when, cancel); j == nil || joined {
 		cancel()
 		s.close()
 	} else if own := j; !v.Tasks.Start(func() { run(jobCtx, own) }) {
@@ -109,8 +111,8 @@ func (v *Reader) share(
 
 // enter joins the job for the reader's version of the source, or returns a new one that the caller runs. A job is
 // not joined if a purge that the reader's source has passed covers the job's: S3 may have other bytes under that ETag.
-// A request with Ahead gets nil unless it starts a job that stores its result.
-func (v *Reader) enter(req *object.ReadRequest, s *source, cancel func()) (j *job, joined bool) {
+// Without a reader, enter returns nil unless it starts a job that stores its result.
+func (v *Reader) enter(req *object.ReadRequest, s *source, when occasion, cancel func()) (j *job, joined bool) {
 	info := &s.res.Info
 	id := jobID{
 		key: req.Key.Hash(), source: info.Version, modified: info.LastModified.Unix(),
@@ -121,7 +123,7 @@ func (v *Reader) enter(req *object.ReadRequest, s *source, cancel func()) (j *jo
 	defer v.mu.Unlock()
 	j = v.jobs[id]
 	joined = j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.Note, mark)
-	if req.Ahead && (joined || !id.stores) {
+	if when == withoutReader && (joined || !id.stores) {
 		return nil, false
 	}
 	if joined {
@@ -130,7 +132,7 @@ func (v *Reader) enter(req *object.ReadRequest, s *source, cancel func()) (j *jo
 	}
 	j = &job{
 		reader: v, id: id, key: req.Key, source: s, cancel: cancel,
-		refs: 2, isAhead: req.Ahead, done: make(chan struct{}),
+		refs: 2, isAhead: when == withoutReader, done: make(chan struct{}),
 	}
 	if !req.Transient {
 		v.jobs[id] = j

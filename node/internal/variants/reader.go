@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node/flight"
 	"rookery/node/internal/buckets"
 	"rookery/node/internal/entries"
@@ -43,8 +44,8 @@ type Reader struct {
 	read     Read
 	deriver  atomic.Pointer[Deriver]
 
-	// Asking has the requests for variants without a reader that this node sends to owners, and Making those that wait
-	// here. AheadSlots has one slot for each of their jobs that may run.
+	// Asking holds the peerop.MakeAhead operations that this node is sending to owners. Making holds those that it has
+	// received as an owner. AheadSlots limits how many of their jobs run at once.
 	Asking, Making host.Backlog
 	AheadSlots     chan struct{}
 
@@ -77,7 +78,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
 	}
-	if req.Ahead {
+	if !peerop.IsRead(req) { // the only other operation of a client is peerop.MakeAhead
 		return v.askAhead(b, req), nil
 	}
 	var suspect object.Version // of the source
@@ -152,11 +153,11 @@ func (v *Reader) readUnchanged(
 	return res, nil
 }
 
-// MaxAhead bounds the requests for variants without a reader that a node is sending to owners, and again those that
-// wait at an owner. Such a request may be dropped at any step: the reader then starts the job itself.
+// MaxAhead limits how many peerop.MakeAhead operations a node is sending, and separately how many wait at an owner.
+// Such an operation may be dropped at any step, because the variant's first reader then starts the job.
 const MaxAhead = 64
 
-// askAhead answers a client's request with Ahead at once, and passes it to the variant's owner in the background.
+// askAhead answers a client's peerop.MakeAhead at once, and passes it to the variant's owner in the background.
 func (v *Reader) askAhead(b *buckets.Bucket, req *object.ReadRequest) *object.Result {
 	if allowsStoring(req) && !req.OnlyStored() {
 		key := req.Key.Clone()
@@ -182,13 +183,13 @@ func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 	_ = v.remote.MakeAhead(ctx, v.Name, key) // the reader will get the error
 }
 
-// MakeAhead answers remote.Nodes.MakeAhead as the variant's owner. It does not wait for the job.
-func (v *Reader) MakeAhead(ctx context.Context, key object.Key) (*object.Result, error) {
+// MakeAhead executes a peerop.MakeAhead as the variant's owner. It does not wait for the job.
+func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 	if *v.deriver.Load() == nil {
-		return nil, object.ErrCannotDerive
+		return object.ErrCannotDerive
 	}
 	ctx = v.validity.BucketOfRead(ctx, key).Within(v.Tasks.Context)
-	whole := &object.ReadRequest{Key: key, Ahead: true}
+	whole := &object.ReadRequest{Key: key}
 	v.Making.Start(v.Tasks, key, object.Version{}, func() {
 		// The variant's size is not known yet, so only the disk is certain to take it.
 		if _, isStored := v.lookup(ctx, whole); isStored || !v.Store.Accepts(key, math.MaxInt64) {
@@ -200,7 +201,7 @@ func (v *Reader) MakeAhead(ctx context.Context, key object.Key) (*object.Result,
 		case <-ctx.Done():
 			return
 		}
-		_, _ = v.make(ctx, &object.ReadRequest{Key: key, HeadOnly: true, Ahead: true}, ifMissing)
+		_, _ = v.make(ctx, &object.ReadRequest{Key: key, HeadOnly: true}, withoutReader)
 	})
-	return new(object.Result), nil
+	return nil
 }

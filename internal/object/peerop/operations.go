@@ -1,0 +1,64 @@
+// Package peerop defines the operations that one node can request of another: a read, an offer, a fetch ahead, a
+// confirmation and a question.
+//
+// The peer protocol has only one kind of request, an object.ReadRequest, whose flags select the operation. flags.go
+// converts between the two forms. All other code uses the types of this file, also if the receiving node is the sender.
+package peerop
+
+import "rookery/internal/object"
+
+// Operation is a Read, an Offer, a FetchAhead, a MakeAhead, a Confirmation or a Question.
+type Operation interface {
+	// Request returns the operation in the form of the peer protocol.
+	Request() *object.ReadRequest
+}
+
+// Read requests the info or the bytes of an object. It is the only operation whose result can have a body.
+type Read struct{ *object.ReadRequest }
+
+// Offer asks a node to copy an info or bytes that the sender has stored. The sender is leaving the ring, or has stored
+// an object that it does not own.
+type Offer struct {
+	From  string // the name of the offering node
+	Key   object.Key
+	Pin   object.Pin
+	Bytes object.Range // object.Whole offers the info
+	// IsSpare reports that no client has read the bytes since they were stored, so nothing should be evicted for them.
+	IsSpare bool
+}
+
+// Part identifies a range of one version of an object.
+type Part struct {
+	Key   object.Key
+	Pin   object.Pin
+	Bytes object.Range
+	// Mark is the purge mark that the receiving node must have applied before it responds; zero for none.
+	Mark      object.PurgeIndex
+	RequestID string // only for logs; may be empty
+}
+
+// FetchAhead asks a node to fetch a part from S3 with parallel requests, because a reader will need it soon. The node
+// responds without waiting for the bytes.
+type FetchAhead struct{ Part }
+
+// MakeAhead is the fetch ahead of a variant. It asks the variant's owner to make and store it, if there is room. The
+// owner responds without waiting for the job. A handler may also pass its Request to the client's node, which sends it
+// to the owner in the background.
+type MakeAhead struct {
+	Key object.Key
+	// Wish has the cache directives of the client's request, or is nil. Only the client's node uses it.
+	Wish *object.CacheControl
+}
+
+// Confirmation asks a node to check that S3 still has a version. The node sends the GET for the first bytes of the part
+// that it owns and has not stored. The error is object.ErrGone if S3 refuses the version. The outcome is object.Hit if
+// the node has sent no request.
+type Confirmation struct{ Part }
+
+// Question asks a node whether it has stored a part, or is fetching it. The outcome is then object.Hit. The node sends
+// no request to S3.
+type Question struct {
+	Part
+	// AsksSlowNode sends the question even to a node that is currently skipped because it is slow.
+	AsksSlowNode bool
+}

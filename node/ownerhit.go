@@ -1,0 +1,33 @@
+package node
+
+import (
+	"rookery/internal/object"
+	"rookery/internal/object/peerop"
+)
+
+// readHit implements Node.OpenHit. It is a shortcut through owner.read for plain hits, and returns nil for any request
+// that needs more steps.
+func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
+	if req.Pin != nil || !peerop.IsRead(req) || req.Prewarm || req.PassedOver || req.Floor.Applied != 0 ||
+		o.validity.BucketOfRead(o.Tasks.Context, req.Key) == nil {
+		return nil
+	}
+	short := *req
+	short.MaxSize = largestFor(req, most)
+	o.lists.CompareKey(&short.Key)
+	if res, err := o.entries.ReadHot(&short); res != nil || err != nil {
+		return res
+	}
+	return o.entries.ReadDiskHit(&short)
+}
+
+// largestFor returns a MaxSize for a request that limits its result to most bytes.
+func largestFor(req *object.ReadRequest, most int64) int64 {
+	isShortRange := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First < most
+	isShortSuffix := req.Range.Kind == object.Suffix && req.Range.Last <= most
+	hasLowLimit := 0 < req.MaxSize && req.MaxSize <= most
+	if req.HeadOnly || isShortRange || isShortSuffix || hasLowLimit {
+		return req.MaxSize
+	}
+	return most
+}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/node/internal/timing"
+)
+
+// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
+const maxRechecks = 10_000
+
+// rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
+type rechecks struct {
+	mu   sync.Mutex
+	last cache.LRU[object.Hash, recheck]
+}
+
+type recheck struct {
+	began time.Time
+	done  chan struct{}
+}
+
+// begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
+func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if found, ok := r.last.Get(key); ok && now.Sub(found.began) < timing.RecheckEvery {
+		return found.done, false
+	}
+	done = make(chan struct{})
+	r.last.Add(key, recheck{now, done})
+	return done, true
+}
+
+// recheck answers a request with object.ToRecheck on the key's owner. If another recheck began a moment ago,
+// it waits for that one, and answers from the cache.
+func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	own := *req
+	own.Purpose = object.ToRead
+	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
+		defer close(done)
+		own.Wish = req.Wish.WithNoCache()
+	} else {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return o.readUntraced(ctx, &own)
+}
