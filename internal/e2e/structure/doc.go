@@ -1,5 +1,4 @@
-// Package structure checks the shape of the module's source. Small files alone show no borders, because each method of
-// a type can reach all of its fields. So the tests limit the size of types, and the direction of pointers between them.
-// The read path has further rules, for its shared requests and its durations. The linter checks the imports between
-// folders.
+// Package structure checks the shape of the module's source, and the links of its documentation. The tests limit the
+// direction of pointers between types, so that a part cannot reach the fields of its whole. The read path has further
+// rules, for its shared requests and its durations. The linter checks the imports between folders.
 package structure

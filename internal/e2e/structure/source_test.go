@@ -1,11 +1,11 @@
 package structure
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
 	"path"
 	"strings"
 	"testing"
@@ -13,11 +13,8 @@ import (
 
 // namedType is what the source says about one type. Types are named by their folder, as in internal/run.Node.
 type namedType struct {
-	// methods includes the functions of the type's package that take it as a parameter.
-	methods  map[string]bool
-	embedded []string
-	parts    []string // the types of fields, without those in maps, slices and channels
-	holds    []string // all types that fields mention, except in the signatures of functions
+	parts []string // the types of fields, without those in maps, slices and channels
+	holds []string // all types that fields mention, except in the signatures of functions
 }
 
 // source has the types of a module, without those of tests.
@@ -58,71 +55,30 @@ func parseFiles(t *testing.T, module fs.FS, folder string, positions *token.File
 	return files
 }
 
-func (s source) of(name string) *namedType {
-	if s[name] == nil {
-		s[name] = &namedType{methods: map[string]bool{}}
-	}
-	return s[name]
-}
-
 func (s source) add(f file) {
-	ast.Inspect(f.syntax, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.FuncDecl:
-			s.addFunction(f, n)
-		case *ast.TypeSpec:
-			if fields, ok := n.Type.(*ast.StructType); ok {
-				s.of(f.typeName(n.Name)).addFields(f, fields)
-			}
+	for n := range ast.Preorder(f.syntax) {
+		spec, isType := n.(*ast.TypeSpec)
+		if !isType {
+			continue
 		}
-		return true
-	})
-}
-
-func (s source) addFunction(f file, fn *ast.FuncDecl) {
-	if fn.Recv != nil {
-		if !f.keepsReleasedName(fn) {
-			s.of(f.typeName(fn.Recv.List[0].Type)).methods[fn.Name.Name] = true
-		}
-		return
-	}
-	for _, parameter := range fn.Type.Params.List {
-		pointer, isPointer := parameter.Type.(*ast.StarExpr)
-		if isPointer && strings.HasPrefix(f.typeName(pointer), path.Dir(f.name)+".") {
-			s.of(f.typeName(pointer)).methods["func "+fn.Name.Name] = true
+		if fields, ok := spec.Type.(*ast.StructType); ok {
+			name := f.typeName(spec.Name)
+			s[name] = cmp.Or(s[name], new(namedType))
+			s[name].addFields(f, fields)
 		}
 	}
 }
 
 func (n *namedType) addFields(f file, fields *ast.StructType) {
 	for _, field := range fields.Fields.List {
-		if n.parts = append(n.parts, f.typeName(field.Type)); len(field.Names) == 0 {
-			n.embedded = append(n.embedded, f.typeName(field.Type))
-		}
+		n.parts = append(n.parts, f.typeName(field.Type))
 		n.holds = append(n.holds, f.typesIn(field.Type)...)
 	}
-}
-
-// methodSet returns the methods of a type, with those of the types that it embeds.
-func (s source) methodSet(name string) map[string]bool {
-	all := map[string]bool{}
-	if n := s[name]; n != nil {
-		maps.Copy(all, n.methods)
-		for _, embedded := range n.embedded {
-			maps.Copy(all, s.methodSet(embedded))
-		}
-	}
-	return all
 }
 
 type file struct {
 	name   string
 	syntax *ast.File
-}
-
-// keepsReleasedName reports whether a method is a deprecated call of one line in released.go.
-func (f file) keepsReleasedName(fn *ast.FuncDecl) bool {
-	return path.Base(f.name) == "released.go" && len(fn.Body.List) == 1 && strings.Contains(fn.Doc.Text(), "\nDeprecated: ")
 }
 
 // typeName returns the name of a type or of the type that it points to, or "" if that has no name.
