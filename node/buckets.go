@@ -18,11 +18,11 @@ import (
 // Bucket is the part of a bucket's configuration that a node needs.
 type Bucket struct {
 	Origin Origin
-	// Place is the origin ID, which identifies the S3 bucket as in object.Key. Nothing that was stored or
-	// requested for one origin ID is used for another.
+	// Place is the origin ID, which identifies the S3 bucket; see object.Key. Cached data and requests in progress are
+	// never shared between origin IDs.
 	Place     uint64
 	Freshness object.Freshness
-	Rules     object.FreshnessRules // instead of Freshness, for the names that match
+	Rules     object.FreshnessRules // override Freshness for the names that they match
 	Retry     Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
 	Parallel int
@@ -35,7 +35,8 @@ type Bucket struct {
 	Lists time.Duration
 	// Tier is asked before S3, and gets the objects that S3 sends; nil for none.
 	Tier Tier
-	// Tiers says where objects may be cached. Without the disk, larger ones than the other tiers take are not.
+	// Tiers says where objects may be cached. If it excludes the disk, an object that is too large for the other tiers
+	// is not cached.
 	Tiers object.Tiers
 	// Writes says how the cache uses the writes that go through the cluster.
 	Writes object.WritePolicy
@@ -47,19 +48,20 @@ type Retry = flight.Retry
 // DefaultStallLimit is the default of Retry.StallLimit.
 const DefaultStallLimit = flight.DefaultStallLimit
 
-// Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
-// It may lose records, and return older ones than the last: the node checks each against its purges. Both methods
-// limit their own time, and fail at once while the store is known to be down. Safe for concurrent use.
+// Tier is a store outside the cluster that outlives its nodes, such as Redis. It holds one opaque record for each key.
+// It may lose records or return outdated ones, because the node checks each record against its purges. Get and Put must
+// limit their own duration, and fail at once while the store is known to be down. Safe for concurrent use.
 type Tier interface {
 	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
 	Get(ctx context.Context, key object.Key) (record []byte, err error)
 	// Put replaces the key's record. It does not keep record.
 	Put(ctx context.Context, key object.Key, record []byte) error
-	// MaxSize returns the size of the largest object. Its record is up to RecordOverhead bytes longer.
+	// MaxSize returns the size of the largest object that the tier accepts. Its record is up to RecordOverhead bytes
+	// longer.
 	MaxSize() int64
 }
 
-// RecordOverhead is the most that a record in a Tier has beside the object's bytes.
+// RecordOverhead is the maximum number of bytes that a record in a Tier adds to the object's size.
 const RecordOverhead = tiers.Overhead
 
 // Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
@@ -71,8 +73,8 @@ type Buckets struct {
 	lists    *lists.Cache
 }
 
-// Prepare returns Buckets for Use. It does not change the node. If it is called twice, only the
-// second result may be used afterwards.
+// Prepare builds the Buckets for a configuration, to be passed to Use. It does not change the node. If it is called
+// twice, only the second result may be used afterwards.
 func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	next, before := make(buckets.Set, len(configured)), n.Buckets().set
 	for name, b := range configured {
@@ -88,7 +90,8 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	return &Buckets{set: next, router: n.router, variants: n.variants, lists: n.lists}
 }
 
-// newBucket returns a bucket that takes over the retries of before, which may be nil.
+// newBucket builds the internal form of a configured bucket. before is the bucket that it replaces, or nil. The retry
+// state of before is kept if the retry policy is unchanged.
 func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket) *buckets.Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
 	own := &buckets.Bucket{
@@ -109,10 +112,11 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 	return own
 }
 
-// limitedToTiers returns the bucket's settings such that an object that fits none of its tiers is not cacheable. Each
-// reader of such an object gets its own GET, which needs no memory and suits any speed of reading. The path for a
-// full disk would share the GET, but it has a sixteenth of cache.memory for all readers, and fetches chunks again if
-// more of them are slow.
+// limitedToTiers adjusts the bucket's settings so that an object that fits none of its tiers is not cacheable.
+//
+// Each reader of such an object then gets its own GET, which needs no memory and works at any reading speed. Treating
+// the object as if the disk were full would let readers share the GET. But they would have only a sixteenth of
+// cache.memory between them, and chunks would be fetched again if several readers were slow.
 func (n *Node) limitedToTiers(b Bucket) Bucket {
 	if b.Tiers.NoRedis {
 		b.Tier = nil
@@ -141,13 +145,14 @@ func (n *Node) limitedToTiers(b Bucket) Bucket {
 	return b
 }
 
-// Use replaces the buckets for new reads, for other nodes, and for background work. Reads that
-// have begun keep the former ones. Cached 404s and 403s are dropped if a bucket has other lifetimes now, or
-// another Origin, which may have other credentials.
+// Use replaces the buckets for new reads, for other nodes, and for background work. Reads in progress keep the previous
+// buckets. Cached 404s and 403s are dropped if a bucket's lifetimes have changed, or if its Origin has changed and may
+// therefore have different credentials.
 func (n *Node) Use(b *Buckets) {
 	n.using.Lock()
 	defer n.using.Unlock()
-	n.parts.Store.UseTiers(b.set.TiersForStore()) // first: no read of a new bucket may find the store without its tiers
+	// The store must have the tiers of a new bucket before any read can use that bucket.
+	n.parts.Store.UseTiers(b.set.TiersForStore())
 	before := n.parts.validity.Buckets.Swap(&b.set)
 	n.inUse.Store(b)
 	if before == nil {
@@ -178,7 +183,7 @@ func (n *Node) Placed(key object.Key) object.Key {
 type Reads struct {
 	Hot, Disk, Misses, Bypassed, Collapsed uint64 // answered by this node, for clients and other nodes
 	PeerHits, PeerMisses                   uint64 // answered by other nodes, for this node's clients
-	// Redis is like Disk. RedisMisses is Misses for a bucket with a Tier, and 0 for others.
+	// Redis counts the hits in the Tier. RedisMisses equals Misses if the bucket has a Tier, and is 0 otherwise.
 	Redis, RedisMisses uint64
 }
 

@@ -11,8 +11,8 @@ import (
 	"rookery/node/internal/buckets"
 )
 
-// readBypass answers with bytes that a shared cache must not store. One reader gets the body of the GET that
-// returned the info. Each other reader sends its own GET.
+// readBypass serves an object that a shared cache must not store. One reader gets the body of the GET that returned the
+// info. Each other reader sends its own GET.
 func (o *owner) readBypass(
 	ctx context.Context, req *object.ReadRequest, f found, res *object.Result,
 ) (*object.Result, error) {
@@ -43,8 +43,8 @@ func (o *owner) readBypass(
 	return res, nil
 }
 
-// getBypass takes the GET of the reader's info fetch, or starts one. Without a strong ETag it starts one for
-// the whole object, because a part could be of another version.
+// getBypass takes over the GET of the reader's info fetch, or starts a new GET. If the object has no strong ETag, a new
+// GET requests the whole object, because a range could belong to a different version.
 func (o *owner) getBypass(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found,
 ) (get *flight.Get, err error) {
@@ -69,8 +69,8 @@ func (o *owner) getBypass(
 	return get, flight.AsOrigin(err)
 }
 
-// setBypassBody makes the GET the result's body, from the range's first byte on. The result gets the info of
-// the GET, which may have another version than the lookup found.
+// setBypassBody makes the GET the result's body, starting at the range's first byte. It also copies the GET's info into
+// the result, because S3 may have sent a different version than the lookup found.
 func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 	res.Offset, res.Length = get.Offset, get.Length
 	if get.Info != nil {
@@ -94,8 +94,9 @@ func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 	return nil
 }
 
-// resumeBypass makes this node continue a client's unstored body at S3 if it breaks, whichever node began it. Without a
-// strong ETag the rest could be of another version, and S3 has no variants.
+// resumeBypass wraps an uncached body so that this node fetches the rest from S3 if the body breaks off, whichever node
+// was sending it. It skips objects without a strong ETag, whose rest could belong to a different version, and variants,
+// which do not exist at S3.
 func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res *object.Result) {
 	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
 		return
@@ -122,14 +123,14 @@ func (b *bypassBody) Read(p []byte) (int, error) {
 	if b.left -= int64(n); b.left == 0 || errors.Is(err, context.Canceled) {
 		return n, err
 	}
-	return n, flight.AsOrigin(err) // another node must learn that S3 has failed, not this node
+	return n, flight.AsOrigin(err) // so that a peer blames S3 and not this node
 }
 
 // Close implements io.Closer. It reads the rest of the reader's last block, so that the connection to S3
 // can be used again.
 func (b *bypassBody) Close() error {
 	if b.left == 0 && b.rest < object.BlockBytes {
-		_, _ = io.Copy(io.Discard, b.Body) // the reader has its bytes
+		_, _ = io.Copy(io.Discard, b.Body) // an error is harmless, as the reader has all its bytes
 	}
 	b.Get.Close()
 	return nil

@@ -15,21 +15,22 @@ import (
 	"rookery/node/internal/trees"
 )
 
-// clusterBody reads one version of an object from the owners of its extents, one after the other.
-// If a part breaks off, the next successor continues at the next byte, and this node last. An owner
-// may refer it to another node. Only one goroutine at a time may use it.
+// clusterBody reads one version of an object from the owners of its extents, one after the other. If a part breaks off,
+// the body resumes at the next byte from the owner's next successor, and finally from this node. An owner may also
+// refer the body to another node. Only one goroutine at a time may use it.
 type clusterBody struct {
-	router    *router
-	ctx       context.Context
-	key       object.Key
-	pin       object.Pin
-	versionID string            // S3's id of the pinned version; "" if the body cannot continue with one
-	mark      object.PurgeIndex // the newest purge over the object when the read began
+	router *router
+	ctx    context.Context
+	key    object.Key
+	pin    object.Pin
+	// versionID is S3's ID of the pinned version. It is "" if the body cannot be resumed by version ID.
+	versionID string
+	mark      object.PurgeIndex // the object's purge mark when the read began
 	leased    bool              // the node had a lease when the read began, so it may use its own copies
 	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
 	asked     time.Time         // when the key's owner was asked
 	passedOn
-	hasBegun bool // the client gets its status, or has it
+	hasBegun bool // the response's status is sent, or about to be
 
 	start     int64 // the reader's first byte
 	pos, end  int64
@@ -37,21 +38,21 @@ type clusterBody struct {
 	partEnd   int64
 	partFrom  string // the node that sends part
 	partBegan time.Time
-	// isFetching: that node fetches some of the part from S3, and stores it.
+	// isFetching is true if partFrom fetches some of the part from S3 and stores it.
 	isFetching bool
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
 	branch     trees.Branch
 }
 
-// passedOn is what the requests for all parts repeat of the client's.
+// passedOn holds the fields of the client's request that are copied into the request for each part.
 type passedOn struct {
 	requestID            string
 	noReadAhead, relayed bool
 	prewarm              bool
 }
 
-// extend wraps the body of a node's result in a clusterBody, which continues it up to the byte at to.
+// extend replaces the body of a node's result with a clusterBody that covers the whole range [from, to).
 func (r *router) extend(
 	ctx context.Context, req *object.ReadRequest, res *object.Result, by responder, from, to int64,
 ) error {
@@ -61,7 +62,7 @@ func (r *router) extend(
 		res.CloseBody()
 		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, res.Offset, from, object.ErrUnreachable)
 	}
-	leased := r.validity.IsLeased(req.Key) // before the purge marks are read
+	leased := r.validity.IsLeased(req.Key) // checked before the purge marks are read
 	b := &clusterBody{
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
@@ -90,7 +91,8 @@ func (r *router) extend(
 	return nil
 }
 
-// begin opens the first part unless the result has it, and has the body's first gap confirmed.
+// begin opens the first part, unless the result already contains it. If necessary, it then confirms that S3 still has
+// the first bytes that are not cached.
 func (b *clusterBody) begin(req *object.ReadRequest, res *object.Result, node string) (err error) {
 	first := res
 	if res.Length > 0 {
@@ -199,7 +201,8 @@ func (b *clusterBody) dropPart(err error) error {
 	return err
 }
 
-// mayAskAgain reports whether the error of a part says nothing against the node that has sent it.
+// mayAskAgain reports whether the node that sent a part may be asked again, because the error does not indicate that
+// the node has failed.
 func (b *clusterBody) mayAskAgain(from string, err error) bool {
 	if b.ctx.Err() == nil && b.branch.Continues(err) {
 		return true
@@ -218,8 +221,8 @@ func (b *clusterBody) setFailed(node string) {
 	}
 }
 
-// openNext opens the part at pos. It tries this node's disk, and then asks for the bytes until it gets them, or can
-// follow a referral.
+// openNext opens the part at pos. It tries this node's disk first. Then it asks the owners repeatedly, until one
+// returns the bytes or a referral that works.
 func (b *clusterBody) openNext() (*object.Result, error) {
 	req := b.requestFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if res, err := b.openStored(req); err == nil {
@@ -241,8 +244,8 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	}
 }
 
-// follow makes the bytes that an owner's referral names the part to read next. It returns false if the result has no
-// referral, or if that has failed.
+// follow opens the bytes at the node that an owner has referred to, and makes them the current part. It returns false
+// if the result has no referral, or if opening fails.
 func (b *clusterBody) follow(res *object.Result, owner string) bool {
 	if res.Referral.Node == "" {
 		return false
@@ -258,8 +261,8 @@ func (b *clusterBody) follow(res *object.Result, owner string) bool {
 	return part != nil
 }
 
-// askOwners asks the owner of the extent at pos and its successors, and then this node with S3. The result has bytes
-// or a referral.
+// askOwners requests the bytes at pos from the extent's owner, then from its successors, and finally from this node,
+// which can use S3. The result contains bytes or a referral.
 func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, node string, err error) {
 	patience := timing.ShortBusyWait
 	if b.hasBegun {
@@ -293,7 +296,7 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 	return b.router.askOrStandIn(b.ctx, b.router.Name, req, b.failed)
 }
 
-// beginsRange reports whether a result has the first bytes of a range, or refers to them.
+// beginsRange reports whether a result contains the first bytes of a range, or a referral for them.
 func beginsRange(res *object.Result, r object.Range) bool {
 	return res.Offset == r.First && (res.Length > 0 || res.Referral.Node != "") && res.Length <= r.Last+1-r.First
 }
@@ -314,8 +317,8 @@ func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	return req
 }
 
-// openStored opens what this node has stored of another node's extent. It does not ask S3 for the
-// rest, because that is the owner's task.
+// openStored opens the bytes that this node has stored of an extent that another node owns. It never fetches missing
+// bytes from S3, because only the owner should do so.
 func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error) {
 	if !b.leased || b.failed[b.router.Name] || b.router.Rings.Owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		return nil, object.ErrNotHeld

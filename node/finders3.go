@@ -11,10 +11,10 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file asks S3 for an info that is not stored, must not be stored, or is stale.
+// This file asks S3 for an object's info if the info is not cached, is not cacheable, or is stale.
 
-// findAtS3 asks S3 for an object whose info is not stored. It takes part in at most three info fetches: the first, a
-// GET after a HEAD, and one that is sent after the reader arrived.
+// findAtS3 asks S3 for an object whose info is not stored. The reader takes part in at most three info fetches: the
+// initial fetch, a GET if a HEAD was not enough, and a fetch that is sent after the reader arrived.
 func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first infoNeed) (found, error) {
 	need := fd.coldNeed(req, first)
 	uploaded, hasUpload := fd.uploads.Find(req.Key)
@@ -32,9 +32,10 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 		}
 		life := fd.validity.Lifetime(req.Key, f.info)
 		switch {
-		case life.Keep && !req.HeadOnly && f.isWeakHead(): // only a whole GET identifies such bytes
+		case life.Keep && !req.HeadOnly && f.isWeakHead():
+			// Without a strong ETag, only a GET of the whole object ties the bytes to an info.
 			need.request = getOnly
-		case f.predates && !life.Keep && f.from != fromFormer: // the response was for earlier readers
+		case f.predates && !life.Keep && f.from != fromFormer: // only earlier readers may use this response
 			need.afterArrival = true
 		case f.from == fromFormer, fd.isOutdated(f, life):
 			f.release()
@@ -50,12 +51,12 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 	}
 }
 
-// isOutdated reports whether a response to a request from before the reader's arrival is too old for it.
+// isOutdated reports whether the request was sent before the reader arrived, and its response is too old to serve.
 func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 	return f.predates && fd.Now().Sub(f.info.Validated) >= life.Fresh+life.StaleWhileRevalidate
 }
 
-// coldNeed completes the need of a reader that has no info.
+// coldNeed fills in need for a reader of an object that has no stored info. It chooses the request and its range.
 func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.Wish.Strict()
 	switch {
@@ -69,12 +70,14 @@ func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 	return need
 }
 
-// maxColdOffset is beyond the end of any object. A range from there on gets its 416 after a HEAD.
+// maxColdOffset exceeds the size of any object. For a range that starts there or later, the node sends S3 a HEAD and
+// then responds with 416.
 const maxColdOffset = 1 << 46
 
-// coldRange returns the range of the first GET for a reader: the reader's blocks in the first extent
-// that it needs. That one GET yields the info and the bytes: its 206 has the size, the ETag and all headers but the
-// checksums of the whole object. coldRange returns the zero Range if the reader needs another request.
+// coldRange returns the range of the first GET for an uncached object: the blocks that the reader needs within its
+// first extent. This GET returns both the bytes and the info, because a 206 includes the size, the ETag and all headers
+// except the checksums of the whole object. coldRange returns the zero Range if the reader needs a different kind of
+// request.
 func coldRange(req *object.ReadRequest) object.Range {
 	if req.HeadOnly || !req.AcceptsPartial {
 		return object.Range{}
@@ -84,7 +87,8 @@ func coldRange(req *object.ReadRequest) object.Range {
 		last := min(r.Last, object.ExtentEnd(r.First, maxColdOffset)-1)
 		end := object.BlockEnd(last, maxColdOffset)
 		return object.Range{Kind: object.FromTo, First: object.BlockStart(r.First), Last: end - 1}
-	case r.Kind == object.Suffix && r.Last > 0: // without the size, the start of its first block is not known
+	case r.Kind == object.Suffix && r.Last > 0:
+		// The size is unknown, so one extra block is requested to include the start of the first block.
 		return object.Range{Kind: object.Suffix, Last: min(r.Last, maxColdOffset) + object.BlockBytes}
 	}
 	return object.Range{}
@@ -100,7 +104,7 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 	b, purgeIndex := fd.validity.BucketOfRead(ctx, req.Key), fd.validity.PurgeIndex()
 	ctx = object.WithMotive(ctx, new(fd.validity.Motive(req.Key, object.CauseRequested, nil)))
 	info, get, err := requestAlone(ctx, b, req)
-	f := &infoFetch{ // it is in no table, so nobody else can join it
+	f := &infoFetch{ // not in the table, so no other reader can join it
 		table: fd.fetches, ctx: ctx, state: published, answer: answer{info: info, bypass: get},
 		infoNeed: infoNeed{bucket: b}, purgeIndex: purgeIndex, refs: 1,
 	}
@@ -117,7 +121,7 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 	return found{validity.Found{Info: info, Source: object.SourceOrigin}, f}, nil
 }
 
-// requestAlone sends the request that one reader needs. get is nil if that is a HEAD.
+// requestAlone sends S3 a request for a single reader, without sharing it. get is nil if the request was a HEAD.
 func requestAlone(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
 ) (info *object.Info, get *flight.Get, err error) {
@@ -141,15 +145,16 @@ func requestAlone(
 	return info, nil, err
 }
 
-// A revalidation asks S3 whether it still has a stored version. A HEAD returns all headers. A conditional GET
-// costs the same, returns no headers if the version is the same, and the new version otherwise. So a reader
-// of a whole object sends a GET, and a reader of a part or of the info sends a HEAD: for them, what S3 sends
-// of a new body would be lost. If the object has headers that can change without a new Last-Modified, the
-// request is a HEAD. It is also a HEAD if the info is partial and the reader needs a complete one. If the reader lacks
-// bytes, their GET takes the place of either (confirmWithGet).
+// A revalidation asks S3 whether a stored version is still current. A HEAD returns all headers. A conditional GET costs
+// the same; it returns no headers if the version is unchanged, and the new version otherwise.
+//
+// A reader of the whole object therefore sends a GET. A reader of a range or of the info sends a HEAD, because it would
+// discard a new body. A HEAD is also used if the object has headers that can change without a new Last-Modified, or if
+// the info is partial and the reader needs a complete info. If some of the reader's bytes are not cached, the GET for
+// these bytes replaces either request (see confirmWithGet).
 
-// revalidationRequest returns the request with which a reader revalidates an info. Without a
-// strong ETag the bytes cannot be confirmed, so a reader that needs them fetches them again.
+// revalidationRequest returns the kind of request with which a reader revalidates an info. Bytes without a strong ETag
+// cannot be revalidated, so a reader that needs them fetches them again.
 func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind {
 	switch {
 	case req.HeadOnly:
@@ -163,8 +168,8 @@ func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind
 	return headRequest
 }
 
-// revalidate asks S3 for an info that is stored and cannot be used as it is. Readers that arrived
-// before the request was sent share it. A client that sent no-cache needs a later answer.
+// revalidate asks S3 about a stored info that cannot be used as it is. All readers that arrived before the request was
+// sent share it. A client that sent no-cache only accepts a request that is sent after its arrival.
 func (fd *finder) revalidate(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (share, error) {
@@ -181,9 +186,9 @@ func (fd *finder) revalidate(
 	return f, err
 }
 
-// revalidateLater revalidates an info in the background while the stale one is served. It starts one info
-// fetch, however many readers there are. If the new version has a single chunk, that is fetched too. A part has
-// only an info, and a GET would describe the whole object.
+// revalidateLater revalidates an info in the background while the stale one is served. It starts one info fetch,
+// however many readers there are. For an object of a single chunk, it also fetches the new bytes. A key with a part
+// number always gets a HEAD, because only its info is stored, and a GET would describe the whole object.
 func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
 	need := infoNeed{bucket: fd.validity.BucketOfRead(ctx, key), seen: info.Validated}
 	need.motive = fd.validity.Motive(key, object.CauseExpired, info)
@@ -193,9 +198,9 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 	fd.fetches.startInBackground(ctx, key, need)
 }
 
-// confirmWithGet changes the request of a revalidation into the GET of the reader's first gap, if no node has that.
-// This saves the HEAD. The GET has no condition, so it goes to the first replica, and its response has the headers of
-// the current version.
+// confirmWithGet saves a HEAD by revalidating with the GET for the reader's first missing bytes, provided that no node
+// has these bytes. The GET is unconditional, so it goes to the first replica, and its response has the headers of the
+// current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
 	if err != nil || from == to || !canConfirmWithGet(fd.validity.BucketOfRead(ctx, req.Key), req, info) {
@@ -211,7 +216,7 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 	if !wantsGap(req, &part, gap) || !acceptsInfo {
 		return
 	}
-	isGetAlready := isWholeGet && need.request == getRequest // infoToConfirm looks for the bytes
+	isGetAlready := isWholeGet && need.request == getRequest // infoToConfirm checks for stored bytes
 	if isGetAlready || fd.remote.IsElsewhere(ctx, req.Key, info, gap) {
 		return
 	}
@@ -225,13 +230,15 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 	}
 }
 
-// wantsGap reports whether a part has a gap that its reader will reach. Clients with an open range often stop earlier.
+// wantsGap reports whether a part has a gap that its reader will probably reach. A client with an open-ended range
+// often stops before a later gap.
 func wantsGap(req *object.ReadRequest, part *flight.Part, gap int64) bool {
 	isOpenWithLaterGap := req.Range.Last == math.MaxInt64 && gap > part.From
 	return gap != part.To && !isOpenWithLaterGap
 }
 
-// canConfirmWithGet reports whether missing bytes of a read would come from the first replica of S3, in a pinned GET.
+// canConfirmWithGet reports whether the missing bytes of a read would be fetched from S3's first replica, with a GET
+// that is pinned to the version.
 func canConfirmWithGet(b *buckets.Bucket, req *object.ReadRequest, info *object.Info) bool {
 	routed, ok := b.Origin.(interface{ ChoosesReplicas() bool })
 	return !req.HeadOnly && info.Strong() && !b.HasTier(req.Key) && (!ok || !routed.ChoosesReplicas())

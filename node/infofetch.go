@@ -14,33 +14,35 @@ import (
 // body becomes a chunk fetch. Only its own methods assign its fields. Its states are in infostate.go.
 type infoFetch struct {
 	table  *infoFetches
-	ctx    context.Context // the node's, with span as the parent of new spans
+	ctx    context.Context // the node's context, with span as the parent of new spans
 	span   *trace.Fetch
 	done   chan struct{} // closed when the fetch is published
-	beside *infoFetch    // for an aside, the key's info fetch; see maxAsides
-	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
+	beside *infoFetch    // for an aside, the key's main info fetch; see maxAsides
+	// inBackground: no reader waits for the info fetch. A small object is still fetched completely.
 	inBackground bool
 	watch        flight.Watch
-	record       *tiers.Record // of a tier, held for the readers; nil if there is none
-	// storing is held while the answer is compared with listed and stored.
+	record       *tiers.Record // read from a tier and held for the readers; may be nil
+	// storing is held while the answer is checked against the field listed and then stored.
 	storing sync.Mutex
 
-	// Guarded by infoFetches.mu. Readers of a published fetch need no lock for the answer, except for its bypass.
+	// The following fields are guarded by infoFetches.mu. Once the fetch is published, readers may read the answer
+	// without the lock, except for answer.bypass.
 
 	state infoState
 	answer
 	prev     *infoFetch   // the fetch to wait for; nil if there is none
 	listed   *listedEntry // nil if no list has named the key since the last request was sent
-	infoNeed              // of all readers that joined while the fetch was waiting
+	infoNeed              // the combined needs of the readers that joined in the state waiting
 	isGet    bool
 	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 while the fetch is
 	// waiting, and 1 if it was resolved without S3.
 	sent       uint64
 	purgeIndex object.PurgeIndex // read before the last request to S3
-	refs       int               // readers, and the fetch's goroutine
+	refs       int               // held by the readers and by the fetch's goroutine
 	hasAside   bool
-	isLatest   bool // new readers enter this fetch, or follow it with the next one
-	// handOver is open while the GET's bytes go to the node that owns their extent, and nil otherwise.
+	isLatest   bool // new readers join this fetch, or queue a new fetch behind it
+	// handOver is an open channel while the GET's bytes are being handed to the owner of their extent. Otherwise it is
+	// nil.
 	handOver chan struct{}
 }
 
@@ -54,8 +56,8 @@ type answer struct {
 	bypass *flight.Get        // a GET whose bytes must not be stored
 	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
 	readsInline bool
-	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays the latest until
-	// then.
+	// isUnstored: the info is not in the store before the chunk fetch has ended. Until then the info fetch stays the
+	// key's latest, so that new readers can join it.
 	isUnstored bool
 }
 
@@ -65,11 +67,11 @@ func (a *answer) isEmpty() bool { return a.info == nil && a.err == nil }
 type infoSource uint8
 
 const (
-	// fromS3: S3 has sent the info for this fetch, or for another one just before.
+	// fromS3: S3 has sent the info, either to this fetch or to another fetch just before.
 	fromS3 infoSource = iota
 	// fromFormer: a former owner has sent the info, which may be stale. S3 was not asked.
 	fromFormer
-	// fromTier: the info is that of the fetch's record, and may be stale or suspect. S3 was not asked.
+	// fromTier: the info comes from a tier's record, and may be stale or suspect. S3 was not asked.
 	fromTier
 )
 
@@ -81,12 +83,13 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 	}
 	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
-	if f.motive.Rules != nil { // an offer has none
+	if f.motive.Rules != nil { // a fetch for an offered info has no motive
 		f.ctx = object.WithMotive(f.ctx, &f.motive)
 	}
 }
 
-// follow makes a new fetch the key's latest, unless it is an aside. latest may be nil. The caller holds infoFetches.mu.
+// follow makes a new fetch the key's latest, unless it is an aside. latest is the previous latest fetch, or nil. The
+// caller holds infoFetches.mu.
 func (f *infoFetch) follow(latest *infoFetch) {
 	if f.isLatest = f.beside == nil; latest != nil {
 		latest.isLatest, latest.hasAside = !f.isLatest, latest.hasAside || !f.isLatest
@@ -100,7 +103,7 @@ func (f *infoFetch) join(need *infoNeed) share {
 	if f.state != waiting {
 		return share{infoFetch: f, joined: true, predates: f.sent <= need.arrived}
 	}
-	// A GET that a HEAD can replace would get the bytes of the asides again.
+	// If the key has asides, a HEAD is preferred, because a GET would download their bytes again.
 	prefersGet := need.request == getRequest && !f.hasAside
 	f.isGet = f.isGet || need.request == getOnly || prefersGet
 	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
@@ -113,7 +116,8 @@ func (f *infoFetch) join(need *infoNeed) share {
 	return share{infoFetch: f, joined: true}
 }
 
-// joinAside adds a reader that only waits for an aside, and then looks again. The caller holds infoFetches.mu.
+// joinAside adds a reader that waits for the aside to finish and then repeats its lookup. The caller holds
+// infoFetches.mu.
 func (f *infoFetch) joinAside(kind object.RequestKind) share {
 	f.refs++
 	f.watch.Priority.Raise(kind)
@@ -123,8 +127,9 @@ func (f *infoFetch) joinAside(kind object.RequestKind) share {
 // isOpenAside reports whether the fetch is an aside that is not published. The caller holds infoFetches.mu.
 func (f *infoFetch) isOpenAside() bool { return f.beside != nil && !f.isPublished() }
 
-// Hides implements flight.InfoFetch. A reader also waits for a hand-over that it would reach soon after its first byte.
-// This node serves a reader that begins within the handed bytes itself.
+// Hides implements flight.InfoFetch. It also makes a reader wait for a hand-over to the extent's owner, if the reader
+// would reach these bytes soon after its first byte. A reader that begins within these bytes does not wait, because
+// this node serves it directly.
 func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -141,8 +146,8 @@ func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside 
 	return nil, isAside
 }
 
-// gets reports whether the GET of an info fetch, or of one that it waits for, may bring bytes of a range. A suffix is
-// taken to share none with other ranges, because the size is not known. The caller holds infoFetches.mu.
+// gets reports whether the GET of this fetch, or of an earlier fetch that it waits for, may overlap the range r. The
+// size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller holds infoFetches.mu.
 func (f *infoFetch) gets(r object.Range) bool {
 	switch own := f.part; {
 	case r.Kind == object.Whole:
@@ -154,13 +159,13 @@ func (f *infoFetch) gets(r object.Range) bool {
 	return f.prev != nil && f.prev.gets(r)
 }
 
-// s3 returns the S3 for the fetch's requests.
+// s3 returns the bucket's S3 client, with this fetch's watch attached.
 func (f *infoFetch) s3() *flight.S3 { return f.bucket.S3.Under(&f.watch) }
 
 // isPartial reports whether an info fetch is published, with a partial info. The caller holds infoFetches.mu.
 func (f *infoFetch) isPartial() bool { return f.isPublished() && f.info != nil && f.info.Partial }
 
-// isWeakHead reports whether the info fetch has brought only the info of a version without a strong ETag.
+// isWeakHead reports whether the fetch was a HEAD that found a non-empty version without a strong ETag.
 func (f *infoFetch) isWeakHead() bool {
 	return !f.isGet && f.chunks == nil && !f.info.Strong() && f.info.Size > 0
 }

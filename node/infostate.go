@@ -7,28 +7,29 @@ import (
 	"rookery/node/internal/tiers"
 )
 
-// This file has the states of an info fetch, and every step between them. Each method takes infoFetches.mu.
+// This file defines the states of an info fetch and all transitions. Each method takes infoFetches.mu.
 
-// infoState is how far an info fetch has got. fetchEntry lists how a reader enters it.
+// infoState is the progress of an info fetch. fetchEntry lists the ways in which a reader can enter a fetch.
 type infoState uint8
 
 const (
-	// waiting: nothing is sent yet, perhaps because of the previous fetch. All readers join, and the fetch is changed
-	// to meet their needs too.
+	// waiting: no request is sent yet, for example because the previous fetch has not finished. Every reader can join,
+	// and the fetch is adjusted to meet its needs too.
 	waiting infoState = iota
-	// askingFormer: former owners are asked. From here on, readers join unless they need a later answer. Those start
-	// the next fetch, which waits for this one.
+	// askingFormer: the fetch is asking former owners. From here on, a reader that needs a later answer does not join.
+	// It starts the next fetch, which waits for this fetch.
 	askingFormer
 	// asking: a tier or S3 is asked, with retries.
 	asking
 	// adopting: S3 has answered a GET. Its info is stored, and then its body becomes a chunk fetch. Readers that find
-	// the info wait for that.
+	// the stored info wait for the chunk fetch.
 	adopting
 	// resolved: the answer is set, but the readers still wait. The body of a small object is read now.
 	resolved
-	// published: done is closed. Further readers join only while the info is not stored and the chunk fetch lasts.
+	// published: done is closed. More readers can join only while the info is not stored and the chunk fetch is
+	// running.
 	published
-	// released: all references were dropped once, so the fetch has left its chunk fetch.
+	// released: the reference count has reached zero, and the info fetch has left its chunk fetch.
 	released
 )
 
@@ -48,7 +49,7 @@ func (f *infoFetch) enter(next infoState) { infoStates.Move(&f.state, next, f.ta
 // isPublished reports whether readers may use the answer. The caller holds infoFetches.mu.
 func (f *infoFetch) isPublished() bool { return f.state >= published }
 
-// markSent must be called before each request, with askingFormer or asking. It returns the purge index to store with
+// markSent must be called before each request. next is askingFormer or asking. It returns the purge index to store with
 // the response.
 func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 	t := f.table
@@ -59,9 +60,9 @@ func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 	return f.purgeIndex
 }
 
-// resolveEarly resolves the fetch with an answer that was found without S3, if there is one and it suits all readers.
-// Otherwise the fetch goes on to ask, and resolveEarly returns false. wasGet is the result of needs from before that
-// answer.
+// resolveEarly resolves the fetch with an answer that was found without S3, if the answer is not empty and suits all
+// readers. Otherwise it enters the state asking and returns false. wasGet is the value of isGet that needs returned
+// before the answer was looked up.
 func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	t := f.table
 	t.mu.Lock()
@@ -89,14 +90,15 @@ func (f *infoFetch) accepts(a *answer, wasGet bool) bool {
 	return wasGet == f.isGet && a.info.Validated.After(f.seen)
 }
 
-// adopt must be called before the info of a GET is stored whose body will become a chunk fetch.
+// adopt enters the state adopting. If the body of a GET will become a chunk fetch, adopt must be called before the
+// GET's info is stored.
 func (f *infoFetch) adopt() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.enter(adopting)
 }
 
-// resolve sets the answer of a fetch that has asked.
+// resolve sets the answer of a fetch in the state asking or adopting.
 func (f *infoFetch) resolve(a answer) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -121,7 +123,8 @@ func (f *infoFetch) retire() {
 	f.isLatest = false
 }
 
-// setHandOver says whether readers of earlier bytes should wait until the owner of the GET's extent has its bytes.
+// setHandOver sets whether readers of earlier bytes should wait until the GET's bytes have been handed to the owner of
+// their extent.
 func (f *infoFetch) setHandOver(isAwaited bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -133,15 +136,15 @@ func (f *infoFetch) setHandOver(isAwaited bool) {
 	}
 }
 
-// retain adds a reference. The caller has one already, and releases both.
+// retain adds a reference. The caller must already hold a reference, and must release both.
 func (f *infoFetch) retain() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.refs++
 }
 
-// release drops one reference. After the last one the fetch leaves its chunk fetch, which later readers join by
-// themselves, and closes a bypass body that no reader took.
+// release drops one reference. When the last reference is dropped, the info fetch leaves its chunk fetch, and closes a
+// bypass body that no reader took. Later readers join the chunk fetch directly.
 func (f *infoFetch) release() {
 	var bypass *flight.Get
 	f.table.mu.Lock()
@@ -164,8 +167,8 @@ func (f *infoFetch) release() {
 	}
 }
 
-// takeBypass hands an uncacheable body to the first reader that it fits. It returns nil to other readers, and
-// if f is nil.
+// takeBypass hands an uncacheable body to the first reader whose fits function accepts it. It returns nil to all other
+// readers, and if f is nil.
 func (f *infoFetch) takeBypass(fits func(*flight.Get) bool) *flight.Get {
 	if f == nil { // the info came from the store, but a reload has made the object uncacheable
 		return nil
@@ -180,7 +183,7 @@ func (f *infoFetch) takeBypass(fits func(*flight.Get) bool) *flight.Get {
 	return body
 }
 
-// needs returns what the readers need so far, and whether that is a GET of the whole object.
+// needs returns the combined needs of the readers so far, and whether they require a GET of the whole object.
 func (f *infoFetch) needs() (need infoNeed, isGet bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -202,6 +205,6 @@ func (f *infoFetch) dropRange() {
 	f.part = object.Range{}
 }
 
-// hold gives the fetch a tier's record, which may be nil. The fetch releases it. Only its goroutine calls hold, before
-// the fetch is resolved.
+// hold attaches a tier's record, which may be nil, to the fetch. The fetch releases the record later. Only the fetch's
+// goroutine calls hold, before the fetch is resolved.
 func (f *infoFetch) hold(r *tiers.Record) { f.record = r }

@@ -11,8 +11,8 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// infoFetches decides whether a reader joins an info fetch or starts one. They stand in the flight.Table, beside the
-// key's chunk fetches. It does not send them: the callback resolve does. Safe for concurrent use.
+// infoFetches decides whether a reader joins an info fetch or starts one. The fetches are registered in the
+// flight.Table, next to the key's chunk fetches. The callback resolve sends their requests. Safe for concurrent use.
 type infoFetches struct {
 	base
 	transitions *machine.Counts // may be nil
@@ -20,7 +20,7 @@ type infoFetches struct {
 	resolve func(f *infoFetch, key object.Key)
 
 	requests requestClock
-	mu       sync.Mutex // guards the fields of infoFetch that say so
+	mu       sync.Mutex // guards the marked fields of infoFetch
 }
 
 // underWay returns the key's latest info fetch, which may be nil, and its asides that are not published. The caller
@@ -36,8 +36,8 @@ func (t *infoFetches) underWay(key object.Key) (latest *infoFetch, asides []*inf
 	return latest, asides
 }
 
-// mayStore reports whether no later info fetch has replaced this one, except one that waits for its answer. Only such
-// a fetch may change what is stored.
+// mayStore reports whether f may change the stored info. This requires that f is the key's latest fetch, or that the
+// latest fetch is waiting for f.
 func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,15 +48,17 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 	return latest != nil && latest.prev == f
 }
 
-// maxAsides limits the asides of one key. Further readers wait for the key's info fetch.
+// maxAsides limits the asides of one key. Further readers wait for the key's main info fetch.
 //
-// Asides let ranges that share no block go to S3 at once. While the key's info fetch has no answer, a reader of other
-// bytes starts an aside: an info fetch whose GET gets these bytes. It is never the latest fetch, so it stores no info,
-// and only the reader that started it uses its answer. Other readers of its bytes wait for it, and then look again.
+// An aside is an additional info fetch that lets non-overlapping ranges go to S3 in parallel. While the key's main info
+// fetch has no answer, a reader of other blocks starts an aside, whose GET requests these blocks. An aside is never the
+// key's latest fetch, so it stores no info, and only the reader that started it uses its answer. Other readers of the
+// same bytes wait for the aside, and then repeat their lookup.
 const maxAsides = 256
 
-// goesAside reports whether a reader starts an aside instead of waiting for the key's info fetch. Bytes that will not
-// be stored need a GET for each reader anyway, and a tier's record has all bytes. The caller holds infoFetches.mu.
+// goesAside reports whether a reader starts an aside instead of waiting for the key's info fetch. A range that will not
+// be stored may overlap other GETs, because each reader needs its own GET anyway. Keys with a tier get no asides,
+// because the tier's record has all bytes. The caller holds infoFetches.mu.
 func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bool {
 	needsOnlyPart := need.part.Kind != object.Whole && need.request == headRequest && !need.complete
 	if f.isPublished() || !needsOnlyPart {
@@ -66,9 +68,9 @@ func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bo
 	return !isLeftToOthers && !need.bucket.HasTier(key)
 }
 
-// isLongAndForeign reports whether a range has more than a chunk, and another node owns its extent. That node should
-// fetch it: under load, it would otherwise fetch the bytes again for other readers before this node has handed them
-// over.
+// isLongAndForeign reports whether a range is longer than a chunk and lies in an extent that another node owns. The
+// extent's owner should fetch such a range. Otherwise, under load, the owner would fetch the same bytes for other
+// readers before this node has handed them over.
 func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 	isLong := r.Kind == object.FromTo && r.Last-r.First >= object.ChunkBytes+object.BlockBytes
 	return isLong && r.First >= object.ExtentBytes && !t.Rings.Owns(key, object.ExtentOf(r.First), r.First+1)
@@ -77,12 +79,12 @@ func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 // listedEntry is a key's entry in the lists that arrived while an info fetch was in progress.
 type listedEntry struct {
 	object.ListEntry
-	at     uint64 // requestClock of the first list
+	at     uint64 // the requestClock's value when the first list arrived
 	varies bool   // the lists differ from each other
 }
 
-// markListed records an entry in the info fetches for its key, whose answers may be older than the list.
-// It waits for info fetches that are storing their answer.
+// markListed records a list entry in the key's info fetches, whose answers may be older than the list. It waits for any
+// of these fetches that is storing its answer.
 func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
 	var marked []*infoFetch
 	t.mu.Lock()
@@ -93,7 +95,7 @@ func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
 	t.mu.Unlock()
 	for _, f := range marked {
 		f.storing.Lock()
-		f.storing.Unlock() //nolint:staticcheck // the lock is only waited for
+		f.storing.Unlock() //nolint:staticcheck // only waits for the lock's holder
 	}
 }
 
@@ -118,7 +120,7 @@ func (f *infoFetch) isOlderThanList(arrived uint64) bool {
 	return f.isPublished() && (f.err == nil || validity.IsAbsent(f.err)) && f.contradictsList(f.info, arrived)
 }
 
-// isOlderThanList calls infoFetch.isOlderThanList under the lock.
+// isOlderThanList calls f.isOlderThanList while it holds mu.
 func (t *infoFetches) isOlderThanList(f *infoFetch, arrived uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,11 +135,11 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 	return f.contradictsList(info, f.table.requests.now())
 }
 
-// start starts an info fetch for the reader of ctx. f has the reader's need, and may have prev, beside or
+// start starts an info fetch for the reader of ctx. The caller sets the infoNeed of f, and optionally prev, beside or
 // inBackground. latest is the key's latest fetch so far, or nil. The caller holds infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
 	f.begin(ctx, t)
-	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
+	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished
 		f.span.End(flight.ErrClosed)
 		return share{}, flight.ErrClosed
 	}
@@ -155,5 +157,5 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 		return
 	}
 	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
-	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest) // only a closed node fails
+	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest) // fails only if the node is closed
 }

@@ -20,9 +20,9 @@ import (
 	"rookery/store"
 )
 
-// Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has
-// the requested version), object.ErrBroken, or the context's. The Origin limits every wait for
-// S3 itself. Safe for concurrent use.
+// Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has the requested version),
+// object.ErrBroken, or the context's error. The Origin must apply its own timeouts to every wait for S3. Safe for
+// concurrent use.
 type Origin interface {
 	// Head returns the object's info. This package does not use ifNoneMatch.
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
@@ -47,16 +47,17 @@ type Announcer interface {
 
 // ListOwners reads cached lists from other nodes. Safe for concurrent use.
 type ListOwners interface {
-	// OpenList calls OpenOwnList on a node, and limits the wait for it. The result has a Body, which the
-	// caller closes, and its Info.Validated is by this node's clock.
+	// OpenList calls OpenOwnList on another node, with a timeout. The result has a Body, which the caller closes. Its
+	// Info.Validated is converted to this node's clock.
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
 // Deriver makes variants. Safe for concurrent use.
 type Deriver interface {
-	// Derive makes the variant that key.Variant describes. Several readers may wait for it, so ctx is none of theirs:
-	// Derive limits its own time, memory and concurrency. Errors are *object.DeriveError, object.ErrCannotDerive,
-	// object.ErrBusy, or those of source.Open and its bodies. Clients get any other as a 500.
+	// Derive makes the variant that key.Variant describes. Several readers may wait for it, so ctx does not belong to
+	// any reader, and Derive must limit its own time, memory and concurrency. Errors are *object.DeriveError,
+	// object.ErrCannotDerive, object.ErrBusy, or errors from source.Open and its bodies. Any other error reaches
+	// clients as a 500.
 	Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error)
 }
 
@@ -66,30 +67,34 @@ type Options struct {
 	Name  string // this node's name in the ring
 	Zone  string // may be empty
 	Store *store.Store
-	// OwnsNothing says that the node is in no ring. It then keeps what its own clients read, on its whole disk.
+	// OwnsNothing says that the node is in no ring. It then uses its whole disk to cache the objects that its own
+	// clients read.
 	OwnsNothing bool
-	// Outsiders returns how many running nodes own nothing. nil stands for none.
+	// Outsiders returns how many running nodes own nothing. If it is nil, the number is 0.
 	Outsiders func() int
-	// Ring has the owners. If each zone has its own, AllZones has those of all zones, and is nil otherwise.
+	// Ring assigns objects to their owners. If each zone has its own owners, Ring has the nodes of this zone and
+	// AllZones has the nodes of all zones. Otherwise AllZones is nil.
 	Ring, AllZones *ring.Ring
-	// SharedSize returns the size of the largest objects that have one owner for all zones, and
-	// math.MaxInt64 if all have. nil: each object has an owner in each zone.
+	// SharedSize returns the size up to which an object has one owner for all zones, or math.MaxInt64 if all objects
+	// do. If SharedSize is nil, each object has an owner in each zone.
 	SharedSize func() int64
 	// Purges is this node's copy of the purges and its lease. The council updates it.
 	Purges *purge.State
 	Peers  Peers
-	// LacksS3 reports whether a node, which may be this one, cannot use a bucket's S3 or has a slow path to it. The
-	// successors for which OffersS3 is true then fetch its misses. The functions must not block. Set both or neither.
+	// LacksS3 reports whether a node, which may be this one, cannot use a bucket's S3 or has a slow path to it. That
+	// node's misses are then fetched by its successors for which OffersS3 returns true. The functions must not block.
+	// Set both or neither.
 	LacksS3, OffersS3 func(node, bucket string) bool
 	// Announcer may be nil for a single node.
 	Announcer Announcer
 	// ListOwners may be nil. Then this node fetches all its lists itself.
 	ListOwners ListOwners
-	// Purge orders a purge in the whole cluster, and returns when it is complete or after wait. The node
-	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
+	// Purge requests a cluster-wide purge, and returns when the purge is complete or wait has passed. The node calls it
+	// when S3 has replaced a stored version. If Purge is nil, the node only drops that version locally.
 	Purge func(ctx context.Context, o purge.Order, wait time.Duration) error
-	// Changed is called when S3 shows that it no longer has a cached version that no purge covers, unless it had
-	// announced its expiration. The zero version stands for a cached 404. Changed must not block, and may be nil.
+	// Changed is called when a response from S3 shows that a cached version is gone although no purge covers it. It is
+	// not called if S3 had announced the version's expiration. A zero version stands for a cached 404. Changed must not
+	// block, and may be nil.
 	Changed func(key object.Key, old object.Version)
 	// Deprecated: Renewed is never called.
 	Renewed func(object.Key)
@@ -109,7 +114,7 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 	Metrics    *metrics.Set
-	// Transitions counts the steps of fetches from state to state, for tests. It may be nil.
+	// Transitions counts the state transitions of fetches, for tests. It may be nil.
 	Transitions *machine.Counts
 }
 
@@ -122,7 +127,7 @@ type Node struct {
 	router   *router
 	variants *variants.Reader
 
-	using sync.Mutex // held while inUse and the buckets of validity are replaced
+	using sync.Mutex // held while Use replaces inUse and validity.Buckets
 	inUse atomic.Pointer[Buckets]
 }
 
@@ -175,8 +180,8 @@ func (n *Node) Flights() (count int, bytes int64) {
 	return l.Runs, l.Bytes
 }
 
-// HalfFree reports whether at least half of the memory for fetches is free, and half of the slots for waiting
-// reads. Background work should pause while it returns false.
+// HalfFree reports whether at least half of the memory for fetches and at least half of the slots for waiting reads are
+// free. Background work should pause while it returns false.
 func (n *Node) HalfFree() bool { return n.parts.flights.HalfFree() && n.parts.Gate.HalfFree() }
 
 // HandOver offers the objects that this node owned, before it left the ring, to their new owners.

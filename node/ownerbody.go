@@ -8,8 +8,8 @@ import (
 	"rookery/node/flight"
 )
 
-// addBody adds the requested bytes to the result, as far as this node owns them. The bytes are newer than all
-// purges up to the info's purge index. A later purge may cover them.
+// addBody adds the requested bytes to the result, as far as this node owns them. No purge up to the info's purge index
+// covers these bytes, but a later purge may.
 func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -35,31 +35,31 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 			res.Outcome = object.Miss
 		}
 		res.Source, res.Stored = object.SourceOrigin, o.Store.Accepts(req.Key, f.Info.Size)
-		res.Collapsed = f.Collapsed // the chunk fetch is that of the reader's own info fetch
+		res.Collapsed = f.Collapsed // the reader's own info fetch started this chunk fetch
 	}
 	return nil
 }
 
-// servedEnd returns up to which byte this node, as the key's owner, serves a read of [from, to). The key's
-// owner sends the GET of a cold range even for another node's extent, so it also serves the bytes that it has
-// of such an extent.
+// servedEnd returns the offset up to which this node, as the key's owner, serves a read of [from, to). For an uncached
+// object, the key's owner sends the first GET even if the range is in another node's extent. It therefore also serves
+// the bytes that it has of such an extent.
 func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found, from, to int64) int64 {
 	key, end := req.Key, o.ownedEnd(req.Key, f.Info, from, to)
-	if end < to && !req.OnlyStored() { // the other owners do not find this node's GETs
+	if end < to && !req.OnlyStored() { // the owners of other extents cannot join this node's GETs
 		o.flights.AwaitInfoFetches(ctx, key, f.Info.Size, from, to)
 	}
 	if end > from {
 		return end
 	}
-	if f.chunks() == nil && !o.validity.IsLeased(key) { // as for other copies
+	if f.chunks() == nil && !o.validity.IsLeased(key) { // these bytes are a copy, and copies need a lease
 		return from
 	}
 	return o.flights.HeldEnd(key, f.Info.Pin(), o.validity.PurgeMark(key, f.Info), from, object.ExtentEnd(from, to))
 }
 
-// ownedEnd returns how far this node owns the bytes [from, to) as the key's owner: through
-// extent 0 and each further extent that it owns. A version without a strong ETag is never split
-// over nodes.
+// ownedEnd returns the offset up to which this node, as the key's owner, owns the range [from, to) without
+// interruption. It counts extent 0 and each following extent that the node owns. A version without a strong ETag is
+// never split over nodes.
 func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int64 {
 	isAlone := len(o.Rings.RingOf(info.Size).Load().Members()) < 2 && o.Rings.Owns(key, 0, info.Size)
 	if !info.Strong() || isAlone {
@@ -75,8 +75,8 @@ func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int6
 	return end
 }
 
-// setFetchedBody answers with the bytes of a small object that came with the reader's info fetch. It returns
-// false if there are none.
+// setFetchedBody sets the result's body to the bytes of a small object that came with the reader's info fetch. It
+// returns false if there are no such bytes.
 func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Result) bool {
 	if f == nil {
 		return false
@@ -112,10 +112,11 @@ func (o *owner) openBody(
 	return err
 }
 
-// attachBody gives a result its body, and the source and outcome that follow from that.
+// attachBody sets a result's body, and updates the result's source and outcome from where the body's bytes come from.
 func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *object.Result) {
 	res.Body, res.Source, res.Stored = b, b.Source(), false
-	if b.WasKept() && o.validity.Bucket(key).HasTier(key) { // the tier has what the store has refused
+	// The store has refused these bytes, but the tier has them, so they count as a hit in memory.
+	if b.WasKept() && o.validity.Bucket(key).HasTier(key) {
 		res.Source = object.SourceHot
 	}
 	switch {
@@ -130,13 +131,15 @@ func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *
 	}
 }
 
-// confirmBody confirms the first gap of a result's body on this node. The only error is object.ErrGone.
+// confirmBody confirms with S3 that the first missing bytes of a local body still exist, and updates the result. The
+// only error is object.ErrGone.
 func confirmBody(ctx context.Context, b *flight.Body, res *object.Result) error {
 	asked, err := b.Confirm(ctx)
 	if asked && res.Outcome == object.Hit {
 		res.Outcome = object.Miss
 	}
-	res.Collapsed = res.Collapsed && (!asked || b.IsShared()) // the client's node then asks no further owner
+	// If Collapsed is cleared, the client's node asks no further owner for a confirmation.
+	res.Collapsed = res.Collapsed && (!asked || b.IsShared())
 	if errors.Is(err, object.ErrGone) {
 		return err
 	}

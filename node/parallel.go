@@ -12,32 +12,33 @@ import (
 	"rookery/store"
 )
 
-// This file fetches a large object in parallel. One connection to S3 is slower than many readers. So
-// while a reader waits for S3, its node asks the owners of the next bytes to fetch these, with a GET
-// for each part. The bytes go to the owners' disks, and the reader reads them in order as always.
+// This file fetches a large object in parallel, because a reader is often faster than one connection to S3. While a
+// reader waits for S3, its node asks the owners of the following bytes to fetch them, with one GET for each part. The
+// bytes go to the owners' disks, and the reader reads them in order as usual.
 
 const (
-	// lapBytes is how many bytes a reader is timed for. The buffers of its socket take up to 4 MiB at
-	// once, so with less a slow reader would look fast.
+	// lapBytes is the length of a lap: the number of bytes over which a reader's speed is measured. The reader's socket
+	// buffers take up to 4 MiB at once, so in a shorter lap a slow reader would look fast.
 	lapBytes = 6 << 20
-	// minLapWait is how long a reader must wait for S3 in a lap.
+	// minLapWait is the minimum wait for S3 in one lap that triggers parallel fetches.
 	minLapWait = lapBytes / object.ChunkBytes * flight.SlowChunk
 )
 
 // parallel compares the speed of a reader with that of one connection to S3, lap by lap.
 type parallel struct {
-	parts  int           // how many may be fetched at once, including the one being read
+	parts  int           // the maximum number of concurrent parts, including the current part
 	from   int64         // the lap's first byte
-	began  time.Time     // of the lap
-	waited time.Duration // for S3, in this lap
-	// s3Lap is how long S3 takes for a lap. Parts that were fetched ahead cause no waits, so it is
-	// the longest recent wait.
+	began  time.Time     // when the lap began
+	waited time.Duration // the wait for S3 in this lap
+	// s3Lap estimates how long S3 takes for a lap. It is the longest recent wait, because parts that were fetched ahead
+	// cause no waits.
 	s3Lap      time.Duration
 	inProgress atomic.Bool // the owners have not answered the last lap's requests
-	// isOpenEnded: the range reaches the object's end. Many clients send such ranges and read little. No more is
-	// fetched ahead of such a reader than it has consumed.
+	// isOpenEnded is true if the range reaches the object's end. Many clients send such ranges and read little, so the
+	// node prefetches at most as many bytes as the reader has consumed.
 	isOpenEnded bool
-	// kept limits the parts to what a disk can keep until the reader comes. It is nil until the first one.
+	// kept limits the prefetched parts to the bytes that a disk can hold until the reader reaches them. It is nil until
+	// the first prefetch.
 	kept *store.Window
 }
 
@@ -48,7 +49,7 @@ func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 	return p.s3Lap >= minLapWait && own < p.s3Lap
 }
 
-// mayFetchInParallel reports whether the result of a request has enough bytes that may come from S3.
+// mayFetchInParallel reports whether a read of length bytes is eligible for parallel fetches from S3.
 func (r *router) mayFetchInParallel(
 	ctx context.Context, req *object.ReadRequest, res *object.Result, length int64,
 ) bool {
@@ -82,7 +83,8 @@ func (b *clusterBody) fetchAhead() {
 	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
 		for i, node := range nodes {
-			_ = b.router.remote.FetchAhead(ctx, node, parts[i], b.requestID) // else the reader fetches them
+			// If this request fails, the reader fetches the bytes when it reaches them.
+			_ = b.router.remote.FetchAhead(ctx, node, parts[i], b.requestID)
 		}
 	})
 }

@@ -14,13 +14,13 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file ends a version on all nodes when one node learns that S3 has replaced or deleted it. Other nodes
-// may have copies, and would contradict a result with the new version.
+// This file purges a version on all nodes when one node finds that S3 has replaced or deleted it. Otherwise other nodes
+// could serve their copies of the old version after a client has seen the new version.
 
-// maxEnded limits the keys in replacements.ended. Only requests to S3 that are in progress need them.
+// maxEnded limits the keys in replacements.ended. An entry is needed only by requests to S3 that are in progress.
 const maxEnded = 1000
 
-// replacements orders the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
+// replacements requests the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
 // Safe for concurrent use.
 type replacements struct {
 	base
@@ -29,7 +29,7 @@ type replacements struct {
 
 	mu      sync.Mutex
 	pending map[object.Hash]*replacement // by key
-	// ended has each key's purge mark from when the wait for its last purge ended.
+	// ended records each key's purge mark at the time when the wait for the key's last purge ended.
 	ended cache.LRU[object.Hash, object.PurgeIndex]
 }
 
@@ -48,8 +48,8 @@ func newReplacements(b base, order purgeFunc, changed func(object.Key, object.Ve
 	}
 }
 
-// begin records the purge of a version, and returns the function that ends it. end is nil if the
-// version is being purged already.
+// begin records that a version is being purged, and returns the function to call when the wait for the purge is over.
+// end is nil if the version is being purged already.
 func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 	key := k.Hash()
 	r.mu.Lock()
@@ -71,7 +71,8 @@ func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 	})
 }
 
-// isLastToCover reports whether an info is dead, and the newest purge that covers it is that of a replaced version.
+// isLastToCover reports whether an info is dead, and the newest purge that covers it was requested by this node for a
+// replaced version.
 func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
 	mark := r.validity.PurgeMark(key, info)
 	if !purge.DeadUnder(info.Note, mark) {
@@ -97,9 +98,9 @@ func (r *replacements) await(ctx context.Context, key object.Hash) {
 	}
 }
 
-// endCopy purges the version that this node has copied, if a result from the key's owner shows that it is replaced.
-// The owner has not noticed the change if it had evicted the old version. A copy from after the owner was asked may
-// be newer than the result.
+// endCopy purges the version of this node's copy if a result from the key's owner shows that S3 has replaced it. The
+// owner cannot detect the change itself if it has evicted the old version. A copy that was validated after the owner
+// was asked is left alone, because it may be newer than the result.
 func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
 	old := r.copies.AnyInfo(key)
 	if old == nil || old.Validated.After(asked) {
@@ -118,8 +119,8 @@ func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.
 	}
 }
 
-// needsPurge reports whether a version is replaced, and no purge has covered it yet. Another version of a
-// variant does not show that the source has changed: a second job may give other bytes.
+// needsPurge reports whether a version is replaced, and no purge has covered it yet. Variants are never purged here,
+// because a second job may produce different bytes from an unchanged source.
 func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err error) bool {
 	return r.purge != nil && key.Variant == "" && isReplaced(old, now, err) &&
 		!r.validity.Freshness(key).ExpiresOnly && r.validity.CheckPurges(key, old) != purge.Dead
@@ -140,7 +141,9 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 		r.changed(key, old.Version)
 	}
 	r.entries.DropInfo(key, old.Version)
-	r.copies.Drop(key) // no purge makes a copy from an earlier council dead, so it would cause the next purge too
+	// The copy is dropped explicitly. No purge makes a copy from an earlier council dead, so such a copy would trigger
+	// another purge.
+	r.copies.Drop(key)
 	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
 	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
 	r.Tasks.Start(func() {
@@ -166,8 +169,8 @@ func (r *replacements) handleGone(key object.Key, v object.Version) {
 	r.entries.MarkSuspect(key, v)
 }
 
-// isReplaced reports whether an answer proves that S3 no longer has a version: the first replica names
-// another strong ETag, or no object. Other replicas may lag behind.
+// isReplaced reports whether S3's response (now or err) proves that the version old is gone: the first replica returns
+// a different strong ETag, or a 404. Other replicas prove nothing, because they may lag behind.
 func isReplaced(old, now *object.Info, err error) bool {
 	if err == nil {
 		return old.Strong() && now.Strong() && !now.Replica && now.Version != old.Version

@@ -20,7 +20,7 @@ type resolver struct {
 	fetches  *infoFetches
 }
 
-// errNoOffer ends an info fetch for an offered info if the offering node did not send it.
+// errNoOffer fails an info fetch that a leaving node's offer has started, if that node does not send the info.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
 // resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It retires
@@ -34,7 +34,8 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
-		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes) // a longer range takes as long as its reader
+		// Readers wait only for a short range, because a longer range arrives only as fast as its reader reads it.
+		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes)
 		defer f.setHandOver(false)
 	}
 	if !f.isUnstored {
@@ -74,8 +75,8 @@ func (r *resolver) findAnswer(f *infoFetch, key object.Key) {
 	r.recordAnswer(f, key)
 }
 
-// publish wakes the readers of an info fetch. For a small object it first reads the body, and wakes them when
-// that has arrived, or after timing.SmallBodyWait.
+// publish wakes the readers of an info fetch. For a small object it first reads the body, and wakes the readers when
+// the body has arrived, or after timing.SmallBodyWait.
 func (r *resolver) publish(f *infoFetch) {
 	if f.readsInline {
 		timer := time.AfterFunc(timing.SmallBodyWait, f.publish)
@@ -85,8 +86,8 @@ func (r *resolver) publish(f *infoFetch) {
 	f.publish()
 }
 
-// withoutS3 tries to resolve an info fetch from the previous one, from the store, or from a former
-// owner. If none of them helps, it marks the fetch as sent and returns false.
+// withoutS3 tries to resolve an info fetch from the previous fetch, from the store, or from a former owner. If none of
+// them has an answer, it marks the fetch as sent and returns false.
 func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	need, isGet := f.needs()
 	var a answer
@@ -102,8 +103,8 @@ func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	return f.resolveEarly(a, isGet)
 }
 
-// previousError returns the error of the previous info fetch if that is temporary, or is a 404 or 403
-// that is still cached.
+// previousError returns the error of the previous info fetch if the error is temporary, or is a 404 or 403 that is
+// still cached. Otherwise it returns nil.
 func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 	cached, purgeIndex := r.entries.Negative.Get(key)
 	if cached != nil && r.validity.CheckKey(key, purgeIndex) == purge.Alive {
@@ -115,8 +116,8 @@ func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 	return nil
 }
 
-// storedSince returns an info that was stored after the first reader of an info fetch looked, or nil. The
-// info must be fresh, newer than need.seen, and complete if need.complete is set.
+// storedSince returns an info that was stored after the info fetch's first reader checked the store, or nil. The info
+// must be fresh, newer than need.seen, and complete if need.complete is set.
 func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) *object.Info {
 	info, ok := r.entries.CurrentInfo(key, need.absentAt)
 	isIncomplete := need.complete && info.Partial
@@ -130,8 +131,8 @@ func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) 
 	return &info
 }
 
-// askFormerOwner stores and returns a former owner's info, if this node has none. An info that a leaving node offers
-// also replaces an older stored one. The result is nil otherwise.
+// askFormerOwner gets the key's info from a former owner, stores it and returns it. It does so if this node has no
+// info, or if a leaving node offers a newer info than the stored one. Otherwise it returns nil.
 func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *object.Info {
 	need, _ := f.needs()
 	stored, ok := r.entries.CurrentInfo(key, f.absentAt)
@@ -164,8 +165,8 @@ func (r *resolver) isInForeignExtent(f *infoFetch, key object.Key) bool {
 	return object.ExtentOf(from) != 0 && !r.Rings.Owns(key, object.ExtentOf(from), f.info.Size)
 }
 
-// offerToExtentOwner offers the bytes of a cold range to the node that owns their extent. Otherwise that node would
-// fetch them again for a reader that begins before them.
+// offerToExtentOwner offers the bytes that an info fetch's ranged GET has stored to the owner of their extent.
+// Otherwise that owner would fetch them again for a reader that begins at an earlier offset.
 func (r *resolver) offerToExtentOwner(f *infoFetch, key object.Key) {
 	f.chunks.Wait()
 	for from, to := f.chunks.Covered(); from < to; from = object.ChunkEnd(from, to) {

@@ -32,7 +32,8 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 	}
 }
 
-// giveUp applies the last error of an info fetch to what is cached, and returns it as the answer.
+// giveUp returns the last error of an info fetch as its answer. For a 404 or 403, it also purges a deleted version and
+// caches the error.
 func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
@@ -78,8 +79,8 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 	return r.useGet(f, key, get)
 }
 
-// getRange sends a GET for the info fetch's range, and stores the info. The body becomes a chunk fetch. If
-// S3's answer does not describe the object, as for an empty one, a HEAD follows.
+// getRange sends a GET for the info fetch's range, and stores the info. The body becomes a chunk fetch. If S3's
+// response does not describe the object, for example because the object is empty, getRange sends a HEAD.
 func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	purgeIndex := f.markSent(asking)
 	get, err := f.s3().Range(f.ctx, key, f.part)
@@ -101,8 +102,8 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	return r.useGet(f, key, get)
 }
 
-// useGet returns the answer with the info in a GET's response. The body becomes a chunk fetch, which
-// stops at the end of its first extent, because another node may own the next one.
+// useGet builds the info fetch's answer from a GET's response. The body becomes a chunk fetch, which stops at the end
+// of its first extent, because another node may own the next extent.
 func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answer, err error) {
 	r.endReplaced(f, key, get.Info, nil)
 	get.Info = r.keepAfterPurge(f, key, get.Info)
@@ -124,7 +125,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 		Complete: func() { r.storeInfo(f, key, info) },
 	}
 	var isStored bool
-	if info.Strong() { // a weak one is stored after its last chunk
+	if info.Strong() { // an info without a strong ETag is stored after its last chunk
 		whole.Changes, isStored = r.storeInfo(f, key, info)
 	}
 	a.isUnstored = !isStored
@@ -132,8 +133,8 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	return a, err
 }
 
-// isWorthStoring reports whether the body of a GET should be stored. Without a strong ETag, only a whole
-// object is stored. With one, the body is dropped if its bytes in the first chunk are stored already.
+// isWorthStoring reports whether the body of a GET should be stored. Without a strong ETag, only a whole object is
+// stored. With a strong ETag, the body is dropped if its bytes in the first chunk are stored already.
 func (r *resolver) isWorthStoring(key object.Key, get *flight.Get) bool {
 	info, from := get.Info, get.Offset
 	if !info.Strong() {
@@ -165,7 +166,8 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 	return &info
 }
 
-// knownInfo returns the key's stored info. If that is missing or dead, it returns that of the info fetch's record.
+// knownInfo returns the key's stored info. If the stored info is missing or dead, it returns the info from the tier's
+// record that the fetch holds.
 func (r *resolver) knownInfo(f *infoFetch, key object.Key) (object.Info, bool) {
 	info, ok := r.Store.Info(key)
 	if f.record != nil && (!ok || r.validity.CheckPurges(key, &info) == purge.Dead) {
@@ -180,9 +182,9 @@ func (r *resolver) mayHaveBytes(ctx context.Context, key object.Key, info *objec
 		r.remote.IsElsewhere(ctx, key, info, 0)
 }
 
-// renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. Otherwise it
-// is not clear what S3 has confirmed, so renewInfo sends a HEAD: a copy of the object onto itself
-// changes headers and date, but not the ETag.
+// renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. After any other 304 it sends a
+// HEAD, because the headers may have changed: copying an object onto itself changes its headers and date, but not its
+// ETag.
 func (r *resolver) renewInfo(
 	f *infoFetch, key object.Key, stored *object.Info, same *object.NotModified, purgeIndex object.PurgeIndex,
 ) (answer, error) {

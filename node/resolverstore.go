@@ -12,10 +12,10 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file applies S3's response to what this node has cached: it ends a replaced version, and stores the new info.
+// This file applies S3's response to this node's cache: it purges a replaced version, and stores the new info.
 
-// storeInfo calls putInfo for the info that an info fetch got from S3. It does not store it if a later info fetch has
-// replaced this one, or if a purge has covered the object since the request was sent.
+// storeInfo stores the info that an info fetch got from S3, by calling putInfo. It skips the info if a later info fetch
+// has superseded f, or if a purge has covered the object since the request was sent.
 func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	r.entries.SetNewer(key)
 	r.entries.Unstorable.Set(key, !r.validity.Lifetime(key, info).Keep)
@@ -25,8 +25,8 @@ func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (c
 	return r.putInfo(f, key, info)
 }
 
-// putInfo replaces the key's stored info by that of an info fetch. The info is stored as suspect if it contradicts a
-// list that arrived during the fetch. The results are those of entries.ReplaceInfo.
+// putInfo replaces the key's stored info with an info fetch's info. The info is stored as suspect if it contradicts a
+// list that arrived during the fetch. putInfo returns the results of entries.ReplaceInfo.
 func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	if !r.entries.AdmitInfo(key, info) {
 		return 0, false
@@ -58,18 +58,18 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	}
 }
 
-// endReplaced purges the version that is cached here if S3's answer (now or err) shows that it is replaced.
-// It waits for that purge, or for one that another read has begun. It must be called before S3's answer is stored or
-// returned.
+// endReplaced purges the version that this node has cached if S3's response (now or err) shows that S3 has replaced it.
+// It waits for this purge, or for a purge that another read has begun. It must be called before S3's response is stored
+// or returned.
 func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) {
 	hasWaited := r.awaitMain(f, key, now)
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
-	// The cached version may be the newer one if its request was sent later, or at the same time as an aside.
-	// S3 is then asked again.
+	// The cached version may be newer than this response if it was requested later, or in parallel with this aside. In
+	// that case S3 is asked again.
 	for old != nil && (hasWaited || r.validity.IsLater(old.Note, purgeIndex)) &&
 		r.replaced.needsPurge(key, old, now, err) {
 		hasWaited = false
-		purgeIndex = old.Note // the HEAD is later than that, even if this node has applied fewer purges
+		purgeIndex = old.Note // the HEAD is sent after these purges, even if this node has not applied them all
 		if own := r.validity.PurgeIndex(); r.validity.IsLater(own, purgeIndex) {
 			purgeIndex = own
 		}
@@ -85,9 +85,9 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	r.replaced.await(r.Tasks.Context, key.Hash())
 }
 
-// awaitMain makes an aside wait for the key's info fetch, and reports whether it did. That fetch could otherwise store
-// an older version after the aside's reader has seen a newer one. The aside does not wait if its response is about the
-// stored version, or must not be stored. now is nil for a 404.
+// awaitMain makes an aside wait for the key's main info fetch, and reports whether it did. The main fetch could
+// otherwise store an older version after the aside's reader has seen a newer version. The aside does not wait if its
+// response shows the stored version, or is not cacheable. now is the aside's info, or nil for a 404.
 func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) bool {
 	if f.beside == nil {
 		return false
@@ -102,10 +102,11 @@ func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) boo
 	return true
 }
 
-// cachedInfo returns the key's stored info, or else that of the info fetch's record or of a copy, or nil.
+// cachedInfo returns the key's info from the store, from the tier's record that the fetch holds, or from a copy, in
+// this order. It returns nil if there is none.
 func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	if info, ok := r.entries.CurrentInfo(key, f.absentAt); ok {
-		stored := info // only a hit moves to the heap
+		stored := info // copied so that only a hit allocates on the heap
 		return &stored
 	}
 	if f.record != nil && r.validity.IsTrusted(key, &f.record.Info) {
@@ -122,16 +123,17 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// keepAfterPurge rescues a response of S3 that the purge of a replaced version covers too, whichever read has begun
-// that purge. It sends a HEAD after the purge. If that returns the same version, keepAfterPurge returns the HEAD's info
-// and purge index, with which the info and the bytes of a GET can be stored. Otherwise it returns got.
+// keepAfterPurge makes a response from S3 storable again after the purge of the replaced version, which covers the new
+// response too. It does not matter which read began the purge. keepAfterPurge sends a HEAD after the purge. If the HEAD
+// returns the same version as got, keepAfterPurge returns the HEAD's info, whose new purge index lets the info and the
+// bytes of a GET be stored. Otherwise it returns got.
 func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info) *object.Info {
 	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.Lifetime(key, got).Keep {
 		return got
 	}
 	purgeIndex := f.renewPurgeIndex()
 	info, err := r.headAgain(f, key)
-	// Another read may have cached a version since the purge, which S3 has replaced too.
+	// Since the purge, another read may have cached a version that S3 has already replaced again.
 	if old := r.cachedInfo(f, key); old != nil && !r.validity.IsLater(old.Note, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}

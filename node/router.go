@@ -27,7 +27,7 @@ type router struct {
 	offersS3 func(node, bucket string) bool
 }
 
-// read implements Buckets.Open for a key that has the origin ID of b. It treats a variant like any object.
+// read implements Buckets.Open. The key must have the origin ID of b. read treats a variant like any other object.
 func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	r.lists.CompareKey(&req.Key)
 	if r.validity.Purges.IsPending(req.Key) {
@@ -44,7 +44,7 @@ func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if err := r.copies.Absence(req); err != nil {
 		return nil, err
 	}
-	req.Key = req.Key.Clone() // the caches keep it
+	req.Key = req.Key.Clone() // the caches retain the key
 	req.Tree = r.trees.Ask(req)
 	return r.readWithRestarts(b.Within(ctx), req)
 }
@@ -73,8 +73,8 @@ func (r *router) readWithRestarts(ctx context.Context, req *object.ReadRequest) 
 	}
 }
 
-// readOwnDiskHit calls ReadDiskHit for a client of this node, if this node is the key's first candidate or keeps
-// all objects. A traced read is left to owner.read, which records a span.
+// readOwnDiskHit serves a client from this node's disk with entries.OpenDiskHit, if this node is the key's first
+// candidate or keeps all objects. A traced read is left to owner.read, which records a span.
 func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
 	var room [host.MaxCandidates]host.Candidate
 	asksOthersFirst := !r.Rings.KeepsAll(req.Key) && len(r.Rings.Candidates(room[:0], req.Key, 0, 0)) > 0
@@ -86,8 +86,8 @@ func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *o
 	return res
 }
 
-// readCopy returns the object's info if this node has a copy of the first requested byte. The result may have
-// no body; extend then reads the copy. res is nil if the key's owner must be asked for both info and bytes.
+// readCopy returns the object's info if this node has a copy of the first requested byte. The result may have no body;
+// extend then reads the copy. res is nil if both the info and the bytes must come from the key's owner.
 func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	info := r.copies.Info(req.Key)
 	// The lease is checked before the purge marks.
@@ -115,7 +115,7 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 // this node last. node is the name of the node that answered.
 func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	var room [host.MaxCandidates]host.Candidate
-	notShared := false // an owner for all zones has no small object under this key
+	notShared := false // true once an owner for all zones has replied that it has no small object
 	for _, c := range r.Rings.Candidates(room[:0], req.Key, 0, 0) {
 		own := req
 		if c.IfShared {
@@ -154,7 +154,7 @@ func (r *router) askNode(ctx context.Context, node string, req *object.ReadReque
 		return r.owner.read(ctx, req)
 	case r.remote.IsAlone():
 		return nil, object.ErrUnreachable
-	case req.Pin == nil: // a read with a pin has begun, and must not be refused
+	case req.Pin == nil: // a pinned read continues a response, so the gate must not refuse it
 		if err := r.Gate.Enter(); err != nil {
 			return nil, err
 		}
@@ -193,7 +193,7 @@ func (r *router) askNode(ctx context.Context, node string, req *object.ReadReque
 func (r *router) repeatRequest(
 	req *object.ReadRequest, res *object.Result, before object.PurgeIndex,
 ) *object.ReadRequest {
-	if res == nil || req.Pin != nil { // a request with a pin names the purge already
+	if res == nil || req.Pin != nil { // a pinned request already carries the purge mark
 		return nil
 	}
 	isCached := res.Outcome == object.Hit || res.Outcome == object.Stale
@@ -243,7 +243,7 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	if hasAll && by.node == r.Name && !r.mayNeedHelp(ctx, req, res) {
 		return nil
 	}
-	if !hasAll || !res.InMemory() || res.Info.Size > store.HotMax { // another node may have to continue it
+	if !hasAll || !res.InMemory() || res.Info.Size > store.HotMax { // another node may have to send the rest
 		if err := r.extend(ctx, req, res, by, from, to); err != nil {
 			return err
 		}
@@ -251,8 +251,8 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	return r.keep(req, res, by)
 }
 
-// keep keeps a copy of a whole object in memory if it is popular, or on the disk of a node that keeps all objects. On
-// an error the result's body is closed.
+// keep copies a whole object into the hot set if it is popular. A node that keeps all objects stores a small object on
+// its disk instead. On an error the result's body is closed.
 func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder) error {
 	if r.Rings.KeepsAll(req.Key) && res.Info.Size <= store.HotMax {
 		return r.copies.KeepSmall(req, res)
@@ -260,7 +260,8 @@ func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder)
 	return r.copies.KeepHot(req, res, by.asked)
 }
 
-// mayNeedHelp reports whether a body of this node may be fetched in parallel, or continued after an overwrite.
+// mayNeedHelp reports whether a local body needs a clusterBody, because it may be fetched in parallel or resumed by
+// version ID after an overwrite.
 func (r *router) mayNeedHelp(ctx context.Context, req *object.ReadRequest, res *object.Result) bool {
 	if res.Stored && r.mayFetchInParallel(ctx, req, res, res.Length) {
 		return true

@@ -10,11 +10,12 @@ import (
 	"rookery/node/internal/remote"
 )
 
-// This file passes the misses of an owner that cannot use S3, or has a slow path to it, on to its successors. The owner
-// still serves its hits.
+// This file sends an owner's misses to its successors if the owner cannot use S3, or has a slow path to it. These
+// successors are called stand-ins. The owner still serves its hits.
 
-// askOrStandIn calls askNode. If that node needs S3 and cannot use it, the first stand-in that responds gets the
-// request, unless it is among the failed ones. from is the node whose result or error is returned.
+// askOrStandIn sends a request to node with askNode. If node needs S3 for the request and cannot use it, the request
+// goes to the first stand-in that responds and is not listed in failed. from is the node whose result or error is
+// returned.
 func (r *router) askOrStandIn(
 	ctx context.Context, node string, req *object.ReadRequest, failed map[string]bool,
 ) (res *object.Result, from string, err error) {
@@ -24,7 +25,7 @@ func (r *router) askOrStandIn(
 	}
 	res, err = r.askNode(ctx, node, sent)
 	isMiss := sent != req && errors.Is(err, object.ErrNotHeld)
-	if sent != req && err == nil && res.Outcome == object.Stale { // that node would never refresh it
+	if sent != req && err == nil && res.Outcome == object.Stale { // without S3, the node would never refresh the result
 		res.CloseBody()
 		isMiss = true
 	}
@@ -46,8 +47,9 @@ func (r *router) askOrStandIn(
 	return res, node, err
 }
 
-// standIns returns the successors that can use S3 for a request, if a node cannot. So there are none for the refusal of
-// one object, or in an outage for all nodes. A variant needs none, because its source is read like any object.
+// standIns returns the successors that can fetch from S3 for a request, if node cannot. It returns none if S3 merely
+// refuses one object, or if S3 is down for all nodes. A variant needs no stand-ins, because its source is read like any
+// other object.
 func (r *router) standIns(node string, req *object.ReadRequest) (names []string) {
 	if r.lacksS3 == nil || !r.lacksS3(node, req.Key.Bucket) || req.Key.Variant != "" || req.OnlyStored() {
 		return nil
@@ -65,7 +67,7 @@ func (r *router) standIns(node string, req *object.ReadRequest) (names []string)
 	return names
 }
 
-// withoutS3 returns a request that fails with object.ErrNotHeld where the original would wait for S3.
+// withoutS3 returns a copy of req that fails with object.ErrNotHeld instead of waiting for S3.
 func withoutS3(req *object.ReadRequest) *object.ReadRequest {
 	own := *req
 	if req.Pin != nil {
@@ -77,7 +79,7 @@ func withoutS3(req *object.ReadRequest) *object.ReadRequest {
 	return &own
 }
 
-// isOfS3 reports whether an error may come from a node's own access to S3, and not from the object.
+// isOfS3 reports whether an error may be caused by a node's own access to S3, rather than by the object.
 func isOfS3(err error) bool {
 	if failure, ok := errors.AsType[*object.OriginError](err); ok {
 		return failure.Temporary()

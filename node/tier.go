@@ -10,10 +10,10 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file says which objects are written to a bucket's Tier, and which results come from there.
+// This file decides which objects are written to a bucket's Tier, and which results are attributed to the Tier.
 
-// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the tier's record if
-// S3 sends bytes, and renews it if S3 has confirmed bytes that are here.
+// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the tier's record if S3
+// sends bytes, and renews it if S3 has confirmed bytes that this node has.
 func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	if !f.bucket.HasTier(key) {
 		return
@@ -36,8 +36,8 @@ func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	}
 }
 
-// applyTier names the tier in the owner's result if that comes from a record, which S3 may have confirmed. If S3 sends
-// bytes that did not come with the info, it writes the record.
+// applyTier sets the source of the owner's result to the tier if the result comes from a record, even if S3 has
+// revalidated the record. If S3 sends bytes separately from the info, applyTier writes the record.
 func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *object.Result) {
 	if f.chunks() != nil {
 		return
@@ -61,8 +61,9 @@ func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *ob
 	}
 }
 
-// askTier gives an info fetch the key's record, if the store lacks something that it has. The record's info
-// resolves the fetch if all readers take it. Otherwise S3 is asked, and need not send the record's bytes.
+// askTier attaches the key's record to an info fetch, if the store lacks the info or the bytes. If all readers accept
+// the record's info, askTier resolves the fetch and returns true. Otherwise the caller asks S3, which then need not
+// send the record's bytes again.
 func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	if f.bucket.IsUpload || !f.bucket.HasTier(key) {
 		return false
@@ -81,7 +82,7 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 		return false
 	}
 	info := f.record.Info
-	if isStored { // a purge by tag may have covered the stored version and not an older one
+	if isStored { // a purge by tag may cover the stored version, but miss the record's older version
 		info.Validated = time.Time{}
 	}
 	if r.validity.IsTrusted(key, &info) && r.fetches.mayStore(f, key) {
@@ -91,7 +92,7 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	return true
 }
 
-// lacksBytes reports whether an info fetch's GET would bring bytes of a stored version that the tier may have.
+// lacksBytes reports whether the info fetch is a GET for a stored version that lacks bytes, which the tier may have.
 func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
 	return f.isGet && r.tiers.Takes(f.bucket, key, stored.Size) && stored.Strong() &&
 		!r.entries.IsWhollyStored(key, stored)

@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// MaxUpload is the size of the largest object that StoreUpload accepts. It is in memory meanwhile.
+// MaxUpload is the size of the largest object that StoreUpload accepts. The whole object is held in memory.
 const MaxUpload = 16 << 20
 
 // ReserveUpload reserves the memory for the copy of an upload. It returns false while clients need
@@ -18,11 +18,11 @@ func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
 	return n.parts.flights.Reserve(bucket, size)
 }
 
-// StoreUpload caches an object that a client has written, on the key's owner. etag is S3's answer to
-// the write. All nodes must have purged the object before.
+// StoreUpload caches an object that a client has written, on the key's owner. etag is from S3's response to the write.
+// All nodes must already have purged the object.
 //
-// It reads the object like any client. Only the GET is replaced: S3 gets a HEAD, and if it still has the
-// ETag, the bytes are those of the upload. So they get the purge index from before that HEAD, and every later
+// StoreUpload reads the object like any client, except that the GET is replaced with a HEAD. If the HEAD still returns
+// etag, body is used as the object's bytes. The bytes thus get the purge index from before the HEAD, and every later
 // purge covers them.
 func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, body []byte) error {
 	b := n.Buckets().set.Configured(key.Bucket)
@@ -42,7 +42,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	if isUpload && res.Body != nil {
 		_, err = io.Copy(io.Discard, res.Body)
 	}
-	res.CloseBody() // before GiveToOwner: a fetch that the disk refuses waits for its readers
+	res.CloseBody() // before GiveToOwner, because a fetch whose chunks the disk refuses waits for its readers
 	if err != nil || !isUpload || n.parts.Rings.Owns(key, 0, res.Info.Size) {
 		return err
 	}
@@ -61,8 +61,9 @@ func (n *Node) KeepUpload(ctx context.Context, key object.Key, etag string, head
 	return n.parts.uploads.Keep(ctx, n.Placed(key), etag, header, body)
 }
 
-// BeginFill returns the function that caches S3's response to a client's own request; nil for an unknown bucket.
-// Call it before the request is sent, because the response gets the present purge index.
+// BeginFill returns the function that caches S3's response to a request that a client has signed for S3 itself. It
+// returns nil for an unknown bucket. Call it before the request is sent, because the response gets the purge index from
+// the time of this call.
 func (s *Buckets) BeginFill(key object.Key) object.Fill {
 	b := s.set.Configured(key.Bucket)
 	if b == nil {
@@ -72,7 +73,8 @@ func (s *Buckets) BeginFill(key object.Key) object.Fill {
 	return s.router.fills.BeginFill(key.Clone())
 }
 
-// MayHaveByte reports whether this node has a byte beyond an object's first extent, or the extent's owner may have it.
+// MayHaveByte reports whether the byte at offset, which lies beyond the object's first extent, is stored on this node
+// or may be stored on the extent's owner.
 func (s *Buckets) MayHaveByte(ctx context.Context, key object.Key, info *object.Info, offset int64) bool {
 	b, r := s.set.Configured(key.Bucket), s.router
 	if b == nil {
@@ -82,8 +84,8 @@ func (s *Buckets) MayHaveByte(ctx context.Context, key object.Key, info *object.
 	return r.entries.HasBytes(key, info, offset, offset+1) || r.remote.IsElsewhere(ctx, key.Clone(), info, offset)
 }
 
-// upload is a bucket's S3 for the readers of an object that was just written. As long as S3 has that
-// version, the first GET costs a HEAD.
+// upload wraps a bucket's Origin for the readers of an object that was just written. As long as S3 has the uploaded
+// version, a GET of the whole object is served from body and costs only a HEAD.
 type upload struct {
 	Origin
 	key  object.Key
@@ -101,7 +103,8 @@ func (u *upload) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 	if err != nil {
 		return nil, err
 	}
-	if info.ETag != u.etag || !info.Strong() || info.Size != int64(len(u.body)) { // another write has replaced it
+	// If the info does not match the upload, another write has replaced the object.
+	if info.ETag != u.etag || !info.Strong() || info.Size != int64(len(u.body)) {
 		return u.Origin.Get(ctx, fetch)
 	}
 	return &object.Fetched{

@@ -9,30 +9,30 @@ import (
 	"rookery/store"
 )
 
-// This file writes fills behind their readers. A fetch continues as soon as the store has queued its fill, as long as
-// such fills take at most a quarter of the memory. Beyond that it waits for the write, unless the disk hangs or the
-// write can be skipped.
+// This file implements write-behind for fills. A fetch continues as soon as the store has queued its fill, as long as
+// the queued fills take at most a quarter of the memory. Above this limit the fetch waits for the write, unless the
+// disk hangs or the write can be skipped.
 
 const (
-	// leastWeight is what a small fill counts for while it is queued, with the store's memory for it.
+	// leastWeight is the minimum number of bytes that a queued fill counts as. It includes the store's overhead.
 	leastWeight = 4 << 10
-	// maxHerds is for how many versions the table remembers a herd.
+	// maxHerds limits the number of versions for which the table records a herd: several readers of the same bytes.
 	maxHerds = 1024
-	// maxSkipped is for how many chunks it remembers a skipped write.
+	// maxSkipped limits the number of chunks for which the table records a skipped write.
 	maxSkipped = 4096
 )
 
-// writeState is how far the write of a complete fill has come. Table.mu guards it.
+// writeState is the progress of writing a complete fill to the store. Table.mu guards it.
 type writeState uint8
 
 const (
-	// awaited: the write is queued, and the fetch has not moved on.
+	// awaited: the write is queued, and the fetch is waiting for it.
 	awaited writeState = iota
-	// leftBehind: the write is queued, and counts for Table.behind.
+	// leftBehind: the write is queued, and the fetch has continued. The fill is counted in Table.behind.
 	leftBehind
 	// written: the store has the bytes, and the buffer is free.
 	written
-	// refused: the store does not have the bytes. The fill is among the unstored ones.
+	// refused: the store has not written the bytes. The fill is kept in Table.unstored.
 	refused
 )
 
@@ -40,11 +40,11 @@ func (fl *fill) chunkStart() int64 { return fl.from - fl.from%object.ChunkBytes 
 
 func (fl *fill) weight() int64 { return max(fl.to-fl.from, leastWeight) }
 
-// store gives a fill to the store, and reports whether readers find it there.
+// store queues a fill for writing, and reports whether readers can find it in the store.
 func (f *ChunkFetch) store(fl *fill) bool {
 	t := f.table
-	// A dead chunk must not replace a newer one. Without a strong ETag no other chunk can have this
-	// version, so a dead one is stored too, for the readers that came before the purge.
+	// A purged chunk must not replace a newer chunk. Without a strong ETag, no other fetch can write this version, so
+	// even a purged chunk is stored, for the readers that arrived before the purge.
 	if !f.singleGet && purge.DeadUnder(fl.purgeIndex, t.node.Floor(f.key, f.info)) {
 		f.endWrite(fl, ErrPurged)
 		return false
@@ -73,13 +73,15 @@ func (f *ChunkFetch) store(fl *fill) bool {
 	}
 }
 
-// leaveBehind lets the fetch move on before a fill is written, if there is memory for that or isForced is set. If the
-// fill is still awaited, it also says whether the write may be skipped, and wake is closed at the next change.
+// leaveBehind lets the fetch continue before a fill is written, if there is enough memory or isForced is set. If the
+// fetch must keep waiting, maySkip says whether the write may be skipped, and wake is closed at the fetch's next
+// change.
 func (f *ChunkFetch) leaveBehind(fl *fill, isForced bool) (state writeState, maySkip bool, wake <-chan struct{}) {
 	t := f.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// A body that cannot be resumed must learn at once that the disk refuses it, so that it waits for its readers.
+	// If the GET cannot be resumed, the fetch waits for each write but the last. It must notice at once when the disk
+	// refuses a chunk, so that it does not run ahead of its readers.
 	mustWait := f.singleGet && fl.to < f.pin.Size
 	mayMoveOn := fl.write == awaited && !mustWait && t.behind+fl.weight() <= t.budget.max/4
 	mustMoveOn := fl.write == awaited && isForced
@@ -93,11 +95,12 @@ func (f *ChunkFetch) leaveBehind(fl *fill, isForced bool) (state writeState, may
 	return awaited, f.pin.Strong() && f.isReceived(fl) && !f.hasHerd(fl), f.changed.next()
 }
 
-// endWrite frees the buffer of a fill that was written. Any other fill stays in memory for a while.
+// endWrite handles the outcome of a write. It frees the fill's buffer on success, and keeps the fill in memory for a
+// while on failure.
 func (f *ChunkFetch) endWrite(fl *fill, err error) {
 	t := f.table
 	if err == nil {
-		defer t.free(fl) // after mu is unlocked, because it waits for readers that are copying
+		defer t.free(fl) // runs after mu is unlocked, because free waits for readers that are copying
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -120,15 +123,16 @@ func (t *Table) disown(fl *fill) {
 	fl.bucket = ""
 }
 
-// isReceived reports whether the fetch's reader no longer needs a fill. The readers of a small object get its bytes
-// from the fetch. The caller holds Table.mu.
+// isReceived reports whether the fetch's reader no longer needs a fill. This always holds for a small object, whose
+// readers get the bytes directly from the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) isReceived(fl *fill) bool {
 	d := &f.demand
 	isAbandoned := d.readers == 0 && (d.isReached || !f.readAhead)
 	return f.pin.Size <= smallBody || d.farthest >= fl.to || isAbandoned
 }
 
-// arrive records that a reader of the bytes [from, to) has joined the fetch. Readers of the same bytes are a herd.
+// arrive records that a reader of the bytes [from, to) has joined the fetch. If these bytes overlap the range of
+// earlier readers, it records a herd.
 func (f *ChunkFetch) arrive(from, to int64) {
 	f.watch.Arrive()
 	t, d := f.table, &f.demand
@@ -143,14 +147,15 @@ func (f *ChunkFetch) arrive(from, to int64) {
 	d.from, d.to = min(d.from, from), max(d.to, to)
 }
 
-// skip is a write of the bytes [from, to) that was skipped.
+// skip records that the bytes [from, to) were not written to the disk.
 type skip struct {
 	from, to int64
 	at       time.Time
 }
 
-// hasHerd reports whether several readers want the same bytes of the fetch, or lately did of its version. The first of
-// them is alone in each new fetch. If it has left before the second has come, the fill was just skipped. The caller
+// hasHerd reports whether several readers want the same bytes of this fetch, or recently wanted the same bytes of its
+// version. The version matters because each new fetch starts with only the herd's first reader. If that reader leaves
+// before the second arrives, the write is skipped, so fetching recently skipped bytes also counts as a herd. The caller
 // holds Table.mu.
 func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	t, now := f.table, f.table.now()
@@ -164,13 +169,14 @@ func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	return f.demand.isHerd || hadHerdLately
 }
 
-// diskMotive is that of a GET whose bytes the disk has skipped, or will refuse.
+// diskMotive is the motive of a GET for bytes whose write was skipped, or that the disk will refuse.
 var diskMotive = &object.Motive{Cause: object.CauseDisk, Rules: new(object.Freshness)}
 
-// prewarmMotive also covers the parts that are fetched ahead of prewarming, whose kind does not show that.
+// prewarmMotive is the motive of a GET for an object that is being prewarmed. This includes parts that are fetched
+// ahead, whose request kind does not identify them as prewarming.
 var prewarmMotive = &object.Motive{Cause: object.CausePrewarm, Rules: new(object.Freshness)}
 
-// motive returns the motive of a GET that begins at offset, or nil if the bytes are just not stored.
+// motive returns the reason for a GET that begins at offset, or nil for an ordinary miss.
 func (f *ChunkFetch) motive(offset int64) *object.Motive {
 	t := f.table
 	t.mu.Lock()

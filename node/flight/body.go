@@ -21,17 +21,18 @@ type Part struct {
 	Info     *object.Info // nil except on the key's owner
 	Pin      object.Pin
 	Floor    object.PurgeIndex // the purge mark: bytes with a lower purge index are dead
-	From, To int64             // bytes
-	// Consumed is how many bytes the reader has had before From. Above 0, its response has begun.
+	From, To int64             // the byte range [From, To)
+	// Consumed is how many bytes the reader has received before From. If it is positive, the response has begun.
 	Consumed int64
-	// OnlyStored: do not ask S3.
+	// OnlyStored forbids requests to S3.
 	OnlyStored bool
-	// NoReadAhead: the part does not count as one of a sequence.
+	// NoReadAhead excludes the part from the detection of sequential reads.
 	NoReadAhead bool
-	// Exact: fetches cover only the part's blocks. Open sets it while the key has asides.
+	// Exact limits fetches to the part's own blocks. Open sets it while the key has asides: GETs for other ranges that
+	// run in parallel with the key's info fetch.
 	Exact bool
-	// CallRun is the fetch that began with the reader's info fetch; nil if there was none. If it covered the reader's
-	// first byte and failed before it stored anything, the reader fails too, because all attempts are spent.
+	// CallRun is the chunk fetch that the reader's info fetch started, or nil. If CallRun covered the reader's first
+	// byte and failed before it stored anything, the reader fails too, because all attempts are used up.
 	CallRun *ChunkFetch
 }
 
@@ -45,28 +46,29 @@ type Body struct {
 	version versionKey
 	pos     int64
 	arrived time.Time
-	kind    object.RequestKind // of the requests that the reader waits for
+	kind    object.RequestKind // the priority of the reader's requests
 
 	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
 	fill       *fill         // the bytes at pos if they are being fetched
 	direct     io.ReadCloser // the bytes at pos if they cannot be kept (direct.go)
-	start, end int64         // of chunk, fill or direct, in the object
-	fetch      *ChunkFetch   // that the reader has waited for last
-	joined     bool          // another reader started that fetch
-	source     object.Source // of the first bytes
-	tries      int           // to find the chunk at pos
+	start, end int64         // the offsets in the object of chunk, fill or direct
+	fetch      *ChunkFetch   // the last fetch that the reader waited for
+	joined     bool          // another reader started the fetch
+	source     object.Source // where the first bytes came from
+	tries      int           // attempts to find the chunk at pos
 	window     window
 	stall      stall // counts the waits for fetches
 	// admitted: the read has passed the gate, or its first bytes were stored.
 	admitted bool
 	// unreadable: the store can open the chunk at pos, but not read it.
 	unreadable bool
-	diskEnd    int64 // of the bytes that were requested from the disk
-	// isFillFreed: the chunk at pos has left the memory while the reader was in it.
+	diskEnd    int64 // the end of the bytes requested from the disk so far
+	// isFillFreed: the fill at pos was freed while the reader was reading it.
 	isFillFreed bool
 	// sequential: the reader has read the ranges before this one in order.
 	sequential bool
-	// openedBy is how the reader entered the fetch of its first bytes, and confirmedBy the last one that Confirm used.
+	// openedBy records how the reader entered the fetch of its first bytes. confirmedBy records the same for the last
+	// fetch that Confirm used.
 	openedBy, confirmedBy entry
 	onClose               *func() // may be nil; a pointer keeps the type comparable
 }
@@ -114,10 +116,10 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	return b, nil
 }
 
-// begin records that the reader's response has begun. From now on the gate does not refuse it, and a client's fetches
-// go first and are retried until they stall.
+// begin records that the reader's response has begun. From now on the gate does not refuse it, and if the reader is a
+// client, its fetches have priority and are retried until they stall.
 func (b *Body) begin() {
-	b.admitted, b.part.CallRun = true, nil // for later chunks the reader makes its own attempts
+	b.admitted, b.part.CallRun = true, nil // for later chunks the reader gets its own attempts
 	if b.kind == object.KindFirst {
 		b.kind = object.KindRest
 	}
@@ -126,8 +128,9 @@ func (b *Body) begin() {
 	}
 }
 
-// isFinal reports whether the error of a fetch ends the reader's body too. It does not if the fetch gave up before the
-// reader had raised its kind, or stalled while the reader paused. The reader then starts another one.
+// isFinal reports whether the error of a fetch also fails the reader's body. The reader starts another fetch instead in
+// two cases: the fetch gave up under a lower request kind than the reader now has, or it stalled while the reader was
+// not waiting.
 func (b *Body) isFinal(err error) bool {
 	if err == nil {
 		return false
@@ -152,14 +155,14 @@ func (b *Body) startedAtS3() bool {
 	return b.source == object.SourceOrigin && b.openedBy == startedFetch
 }
 
-// IsShared reports whether another reader's fetch covers some of the bytes, and Confirm has needed no GET of its own.
+// IsShared reports whether another reader's fetch covers some of the bytes, and Confirm did not send its own GET.
 func (b *Body) IsShared() bool {
 	followsFetchOnDisk := b.source == object.SourceDisk && b.fetch != nil
 	return b.confirmedBy != startedFetch && (b.joined || followsFetchOnDisk)
 }
 
-// RestIsStored reports whether the index has all bytes after the open chunk. It reads no records, so
-// it does not see which of them are dead.
+// RestIsStored reports whether the store's index lists all bytes after the open chunk. It reads no records, so it also
+// counts purged bytes as stored.
 func (b *Body) RestIsStored() bool {
 	return b.table.storedEnd(&target{key: b.part.Key, pin: b.part.Pin}, b.end, b.part.To) == b.part.To
 }
@@ -205,12 +208,11 @@ func (b *Body) readFill(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// maxTries is how often a reader looks for a chunk that is evicted again before the reader
-// gets to it.
+// maxTries limits a reader's attempts to open a chunk that keeps being evicted before the reader reaches it.
 const maxTries = 8
 
-// locate finds the chunk at pos: stored, in memory because it could not be stored, or in a fetch. It waits
-// for the first byte that the reader needs.
+// locate finds the chunk at pos: in the store, among the fills that could not be stored, or in a fetch. It waits for
+// the first byte that the reader needs.
 func (b *Body) locate() error {
 	if b.chunk != nil || b.fill != nil || b.direct != nil {
 		return nil
@@ -264,8 +266,8 @@ func (b *Body) openStored() bool {
 }
 
 // readDiskAhead requests the next bytes from the disk if they are not in the page cache. It requests more before they
-// are used up, so that the disk works while the reader sends. The client may leave, so the disk reads at most about as
-// many bytes ahead as it has taken.
+// are used up, so that the disk works while the reader sends. The client may disconnect, so the read-ahead is limited
+// to about as many bytes as the client has consumed.
 func (b *Body) readDiskAhead() {
 	ahead := min(b.part.Consumed+b.pos-b.part.From, maxDiskAhead-1)
 	to := object.ChunkEnd(b.pos+ahead, b.part.To)

@@ -10,9 +10,9 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// maxRatio limits a bucket to this many times what is free. A single bucket gets four fifths
-// of the budget, and each further one gets less, but always something. This is the dynamic
-// threshold of switch buffers (Choudhury and Hahne, 1998).
+// maxRatio limits the bytes that a bucket holds to this multiple of the free bytes. A single bucket can thus hold four
+// fifths of the budget. Each further bucket gets less, but always something. This is the dynamic threshold of switch
+// buffers (Choudhury and Hahne, 1998).
 const maxRatio = 4
 
 // Budget limits how many bytes all buckets hold together. No bucket can hold all of them, so a
@@ -20,8 +20,8 @@ const maxRatio = 4
 // for the name "". Safe for concurrent use.
 type Budget struct {
 	max int64
-	// spare is reserved for buckets that hold nothing, so that many small requests of others
-	// cannot keep a large one waiting forever.
+	// spare is the number of bytes reserved for buckets that hold nothing, so that many small requests of other buckets
+	// cannot starve a large request.
 	spare int64
 
 	mu       sync.Mutex
@@ -40,9 +40,8 @@ type request struct {
 	granted  chan struct{} // closed when the bytes are granted
 }
 
-// NewBudget returns a budget of max bytes. largest is the size of the largest request. The
-// spare part is twice that, so that there is room for a large request while many buckets hold
-// a little.
+// NewBudget returns a budget of max bytes. largest is the size of the largest request. Twice this size is kept as a
+// reserve, so that a large request still fits while many buckets each hold a few bytes.
 func NewBudget(max, largest int64) *Budget {
 	return &Budget{max: max, spare: min(2*largest, max-largest), byBucket: make(map[string]*account)}
 }
@@ -52,7 +51,7 @@ func (b *Budget) Acquire(ctx context.Context, bucket string, bytes int64) error 
 	return b.acquire(ctx, bucket, bytes, false)
 }
 
-// acquire is Acquire. An urgent request overtakes the others of its bucket.
+// acquire implements Acquire. An urgent request is queued ahead of the bucket's non-urgent requests.
 func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrgent bool) error {
 	r := &request{bytes, isUrgent, make(chan struct{})}
 	b.mu.Lock()
@@ -87,8 +86,8 @@ func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrge
 	return ctx.Err()
 }
 
-// Extend adds bytes to those that the bucket holds, if they are free. It ignores the limit per
-// bucket, because data that has already arrived would be lost.
+// Extend adds bytes to those that the bucket holds, if they are free. It ignores the limit per bucket, because a
+// refusal would discard data that has already arrived.
 func (b *Budget) Extend(bucket string, bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -100,7 +99,7 @@ func (b *Budget) Extend(bucket string, bytes int64) bool {
 	return true
 }
 
-// Move counts bytes for another bucket.
+// Move transfers held bytes from one bucket's account to another's.
 func (b *Budget) Move(from, to string, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -163,7 +162,7 @@ func (b *Budget) grant() {
 // share is a part of the budget for one kind of data that does not belong to a fetch.
 type share struct {
 	budget  *Budget
-	account string // begins with a slash, unlike the name of a bucket
+	account string // begins with a slash, so that it differs from all bucket names
 	max     int64
 	free    *semaphore.Weighted
 }
@@ -172,7 +171,7 @@ func (b *Budget) newShare(account string, divisor int64) share {
 	return share{budget: b, account: account, max: b.max / divisor, free: semaphore.NewWeighted(b.max / divisor)}
 }
 
-// hold waits for memory. It returns nil if ctx ends first.
+// hold waits for size bytes of the share, and returns the function that frees them. It returns nil if ctx ends first.
 func (s *share) hold(ctx context.Context, size int64) (free func()) {
 	if s.free.Acquire(ctx, size) != nil {
 		return nil
@@ -188,7 +187,8 @@ func (s *share) tryHold(size int64) (free func()) {
 	return s.settle(size, s.budget.Extend(s.account, size))
 }
 
-// settle ends a request that has got its bytes of the share.
+// settle finishes a reservation that has acquired size bytes of the share. If the budget has granted them too, settle
+// returns the function that frees them. Otherwise it gives them back and returns nil.
 func (s *share) settle(size int64, hasBudget bool) (free func()) {
 	if !hasBudget {
 		s.free.Release(size)
@@ -200,8 +200,9 @@ func (s *share) settle(size int64, hasBudget bool) (free func()) {
 	}
 }
 
-// RecordMemory is a quarter of the budget, for records of a tier. Reads and writes have one each, so that a slow tier
-// delays no read. The rest stays for fetches, which both of them need to go on. Safe for concurrent use.
+// RecordMemory is a quarter of the budget, for the records of a tier. Reads and writes of records each have their own
+// RecordMemory, so that slow writes to a tier delay no read. The rest of the budget is left for fetches, which reads
+// and writes both depend on. Safe for concurrent use.
 type RecordMemory struct{ share }
 
 // NewRecordMemory returns a new share of the table's memory.
@@ -212,15 +213,15 @@ func (t *Table) NewRecordMemory() *RecordMemory {
 // Max returns the size of the largest object that fits.
 func (m *RecordMemory) Max() int64 { return m.max }
 
-// Hold reserves memory for a record with an object of that size. It waits for it, and returns nil if ctx ends first.
-// The caller calls free when it has dropped the record.
+// Hold reserves memory for the record of an object of the given size. It waits for the memory, and returns nil if ctx
+// ends first. The caller calls free when it has dropped the record.
 func (m *RecordMemory) Hold(ctx context.Context, size int64) (free func()) { return m.hold(ctx, size) }
 
 // TryHold is like Hold, but does not wait.
 func (m *RecordMemory) TryHold(size int64) (free func()) { return m.tryHold(size) }
 
-// RelayMemory is a third of the budget, for bytes that a node passes on to other nodes. Prewarming and parallel fetches
-// pause while half of the budget is used, so it is well below that. Safe for concurrent use.
+// RelayMemory is a third of the budget, for bytes that a node passes on to other nodes. The share is well below half of
+// the budget, the level at which prewarming and parallel fetches pause. Safe for concurrent use.
 type RelayMemory struct{ share }
 
 // NewRelayMemory returns a new share of the table's memory.

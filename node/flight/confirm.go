@@ -8,15 +8,16 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file learns whether S3 still has a version of which some bytes are missing, before an answer begins. The
-// evidence is the GET of the first gap, which the reader needs anyway.
+// This file checks, before a response begins, that S3 still has a version that is only partly cached. The evidence is
+// the GET for the first missing bytes, which the reader needs anyway.
 
-// maxConfirmed is how many gaps are tried. Only older GETs and former owners lead to a further one.
+// maxConfirmed limits how many gaps a confirmation tries. It moves on to another gap only if the previous gap is filled
+// by an older GET or by a former owner, which prove nothing about S3's current version.
 const maxConfirmed = 16
 
-// Confirm waits until S3 has answered a GET for bytes that the body lacks, and reports whether it has asked S3. The
-// error is object.ErrGone if S3 refuses the version. Other errors leave the body as it was. It waits for at most
-// timing.PrecautionWait.
+// Confirm waits until S3 has answered a GET for bytes that the body lacks, but at most timing.PrecautionWait. It
+// reports whether S3 was asked. The error is object.ErrGone if S3 no longer has the version. After other errors the
+// body is unchanged.
 func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	lacksNothing := b.end >= b.part.To && b.fetch == nil
 	if lacksNothing || b.startedAtS3() {
@@ -25,7 +26,8 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
 	defer cancel()
 	m := b.missingFrom(b.pos)
-	m.kind = object.PriorityOf(ctx).Kind() // the response waits for this GET, so it has not begun
+	// The response has not begun, because it waits for this GET.
+	m.kind = object.PriorityOf(ctx).Kind()
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.addFetch(f)
 		joinsAnother := how == joinedFetch && f != b.fetch
@@ -34,13 +36,15 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	})
 }
 
-// Confirm is Body.Confirm for a reader that will open the part later. The caller limits the wait through ctx.
+// Confirm does the same as Body.Confirm, but for a reader that will open the part later. The caller limits the wait
+// through ctx.
 func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
 	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, from: p.From, to: p.To}
 	return t.confirm(ctx, m, t.now(), func(f *ChunkFetch, _ entry) { f.expect() })
 }
 
-// confirm joins the fetch of the first gap. It passes each fetch that it has joined to keep, which must leave it.
+// confirm joins the fetch of the first gap and waits for S3's response. It passes each fetch that it joins to keep,
+// which becomes responsible for leaving the fetch.
 func (t *Table) confirm(
 	ctx context.Context, m missing, arrived time.Time, keep func(*ChunkFetch, entry),
 ) (asked bool, err error) {
@@ -64,8 +68,8 @@ func (t *Table) confirm(
 	return false, ctx.Err()
 }
 
-// firstGap returns the first byte that a reader lacks, or m.to. To see which bytes are dead costs a read of each
-// chunk's header, so beyond the length of an extent only the index is asked.
+// firstGap returns the offset of the first missing byte, or m.to if none is missing. Detecting purged bytes requires
+// reading each chunk's header, so after one extent's length firstGap consults only the index.
 func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	at, g := m.from, m.target
 	for end := at; at == end && at < m.to && ctx.Err() == nil; g.mark = (object.PurgeIndex{}) {
@@ -75,8 +79,8 @@ func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	return at
 }
 
-// awaitEvidence waits until the fetch has a source for the byte at offset. If that is a GET that counts as evidence,
-// the result is 0. Otherwise it is the end of the bytes that will come whatever S3 has by now.
+// awaitEvidence waits until the fetch has a source for the byte at offset. It returns 0 if the source is a GET that
+// confirms the version. Otherwise it returns the end of the bytes that will arrive even if S3 has replaced the version.
 func (f *ChunkFetch) awaitEvidence(
 	ctx context.Context, offset, to int64, arrived time.Time,
 ) (certainTo int64, err error) {
@@ -104,15 +108,15 @@ func (f *ChunkFetch) awaitEvidence(
 	return f.end, nil
 }
 
-// isEvidence reports whether the fetch's last GET confirms the version for a reader of the bytes up to to. The caller
-// holds Table.mu.
+// isEvidence reports whether the fetch's last GET confirms the version for a reader whose range ends at offset to. The
+// caller holds Table.mu.
 func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
 	isRecent := f.end >= to && arrived.Sub(f.get.sent) < timing.RecentGet
 	return f.supplier == object.SourceOrigin && (!f.get.sent.Before(arrived) || isRecent)
 }
 
-// isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while its
-// rivals are unanswered, because S3 may refuse them the version. The caller holds Table.mu.
+// isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while a
+// rival request is pending, because the rival may find that the version is gone. The caller holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
 	if f.state.isOver() || f.next > offset || f.unstored {
 		return true

@@ -7,17 +7,17 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file has what readers want of a chunk fetch, what the fetch therefore does next, and where it ends.
+// This file tracks which bytes the readers of a chunk fetch need. The fetch's next action and its end depend on that.
 
-// demand is what the readers of a fetch have published. Table.mu guards it.
+// demand describes the readers of a fetch and the bytes that they need. Table.mu guards it.
 type demand struct {
-	readers   int       // how many have joined and not left
+	readers   int       // the number of readers that have joined and not left
 	farthest  int64     // the farthest byte that a reader waits for
 	wanted    int64     // the end of the farthest window: see runsTo
-	expected  time.Time // since when a reader is expected; see expect
+	expected  time.Time // when expect was called; zero if no reader is expected
 	isReached bool      // a reader has waited for the fetch's bytes
-	from, to  int64     // span the bytes of all readers so far
-	isHerd    bool      // some of them have wanted the same bytes
+	from, to  int64     // the smallest range that covers all readers so far
+	isHerd    bool      // several readers have wanted the same bytes
 }
 
 // addReader adds a reader, who calls Leave later. The caller holds Table.mu.
@@ -37,8 +37,8 @@ func (f *ChunkFetch) Leave() {
 	}
 }
 
-// expect turns the caller's place among the readers into that of a reader who will come later. It ends when a reader
-// joins, or after timing.ExpectFor on the node's clock.
+// expect keeps the caller counted as a reader, as a placeholder for a reader that will come later. The placeholder is
+// removed when a reader joins, or after timing.ExpectFor on the node's clock.
 func (f *ChunkFetch) expect() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -47,7 +47,7 @@ func (f *ChunkFetch) expect() {
 	f.changed.raise()
 }
 
-// endExpecting gives up the place that expect has kept. The caller holds Table.mu, and is a reader.
+// endExpecting removes the placeholder reader that expect has left. The caller holds Table.mu, and is a reader.
 func (f *ChunkFetch) endExpecting() {
 	if !f.demand.expected.IsZero() {
 		f.demand.expected = time.Time{}
@@ -64,7 +64,8 @@ func (f *ChunkFetch) reach(offset int64) {
 	}
 }
 
-// want lets the fetch run up to the byte at to, or to its end if at most rest bytes follow. It returns how far that is.
+// want lets the fetch run up to offset to, or to the fetch's end if at most rest bytes would remain. It returns the
+// offset that it has chosen.
 func (f *ChunkFetch) want(to, rest int64) int64 {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -75,7 +76,7 @@ func (f *ChunkFetch) want(to, rest int64) int64 {
 	return to
 }
 
-// raiseWanted lets the fetch run at least up to the byte at to. The caller holds Table.mu.
+// raiseWanted lets the fetch run at least up to offset to. The caller holds Table.mu.
 func (f *ChunkFetch) raiseWanted(to int64) {
 	if to > f.demand.wanted {
 		f.demand.wanted = to
@@ -97,10 +98,10 @@ type action uint8
 const (
 	// fetchNext: the fetch reads its next chunk.
 	fetchNext action = iota
-	// awaitReader: the next chunk is in no reader's window. Or the last one could not be stored and no reader waits
-	// for the next, which would be lost.
+	// awaitReader: the fetch pauses, because the next chunk is in no reader's window. It also pauses if the last chunk
+	// could not be stored and no reader waits for the next chunk, which would then be lost.
 	awaitReader
-	// endFetch: the fetch has all its chunks, or nobody needs the others.
+	// endFetch: the fetch has read all its chunks, or no reader needs the remaining ones.
 	endFetch
 )
 
@@ -121,16 +122,16 @@ func (f *ChunkFetch) nextAction() action {
 	return fetchNext
 }
 
-// These are all reasons for which the end of a chunk fetch moves. The end only comes nearer, except in outlive.
+// The following methods move the end of a chunk fetch, for these reasons. Only outlive makes a fetch longer.
 //
 //	shorten    the following bytes were stored before the fetch began
 //	cutBefore  a reader is far ahead, and starts a fetch of its own
 //	split      S3 is slow, and another GET reads the rest at the same time
 //	endAtBody  a reader needs evidence from S3, which the open body cannot give
 //	abandon    the last reader has left
-//	outlive    the fetch takes back what was split off, because S3 no longer has the version
+//	outlive    the fetch takes back the parts that were split off, because S3 no longer has the version
 
-// endBy ends the fetch at the byte at offset, unless it ends earlier. The caller holds Table.mu.
+// endBy moves the fetch's end to offset, unless the fetch already ends earlier. The caller holds Table.mu.
 func (f *ChunkFetch) endBy(offset int64) {
 	if offset < f.end {
 		f.end = offset
@@ -138,8 +139,8 @@ func (f *ChunkFetch) endBy(offset int64) {
 	}
 }
 
-// shorten ends the fetch before bytes that were stored after the reader looked. The fetch that stored them
-// may have left the table before this one was added.
+// shorten ends the fetch before any bytes that were stored after the reader checked the store. Such bytes can exist
+// because the fetch that stored them may have left the table before this fetch was added.
 func (f *ChunkFetch) shorten() {
 	if f.opened != nil || f.pin.Size <= smallBody {
 		return
@@ -155,12 +156,12 @@ func (f *ChunkFetch) shorten() {
 	f.endBy(end)
 }
 
-// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Beyond that, another GET
-// is faster. A paused fetch would read the bytes between only for this reader.
+// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Further ahead, a new GET is
+// faster. maxPausedLead is the limit for a paused fetch, which would read the bytes in between only for this reader.
 const maxLead, maxPausedLead = 8, 1
 
-// cutBefore ends the fetch before the block of a reader that should not wait for it, and reports whether it did. The
-// caller holds Table.mu.
+// cutBefore ends the fetch before the block at offset, if a reader at offset is too far ahead to wait for the fetch. It
+// reports whether it did. The caller holds Table.mu.
 func (f *ChunkFetch) cutBefore(offset int64) bool {
 	lead := object.ChunkOf(offset) - object.ChunkOf(f.next)
 	mayStop := f.state == idle && offset >= f.runsTo() && f.end-f.next > f.table.finishBytes
@@ -172,10 +173,9 @@ func (f *ChunkFetch) cutBefore(offset int64) bool {
 	return isFar
 }
 
-// split ends a fetch at the byte at offset, so that another GET can read the rest at the same time. It
-// reports whether it did. The fetch's GET is then closed early, and what S3 has sent beyond offset is lost.
-// So a fetch is split only beyond what has been received, and while it waits for S3 or for its first reader. The
-// caller holds Table.mu.
+// split ends a fetch at offset, so that another GET can read the rest in parallel. It reports whether it did. The
+// fetch's GET is then closed early, and any bytes that S3 has sent beyond offset are lost. A fetch is therefore split
+// only beyond the received bytes, and only while it waits for S3 or for its first reader. The caller holds Table.mu.
 func (f *ChunkFetch) split(offset int64) bool {
 	awaitsFirstReader := f.state.isPaused() && !f.demand.isReached
 	isWaiting := f.goneAt.IsZero() && (f.waits.isStarved() || awaitsFirstReader)
@@ -187,15 +187,16 @@ func (f *ChunkFetch) split(offset int64) bool {
 	return true
 }
 
-// endAtBody ends the fetch with the last whole chunk of its open body, or with its present chunk. The rest gets a fetch
-// of its own, which asks S3 at once. The caller holds Table.mu.
+// endAtBody ends the fetch after the last whole chunk of its open response body, but not before the end of the current
+// chunk. The remaining bytes then get a new fetch, which asks S3 at once. The caller holds Table.mu.
 func (f *ChunkFetch) endAtBody() {
 	f.endBy(max(f.get.to-f.get.to%object.ChunkBytes, object.ChunkEnd(f.next, f.end)))
 }
 
 // abandon ends a fetch that has no readers. The fetch continues if little is left, or if it reads ahead and there is
-// enough memory. Otherwise an open GET brings one more chunk, of which S3 has usually sent much. So a reader that comes
-// again, with fuller sockets, does not reach a gap. The caller holds Table.mu.
+// enough memory. Otherwise an open GET reads one more chunk, much of which S3 has usually sent already. This margin
+// keeps a reader from hitting a gap when it repeats the read and its socket buffers take more bytes. The caller holds
+// Table.mu.
 func (f *ChunkFetch) abandon() {
 	if f.isWorthFinishing() {
 		return
@@ -218,8 +219,8 @@ func (f *ChunkFetch) isWorthFinishing() bool {
 	return f.readAhead && f.table.budget.HalfFree()
 }
 
-// outlive records that only the fetch's open GET still has the version. If parts were split off it, it takes their
-// bytes back. The caller holds Table.mu.
+// outlive records that S3 no longer has the version, so that the fetch's open GET is the only source of its bytes. If
+// the fetch was split, outlive extends it again to the end of that GET. The caller holds Table.mu.
 func (f *ChunkFetch) outlive(now time.Time) {
 	if f.goneAt.IsZero() {
 		f.goneAt = now

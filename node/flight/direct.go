@@ -8,14 +8,14 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file lets a reader continue straight from S3 when its chunks cannot be kept, as with a full disk. A fetch would
-// run ahead of the reader and lose them again, which costs a GET each time.
+// This file lets a reader stream directly from S3 when its chunks cannot be stored, for example on a full disk. A fetch
+// would run ahead of the reader, and the chunks would be dropped unread, which costs another GET each time.
 
-// directAfterTries is how many fetches of a chunk a reader may come too late for.
+// directAfterTries is how often a reader may miss a fetched chunk before it reads directly from S3.
 const directAfterTries = 2
 
-// openDirect opens the rest of the extent at S3 if the reader has lost the chunk at pos, and reports whether it did. A
-// damaged chunk is fetched as always, because that replaces it.
+// openDirect opens the rest of the extent at S3 if the chunk at pos was dropped before the reader got it, and reports
+// whether it did. A damaged chunk still goes through a normal fetch, because the fetch replaces it in the store.
 func (b *Body) openDirect() bool {
 	p := &b.part
 	hasLost := b.isFillFreed || b.tries >= directAfterTries
@@ -38,8 +38,8 @@ func (b *Body) readDirect(p []byte) (int, error) {
 	return n, err
 }
 
-// offerSlot lets other requests have the slot of a GET if its reader pauses. It calls giveUp if one needs the slot.
-// The reader calls withdraw once, before it uses the GET again.
+// offerSlot makes the connection slot of a GET available to other requests if the GET's reader pauses for long. It
+// calls giveUp if another request needs the slot. The reader calls withdraw once, before it uses the GET again.
 func offerSlot(slot object.Slot, giveUp func()) (withdraw func()) {
 	back := make(chan struct{})
 	timer := time.AfterFunc(timing.LongPause, func() {

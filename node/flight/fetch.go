@@ -10,68 +10,70 @@ import (
 	"rookery/internal/purge"
 )
 
-// ChunkFetch reads consecutive blocks of one version for several readers, with one GET unless that breaks. It
-// belongs to the node, so it continues when the reader that started it leaves.
+// ChunkFetch reads consecutive blocks of one version for several readers. It uses a single GET unless the GET breaks
+// off. A fetch belongs to the node, so it continues when the reader that started it leaves.
 type ChunkFetch struct {
 	// Only the methods of ChunkFetch assign its fields. Its states are in state.go.
 	order
 	table *Table
 	watch Watch
 	get   openGet
-	// isGivenUp: the fetch's only GET is far behind. The watch sets it, which cannot take Table.mu.
+	// isGivenUp is true if the fetch's only GET is far slower than usual. It is atomic because the watch, which sets
+	// it, cannot take Table.mu.
 	isGivenUp atomic.Bool
 
 	// Guarded by Table.mu:
 
 	state      state
-	err        error  // why it has failed
+	err        error  // why the fetch has failed
 	changed    signal // raised when one of these fields changes
 	demand     demand
 	supplier   object.Source     // where the bytes come from at present
-	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
+	purgeIndex object.PurgeIndex // for the chunks; read before S3 was asked
 	next, end  int64             // the bytes that are still to be stored; demand.go moves end
 	isSplit    bool              // parts were split off its open GET
-	goneAt     time.Time         // when another request showed that S3 no longer has the version; see outlive
-	filling    *fill             // the bytes from next on, while they arrive
-	unstored   bool              // the last fill could not be stored
-	waits      waits
-	small      []byte // all bytes of a small object when they have arrived; read-only
+	// goneAt is when another request showed that S3 no longer has the version; see outlive.
+	goneAt   time.Time
+	filling  *fill // the bytes from next on, while they arrive
+	unstored bool  // the last fill could not be stored
+	waits    waits
+	small    []byte // all bytes of a small object when they have arrived; read-only
 }
 
-// order is what a fetch was started for. It does not change.
+// order holds the parameters that a fetch was started with. Immutable.
 type order struct {
-	target                   // with the purge mark of the first reader
-	ctx      context.Context // the table's, with span as the parent of new spans
-	span     *trace.Fetch    // of the reader that started the fetch
+	target                   // has the purge mark of the first reader
+	ctx      context.Context // the table's context, with span as the parent of new spans
+	span     *trace.Fetch    // the trace span of the reader that started the fetch
 	version  versionKey
 	s3       *S3
 	info     *object.Info // nil except on the key's owner
-	changes  uint64       // Whole.Changes
+	changes  uint64       // see Whole.Changes
 	first    int64        // the first byte
 	needed   int64        // the byte that the fetch was started for
 	opened   *Get         // the open GET that the fetch began with; nil if there was none
 	answered time.Time    // when that GET got its response
-	// singleGet: the version has no strong ETag, so its GET cannot be resumed. complete is
-	// called when the last chunk is stored.
+	// singleGet is true if the version has no strong ETag, so that its GET cannot be resumed. complete is then called
+	// when the last chunk is stored.
 	singleGet bool
 	complete  func()
 	// refetch: the needed byte is fetched although it is stored.
 	refetch bool
-	// readAhead: the fetch begins and continues without readers, because they are expected.
+	// readAhead: the fetch is a prefetch. It starts and continues without readers.
 	readAhead bool
 }
 
-// openGet is what readers may know about the body that a fetch reads.
+// openGet describes the response body that a fetch is reading. The fetch's readers may inspect it.
 type openGet struct {
 	readTo atomic.Int64 // the next byte that the fetch will read
-	// unanswered counts the body's rivals that S3 has not answered yet. Decrement it under Table.mu.
+	// unanswered counts the rival requests for this body that S3 has not answered yet. Decrement it under Table.mu.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
 
 	to     int64         // the end of the body; 0 if none is open
-	socket object.Socket // of the body; may be nil
-	sent   time.Time     // when the last GET that S3 has answered was sent
+	socket object.Socket // the body's socket; may be nil
+	sent   time.Time     // when the last answered GET was sent
 }
 
 // receivedTo returns the end of the bytes that the fetch has read, or that wait in its socket. The caller holds
@@ -105,20 +107,20 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 // join the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) isDead(mark object.PurgeIndex) bool { return purge.DeadUnder(f.purgeIndex, mark) }
 
-// isComing reports whether the fetch will bring more bytes, which are not dead under the purge mark. The
-// caller holds Table.mu.
+// isComing reports whether the fetch will deliver more bytes, and they are not dead under the purge mark. The caller
+// holds Table.mu.
 func (f *ChunkFetch) isComing(mark object.PurgeIndex) bool {
 	return !f.state.isOver() && f.next < f.end && !f.isDead(mark)
 }
 
-// covers reports whether the fetch will bring the byte at offset, and it is not dead under the purge mark.
-// The caller holds Table.mu.
+// covers reports whether the fetch will deliver the byte at offset, and the byte is not dead under the purge mark. The
+// caller holds Table.mu.
 func (f *ChunkFetch) covers(offset int64, mark object.PurgeIndex) bool {
 	return f.isComing(mark) && f.next <= offset && offset < f.end
 }
 
-// failure returns why a fetch for the byte at offset ended before it stored anything. It returns nil for
-// other fetches, and for a nil fetch. The caller holds Table.mu.
+// failure returns the fetch's error if the fetch covered the byte at offset and failed before it stored anything.
+// Otherwise it returns nil. f may be nil. The caller holds Table.mu.
 func (f *ChunkFetch) failure(offset int64) error {
 	if f != nil && f.state == failed && f.next == f.first && f.first <= offset && offset < f.end {
 		return f.err
@@ -132,11 +134,11 @@ func (f *ChunkFetch) isGoneFor(arrived time.Time) bool {
 	return !f.goneAt.IsZero() && arrived.After(f.goneAt)
 }
 
-// await waits until the fill with the byte at offset begins to arrive. The fill is nil if the fetch will not
-// bring the byte, or has already: then the reader looks into the store again.
+// await waits until the fill that contains the byte at offset begins to arrive. It returns a nil fill if the fetch will
+// not deliver the byte, or has already passed it. The reader then checks the store again.
 //
-// If the fill is already freed, await waits until the fetch has moved past it. Before that, a reader that does not find
-// the chunk could not start another fetch, and would spend all its tries on this one.
+// If the fill is already freed, await waits until the fetch has moved past it. Otherwise a reader that misses the chunk
+// in the store would rejoin this fetch instead of starting a new one, and would use up all its tries.
 func (f *ChunkFetch) await(
 	ctx context.Context, offset int64, mark object.PurgeIndex, arrived time.Time,
 ) (*fill, error) {
@@ -161,10 +163,11 @@ func (f *ChunkFetch) await(
 // Wait waits until the fetch has ended.
 func (f *ChunkFetch) Wait() { f.awaitState(done) }
 
-// AwaitIdle waits until the fetch has ended or has paused for long, and reports whether it has paused.
+// AwaitIdle waits until the fetch has ended or has paused for timing.LongPause. It returns true if the fetch has
+// paused.
 func (f *ChunkFetch) AwaitIdle() bool { return f.awaitState(idle) }
 
-// awaitState waits until the fetch has a state or has ended, and reports whether it has that state.
+// awaitState waits until the fetch is in the state s or has ended, and reports whether it is in the state s.
 func (f *ChunkFetch) awaitState(s state) bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -174,13 +177,13 @@ func (f *ChunkFetch) awaitState(s state) bool {
 	return f.state == s
 }
 
-// Covered returns the bytes [from, to) that the fetch has brought, or will.
+// Covered returns the range [from, to) that the fetch has delivered or will deliver.
 func (f *ChunkFetch) Covered() (from, to int64) { return f.first, f.lastEnd() }
 
-// Overlaps reports whether the fetch has brought some of the bytes [from, to), or will.
+// Overlaps reports whether the fetch has delivered or will deliver some of the bytes [from, to).
 func (f *ChunkFetch) Overlaps(from, to int64) bool { return f.first < to && from < f.lastEnd() }
 
-// HasEnded reports whether the fetch brings no more bytes.
+// HasEnded reports whether the fetch will deliver no more bytes.
 func (f *ChunkFetch) HasEnded() bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -205,7 +208,7 @@ func (f *ChunkFetch) source() object.Source {
 	return f.supplier
 }
 
-// lastEnd returns the end of the bytes that the fetch has brought or will bring.
+// lastEnd returns the end of the bytes that the fetch has delivered or will deliver.
 func (f *ChunkFetch) lastEnd() int64 {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

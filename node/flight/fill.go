@@ -10,19 +10,19 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// fill is a chunk, or some blocks of one, that is being fetched: a buffer that grows while
-// readers copy from it. The buffer is freed as soon as it is stored. A slower reader then
-// continues from the store, so it holds no memory.
+// fill is the buffer for a chunk, or some blocks of a chunk, that is being fetched. Readers copy from the buffer while
+// it grows. The buffer is freed as soon as its bytes are stored. A slower reader then continues from the store, and
+// holds no memory.
 type fill struct {
 	bucket     string            // charged for the memory; "" once the fetch has moved on
-	from, to   int64             // bytes of the object
+	from, to   int64             // the fill's range in the object
 	purgeIndex object.PurgeIndex // set when the chunk is complete
-	version    versionKey        // set with added, if the chunk could not be stored
+	version    versionKey        // version and added are set if the chunk could not be stored
 	added      time.Time
 	write      writeState
 
 	mu      sync.Mutex
-	buf     []byte // of to-from bytes; nil when it is freed
+	buf     []byte // to-from bytes long; nil once it is freed
 	n       int    // bytes that have arrived
 	err     error
 	changed signal
@@ -31,8 +31,9 @@ type fill struct {
 // has reports whether the byte at offset in the object belongs to the fill.
 func (fl *fill) has(offset int64) bool { return fl.from <= offset && offset < fl.to }
 
-// newFill waits for all memory of a fill, so that no fetch waits for memory while it holds some. A fill is urgent
-// if a response waits for it to begin: hundreds of running bodies may wait for memory too.
+// newFill reserves all memory of a fill at once, so that no fetch waits for memory while it holds some. isUrgent means
+// that a response cannot begin without this fill. Such a fill goes ahead of the bodies in progress, hundreds of which
+// may be waiting for memory too.
 func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUrgent bool) (*fill, error) {
 	length := to - from
 	if err := t.budget.acquire(ctx, bucket, length, isUrgent); err != nil {
@@ -48,8 +49,8 @@ func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUr
 	return &fill{bucket: bucket, from: from, to: to, buf: buf[:length]}, nil
 }
 
-// Buffer waits for the memory of a chunk that another node sends. The caller calls free when
-// it no longer uses the buffer.
+// Buffer waits for memory for a chunk that another node sends, and returns a buffer. The caller calls free when it no
+// longer uses the buffer.
 func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []byte, free func(), err error) {
 	fl, err := t.newFill(ctx, bucket, 0, int64(length), false)
 	if err != nil {
@@ -58,8 +59,8 @@ func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []by
 	return fl.buf, func() { t.free(fl) }, nil
 }
 
-// Reserve reserves memory for bytes that do not come from S3, if at least half of it is free. The
-// caller calls free when it no longer uses them.
+// Reserve reserves memory for bytes that do not come from S3, if at least half of the budget is free. The caller calls
+// free when it no longer uses the bytes.
 func (t *Table) Reserve(bucket string, bytes int64) (free func(), ok bool) {
 	if !t.budget.HalfFree() || !t.budget.Extend(bucket, bytes) {
 		return nil, false
@@ -76,8 +77,8 @@ func (t *Table) free(fl *fill) {
 	}
 }
 
-// abandon gives up a fill that will not be complete. Readers may still copy the bytes that
-// have arrived, so its buffer is not used again.
+// abandon releases the memory budget of a fill that will never be complete. Readers may still copy the bytes that have
+// arrived, so the buffer is not returned to the pool.
 func (t *Table) abandon(fl *fill) { t.budget.Release(fl.bucket, int64(len(fl.buf))) }
 
 // grow adds n bytes that have arrived.
@@ -114,9 +115,8 @@ func (fl *fill) isFreed() bool {
 	return fl.buf == nil
 }
 
-// read waits until the byte at offset off has arrived, and copies what has arrived from there
-// on to p, which may be empty. freed means that the buffer is gone, and the reader must look
-// for the chunk again.
+// read waits until the byte at offset off has arrived, and copies the available bytes from off onwards to p. p may be
+// empty. freed means that the buffer is gone, and the reader must look for the chunk again.
 func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool, err error) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -135,7 +135,7 @@ func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool,
 	}
 }
 
-// signal wakes the goroutines that wait for a change. The mutex that guards what changes also guards the signal.
+// signal wakes the goroutines that wait for a change. It is guarded by the same mutex as the state that changes.
 type signal struct{ wake chan struct{} } // nil if nobody waits
 
 func (s *signal) raise() {
@@ -171,11 +171,12 @@ func (s *signal) await(ctx context.Context, mu *sync.Mutex) error {
 type unstored struct {
 	max, bytes int64
 	fills      []*fill     // the oldest first
-	expiry     *time.Timer // of the oldest fill, so that an idle node frees it too; nil until there was one
+	expiry     *time.Timer // frees the oldest fill, even on an idle node; nil before the first fill
 }
 
-// newUnstored takes a quarter of the memory for fetches, or up to half of it if that is less than a chunk. A chunk that
-// does not fit is freed as it completes, and its readers would start one fetch after the other.
+// newUnstored limits the unstored fills to a quarter of the memory for fetches. If a quarter is less than one chunk,
+// the limit is one chunk, but at most half of the memory. A chunk that does not fit is freed as soon as it is complete,
+// so its readers would fetch it again and again.
 func newUnstored(fetchBytes int64) unstored {
 	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
 }
@@ -202,7 +203,8 @@ func (t *Table) unstoredChunk(v versionKey, offset int64, mark object.PurgeIndex
 	return t.unstored.get(v, offset, mark)
 }
 
-// trimUnstored frees the fills that are too many or too old, and all once the table is closed. The caller holds mu.
+// trimUnstored frees the fills that exceed the size limit or have expired. Once the table is closed, it frees all
+// fills. The caller holds mu.
 func (t *Table) trimUnstored() {
 	u := &t.unstored
 	if u.expiry != nil {

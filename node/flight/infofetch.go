@@ -10,13 +10,15 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file has the info fetches in the table, and makes their GETs chunk fetches.
+// This file registers info fetches in the table, and turns their GETs into chunk fetches.
 
-// InfoFetch is a request whose version is not known yet: a HEAD, or a first GET. Package node executes it.
+// InfoFetch is a request to S3 for an object whose current version is not known yet: a HEAD, or a first GET. Package
+// node executes it.
 type InfoFetch interface {
-	// Hides returns a channel if the request brings some of the bytes [from, to) of an object of that size, and readers
-	// cannot find them in a chunk fetch or a store yet. The channel is closed when that may have changed. isAside says
-	// that the request is one of several GETs that have no response yet.
+	// Hides returns a channel if this request will deliver some of the bytes [from, to), but readers cannot yet find
+	// them in a chunk fetch or a store. size is the object's size. The channel is closed when the caller should check
+	// again. isAside is true if the request is an aside: one of several parallel GETs for the key that have no response
+	// yet.
 	Hides(size, from, to int64) (until <-chan struct{}, isAside bool)
 }
 
@@ -46,9 +48,9 @@ func (t *Table) RemoveInfoFetch(key object.Key, f InfoFetch) {
 	t.put(hash, requests{slices.Concat(r.infos[:i], r.infos[i+1:]), r.chunks})
 }
 
-// AwaitInfoFetches waits while an info fetch hides some of the bytes [from, to), which the reader would fetch again. It
-// waits at most for timing.PrecautionWait. It reports whether asides remain: their client reads many ranges at once,
-// and a wider fetch would get their bytes again.
+// AwaitInfoFetches waits while an info fetch hides some of the bytes [from, to), so that the reader does not fetch them
+// a second time. It waits at most timing.PrecautionWait. It reports whether asides are still pending. In that case a
+// client is reading many ranges at once, and a wider fetch would duplicate the bytes of the asides.
 func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from, to int64) (hasAsides bool) {
 	var limit <-chan time.Time
 	for _, f := range t.InfoFetches(key) {
@@ -72,11 +74,11 @@ func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from
 	return hasAsides
 }
 
-// Whole is a GET that S3 has begun to answer with an info: a GET of the whole object, or of
+// Whole describes a GET whose response has begun and includes the object's info. The GET covers the whole object, or
 // whole blocks if the object has a strong ETag.
 type Whole struct {
-	Context context.Context // of the request
-	Span    *trace.Fetch    // of the request, or nil
+	Context context.Context // the request's context
+	Span    *trace.Fetch    // the request's span, or nil
 	S3      *S3
 	Key     object.Key
 	Info    *object.Info
@@ -87,9 +89,10 @@ type Whole struct {
 	Complete func()
 }
 
-// Adopt makes the caller a reader of a fetch of the GET's bytes. The GET becomes a new fetch, or is closed if another
-// fetch covers its first byte. With a strong ETag, the new fetch stops at the end of its first extent. If inline is
-// true, the object is small and the caller must call Fetch. Other fetches have their own goroutine.
+// Adopt turns the GET into a chunk fetch, and makes the caller a reader of it. If another fetch already covers the
+// GET's first byte, Adopt closes the GET and joins that fetch instead. With a strong ETag, a new fetch stops at the end
+// of its first extent. If inline is true, the object is small and the caller must call Fetch. Other fetches have their
+// own goroutine.
 func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
 	if w.Info.Strong() {

@@ -7,27 +7,27 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// missing is the bytes [from, to) that a reader lacks of one version.
+// missing describes the bytes [from, to) of one version that a reader needs and that are not stored.
 type missing struct {
 	target
-	ctx      context.Context // the reader's
+	ctx      context.Context // the reader's context
 	s3       *S3
 	info     *object.Info       // nil except on the key's owner
-	kind     object.RequestKind // of the requests for the bytes
+	kind     object.RequestKind // the priority of the requests
 	from, to int64
 	// refetch: the byte at from is stored but cannot be read.
 	refetch bool
 	// sequential: the reader reads one range after the other.
 	sequential bool
-	// exact is Part.Exact.
+	// exact is copied from Part.Exact.
 	exact bool
 	// readAhead: no reader has asked for the bytes yet.
 	readAhead bool
-	// stored is the blocks of the chunk of from, as far as plan has looked them up.
+	// stored holds the stored blocks of the chunk that contains from, once plan has looked them up.
 	stored blockSet
-	// stall is the reader's. A new fetch continues it if the reader's last one has stalled.
+	// stall is the reader's stall state. A new fetch inherits it if the reader's last fetch has stalled.
 	stall stall
-	// awaited is Part.CallRun.
+	// awaited is copied from Part.CallRun.
 	awaited *ChunkFetch
 }
 
@@ -37,7 +37,7 @@ func (m *missing) version() versionKey { return versionKey{m.key.Hash(), m.pin.V
 type entry uint8
 
 const (
-	// noFetch: the reader entered no fetch. As a result of join, the bytes have arrived since the reader looked, and
+	// noFetch: the reader entered no fetch. If join returns it, the bytes have arrived since the reader checked, and
 	// are now in the store or in memory.
 	noFetch entry = iota
 	// startedFetch: the fetch was started for this reader.
@@ -46,13 +46,14 @@ const (
 	joinedFetch
 )
 
-// join adds the reader to the fetch that covers the byte at m.from. If there is none, it starts one (see
-// plan). The reader calls Leave when it needs nothing more from the fetch. The fetch is nil with noFetch.
+// join adds the reader to the fetch that covers the byte at m.from. If there is none, it starts one (see plan). The
+// reader calls Leave when it needs nothing more from the fetch. f is nil if how is noFetch.
 func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
 	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
-	least, most := m.fit(t.underWay(&m), 0, m.pin.Size) // these fetches may end before the store is read
+	// The limits are taken now, because the neighbouring fetches may end before plan reads the store.
+	least, most := m.fit(t.underWay(&m), 0, m.pin.Size)
 	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
 	switch {
@@ -64,7 +65,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 		return nil, noFetch, nil
 	case failure != nil:
 		return nil, noFetch, failure
-	case !m.pin.Strong(): // its only GET has ended, or is past these bytes
+	case !m.pin.Strong(): // the version's only GET has ended, or is past these bytes
 		t.node.DropInfo(m.key, m.pin.Version)
 		return nil, noFetch, object.ErrGone
 	}
@@ -75,7 +76,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	if f := t.joinFetch(&m); f != nil { // another reader has started it meanwhile
 		return f, joinedFetch, nil
 	}
-	if !fetched && t.isFetched(v, m.mark, m.from) { // it has arrived meanwhile
+	if !fetched && t.isFetched(v, m.mark, m.from) { // the byte has arrived meanwhile
 		return nil, noFetch, nil
 	}
 	if err := m.awaited.failure(m.from); err != nil {
@@ -87,7 +88,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	return f, startedFetch, nil
 }
 
-// plan calls missing.plan with what this node has stored and is fetching. The caller must not hold mu.
+// plan calls missing.plan with the bytes that this node has stored or is fetching. The caller must not hold mu.
 func (t *Table) plan(m *missing) (from, to int64) {
 	return m.plan(t.blocksOf(&m.target), func() spans {
 		t.mu.Lock()
@@ -96,8 +97,8 @@ func (t *Table) plan(m *missing) (from, to int64) {
 	})
 }
 
-// Plan returns the bytes [from, to) that a new fetch would get for a part whose first byte is missing. They are empty
-// if a fetch will bring that byte.
+// Plan returns the bytes [from, to) that a new fetch would get for a part whose first byte is missing. The range is
+// empty if a fetch in progress will deliver that byte.
 func (t *Table) Plan(p Part) (from, to int64) {
 	m := missing{target: target{p.Key, p.Pin, p.Floor}, from: p.From, to: p.To}
 	from, to = t.plan(&m)
@@ -109,8 +110,8 @@ func (t *Table) Plan(p Part) (from, to int64) {
 	return m.fit(t.underWay(&m), from, to)
 }
 
-// startFor starts a fetch for the byte at m.from. It covers as much of [from, to) as no other fetch does.
-// The caller holds mu.
+// startFor starts a fetch for the byte at m.from. The fetch covers [from, to), trimmed so that it overlaps no other
+// fetch. The caller holds mu.
 func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
 	from, to = m.fit(t.underWay(m), from, to)
 	ctx, span := trace.Share(t.ctx, m.ctx, "fetch chunks")
@@ -123,7 +124,7 @@ func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
 	return f, t.start(f)
 }
 
-// underWay returns the bytes that the fetches in progress have yet to bring for a reader. The caller holds mu.
+// underWay returns the ranges of m's version that fetches in progress have yet to deliver. The caller holds mu.
 func (t *Table) underWay(m *missing) (all spans) {
 	for _, f := range t.byKey[m.key.Hash()].chunks {
 		if f.pin.Version == m.pin.Version && f.isComing(m.mark) {
@@ -146,8 +147,9 @@ func (t *Table) Await(key object.Key, v object.Version) {
 	}
 }
 
-// joinFetch adds a reader to the fetch that will reach the byte at m.from soon, or returns nil. A fetch that
-// is still far from this byte is cut short there, because the reader starts its own. The caller holds mu.
+// joinFetch adds a reader to the fetch that will soon reach the byte at m.from, and returns the fetch or nil. If a
+// fetch is still far from this byte, joinFetch ends it there, because the reader will start its own fetch. The caller
+// holds mu.
 func (t *Table) joinFetch(m *missing) *ChunkFetch {
 	f := t.find(m.version(), func(f *ChunkFetch) bool { return f.covers(m.from, m.mark) && !f.cutBefore(m.from) })
 	if f != nil {

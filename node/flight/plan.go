@@ -2,23 +2,24 @@ package flight
 
 import "rookery/internal/object"
 
-// This file decides which bytes a new fetch covers. S3 bills requests, and a reader waits for bytes. So a
-// fetch covers only the reader's blocks, until the reads of a chunk prove dense or sequential. The decision is a pure
-// function of what is wanted, what is stored and what is under way.
+// This file decides which bytes a new fetch covers. S3 bills requests, and a reader waits for bytes. So a fetch covers
+// only the reader's blocks, until the reads of a chunk prove dense or sequential. The decision is a pure function of
+// the wanted bytes, the stored bytes and the fetches in progress.
 
 const (
-	// denseMisses is the number of misses in one chunk after which the rest of the chunk is fetched. With 2,
-	// reads of columns and of single rows would fetch several times the bytes that they need.
+	// denseMisses is the number of misses in one chunk after which the rest of the chunk is fetched. With a value of 2,
+	// reads of a table's columns or single rows would fetch several times the bytes that they need.
 	denseMisses = 3
-	// maxRefetch is the longest stretch of stored bytes that a fetch reads again, to save the request for the
-	// missing bytes behind it. It reads up to a chunk again if at least as many bytes are missing.
+	// maxRefetch is the longest run of stored bytes that a fetch downloads again to avoid a separate request for the
+	// missing bytes that follow. A longer run, up to a chunk, is downloaded again if at least as many missing bytes
+	// follow.
 	maxRefetch = 4 * object.BlockBytes
 )
 
 // span is the bytes [from, to) of a version.
 type span struct{ from, to int64 }
 
-// spans are the bytes that are under way: one span for each fetch.
+// spans lists the ranges that are being fetched, one span for each fetch.
 type spans []span
 
 // blocks returns the stored blocks of a version's chunk.
@@ -28,7 +29,7 @@ type blocks func(chunk int64) blockSet
 // extent, and include m.from. They may overlap bytes that are under way: see fit.
 func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	size := m.pin.Size
-	if size <= smallBody { // the hot set and the fastest reads from the disk need it in one piece
+	if size <= smallBody { // the hot set and the fastest disk reads need the object in one piece
 		return 0, size
 	}
 	from, to = object.BlockStart(m.from), min(object.BlockEnd(m.to-1, size), object.ExtentEnd(m.from, size))
@@ -47,8 +48,8 @@ func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	return from, stored.endBeforeStored(m.from, to)
 }
 
-// firstMissing returns the first missing block of a chunk that one GET reaches together with the block
-// at from.
+// firstMissing extends a fetch backwards from the block at from. It returns the offset of the earliest missing block in
+// the same chunk that is worth including in the same GET.
 func firstMissing(stored blockSet, from int64) int64 {
 	start := object.ChunkOf(from) * object.ChunkBytes
 	const maxDistance = maxRefetch + object.BlockBytes
@@ -60,8 +61,8 @@ func firstMissing(stored blockSet, from int64) int64 {
 	return from
 }
 
-// endBeforeStored returns the end of a fetch that includes the byte at from. It extends the fetch over the
-// missing blocks in [from, to), and stops at stored bytes that are not worth another read.
+// endBeforeStored returns the end of a fetch that includes the byte at from. It extends the fetch over the missing
+// blocks in [from, to), and stops at stored bytes that are not worth downloading again.
 func (b blocks) endBeforeStored(from, to int64) int64 {
 	end := object.BlockEnd(from, to)
 	var stored blockSet
@@ -79,7 +80,7 @@ func (b blocks) endBeforeStored(from, to int64) int64 {
 	return end
 }
 
-// countIn returns how many spans have a part of a chunk.
+// countIn returns how many spans overlap a chunk.
 func (all spans) countIn(chunk int64) (n int) {
 	for _, s := range all {
 		if object.ChunkOf(s.from) <= chunk && chunk <= object.ChunkOf(s.to-1) {
@@ -89,8 +90,8 @@ func (all spans) countIn(chunk int64) (n int) {
 	return n
 }
 
-// fit shortens the bytes [from, to) at both ends, so that they overlap no span and begin with no stored block. No span
-// may have the byte at m.from, which stays.
+// fit trims the range [from, to) at both ends, so that it overlaps no span and does not begin with a stored block. The
+// result still includes the byte at m.from, which must not be in any span.
 func (m *missing) fit(all spans, from, to int64) (int64, int64) {
 	for _, s := range all {
 		switch {

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	// maxReadAhead is the most that is fetched ahead of one reader, in bytes. Longer reads
-	// need no read-ahead.
+	// maxReadAhead limits the bytes that are fetched ahead of one reader. Reads longer than this get no read-ahead.
 	maxReadAhead = 8 << 20
 	// sequenceReads is how many consecutive reads start the read-ahead. Two reads in a row are often
 	// neighbouring columns of a table, after which the reader jumps.
@@ -22,8 +21,8 @@ const (
 	maxSequences = 4096
 )
 
-// sequences finds readers that read a version range after range, so that each read begins
-// where an earlier one ended. Safe for concurrent use.
+// sequences detects sequential readers: readers whose read of a version begins where an earlier read ended. Safe for
+// concurrent use.
 type sequences struct {
 	mu    sync.Mutex
 	reads cache.LRU[position, int] // the number of reads in each sequence so far
@@ -70,9 +69,9 @@ func (t *Table) readAhead(b *Body) bool {
 	return ahead > 0
 }
 
-// fetchAhead starts a fetch for the first missing bytes of [m.from, m.to). It starts none if half of them are
-// there already, so that GETs are few and long. It also starts none if another reader waits for these bytes:
-// then the client reads many ranges at once, which needs no read-ahead.
+// fetchAhead starts a fetch for the first missing bytes of [m.from, m.to). It does nothing if the first half of the
+// range is already stored or being fetched, so that GETs are few and long. It also does nothing if another reader waits
+// for these bytes, because a client that reads many ranges at once needs no read-ahead.
 func (t *Table) fetchAhead(m missing) {
 	v, half := m.version(), m.from+(m.to-m.from)/2
 	for {
@@ -93,8 +92,8 @@ func (t *Table) fetchAhead(m missing) {
 	}
 }
 
-// startAhead starts a fetch without a reader for the first missing bytes of [m.from, m.to). If another fetch
-// covers the first byte, it starts none, unless maySplit is set and that fetch can be split.
+// startAhead starts a fetch without a reader for the first missing bytes of [m.from, m.to). It does nothing if another
+// fetch covers the first byte, unless maySplit is set and the other fetch can be split.
 func (t *Table) startAhead(m *missing, maySplit bool) {
 	v, end := m.version(), t.blocksOf(&m.target).endBeforeStored(m.from, m.to)
 	t.mu.Lock()
@@ -121,19 +120,19 @@ func (t *Table) endOfFetch(v versionKey, mark object.PurgeIndex, offset int64) (
 }
 
 const (
-	// PartBytes is the size of the parts of a large object that are fetched in parallel. It divides an
-	// extent.
+	// PartBytes is the size of the parts of a large object that are fetched in parallel. The size of an extent is a
+	// multiple of it.
 	PartBytes = 8 << 20
-	// SlowChunk is how long S3 takes for a chunk at 400 MB/s. With a faster connection, a part arrives
-	// before a new request has its first byte.
+	// SlowChunk is the time that a chunk takes at 400 MB/s. Over a faster connection, a whole part arrives before a new
+	// request would get its first byte.
 	SlowChunk = timing.SlowChunk
-	// minSplit is how many bytes a fetch must have left before a part is split off it. They take about as
-	// long as the wait for the new GET.
+	// minSplit is how many bytes a fetch must have left before a part is split off it. Receiving this many bytes takes
+	// about as long as waiting for the new GET's response.
 	minSplit = 4 << 20
 )
 
-// FetchParts starts a fetch for each missing part of p, for a reader that will get there later. It does not
-// wait. It starts none while memory is short or the disk fails, and only in the first extent of p.
+// FetchParts starts a fetch for each missing part of p, for a reader that will get there later. It does not wait. It
+// covers only the first extent of p, and starts no fetch while memory is short or the disk fails.
 func (t *Table) FetchParts(ctx context.Context, p Part) {
 	if !p.Pin.Strong() || p.From >= p.To {
 		return
@@ -149,8 +148,8 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	}
 }
 
-// waits records for which of its last four chunks a fetch has waited for S3. A busy processor delays some
-// reads too, but not most: their bytes are in the socket already.
+// waits is a bit mask that records which of a fetch's last four chunks were slow to arrive from S3. A busy CPU also
+// delays some chunks, but not most of them, because their bytes are already in the socket.
 type waits uint8
 
 // add records how long the reads of a chunk took.

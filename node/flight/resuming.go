@@ -11,18 +11,18 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Unstored is a body that has begun, and whose bytes no node stores.
+// Unstored describes a response body that has begun, and whose bytes no node stores.
 type Unstored struct {
 	Key object.Key
-	Pin object.Pin // it has a strong ETag
+	Pin object.Pin // must have a strong ETag
 	// VersionID is the id under which S3 keeps the version after an overwrite; "" if there is none.
 	VersionID string
 	Body      io.ReadCloser // from S3 or from another node; nil if the first read is to send a GET
-	From, To  int64         // the bytes of Body
+	From, To  int64         // the range of the object that Body covers
 }
 
-// Resuming returns a body that reads u.Body. If that breaks, it gets the rest from S3 with If-Match, and retries as a
-// fetch does for a body that has begun. It ends with ctx. Closing it closes u.Body.
+// Resuming returns a body that reads u.Body. If u.Body breaks off, the body gets the rest from S3 with If-Match, and
+// retries until it stalls (see stall.go). The body ends with ctx. Closing it closes u.Body.
 func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
 	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
@@ -36,21 +36,21 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	return r
 }
 
-// resuming is the result of Resuming. From is its next byte, and Body is nil between two GETs.
+// resuming is the body that Resuming returns. From is the offset of its next byte, and Body is nil between two GETs.
 type resuming struct {
 	Unstored
 	reader   context.Context
-	s3       *S3 // its Context also ends with the reader's
+	s3       *S3 // its Context also ends when reader does
 	cancel   func()
 	unwatch  func() bool
 	endGet   func() // ends the request of Body
 	watch    Watch
-	slot     object.Slot // of Body; nil if it has none
-	withdraw func()      // ends the offer of slot between two reads; nil if there is none
-	// isStopped: the watch has given up the first body, whose request it cannot cancel.
+	slot     object.Slot // the connection slot of Body; nil if it has none
+	withdraw func()      // the result of offerSlot, between two reads; may be nil
+	// isStopped is set when the watch gives up on the initial body, because the watch cannot cancel its request.
 	isStopped atomic.Bool
-	failures  int   // since a whole chunk was received without one
-	failedAt  int64 // the byte of the last failure
+	failures  int   // reset when a whole chunk arrives without a failure
+	failedAt  int64 // the offset of the last failure
 	err       error
 }
 
@@ -94,7 +94,8 @@ func (r *resuming) open() error {
 	return err
 }
 
-// readBody reads the open body once. It returns bytes or an error, so that a retry delays no bytes that have arrived.
+// readBody reads the open body once. It returns either bytes or an error, never both, so that a retry does not delay
+// bytes that have already arrived.
 func (r *resuming) readBody(p []byte) (int, error) {
 	if r.isStopped.Swap(false) {
 		return 0, context.Canceled
@@ -108,7 +109,7 @@ func (r *resuming) readBody(p []byte) (int, error) {
 	return 0, err
 }
 
-// retry waits until the rest may be requested. It returns an error if the body ends instead.
+// retry waits until the remaining bytes may be requested again. It returns an error if the body must fail instead.
 func (r *resuming) retry(err error) error {
 	r.closeBody()
 	refused, isAnswer := errors.AsType[*object.OriginError](err)

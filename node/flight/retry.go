@@ -22,14 +22,14 @@ type Retry struct {
 	MaxAttempts    int           // including the first; 0 means 3
 	InitialBackoff time.Duration // longest wait before the second attempt, doubled for each further one; 0 means 100 ms
 	MaxBackoff     time.Duration // longest wait; 0 means 1 s
-	// StallLimit is how long a body that has begun is retried while less than 64 KiB arrive. It should exceed the
-	// timeout of a request. 0 means DefaultStallLimit.
+	// StallLimit is how long a body is retried, once its response has begun, while less than 64 KiB arrive. It should
+	// exceed the timeout of a request. 0 means DefaultStallLimit.
 	StallLimit time.Duration
 }
 
 const (
-	// retryShare is the largest share of retries in a bucket's other requests, counted over
-	// one to two periods. If S3 fails for all requests, retries only add load.
+	// retryShare limits a bucket's retries to this fraction of its other requests, counted over one to two periods. If
+	// S3 fails for all requests, retries only add load.
 	retryShare = 0.2
 	// minRetries is how many retries a bucket may always send in that time.
 	minRetries = 10
@@ -70,11 +70,11 @@ func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) 
 	return r
 }
 
-// CountRequest counts a request to S3. It must be called for each one, including retries,
-// because their number limits the retries.
+// CountRequest counts a request to S3. It must be called for every request, including retries, because the retry budget
+// is a share of the number of requests.
 func (r *Retries) CountRequest() { r.budget.countRequests(1) }
 
-// fullJitter spreads requests that failed together over the whole wait.
+// fullJitter returns a random wait below ceiling, so that requests that failed together are not retried together.
 func fullJitter(ceiling time.Duration) time.Duration { return rand.N(ceiling) }
 
 // Retry waits until the request may be sent again and returns nil. failures is the number of
@@ -104,7 +104,7 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	return nil
 }
 
-// replace reports whether a request that is behind by lag is sent again, and then counts that as a retry.
+// replace reports whether a request that is behind by lag should be sent again. If so, it counts a retry.
 func (r *Retries) replace(p phase, lag time.Duration) bool {
 	if !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
 		return false
@@ -113,14 +113,13 @@ func (r *Retries) replace(p phase, lag time.Duration) bool {
 	return true
 }
 
-// wait returns how long to wait before the next attempt, and S3's Retry-After, which is a
-// part of it.
+// wait returns how long to wait before the next attempt. It also returns S3's Retry-After, which the wait includes.
 func (r *Retries) wait(failures int, err error) (wait, retryAfter time.Duration) {
 	retryAfter = retryAfterOf(err)
 	return retryAfter + r.jitter(r.backoff(failures, r.policy.MaxBackoff)), retryAfter
 }
 
-// backoff returns the longest wait after so many failures. It doubles with each, up to most.
+// backoff returns the longest wait after the given number of failures. It doubles with each failure, up to most.
 func (r *Retries) backoff(failures int, most time.Duration) time.Duration {
 	ceiling := r.policy.InitialBackoff
 	for ; failures > 1 && ceiling < most; failures-- {
@@ -151,12 +150,13 @@ type retryBudget struct {
 	now func() time.Time
 
 	mu       sync.Mutex
-	start    time.Time // of the current period
+	start    time.Time // the start of the current period
 	requests [2]int    // including retries; in the current and the last period
 	retries  [2]int
 }
 
-// countRequests adds to the requests. With -1 the next request is left out: it is no retry, and allows none.
+// countRequests adds n to the number of requests. An n of -1 cancels out the next request, which then neither counts as
+// a retry nor adds to the budget.
 func (b *retryBudget) countRequests(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -164,7 +164,7 @@ func (b *retryBudget) countRequests(n int) {
 	b.requests[0] += n
 }
 
-// spend reports whether a retry is left, and then counts n of them.
+// spend reports whether the budget allows another retry. If so, it counts n retries.
 func (b *retryBudget) spend(n int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

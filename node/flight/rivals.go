@@ -9,19 +9,19 @@ import (
 	"rookery/internal/object"
 )
 
-// rivals are the requests that may replace a slow one. That one goes on until a rival has its answer, so a replacement
-// never makes a body slower, or fail. Safe for concurrent use.
+// rivals holds the hedged requests that may replace a slow request. The slow request continues until a rival has its
+// response, so hedging never slows a body down or makes it fail. Safe for concurrent use.
 type rivals[T any] struct {
 	stopSlow func()
-	discard  func(T) // an answer that came too late
+	discard  func(T) // releases a response that came too late
 
 	mu      sync.Mutex
-	pending []func() // cancel the rivals
+	pending []func() // one cancel function for each rival
 	isOver  bool
 	winner  *answer[T]
 }
 
-// answer is the result of a request that lasts until cancel is called.
+// answer is the result of a request. The request stays open until cancel is called.
 type answer[T any] struct {
 	value  T
 	err    error
@@ -29,7 +29,8 @@ type answer[T any] struct {
 	took   time.Duration
 }
 
-// start sends a rival in a goroutine of run. It wins if it is the first whose error is acceptable.
+// start sends a rival request, in a goroutine that run starts. The first rival wins that succeeds or whose error passes
+// accepts.
 func (r *rivals[T]) start(
 	ctx context.Context, run func(func()), send func(context.Context) (T, error), accepts func(error) bool,
 ) {
@@ -66,7 +67,8 @@ func (r *rivals[T]) end() *answer[T] {
 	return r.winner
 }
 
-// ask sends a request under the S3's watch, and returns its answer or that of a rival. ctx must end with the node.
+// ask sends a request that s.watch monitors, and returns its response or the response of a faster rival. ctx must end
+// when the node closes.
 func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error), discard func(T)) answer[T] {
 	ctx = object.WithPriority(ctx, &s.watch.Priority)
 	own, cancel := context.WithCancel(ctx)
@@ -91,11 +93,12 @@ func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error
 	return *winner
 }
 
-// isAnswer reports whether an error is S3's answer about the object, which another request would get too.
+// isAnswer reports whether an error is a definitive response from S3, which a repeated request would get too.
 func isAnswer(err error) bool { return errors.Is(err, object.ErrNotModified) || !IsTemporary(err) }
 
-// watchBody has the open GET replaced if it is far behind. Without a strong ETag it cannot be, so new readers get
-// another fetch instead. Such a body cannot be retried either, so it goes on even if it has stalled.
+// watchBody makes the watch replace the open GET if it becomes far slower than usual. A GET without a strong ETag
+// cannot be replaced, so new readers get another fetch instead. Such a GET cannot be retried either, so it continues
+// even if it has stalled.
 func (s *stream) watchBody() {
 	f := s.fetch
 	if f.singleGet {
@@ -112,7 +115,8 @@ func (s *stream) watchBody() {
 	})
 }
 
-// sendRival asks for the bytes [from, to) again. If the version is gone, the slow GET goes on for its present readers.
+// sendRival requests the bytes [from, to) a second time. If S3 no longer has the version, the slow GET continues for
+// its current readers.
 func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error) {
 	ctx = object.WithPriority(ctx, &f.watch.Priority)
 	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin)
@@ -130,7 +134,7 @@ func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error
 	return g, err
 }
 
-// endWatch ends the watch of the open GET, and returns the GET that has replaced it, or nil.
+// endWatch stops watching the open GET, and returns the rival GET that has replaced it, or nil.
 func (s *stream) endWatch() *Get {
 	s.fetch.watch.end(s.offset == s.end)
 	if s.rivals == nil {
@@ -148,8 +152,8 @@ func (s *stream) endWatch() *Get {
 	return g
 }
 
-// IsGivenUp tells the fetch of a new reader, and reports whether that one should not join it: its only GET is far
-// behind, and cannot be replaced.
+// IsGivenUp notifies the fetch that a new reader has arrived, and reports whether the reader should not join it. That
+// is the case if the fetch's only GET is far slower than usual and cannot be replaced.
 func (f *ChunkFetch) IsGivenUp() bool {
 	if f.singleGet {
 		f.watch.Arrive()

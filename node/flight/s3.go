@@ -22,11 +22,11 @@ type Getter interface {
 	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
 }
 
-// S3 is one bucket's S3 with the bucket's retry policy. Safe for concurrent use.
+// S3 sends requests to one bucket's origin, under the bucket's retry policy. Safe for concurrent use.
 type S3 struct {
 	Getter
 	*Retries
-	// Context is the node's. All GETs end with it.
+	// Context is the node's context. All GETs end with it.
 	Context context.Context
 	// FormerBytes counts the bytes that former owners sent instead of S3.
 	FormerBytes *metrics.Counter
@@ -34,20 +34,22 @@ type S3 struct {
 	watch *Watch // nil for the requests of a single reader
 }
 
-// Under returns the S3 for the requests of a shared fetch. Their contexts must end with the node, and not before.
+// Under returns a copy of s whose requests w monitors, for use by a shared fetch. The contexts of these requests must
+// end when the node closes, and not before.
 func (s *S3) Under(w *Watch) *S3 {
 	own := *s
 	own.watch = w
 	return &own
 }
 
-// hasSpare reports whether S3 has a connection for a request that is ahead of its reader.
+// hasSpare reports whether a connection to S3 is free for a request that no reader waits for yet.
 func (s *S3) hasSpare() bool {
 	limited, ok := s.Getter.(interface{ HasSpare() bool })
 	return !ok || limited.HasSpare()
 }
 
-// Head calls send for a HEAD, and again if that is far behind. The S3 must be a result of Under.
+// Head sends a HEAD by calling send, and calls send again if the response is far slower than usual. s must be a result
+// of Under.
 func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info, error)) (*object.Info, error) {
 	a := ask(ctx, s, send, func(*object.Info) {})
 	a.cancel()
@@ -79,7 +81,7 @@ func (g *Get) Close() {
 	g.cancel()
 }
 
-// SkipToBlock discards the bytes before the first block that begins in the body.
+// SkipToBlock discards the body's bytes up to the next block boundary.
 func (g *Get) SkipToBlock() error {
 	if g.Offset%object.BlockBytes == 0 {
 		return nil
@@ -89,7 +91,7 @@ func (g *Get) SkipToBlock() error {
 	return err
 }
 
-// EndAtBlock shortens the GET to the last block that ends in the body.
+// EndAtBlock shortens the GET so that it ends at a block boundary, or at the end of the object.
 func (g *Get) EndAtBlock() {
 	if end := g.Offset + g.Length; end < g.Size {
 		g.Length = max(0, object.BlockStart(end)-g.Offset)
@@ -132,7 +134,7 @@ func (s *S3) detach(ctx context.Context) context.Context {
 	return object.WithMotive(trace.Detach(s.Context, ctx), object.MotiveOf(ctx))
 }
 
-// getShared is get for a fetch with a watch.
+// getShared implements get for a shared fetch, whose watch may hedge the request.
 func (s *S3) getShared(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
@@ -146,9 +148,8 @@ func (s *S3) getShared(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	return &Get{Fetched: a.value, cancel: a.cancel}, nil
 }
 
-// Whole sends a GET for the current version, whose info is in the answer. If stored is not
-// nil, the GET is conditional, and the error is *object.NotModified if S3 still has that
-// version.
+// Whole sends a GET for the current version, and the result includes its info. If stored is not nil, the GET is
+// conditional, and the error is *object.NotModified if S3 still has that version.
 func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*Get, error) {
 	fetch := object.Fetch{Key: key}
 	if stored != nil {
@@ -157,8 +158,8 @@ func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*G
 	return s.getCurrent(ctx, fetch)
 }
 
-// Range sends a GET for a range of the current version, whose partial info is in the answer. See
-// LacksInfo for its errors.
+// Range sends a GET for a range of the current version, and the result includes a partial info. See LacksInfo for its
+// errors.
 func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, error) {
 	return s.getCurrent(ctx, object.Fetch{Key: key, Range: r})
 }
@@ -180,8 +181,8 @@ func (s *S3) getCurrent(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	return g, nil
 }
 
-// LacksInfo reports whether a HEAD must follow an error of Range to get the info: S3 has refused the range,
-// or its answer does not name the size.
+// LacksInfo reports whether an error from Range means that a HEAD is needed to get the info. Either S3 has refused the
+// range, or its response does not state the size.
 func LacksInfo(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	isRangeRefused := ok && refused.Status == http.StatusRequestedRangeNotSatisfiable

@@ -12,8 +12,8 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file keeps a body that has begun alive while S3 fails. Its client has the status already, so an error would cut
-// the body. Its GET is therefore retried until it has stalled, whatever the attempts and the retry budget allow.
+// This file retries a body whose response has begun. The client already has the status, so an error would truncate the
+// body. The GET is therefore retried until it has stalled, regardless of the number of attempts and the retry budget.
 
 const (
 	// DefaultStallLimit is the default of Retry.StallLimit.
@@ -22,8 +22,8 @@ const (
 	progressBytes = 64 << 10
 )
 
-// stall is what has happened to a body since its last progress, which is the arrival of progressBytes. A fetch and each
-// of its readers have their own, because a reader that pauses does not wait.
+// stall tracks the waits and failures of a body since its last progress, which is the arrival of progressBytes. A fetch
+// and each of its readers have a separate stall, because the time for which a reader pauses is not waiting time.
 type stall struct {
 	waited    time.Duration
 	bytes     int64
@@ -45,9 +45,9 @@ type stallError struct{ error }
 
 func (e *stallError) Unwrap() error { return e.error }
 
-// countRead adds a read of n bytes to the watch's stall. If a read succeeds after more than the limit, S3 has been
-// sending all that time, or the request would have timed out: an S3 that ignores ranges first sends the bytes before
-// them. The caller holds mu.
+// countRead adds a read of n bytes to the watch's stall. A read that succeeds after more than the stall limit resets
+// the stall: S3 must have been sending all that time, or the request would have timed out. This happens with an S3 that
+// ignores Range and first sends the preceding bytes. The caller holds mu.
 func (w *Watch) countRead(n int, took time.Duration) {
 	w.stall.waited += took
 	if w.stall.count(int64(n)); n > 0 && took > w.retries.policy.StallLimit {
@@ -55,8 +55,8 @@ func (w *Watch) countRead(n int, took time.Duration) {
 	}
 }
 
-// hasStalled reports whether a body that has begun is to be given up during its present wait. Until a request has
-// failed, that wait is left to S3's timeout. The caller holds mu.
+// hasStalled reports whether a body that has begun has reached the stall limit during the current wait. The current
+// wait counts only after a request has failed; until then the request's own timeout limits it. The caller holds mu.
 func (w *Watch) hasStalled() bool {
 	if w.since.IsZero() || w.Priority.Kind() < object.KindRest {
 		return false
@@ -68,7 +68,7 @@ func (w *Watch) hasStalled() bool {
 	return waited >= w.retries.policy.StallLimit
 }
 
-// inherit makes a new watch continue the stall of a reader whose last fetch has stalled.
+// inherit copies a reader's stall into a new watch, if the reader's last fetch has stalled.
 func (w *Watch) inherit(s stall) {
 	if s.hasFailed {
 		w.stall = s
@@ -84,12 +84,13 @@ func (w *Watch) fail(pause time.Duration) (waited time.Duration) {
 	return waited
 }
 
-// resume is Retry for a body that has begun. w is the watch of its requests.
+// resume replaces Retry once the client's response has begun. It waits for the next attempt and returns nil, or returns
+// an error if the body must fail. w is the watch of the body's requests.
 func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ErrClosed
-	case errors.Is(err, context.Canceled): // by the watch
+	case errors.Is(err, context.Canceled): // the watch has cancelled the request
 		err = &object.OriginError{
 			Status:  http.StatusGatewayTimeout,
 			Message: fmt.Sprintf("less than %d bytes have arrived in %v", progressBytes, r.policy.StallLimit),
@@ -120,15 +121,16 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	return nil
 }
 
-// isRequestTimeout reports whether S3, or a balancer before it, has given up waiting for the request. Clients retry
-// that themselves, but cannot once the body has begun.
+// isRequestTimeout reports whether S3, or a load balancer in front of it, has timed out waiting for the request.
+// Clients normally retry this error themselves, but they cannot once the body has begun.
 func isRequestTimeout(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && (refused.Status == http.StatusRequestTimeout || refused.Code == "RequestTimeout")
 }
 
-// resumeWait is like wait. A body may be retried many times, so at least half of each pause is certain, and the pauses
-// grow beyond a short MaxBackoff once the attempts are spent.
+// resumeWait returns the wait before a body is resumed, and S3's Retry-After. A body may be retried many times, so,
+// unlike in wait, jitter shortens a pause by at most half. Once MaxAttempts is reached, the pauses may also grow beyond
+// a short MaxBackoff.
 func (r *Retries) resumeWait(failures int, err error) (wait, retryAfter time.Duration) {
 	most := r.policy.MaxBackoff
 	if failures >= r.policy.MaxAttempts {

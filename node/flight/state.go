@@ -8,7 +8,7 @@ import (
 	"rookery/internal/purge"
 )
 
-// This file has the states of a chunk fetch, and every step between them. Only the fetch's goroutine takes these steps.
+// This file defines the states of a chunk fetch and all transitions. Only the fetch's goroutine changes the state.
 
 // state is what a chunk fetch is doing.
 type state uint8
@@ -26,7 +26,7 @@ const (
 	paused
 	// idle: the pause has lasted for timing.LongPause, so other requests may take the GET's connection.
 	idle
-	// done: the fetch has all its chunks, or nobody needs the others.
+	// done: the fetch has read all its chunks, or no reader needs the remaining ones.
 	done
 	// failed: the fetch has ended with an error.
 	failed
@@ -49,7 +49,7 @@ func (s state) isOver() bool   { return s == done || s == failed }
 // enter changes the state. The caller holds Table.mu.
 func (f *ChunkFetch) enter(next state) { fetchStates.Move(&f.state, next, f.table.transitions) }
 
-// ask begins a request, and returns the end of the bytes that it should get.
+// ask enters the state asking, and returns the end of the range to request.
 func (f *ChunkFetch) ask() (end int64) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -57,20 +57,20 @@ func (f *ChunkFetch) ask() (end int64) {
 	return f.end
 }
 
-// beginBody records the response to a request, and wakes the readers that wait for it. The body has the bytes up to to.
+// beginBody records the response to a request, and wakes the readers that wait for it. The body ends at offset to.
 // supplier is SourceOrigin, SourcePeer for a former owner, or SourceRedis for a tier.
 func (f *ChunkFetch) beginBody(supplier object.Source, to int64, socket object.Socket, sent time.Time) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.enter(streaming)
 	f.supplier, f.get.to, f.get.socket, f.get.sent = supplier, to, socket, sent
-	if supplier != object.SourceOrigin { // its bytes may be older than the fetch, but not than the purge mark
+	if supplier != object.SourceOrigin { // the bytes may predate the fetch, but not the purge mark
 		f.purgeIndex = purge.Lower(f.mark, f.purgeIndex)
 	}
 	f.changed.raise()
 }
 
-// endBody records that no body is open. The state changes with what the fetch does next.
+// endBody records that no response body is open. It leaves the state to the fetch's next step.
 func (f *ChunkFetch) endBody() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -84,8 +84,9 @@ func (f *ChunkFetch) failRequest() {
 	f.enter(retrying)
 }
 
-// pauseIfAhead pauses a fetch that is ahead of its readers. It returns a channel that the next change closes, and
-// whether a reader is expected. If the fetch is not ahead or the node closes, it ends the pause, and wake is nil.
+// pauseIfAhead pauses a fetch that is ahead of its readers. It returns a channel that is closed at the fetch's next
+// change, and whether a reader is expected. If the fetch is not ahead or the node is closing, it ends the pause and
+// returns a nil channel.
 func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpecting bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

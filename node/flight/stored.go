@@ -6,7 +6,7 @@ import (
 	"rookery/store"
 )
 
-// target is one version of an object as a reader may use it.
+// target identifies the version of an object that a reader needs, together with the reader's purge mark.
 type target struct {
 	key  object.Key
 	pin  object.Pin
@@ -58,16 +58,16 @@ func (t *Table) HeldEnd(key object.Key, pin object.Pin, mark object.PurgeIndex, 
 
 // blockSet is the stored blocks of one chunk.
 type blockSet struct {
-	bits      uint16 // one for each block
-	blockRuns int    // how many block runs have them
+	bits      uint16 // one bit for each block
+	blockRuns int    // the number of stored block runs that hold these blocks
 }
 
-// has reports whether the set has the block of the byte at offset in the object.
+// has reports whether the set includes the block at an offset in the object.
 func (s blockSet) has(offset int64) bool { return s.bits&blockBit(offset) != 0 }
 
 func blockBit(offset int64) uint16 { return 1 << (offset % object.ChunkBytes / object.BlockBytes) }
 
-// blocksOf returns storedBlocks for one version.
+// blocksOf returns a function that calls storedBlocks for one version.
 func (t *Table) blocksOf(g *target) blocks {
 	return func(chunk int64) blockSet { return t.storedBlocks(g, chunk) }
 }
@@ -88,8 +88,8 @@ func (t *Table) storedBlocks(g *target, chunk int64) (s blockSet) {
 	return s
 }
 
-// open opens the stored chunk or block run that has the byte at offset and is not dead, and returns
-// where it begins. c is nil if there is none.
+// open opens the stored chunk or block run that contains the byte at offset and is not dead. start is its offset in the
+// object. c is nil if there is none.
 func (t *Table) open(g *target, offset int64) (c *store.Chunk, start int64) {
 	chunk := object.ChunkOf(offset)
 	c, err := t.store.Chunk(g.key, g.pin.Version, chunk)
@@ -123,7 +123,7 @@ func (t *Table) canOpen(g *target, offset int64) bool {
 	return closed(c)
 }
 
-// alive returns a chunk that the store has opened, or nil if that failed or the chunk is dead under the purge mark.
+// alive filters the result of opening a chunk. It returns c, or nil if err is set or c is dead under the purge mark.
 func alive(c *store.Chunk, err error, mark object.PurgeIndex) *store.Chunk {
 	if err != nil {
 		return nil

@@ -10,23 +10,23 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// stream is a fetch's bytes in order. A body that breaks is resumed at the next byte with Range and If-Match,
-// unless the version has no strong ETag.
+// stream reads a fetch's bytes in order. A body that breaks is resumed at the next byte with Range and If-Match, unless
+// the version has no strong ETag.
 type stream struct {
 	fetch    *ChunkFetch
-	offset   int64 // of the next byte
+	offset   int64 // the offset of the next byte
 	body     *Get
-	end      int64         // of body
-	supplier object.Source // of body
+	end      int64         // the offset at which body ends
+	supplier object.Source // where body comes from
 	received int64         // bytes since the last failure
-	failures int           // since a whole chunk was received without one
-	// hasAskedFormer: former owners and the tier have had their one chance, so each further GET goes to S3.
+	failures int           // reset when a whole chunk arrives without a failure
+	// hasAskedFormer: former owners and the tier were asked once already, so each further GET goes to S3.
 	hasAskedFormer bool
-	// hasPaused: the body was not read for a while, so it is no failure if the other side has closed it.
+	// hasPaused: the body was not read for a while, so a closed connection does not count as a failure.
 	hasPaused bool
 
-	rivals *rivals[*Get] // of body; nil if it cannot be replaced
-	skip   int64         // bytes at the start of body that the GET it has replaced has brought
+	rivals *rivals[*Get] // requests that may replace body; nil if it cannot be replaced
+	skip   int64         // leading bytes of body that the replaced GET has already delivered
 }
 
 func (s *stream) close() {
@@ -47,7 +47,7 @@ func (s *stream) closeBody() (replacement *Get) {
 	return replacement
 }
 
-// use makes a GET the open body, and wakes the readers that wait for that.
+// use makes a GET the open body, and wakes the readers that wait for the response.
 func (s *stream) use(g *Get, supplier object.Source, sent time.Time) {
 	s.body, s.supplier = g, supplier
 	s.fetch.get.readTo.Store(s.offset)
@@ -79,7 +79,8 @@ func (s *stream) read(p []byte) (int, error) {
 
 // dropBody drops a body that has ended early. It returns nil if the stream can continue.
 func (s *stream) dropBody(cause error) error {
-	isExpected := s.supplier != object.SourceOrigin || s.hasPaused // a former owner has no more bytes
+	// It is no failure if a former owner runs out of bytes, or if the connection was closed during a pause.
+	isExpected := s.supplier != object.SourceOrigin || s.hasPaused
 	switch replacement := s.closeBody(); {
 	case replacement != nil:
 		s.use(replacement, object.SourceOrigin, time.Time{})
@@ -114,8 +115,8 @@ func (s *stream) count(n int) {
 	}
 }
 
-// open makes sure that a body is open for the next byte. It has the rest of the fetch, or the part of it that
-// a former owner has. open retries failed requests.
+// open ensures that a body is open at the next byte. The body covers the rest of the fetch, or as much of it as a
+// former owner has stored. open retries failed requests.
 func (s *stream) open() error {
 	if s.offset == s.end {
 		s.close()
@@ -143,7 +144,8 @@ func (s *stream) open() error {
 	return nil
 }
 
-// retry waits before the next attempt, by the rules for the fetch's kind. It returns an error if there is none.
+// retry waits before the next attempt, under the retry rules for the fetch's request kind. It returns an error if no
+// further attempt is allowed.
 func (s *stream) retry(err error) error {
 	s.close()
 	f := s.fetch
@@ -158,7 +160,7 @@ func (s *stream) retry(err error) error {
 	if s.failures, s.received = s.failures+1, 0; kind >= object.KindRest {
 		return AsOrigin(f.s3.resume(f.ctx, &f.watch, s.failures, err))
 	}
-	f.watch.fail(0) // the response may begin meanwhile
+	f.watch.fail(0) // recorded in case the client's response begins meanwhile
 	err = AsOrigin(f.s3.Retry(f.ctx, s.failures, err))
 	isOutOfAttempts := err != nil && IsTemporary(err) && f.s3.policy.MaxAttempts > 1
 	if isNoSpare || isOutOfAttempts {
@@ -167,7 +169,8 @@ func (s *stream) retry(err error) error {
 	return err
 }
 
-// kindError ends a fetch that the rules for a higher kind of request might have continued.
+// kindError is the error of a fetch that gave up under the retry rules for kind. A reader with a higher request kind
+// may try again.
 type kindError struct {
 	error
 	kind object.RequestKind
@@ -175,8 +178,8 @@ type kindError struct {
 
 func (e *kindError) Unwrap() error { return e.error }
 
-// pause waits until a reader needs more bytes, or nobody does. The GET stays open, so a pause costs no request, unless
-// other requests wait for its connection.
+// pause waits until a reader needs more bytes, or the fetch should end. The GET stays open, so a pause costs no extra
+// request, unless other requests need the connection.
 func (s *stream) pause() {
 	f, t := s.fetch, s.fetch.table
 	long := time.NewTimer(timing.LongPause)

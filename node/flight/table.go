@@ -29,13 +29,13 @@ type Node interface {
 	// Floor returns the purge mark of the newest purge that covers an object and that the node has applied.
 	// Bytes with a lower purge index are dead. If info is nil, purges by tag are ignored.
 	Floor(key object.Key, info *object.Info) object.PurgeIndex
-	// DropInfo ends the use of the info of a version that S3 has refused to send.
+	// DropInfo tells the node to stop using the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
-	// KeepHot offers a complete small object to the hot set, which then owns body. For
-	// changes see Whole.Changes.
+	// KeepHot offers a complete small object to the hot set, which then owns body. The argument changes is
+	// Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
-	// FormerOwner opens the bytes that a former owner or a tier has stored, the range [from, end) with end <= to.
-	// It skips bytes that are dead under the purge mark. get is nil if there are none. ctx is only for traces.
+	// FormerOwner opens the bytes [from, end) that a former owner or a tier has stored, with end <= to. It ignores
+	// bytes that are dead under the purge mark. get is nil if there are none. ctx is only used for tracing.
 	FormerOwner(
 		ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 	) (get *Get, end int64)
@@ -44,7 +44,7 @@ type Node interface {
 // Options are the arguments of New. Only FinishBytes and Transitions are optional.
 type Options struct {
 	Node    Node
-	Context context.Context // its end stops all fetches
+	Context context.Context // cancelling it stops all fetches
 	Store   *store.Store
 	Purges  *purge.State
 	Gate    *Gate
@@ -54,13 +54,13 @@ type Options struct {
 	Bytes int64
 	// FinishBytes is how much a fetch may still read after its last reader has left.
 	FinishBytes int64
-	// Transitions counts the steps of fetches from state to state, for tests.
+	// Transitions counts the state transitions of fetches, for tests.
 	Transitions *machine.Counts
 }
 
 // requests are the requests to S3 that are under way for one key, the oldest first.
 type requests struct {
-	infos  []InfoFetch // its elements never change, so readers need no lock
+	infos  []InfoFetch // existing elements never change, so reading them needs no lock
 	chunks []*ChunkFetch
 }
 
@@ -74,21 +74,21 @@ type Table struct {
 	gate        *Gate
 	now         func() time.Time
 	finishBytes int64
-	budget      *Budget   // of the memory of all fills
-	buffers     sync.Pool // of *[object.ChunkBytes]byte
+	budget      *Budget   // limits the memory of all fills
+	buffers     sync.Pool // holds *[object.ChunkBytes]byte
 	sequences   sequences
 	transitions *machine.Counts // may be nil
 	work        sync.WaitGroup  // the goroutines of fetches
 
 	smallBodies, largeBodies share // for HoldBody
 
-	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that say so
+	mu         sync.Mutex // guards the fields below, and the marked fields of ChunkFetch
 	closed     bool
 	byKey      map[object.Hash]requests
 	unstored   unstored
-	behind     int64                            // the weight of the fills that are written behind their fetches
-	herds      cache.LRU[versionKey, time.Time] // when each was last seen
-	skipped    cache.LRU[position, skip]        // by the start of its chunk
+	behind     int64                            // the total weight of fills in the state leftBehind
+	herds      cache.LRU[versionKey, time.Time] // when each version last had a herd
+	skipped    cache.LRU[position, skip]        // skipped writes, by the start of their chunk
 	inProgress int
 }
 
@@ -145,8 +145,8 @@ func (t *Table) start(f *ChunkFetch) error {
 	return nil
 }
 
-// remove takes a fetch that has ended out of the table. If S3 has refused its version, the fetches that were split take
-// their bytes back. The caller holds mu.
+// remove takes a fetch that has ended out of the table. If S3 has refused the fetch's version, other fetches of this
+// version that were split are extended again (see outlive). The caller holds mu.
 func (t *Table) remove(f *ChunkFetch) {
 	r := t.byKey[f.version.key]
 	r.chunks = slices.DeleteFunc(r.chunks, func(o *ChunkFetch) bool { return o == f })
@@ -169,7 +169,7 @@ func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
 	return nil
 }
 
-// Load is a table's use of resources at one time.
+// Load is a snapshot of a table's use of resources.
 type Load struct {
 	Runs        int   // chunk fetches in progress
 	InfoFetches int   // in progress
@@ -214,7 +214,7 @@ func NewGate(maxWaiting int, set *metrics.Set) *Gate {
 // SetLimit changes how many reads may wait; 0 means no limit.
 func (g *Gate) SetLimit(maxWaiting int) { g.max.Store(int64(maxWaiting)) }
 
-// HalfFree reports whether at most half of the reads that may wait do so.
+// HalfFree reports whether the number of waiting reads is at most half of the limit.
 func (g *Gate) HalfFree() bool {
 	most := g.max.Load()
 	return most == 0 || 2*g.waiting.Load() <= most

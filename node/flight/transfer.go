@@ -29,7 +29,7 @@ func (f *ChunkFetch) fetchChunks() error {
 		s.end = f.opened.Offset + f.opened.Length
 		s.use(f.opened, object.SourceOrigin, f.get.sent)
 	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
-		return nil // it was stored after the reader looked and before the fetch began
+		return nil // the byte was stored between the reader's check and the start of the fetch
 	}
 	f.shorten()
 	t := f.table

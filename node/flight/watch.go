@@ -9,14 +9,15 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Watch times the requests of a fetch that readers share, and has one replaced that is far behind the usual speed.
-// Otherwise every attempt of a client would join the same bad connection. Only waits for S3 count: neither pauses, nor
-// waits for this node's own limits. It also ends the request of a body that has stalled. The zero value is ready. Safe
-// for concurrent use.
+// Watch times the requests of a shared fetch, and replaces a request that is far slower than usual. Otherwise every
+// retry of a client would join the same bad connection. Only the time spent waiting for S3 counts, not pauses or waits
+// for this node's own limits. Watch also cancels the request of a body that has stalled. The zero value is ready to
+// use. Safe for concurrent use.
 type Watch struct {
-	// Priority is that of the requests.
+	// Priority is the priority of the watched requests.
 	Priority object.Priority
-	// isOnlyGet: the body cannot be resumed. Its replacement is the first attempt of new readers, and no retry.
+	// isOnlyGet is true if the body cannot be resumed. Its replacement is then a new fetch for new readers, which is
+	// their first attempt and not a retry.
 	isOnlyGet bool
 
 	mu       sync.Mutex
@@ -28,16 +29,18 @@ type Watch struct {
 
 	// The phase in progress:
 
-	stop    func() // ends the request; nil between phases
-	replace func() // starts a replacement, and does not wait; nil if the request is neither replaced nor a sample
+	stop func() // ends the request; nil between phases
+	// replace starts a replacement without blocking. If it is nil, the request is neither replaced nor used as a timing
+	// sample.
+	replace func()
 	phase   phase
 	allowed time.Duration // see speeds.allowed
 	isKnown bool
 	since   time.Time     // when the present wait began; zero if there is none
-	lag     time.Duration // before that wait
+	lag     time.Duration // how far the request was behind before that wait
 	isAsked bool          // a reader has arrived while the request was behind
-	waited  time.Duration // for the next sample
-	bytes   int64         // of the next sample
+	waited  time.Duration // waiting time in the sample that is being collected
+	bytes   int64         // bytes in that sample
 }
 
 // begin starts a phase. stop and replace are called with the watch's lock held.
@@ -57,7 +60,7 @@ func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	}
 }
 
-// end ends a phase. If S3 has answered, its time is a sample.
+// end ends a phase. If S3 has answered, it records the phase's duration as a sample.
 func (w *Watch) end(isAnswered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -77,7 +80,8 @@ func (w *Watch) end(isAnswered bool) {
 	}
 }
 
-// queued is for object.OnQueued. The time until the header begins anew after such a wait.
+// queued is the callback for object.OnQueued. It stops the clock of the header phase while the request waits in a local
+// queue, and restarts the clock from zero afterwards.
 func (w *Watch) queued(waits bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -97,7 +101,7 @@ func (w *Watch) arm() {
 	}
 }
 
-// reading and received enclose each read of a body.
+// reading must be called before each read of a body, and received after it.
 func (w *Watch) reading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -123,7 +127,7 @@ func (w *Watch) received(n int) {
 	}
 }
 
-// Arrive tells the watch of a new reader.
+// Arrive notifies the watch that a new reader has arrived.
 func (w *Watch) Arrive() { w.look(true) }
 
 // look stops a request whose body has stalled, and starts a replacement if one is due and allowed.
@@ -148,7 +152,7 @@ func (w *Watch) look(isArrival bool) {
 
 // replaceIfDue starts a replacement if the request is far enough behind. The caller holds mu.
 func (w *Watch) replaceIfDue(isArrival bool) {
-	if !w.isKnown && w.phase == headerPhase { // requests that were sent beside this one may have ended
+	if !w.isKnown && w.phase == headerPhase { // concurrent requests may have added samples meanwhile
 		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
 	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
@@ -173,7 +177,7 @@ func (w *Watch) lagNow() time.Duration {
 	return w.lag + time.Since(w.since)
 }
 
-// phase is a part of a request that is timed by itself.
+// phase is a part of a request that is timed separately.
 type phase uint8
 
 const (
@@ -183,24 +187,24 @@ const (
 )
 
 const (
-	// farBehind is how many times the usual time a request may take.
+	// farBehind is the multiple of the usual time above which a request counts as behind.
 	farBehind = 8
-	// The usual time is the median of the last keptSamples, from knownSamples on.
+	// The usual time is the median of the last keptSamples samples. It is known once there are knownSamples.
 	keptSamples, knownSamples = 31, 4
 )
 
-// speeds knows how long a bucket's S3 usually takes, and decides whether a request that is far behind is replaced. The
-// zero value is ready. Safe for concurrent use.
+// speeds tracks how long a bucket's S3 usually takes, and decides whether a request that is far slower is replaced. The
+// zero value is ready to use. Safe for concurrent use.
 type speeds struct {
 	mu      sync.Mutex
 	byPhase [phases]struct {
-		samples [keptSamples]time.Duration // a ring
+		samples [keptSamples]time.Duration // a ring buffer
 		count   int
 		median  time.Duration
-		good    time.Time // of the last sample that was not far behind
+		good    time.Time // when the last sample within the allowed time was added
 	}
 	nextTrial  time.Time
-	trialPause time.Duration // after the last trial; 0 if that was faster
+	trialPause time.Duration // the pause after the last trial; 0 if a replacement was fast
 }
 
 // allowed returns how long a phase may take without falling behind, and whether its usual time is known.
@@ -213,8 +217,8 @@ func (s *speeds) allowed(p phase) (d time.Duration, isKnown bool) {
 	return farBehind * timing.AssumedTime, false
 }
 
-// add records how long a phase took. A slow sample does not count while the usual time is unknown, or one bad
-// connection would define it. isReplacement says that the request has replaced a slow one.
+// add records how long a phase took. A slow sample is ignored while the usual time is unknown, so that one bad
+// connection cannot define the usual time. isReplacement is true if the request has replaced a slow request.
 func (s *speeds) add(p phase, took time.Duration, isReplacement bool) {
 	allowed, isKnown := s.allowed(p)
 	s.mu.Lock()
@@ -236,8 +240,8 @@ func (s *speeds) add(p phase, took time.Duration, isReplacement bool) {
 	}
 }
 
-// mayReplace reports whether to replace a request that is behind by lag. It is replaced if another one was fast
-// meanwhile. Otherwise all may be slow, and it is replaced only as a trial.
+// mayReplace reports whether to replace a request that is behind by lag. It returns true if another request was fast in
+// the meantime. Otherwise S3 may be slow for all requests, so it only allows an occasional trial.
 func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -253,7 +257,7 @@ func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	return true
 }
 
-// perChunk returns the time for a chunk at the speed of so many bytes in d.
+// perChunk returns how long one chunk takes, given that bytes took d.
 func perChunk(d time.Duration, bytes int64) time.Duration {
 	return time.Duration(float64(d) * object.ChunkBytes / float64(bytes))
 }

@@ -16,22 +16,23 @@ const (
 	// minWindow and maxWindow limit the missing bytes that are fetched ahead of one reader.
 	minWindow = object.ChunkBytes
 	maxWindow = 32 << 20
-	// windowSpan is how many windows ahead a reader looks for gaps between stored bytes.
+	// windowSpan is how far ahead a reader looks for gaps between stored bytes, as a multiple of its window size.
 	windowSpan = 8
 	// maxGaps is how many gaps are fetched side by side for one reader.
 	maxGaps = 8
 )
 
-// window is the fetches that a Body has joined, and what it wants of them.
+// window holds the fetches that a Body has joined, and how far the Body needs them to run.
 type window struct {
-	// joined is nil until the first fetch. It is a pointer so that Body stays comparable, as it was released.
+	// joined is nil until the first fetch. It is a pointer because Body is comparable in the released API.
 	joined *[]*ChunkFetch
-	// isOpen: the reader has needed a fetch. Until then it may leave before its first gap, so nothing is fetched.
+	// isOpen is true once the reader has needed a fetch. Until then nothing is fetched ahead, because the reader may
+	// leave before its first gap.
 	isOpen bool
-	// hasParts: others fetch ahead for this reader, in parts that a long GET would overlap.
+	// hasParts is true if parts are being prefetched for this reader. A long GET would overlap these parts.
 	hasParts bool
 	moveAt   int64 // the reader's position at which the window moves on
-	reach    int64 // the end of the farthest bytes that it wants
+	reach    int64 // the end of the farthest range that the reader has wanted
 	stored   struct{ from, to int64 }
 	kept     *store.Window
 }
@@ -55,7 +56,7 @@ func (b *Body) addFetch(f *ChunkFetch) bool {
 	return true
 }
 
-// leaveBefore leaves the fetches that bring no byte from pos on.
+// leaveBefore leaves the fetches that end at or before pos.
 func (w *window) leaveBefore(pos int64) {
 	if w.joined == nil {
 		return
@@ -77,8 +78,8 @@ func (w *window) close() {
 	w.joined, w.kept, w.isOpen = nil, nil, false
 }
 
-// hesitate waits before the first gap of a reader that has asked for all further bytes and has had stored ones. These
-// may still be in sockets, and the client may leave before it has read them.
+// hesitate delays the fetch of the first gap if the reader has asked for all remaining bytes and has so far read only
+// stored bytes. These may still be in socket buffers, and the client may disconnect before it has read them.
 func (b *Body) hesitate() error {
 	p := &b.part
 	if b.window.isOpen || b.unreadable || b.tries > 0 || b.pos == p.From || p.Consumed > 0 ||
@@ -88,9 +89,9 @@ func (b *Body) hesitate() error {
 	return pause.For(b.ctx, timing.Hesitation)
 }
 
-// EndBeforeGap shortens a new body that begins with stored bytes to these, if the reader has asked for all further
-// bytes. It returns the body's end. It is for a reader on another node, whose sockets take several MiB that its client
-// may never read. That node asks for the rest when it gets there.
+// EndBeforeGap shortens a new body so that it ends at its first gap, if the body begins with stored bytes and the
+// reader has asked for all remaining bytes. It returns the body's end. It is meant for a reader on another node, whose
+// socket buffers take several MiB that the client may never read. That node requests the rest when it gets there.
 func (b *Body) EndBeforeGap() int64 {
 	p := &b.part
 	if b.window.isOpen || p.Consumed > 0 {
@@ -103,8 +104,8 @@ func (b *Body) EndBeforeGap() int64 {
 	return p.To
 }
 
-// moveWindow lets the fetches of the reader's next missing bytes run. It does so once for each half of the window, so
-// that they pause seldom and long.
+// moveWindow lets the fetches for the reader's next missing bytes run. The window moves in steps of half its size, so
+// that the pauses of the fetches are few and long.
 func (b *Body) moveWindow() {
 	w, p := &b.window, &b.part
 	if !w.isOpen || b.pos < w.moveAt || object.ChunkEnd(b.pos, p.To) == p.To || !p.Pin.Strong() {
@@ -126,8 +127,8 @@ func (b *Body) moveWindow() {
 	w.moveAt = b.pos + size/2
 }
 
-// want lets fetches bring so many missing bytes before end. A fetch that has at most rest bytes left after these gets
-// them too.
+// want lets fetches deliver up to the given number of missing bytes before offset end. If a fetch would then have at
+// most rest bytes left, it reads these too.
 func (b *Body) want(bytes, end, rest int64) {
 	for at := b.pos; bytes > 0 && at < end; {
 		f := b.fetchAt(at)
@@ -147,7 +148,7 @@ func (b *Body) want(bytes, end, rest int64) {
 	}
 }
 
-// fetchAt returns the reader's fetch that has brought the byte at offset or will, or nil.
+// fetchAt returns the joined fetch that has delivered or will deliver the byte at offset, or nil.
 func (b *Body) fetchAt(offset int64) *ChunkFetch {
 	for _, f := range b.window.fetches() {
 		if f.first <= offset && offset < f.lastEnd() {

@@ -1,4 +1,4 @@
-// Package buckets has the buckets of a node's configuration, with their counters.
+// Package buckets holds the buckets of a node's configuration, and their counters.
 package buckets
 
 import (
@@ -12,21 +12,21 @@ import (
 	"rookery/node/internal/host"
 )
 
-// Origin is a bucket's S3, as node.Origin describes.
+// Origin is a bucket's S3. node.Origin documents the methods.
 type Origin interface {
 	flight.Getter
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
 }
 
-// Tier is the store of a bucket's records, as node.Tier describes.
+// Tier is the external store for a bucket's records. node.Tier documents the methods.
 type Tier interface {
 	Get(ctx context.Context, key object.Key) (record []byte, err error)
 	Put(ctx context.Context, key object.Key, record []byte) error
 	MaxSize() int64
 }
 
-// Bucket is a node.Bucket in use, which describes the settings. Immutable except for its counters.
+// Bucket is the internal form of a node.Bucket, where the settings are documented. Immutable except for its counters.
 type Bucket struct {
 	Name              string
 	Origin            Origin
@@ -42,20 +42,22 @@ type Bucket struct {
 	Tiers             object.Tiers
 	Writes            object.WritePolicy
 
-	Home      *host.Tasks // tells apart the nodes of one process, which may pass contexts to each other
+	// Home identifies the bucket's node. Several nodes in one process may pass contexts to each other.
+	Home      *host.Tasks
 	S3        *flight.S3
 	Count     *Counters
 	TierCount *TierCounters // nil without a Tier
 	// IsRemoved: the bucket is no longer configured. Reads that began before may continue.
 	IsRemoved bool
-	// IsUpload: Origin has the bytes of an object that a client has just written.
+	// IsUpload is true if Origin serves the bytes of an object that a client has just written.
 	IsUpload bool
-	// WarnOriginID logs once that another node is configured with another origin ID.
+	// WarnOriginID ensures that the warning about a peer with a different origin ID is logged only once.
 	WarnOriginID *sync.Once
 }
 
-// HasTier reports whether the bucket's tier may have the key. Variants are made again from their source, because S3
-// could not confirm them for another council. The keys of parts have no bytes. b may be nil.
+// HasTier reports whether the bucket's tier may hold the key. It holds no variants: S3 could not confirm them for
+// another council, so they are made again from their source. It holds no keys with a part number either, because these
+// have no bytes. b may be nil.
 func (b *Bucket) HasTier(key object.Key) bool {
 	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
 }
@@ -63,7 +65,7 @@ func (b *Bucket) HasTier(key object.Key) bool {
 // fromKey is the context key for the bucket that a read began with.
 type fromKey struct{}
 
-// Within returns a context for reads that begin with the bucket.
+// Within returns a context that carries b, so that a read keeps using the bucket that it began with.
 func (b *Bucket) Within(ctx context.Context) context.Context {
 	if Of(ctx) == b {
 		return ctx
@@ -99,7 +101,7 @@ func (s Set) Find(name string) *Bucket {
 	return cmp.Or(s[name], s[object.Every])
 }
 
-// TiersForStore returns the argument of store.UseTiers. It is nil if all buckets have memory and disk.
+// TiersForStore returns the function to pass to store.UseTiers. It is nil if all buckets use both memory and disk.
 func (s Set) TiersForStore() func(object.Key) object.Tiers {
 	for _, b := range s {
 		if b.Tiers.NoMemory || b.Tiers.NoDisk {
@@ -110,7 +112,7 @@ func (s Set) TiersForStore() func(object.Key) object.Tiers {
 }
 
 // tiers returns the tiers of a key. A read that began before its bucket was removed keeps that bucket's tiers, even if
-// the wildcard bucket has the name now.
+// the name now falls under the wildcard bucket.
 func (s Set) tiers(key object.Key) object.Tiers {
 	b := s[key.Bucket]
 	if b == nil || b.Place != key.Place {

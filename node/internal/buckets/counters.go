@@ -8,14 +8,15 @@ import (
 	"rookery/internal/object"
 )
 
-// Counters count this node's results for one bucket, to its clients and to other nodes. Safe for concurrent use.
+// Counters count the results that this node returns for one bucket, both to its clients and to other nodes. Safe for
+// concurrent use.
 type Counters struct {
 	Hot, Disk, Redis, Misses, Bypassed, Collapsed         *metrics.Counter
 	former, documentHits, documentMisses, documentsShared *metrics.Counter
 	FormerBytes                                           *metrics.Counter // copied from former owners
 	Replaced                                              *metrics.Counter // purges of replaced versions
 	ListedSuspect, ListedRenewed                          *metrics.Counter
-	// Results that this node got from other nodes, by whether the other node had the object.
+	// PeerHits and PeerMisses count the results from other nodes, by whether the other node had the object.
 	PeerHits, PeerMisses *metrics.Counter
 }
 
@@ -49,7 +50,7 @@ func NewCounters(set *metrics.Set, name string) *Counters {
 // Result counts a result from this node's memory or disk, or from S3.
 func (b *Counters) Result(res *object.Result) {
 	switch {
-	case res.Info.Unchanged: // the read of the source follows
+	case res.Info.Unchanged: // the source is read next, and that read is counted
 		return
 	case res.Outcome == object.Bypass:
 		b.Bypassed.Inc()
@@ -71,7 +72,7 @@ func (b *Counters) Result(res *object.Result) {
 	}
 }
 
-// Document counts a result with a document.
+// Document counts the result of a query, such as a list.
 func (b *Counters) Document(res *object.Result) {
 	switch {
 	case res.Outcome == object.Hit:
@@ -85,7 +86,7 @@ func (b *Counters) Document(res *object.Result) {
 
 // PeerResult counts another node's result.
 func (b *Counters) PeerResult(res *object.Result) {
-	if res.Info.Unchanged { // the read of the source follows
+	if res.Info.Unchanged { // the source is read next, and that read is counted
 		return
 	}
 	if res.Outcome == object.Miss || res.OwnerSource == object.SourceOrigin || res.OwnerSource == object.SourceNone {

@@ -10,10 +10,10 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file keeps the popular responses that have no bytes: infos for HEADs, empty objects, and 404s.
+// This file keeps copies of popular responses that have no body: the infos for HEADs, empty objects, and 404s.
 
-// whole records that an owner has answered a client's HEAD from an info that S3 had not just confirmed. So it has all
-// bytes of that version, or the bucket needs no confirmations.
+// whole records that an owner has answered a client's HEAD from its cache, without a recent confirmation by S3. This
+// implies that the owner has all bytes of the version, or that the bucket needs no confirmations.
 type whole struct {
 	version object.Version
 	asked   time.Time
@@ -35,8 +35,8 @@ func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.T
 	}
 }
 
-// isWhole reports whether a client's HEAD needs no confirmation for missing bytes. The owner may evict some, so its
-// word lasts only as long as a confirmation by S3.
+// isWhole reports whether all bytes of a version are cached, so that a client's HEAD needs no confirmation by S3. The
+// owner may evict bytes, so its response counts only for timing.JustConfirmed, like a confirmation by S3.
 func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 	c.mu.Lock()
 	w, _ := c.wholes.Get(key.Hash())
@@ -48,14 +48,14 @@ func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 	return c.Rings.KeepsAll(key) && c.entries.IsWhollyStored(key, info)
 }
 
-// isPopular counts a read without bytes, and reports whether its response is worth keeping.
+// isPopular counts a read whose response has no body, and reports whether the response is worth keeping.
 func (c *Set) isPopular(req *object.ReadRequest) bool {
 	return (req.Wish == nil || !req.Wish.NoStore) && !c.validity.Bucket(req.Key).Tiers.NoMemory &&
 		c.popularKeys.countSmall(req.Key.Hash(), maxHeaderBytes, c.hotBytes) >= popularFrom
 }
 
 // KeepAbsence keeps a 404 that the key's owner has cached, for the rest of its lifetime, if the key is popular. before
-// is this node's purge index from before the request, and asked its time.
+// is this node's purge index from before the request, and asked is when the request was sent.
 func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.PurgeIndex, asked time.Time) {
 	key := req.Key
 	absent, ok := errors.AsType[*object.OriginError](err)
@@ -66,7 +66,8 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 	c.hasAbsences.Store(true)
 	left := min(absent.Remembered, c.validity.Freshness(key).NotFound) - c.Now().Sub(asked)
 	c.entries.Negative.Put(key, absent, purge.Lower(*absent.PurgeIndex, before), left)
-	if c.entries.Listed.MayHave(key, asked) { // after Put, because a list is recorded before it is compared
+	// This check follows Put, because a list is recorded in Listed before it is compared with the cache.
+	if c.entries.Listed.MayHave(key, asked) {
 		c.entries.Negative.Remove(key)
 	}
 }

@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// maxCopiedInfos limits the objects whose owner's info is kept, and maxHeaderBytes the size
-	// of an info's header. Together they need 16 MiB at most, and usually a few.
+	// maxCopiedInfos limits the number of objects for which the owner's info is kept. maxHeaderBytes limits the size of
+	// such an info's header. These infos need at most 16 MiB, and usually a few MiB.
 	maxCopiedInfos = 8192
 	maxHeaderBytes = 2 << 10
 )
 
-// Set has a node's copies. The store keeps their chunks like all others, under their version. Set keeps the owner's
-// last info of each large object. While that is fresh, this node answers alone. Afterwards it asks the owner, but only
-// for the info. Safe for concurrent use.
+// Set manages a node's copies. Their chunks are in the store like all others, under their version. For each large
+// object, Set keeps the last info that the owner sent. While this info is fresh, the node serves the copy without
+// asking the owner. Afterwards it asks the owner, but only for the info. Safe for concurrent use.
 type Set struct {
 	host.Host
 	// Copying has the versions whose chunks are being copied.
@@ -47,10 +47,10 @@ type Set struct {
 	popularBlocks popular // for the disk, by block of a version
 	disk          diskShare
 
-	infoCount atomic.Int64 // on most nodes it is 0, and there is nothing to look up
+	infoCount atomic.Int64 // the length of infos; usually 0, which saves the lookup
 	mu        sync.Mutex
 	infos     cache.LRU[object.Hash, *copiedInfo]
-	// wholes has the objects whose owner has lately answered a client's HEAD without S3.
+	// wholes lists the objects whose owner has recently answered a client's HEAD without asking S3.
 	wholes cache.LRU[object.Hash, whole]
 
 	hasAbsences atomic.Bool // the negative cache may have another node's 404
@@ -81,18 +81,18 @@ func (c *Set) HasFirstByte(req *object.ReadRequest, info *object.Info) bool {
 	return err == nil && from < to && c.entries.HasBytes(req.Key, info, from, from+1)
 }
 
-// Result answers with the owner's last info. It returns nil if that is not fresh or may have been
-// purged. The caller has checked the lease.
+// Result builds a result from the owner's last info. It returns nil if the info is stale or may have been purged. The
+// caller has checked the lease.
 func (c *Set) Result(req *object.ReadRequest, info *object.Info) *object.Result {
 	ttl := c.validity.FreshFor(req, info, c.Now(), req.Purpose == object.ToOpen && c.isWhole(req.Key, info))
 	if ttl <= 0 || c.validity.CheckPurges(req.Key, info) != purge.Alive {
 		return nil
 	}
 	res := &object.Result{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
-	if info.Size <= store.HotMax && !c.Rings.KeepsAll(req.Key) { // only the info is here
+	if info.Size <= store.HotMax && !c.Rings.KeepsAll(req.Key) { // only the info is cached, in memory
 		res.Source = object.SourceHot
 	}
-	if req.HeadOnly || info.Size == 0 { // other results are counted with their bytes
+	if req.HeadOnly || info.Size == 0 { // results with a body are counted when it is opened
 		c.validity.Bucket(req.Key).Count.Result(res)
 	}
 	return res
@@ -114,8 +114,8 @@ func (c *Set) Info(key object.Key) *object.Info {
 	return nil
 }
 
-// setInfo keeps the owner's info of an object that is copied here, unless it may be older than a list.
-// asked is when the owner was asked.
+// setInfo keeps the owner's info of an object that is copied here, unless a list may have shown a newer version. asked
+// is when the owner was asked.
 func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	if c.Rings.KeepsAll(key) {
 		c.storeInfo(key, info, asked)
@@ -131,7 +131,8 @@ func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	c.infoCount.Store(int64(c.infos.Len())) // first: ApplyListing records a list before it reads infoCount
+	// The count is updated before the check, because ApplyListing records a list before it reads infoCount.
+	c.infoCount.Store(int64(c.infos.Len()))
 	if c.entries.Listed.MayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
 		c.infoCount.Store(int64(c.infos.Len()))
@@ -173,9 +174,9 @@ func (c *Set) Drop(key object.Key) {
 	c.infoCount.Store(int64(c.infos.Len()))
 }
 
-// isReusable reports whether later readers may use the info of an owner's result. The age of a stale result is not
-// known. A node that keeps all objects also keeps those that are never fresh, and then asks the owner for the info
-// alone.
+// isReusable reports whether later readers may use the info of an owner's result. A stale result is not reusable,
+// because its age is unknown. A node that keeps all objects also keeps objects that are never fresh; it then asks the
+// owner only for the info.
 func (c *Set) isReusable(key object.Key, res *object.Result) bool {
 	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.Info.Strong() &&
 		(res.TTL > 0 || c.Rings.KeepsAll(key))
@@ -187,7 +188,7 @@ func (c *Set) IsCopyable(req *object.ReadRequest, res *object.Result) bool {
 		(req.Wish == nil || !req.Wish.NoStore)
 }
 
-// AnyInfo returns the info of the key in the hot set or of a copy on the disk, or nil.
+// AnyInfo returns the key's info from the hot set or from a copy on the disk, or nil.
 func (c *Set) AnyInfo(key object.Key) *object.Info {
 	if hot, ok := c.Store.Hot(key); ok {
 		return &hot.Info

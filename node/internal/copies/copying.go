@@ -17,8 +17,8 @@ const maxCopying = 4
 
 var errNoRoom = errors.New("the disk has no room for more copies")
 
-// CountRead counts a part that another node sends to a reader here, and starts to copy the chunks that have become
-// popular. The part has the info from the key's owner, and asked is when that node was asked.
+// CountRead counts a part that another node sends to a local reader, and starts to copy the chunks that have become
+// popular. p.Info comes from the key's owner, and asked is when the owner was asked.
 func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	if c.MaxBytes.Load() == 0 || p.Pin.Size <= store.HotMax || c.validity.Bucket(p.Key).Tiers.NoDisk {
 		return
@@ -46,9 +46,8 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	}
 }
 
-// blockHash identifies the block of a version where a read of a chunk begins. Reads are counted
-// by block, not by chunk, so that one client that reads a chunk in pieces does not make it
-// popular.
+// blockHash returns a hash that identifies the block at offset at of a version. Reads are counted by their first block,
+// not by chunk, so that one client that reads a chunk in pieces does not make it popular.
 func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	block := uint32(at / object.BlockBytes)
 	for i := 0; i < len(h); i += 4 {
@@ -58,8 +57,8 @@ func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	return h
 }
 
-// copyAll stores the chunk of each popular read or, if the node has only a part of it, the read's blocks. It stops at
-// the first error.
+// copyAll copies the whole chunk of each popular read from node. If node has only part of the chunk, copyAll copies
+// just the read's blocks. It stops at the first error.
 func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	for _, read := range reads {
 		chunk := read
@@ -77,8 +76,8 @@ func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	}
 }
 
-// copyBlocks stores blocks of one chunk. The request to the owner names a purge mark, which becomes their
-// purge index, so every later purge covers the copy.
+// copyBlocks copies blocks of one chunk from node. The purge mark in the request becomes the purge index of the blocks,
+// so every later purge covers the copy.
 func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	if !c.hasRoom(p, p.To-p.From) {
 		return errNoRoom
@@ -90,7 +89,7 @@ func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	return err
 }
 
-// hasRoom reports whether so many bytes of a part may be copied to the disk.
+// hasRoom reports whether the disk has room for a copy of the given number of bytes of p.
 func (c *Set) hasRoom(p *flight.Part, bytes int64) bool {
 	return c.Store.Accepts(p.Key, p.Pin.Size) &&
 		(c.Rings.OwnsNothing || c.disk.used(c.Store.Stats())+bytes <= c.MaxBytes.Load())
@@ -100,15 +99,15 @@ func (c *Set) hasRoom(p *flight.Part, bytes int64) bool {
 // from new ones.
 const diskParts = 64
 
-// diskShare counts how much of the disk copies use. The store evicts the oldest bytes first,
-// so the copies on the disk are those among the last bytes that were written, up to the
-// capacity. Copies from before the node's start are not counted. Safe for concurrent use.
+// diskShare estimates how much disk space copies use. The store evicts the oldest bytes first, so a copy is assumed to
+// be on the disk until one capacity's worth of bytes has been written after it. Copies from before the node's start are
+// not counted. Safe for concurrent use.
 type diskShare struct {
 	mu    sync.Mutex
 	parts [diskParts]diskPart
 }
 
-// diskPart counts the copied bytes in one stretch of writes, which is 1/diskParts of the capacity long.
+// diskPart counts the bytes of copies among a run of consecutive writes. Each run is 1/diskParts of the capacity long.
 type diskPart struct{ number, bytes int64 }
 
 // currentPart returns the number of the part that is being written.

@@ -9,20 +9,20 @@ import (
 	"rookery/store"
 )
 
-// This file stores bytes while they arrive for a reader, without a request of its own.
+// This file stores copies of bytes that are passing through to a reader, which needs no extra request.
 
 // Keeper returns a function that stores whole blocks of a part, each call within one chunk. It returns nil if the part
-// must not be stored. The part has the info from the key's owner, and asked is when that node was asked. Its bytes must
-// have been requested with its purge mark, which becomes their purge index.
+// must not be stored. p.Info comes from the key's owner, and asked is when the owner was asked. The bytes must have
+// been requested with the purge mark p.Floor, which becomes their purge index.
 //
-// An object that is larger than the space for copies is not stored. It would take the place of owned bytes, and
-// still have to be read from other nodes.
+// An object that is larger than the space for copies is not stored. It would take the place of owned bytes, and still
+// have to be read from other nodes.
 func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []byte) error {
 	isTooLarge := !c.Rings.OwnsNothing && p.Pin.Size > c.MaxBytes.Load()
 	if p.Info == nil || isTooLarge || c.validity.Bucket(p.Key).Tiers.NoDisk {
 		return nil
 	}
-	isKnown := c.Rings.KeepsAll(p.Key) // Update has stored the info
+	isKnown := c.Rings.KeepsAll(p.Key) // if so, Update has already stored the info
 	return func(offset int64, data []byte) error {
 		length := int64(len(data))
 		switch {
@@ -69,7 +69,7 @@ func (c *Set) storedInfo(key object.Key) *object.Info {
 	return nil
 }
 
-// storeInfo is setInfo for a node that keeps all objects.
+// storeInfo implements setInfo on a node that keeps all objects, where the info goes into the store.
 func (c *Set) storeInfo(key object.Key, info *object.Info, asked time.Time) {
 	own := *info
 	if c.entries.Listed.MayContradict(key, info, asked) {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// popularFrom is the number of recent reads from which another node's object is copied,
-	// even if the copy replaces something else.
+	// popularFrom is the number of recent reads at which another node's object is copied, even if the copy evicts
+	// something else.
 	popularFrom = 3
 
 	popularRows    = 4
@@ -19,12 +19,13 @@ const (
 	// popularAge is the number of reads after which all counts are halved, so that they
 	// describe recent reads (aging as in TinyLFU, Einziger et al. 2017 §3.3).
 	popularAge = 8 * popularColumns
-	// popularHotSets is how many times the hot set's size is read before the counts of small objects are halved. The
-	// hot set would drop most objects that are read more rarely before their next read.
+	// The counts of small objects are halved after popularHotSets times the hot set's size has been read. The hot set
+	// would evict most objects that are read less often than this before their next read.
 	popularHotSets = 4
-	// maxPopularWeight limits how much one read ages the counts, because halving them takes time.
+	// maxPopularWeight limits how much one small read advances the aging, because halving all counts is expensive.
 	maxPopularWeight = 32
-	// leastReadsPerAge is the same limit for the reads of chunks, which take longer themselves.
+	// leastReadsPerAge is the minimum number of chunk reads between two agings. It is low because a chunk read is
+	// expensive itself.
 	leastReadsPerAge = 16
 )
 
@@ -36,20 +37,20 @@ type popular struct {
 }
 
 // countLarge adds one read of length bytes that may be copied to a disk of diskBytes, and returns the new count. The
-// counts are halved at the latest when half of the disk's size was read. So the reads of a loop that is larger than the
-// disk make nothing popular.
+// counts are halved at the latest when half of the disk's size was read. So a repeated scan over more data than the
+// disk holds makes nothing popular.
 func (p *popular) countLarge(h object.Hash, length, diskBytes int64) uint32 {
 	return p.add(h, uint64(min(max(1, popularAge*length/max(1, diskBytes/2)), popularAge/leastReadsPerAge)))
 }
 
-// countSmall is like countLarge, for an object of length bytes that may be copied to a hot set of hotBytes. The
-// smaller the hot set is, the sooner reads are no longer recent.
+// countSmall is like countLarge, for an object of length bytes that may be copied to a hot set of hotBytes. The smaller
+// the hot set is, the faster the counts age.
 func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
 	weight := popularAge * length / max(1, popularHotSets*hotBytes)
 	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))
 }
 
-// add adds one read of a key. It brings the next aging closer by weight reads.
+// add counts one read of a key, and returns the new count. For aging, the read counts as weight reads.
 func (p *popular) add(h object.Hash, weight uint64) uint32 {
 	if p.reads.Add(weight)%popularAge < weight {
 		p.age()
@@ -73,10 +74,10 @@ func (p *popular) age() {
 	}
 }
 
-// KeepHot keeps an object of another node in the hot set if it is popular, or if there is room. So a
-// popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. KeepHot
-// reads the whole body before the client gets any of it, so an error can still be answered. asked is when the
-// owner was asked: its result may be older than a list.
+// KeepHot copies another node's object into the hot set if the object is popular or the hot set has room, so that a
+// popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. KeepHot reads the whole
+// body before the client gets any of it, so a failure can still become an error response. asked is when the owner was
+// asked, and shows whether a list is newer than the result.
 func (c *Set) KeepHot(req *object.ReadRequest, res *object.Result, asked time.Time) error {
 	if !c.isWorthHot(req, res) {
 		return nil
@@ -91,9 +92,9 @@ func (c *Set) KeepHot(req *object.ReadRequest, res *object.Result, asked time.Ti
 	})
 }
 
-// isWorthHot reports whether the result is a whole object that its owner has stored, and worth its
-// memory here. An object that S3 is still sending is passed on as it comes. A large one may come from a copy on
-// this node's disk.
+// isWorthHot reports whether the result is a whole object that its owner has stored, and is worth keeping in this
+// node's memory. An object that S3 is still sending is only streamed through. A large object also qualifies if it comes
+// from a copy on this node's disk.
 func (c *Set) isWorthHot(req *object.ReadRequest, res *object.Result) bool {
 	whole := res.Length == res.Info.Size && res.Length > 0 && c.Store.FitsHot(req.Key, res.Length)
 	stored := res.Outcome == object.Hit || res.Outcome == object.Revalidated

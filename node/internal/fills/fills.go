@@ -1,4 +1,5 @@
-// Package fills caches what S3 sends to clients that have signed their requests for S3. It sends no request itself.
+// Package fills caches S3's responses to requests that clients have signed for S3 themselves. The package sends no
+// requests to S3.
 package fills
 
 import (
@@ -15,7 +16,7 @@ import (
 	"rookery/store"
 )
 
-// Cache stores such responses on their owners. It has no state of its own. Safe for concurrent use.
+// Cache stores these responses on the nodes that own the objects. It has no state of its own. Safe for concurrent use.
 type Cache struct {
 	host.Host
 	validity *validity.Rules
@@ -23,19 +24,19 @@ type Cache struct {
 	remote   *remote.Nodes
 }
 
-// New returns the fills of a node.
+// New returns a node's Cache.
 func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Cache {
 	return &Cache{h, v, e, r}
 }
 
-// BeginFill implements node.Buckets.BeginFill for a key with its origin ID.
+// BeginFill implements node.Buckets.BeginFill. The key must have its origin ID set.
 func (c *Cache) BeginFill(key object.Key) object.Fill {
 	purgeIndex := c.validity.PurgeIndex()
 	return func(ctx context.Context, info *object.Info, offset int64, body []byte) object.Filled {
 		info.Note = purgeIndex
 		info.Header = append(slices.Clip(info.Header), object.Field{Name: object.FromClientField, Value: "1"})
 		life := c.validity.Lifetime(key, info)
-		isNeverFresh := life.Strict && life.Fresh <= 0 // each hit would cost a second request
+		isNeverFresh := life.Strict && life.Fresh <= 0 // each hit would need a revalidation at S3
 		filled := object.Filled{IsCacheable: life.Keep && !isNeverFresh, TTL: life.Fresh}
 		if !filled.IsCacheable || !info.Strong() || c.validity.CheckPurges(key, info) == purge.Dead {
 			return filled
@@ -54,7 +55,7 @@ func (c *Cache) BeginFill(key object.Key) object.Fill {
 	}
 }
 
-// fillBlocks stores the whole blocks of a body on their owners, and returns their bytes.
+// fillBlocks stores the whole blocks of a body on their owners, and returns the number of bytes stored.
 func (c *Cache) fillBlocks(
 	ctx context.Context, key object.Key, info *object.Info, offset int64, body []byte,
 ) (stored int64, err error) {
@@ -74,8 +75,8 @@ func (c *Cache) fillBlocks(
 	return stored, err
 }
 
-// fillInfo stores an info on the key's owner, unless that has one that is as good. An info of another version is left
-// to a revalidation, which also ends its copies.
+// fillInfo stores an info on the key's owner, unless an equally good info is stored already. It does not replace the
+// info of a different version. A revalidation does that, and also purges the old version's copies.
 func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info) error {
 	if old, ok := c.Store.Info(key); ok && c.validity.CheckPurges(key, &old) != purge.Dead {
 		if completesOld := old.Version == info.Version && old.Partial && !info.Partial; !completesOld {

@@ -1,4 +1,4 @@
-// Package host has what all parts of a node share: its name, its store, its rings and its goroutines.
+// Package host holds the resources that all parts of a node share: its name, store, rings and goroutines.
 package host
 
 import (
@@ -14,9 +14,9 @@ import (
 	"rookery/store"
 )
 
-// Host is embedded in each part of a node. It must get no methods, and no field that leads to a part.
+// Host is embedded in each part of a node. Do not add methods to it, or fields that refer to a part.
 type Host struct {
-	Name    string // in the ring
+	Name    string // the node's name in the ring
 	Store   *store.Store
 	Rings   *Rings
 	Gate    *flight.Gate // limits the reads that wait for S3 or another node
@@ -31,12 +31,12 @@ type Tasks struct {
 	Context context.Context // ends with Stop
 	cancel  context.CancelFunc
 
-	// mu orders Start and Stop, so that no goroutine starts after Stop. Callers of Start may hold their own lock.
+	// mu serializes Start and Stop, so that no goroutine starts after Stop. Callers of Start may hold their own lock.
 	mu      sync.Mutex
 	running sync.WaitGroup
 }
 
-// NewTasks returns an owner without goroutines.
+// NewTasks returns a Tasks with no running goroutines.
 func NewTasks() *Tasks {
 	t := new(Tasks)
 	t.Context, t.cancel = context.WithCancel(context.Background())
@@ -64,7 +64,7 @@ func (t *Tasks) Stop() {
 // Wait waits until all goroutines have ended. The caller has called Stop.
 func (t *Tasks) Wait() { t.running.Wait() }
 
-// Backlog limits one kind of background work that may be left undone. Safe for concurrent use.
+// Backlog limits the concurrency of one kind of optional background work. Safe for concurrent use.
 type Backlog struct {
 	Max int
 

@@ -16,16 +16,18 @@ import (
 // Safe for concurrent use.
 type Rings struct {
 	Near  *ring.Ring // the nodes of this node's zone
-	Far   *ring.Ring // the nodes of all zones. Without zones it is the same ring
+	Far   *ring.Ring // the nodes of all zones; equal to Near without zones
 	InUse []*ring.Ring
-	// SharedSize returns the size of the largest objects that have one owner for all zones. 0 stands for
-	// none, and math.MaxInt64 for all.
+	// SharedSize returns the size up to which an object has one owner for all zones. 0 means that no object does, and
+	// math.MaxInt64 that all do.
 	SharedSize func() int64
 	// OwnsNothing says that this node has the weight 0. It is in no ring, and keeps what its own clients read.
 	OwnsNothing bool
 
-	self  string
-	large KeySet // the readers of these objects need not ask the owner for all zones first; nil if none are shared
+	self string
+	// large holds keys that are known to exceed SharedSize, so that their readers skip the owner for all zones. It is
+	// nil if no objects are shared between zones.
+	large KeySet
 }
 
 // NewRings returns the rings of the node self. far and sharedSize may be nil.
@@ -39,8 +41,8 @@ func NewRings(self string, near, far *ring.Ring, sharedSize func() int64) *Rings
 	return s
 }
 
-// RingOf returns the ring that owns objects of a size. A size of 0 means unknown, and selects the ring of
-// this node's zone unless all objects are shared.
+// RingOf returns the ring that owns objects of the given size. A size of 0 means unknown. It selects the ring of this
+// node's zone, unless all objects are shared between zones.
 func (s *Rings) RingOf(size int64) *ring.Ring {
 	shared := s.SharedSize()
 	sharesAll := shared == math.MaxInt64
@@ -51,7 +53,8 @@ func (s *Rings) RingOf(size int64) *ring.Ring {
 	return s.Near
 }
 
-// RingFor is RingOf for a key. The owner of a variant is needed before its size is known, so the size does not count.
+// RingFor returns the ring that owns a key. It ignores the size of a variant, whose owner must be chosen before the
+// size is known.
 func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
 	if key.Variant != "" {
 		size = 0
@@ -59,8 +62,8 @@ func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
 	return s.RingOf(size)
 }
 
-// ActingRing returns the ring under which this node reads an object from S3. A node that does so for its
-// zone does not stand in for the owner of all zones.
+// ActingRing returns the ring on whose behalf this node reads an object from S3. If this node is the owner in its own
+// zone, it acts for that zone, and not as a stand-in for the owner for all zones.
 func (s *Rings) ActingRing(key object.Key, extent, size int64) *ring.Ring {
 	r := s.RingFor(key, size)
 	if r == s.Near || isFirst(r.Load().Owners(key, extent), s.self) ||
@@ -77,30 +80,32 @@ func (s *Rings) Owners(key object.Key, extent, size int64) []string {
 
 // Owns reports whether this node is the extent's owner.
 func (s *Rings) Owns(key object.Key, extent, size int64) bool {
-	if s.OwnsNothing { // it acts as the owner only if no zone has one
+	if s.OwnsNothing { // such a node acts as the owner only if the ring of all zones is empty
 		return len(s.Far.Load().Members()) == 0
 	}
 	return isFirst(s.Owners(key, extent, size), s.self)
 }
 
-// Stores reports whether this node has the object's info in its store, as its owner or as a node that owns nothing.
+// Stores reports whether the object's info belongs in this node's store, because the node owns the object or keeps all
+// objects (see KeepsAll).
 func (s *Rings) Stores(key object.Key, size int64) bool {
 	return s.KeepsAll(key) || s.Owns(key, 0, size)
 }
 
-// KeepsAll reports whether this node owns nothing, and keeps an object from its first read on. Variants and parts are
-// copied as on other nodes.
+// KeepsAll reports whether this node keeps an object from its first read on, which only a node that owns nothing does.
+// It returns false for variants and parts, which are copied as on other nodes.
 func (s *Rings) KeepsAll(key object.Key) bool {
 	return s.OwnsNothing && key.Variant == "" && key.Part == 0
 }
 
-// isFirst reports whether a node is the first owner. Without owners, each node is.
+// isFirst reports whether node is the first of the owners. It also returns true if there are no owners.
 func isFirst(owners []string, node string) bool { return len(owners) == 0 || owners[0] == node }
 
 // Candidate is a node to ask for an object.
 type Candidate struct {
 	Node string
-	// IfShared: the node owns the object only if that is small. Otherwise a later candidate is the owner.
+	// IfShared is true if the node owns the object only if the object is small enough to be shared between zones. For a
+	// larger object, a later candidate is the owner.
 	IfShared bool
 }
 
@@ -150,15 +155,15 @@ func (s *Rings) mayBeShared(key object.Key) bool {
 	return s.SharedSize() > 0 && key.Variant == "" && !s.large.Has(key)
 }
 
-// Learn remembers whether an object is large, after its owner has answered.
+// Learn records whether an object is too large to be shared between zones, after its owner has answered.
 func (s *Rings) Learn(key object.Key, res *object.Result) {
 	if s.large != nil && res != nil {
 		s.large.Set(key, res.Info.Size > s.SharedSize())
 	}
 }
 
-// KeySet remembers keys, and forgets one when another takes its slot. Each miss uses such a set, so it has no lock,
-// unlike a cache.LRU. Safe for concurrent use.
+// KeySet is a lossy set of keys: a key is dropped when another key hashes to its slot. It is used on every miss, so it
+// is lock-free, unlike a cache.LRU. Safe for concurrent use.
 type KeySet []atomic.Uint64
 
 func (s KeySet) slot(key object.Key) (at *atomic.Uint64, fingerprint uint64) {

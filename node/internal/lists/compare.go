@@ -16,10 +16,12 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file compares the lists that S3 returns with what this node has cached or is fetching. A thousand comparisons
-// take longer than a list may wait. So they are done in the background, and each read first compares its own key.
+// This file compares the lists that S3 returns with the objects that this node has cached or is fetching. Comparing a
+// thousand entries would delay the list's response too long. The comparison therefore runs in the background, and each
+// read first compares its own key.
 
-// maxPending limits the lists that wait. A further one is compared before its client gets it.
+// maxPending limits the lists that wait for a background comparison. Any further list is compared before its client
+// gets it.
 const maxPending = 16
 
 // pendingList is a listing whose entries are sorted by name.
@@ -41,7 +43,8 @@ func (l *Cache) Announce(list *object.Listing) {
 	others.Wait()
 }
 
-// Apply implements node.Node.ApplyListing. A node that closes compares at once, so that a restart loses no mark.
+// Apply implements node.Node.ApplyListing. When the node closes, pending lists are compared at once, so that the
+// objects that they make suspect are still suspect after a restart.
 func (l *Cache) Apply(list *object.Listing) {
 	if l.o.Validity.Buckets.Load().Configured(list.Bucket) == nil {
 		return
@@ -51,7 +54,7 @@ func (l *Cache) Apply(list *object.Listing) {
 	}
 	l.o.Entries.Listed.Add(list)
 	p := &pendingList{Listing: *list, compared: make([]sync.Once, len(list.Entries))}
-	if !slices.IsSortedFunc(p.Entries, byName) { // as in a directory bucket
+	if !slices.IsSortedFunc(p.Entries, byName) { // a directory bucket's lists are unsorted
 		p.Entries = slices.SortedFunc(slices.Values(p.Entries), byName)
 	}
 	if !l.addPending(p) {
@@ -70,7 +73,7 @@ func (l *Cache) Apply(list *object.Listing) {
 
 func byName(a, b object.ListEntry) int { return strings.Compare(a.Name, b.Name) }
 
-// addPending adds a list. It returns false if too many wait.
+// addPending queues a list for comparison. It returns false if the queue is full.
 func (l *Cache) addPending(p *pendingList) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +84,7 @@ func (l *Cache) addPending(p *pendingList) bool {
 	return true
 }
 
-// Pending returns how many lists wait.
+// Pending returns how many lists wait for their comparison.
 func (l *Cache) Pending() int { return len(*l.pending.Load()) }
 
 func (l *Cache) compareAll(p *pendingList) {
@@ -90,7 +93,7 @@ func (l *Cache) compareAll(p *pendingList) {
 	}
 }
 
-// CompareKey compares a key with the lists that wait. Every read calls it before it looks at the cache.
+// CompareKey compares a key with its entries in the pending lists. Every read calls it before it checks the cache.
 func (l *Cache) CompareKey(key *object.Key) {
 	if l.complete.isInUse.Load() {
 		l.endUnlisted(*key)
@@ -110,22 +113,24 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 	p.compared[i].Do(func() {
 		e := &p.Entries[i]
 		key := p.Key(e)
-		l.o.MarkFetches(key, e)     // first, so that a fetch either has stored its info or will compare it itself
-		l.o.Copies.DropAbsence(key) // its owner reports the change
+		// Fetches are marked first. Each fetch has then either stored its info, or will compare the info itself.
+		l.o.MarkFetches(key, e)
+		l.o.Copies.DropAbsence(key) // the key's owner reports the change
 		l.compareStored(key, e, &p.Listing)
 		l.compareCopies(key, e)
 	})
 }
 
-// compareStored marks a stored info that differs from an entry as suspect. A client's list renews an equal one.
+// compareStored marks the stored info as suspect if it differs from a list entry. If the info matches and a client
+// requested the list, the info is renewed.
 func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
-	if l.Store.LacksInfo(key) { // most names of a list
+	if l.Store.LacksInfo(key) { // true for most names in a list
 		l.endNotFound(key)
 		return
 	}
 	info, ok := l.Store.Info(key)
 	switch {
-	case !ok && l.Store.HasInfo(key): // it cannot be read now, but may be later
+	case !ok && l.Store.HasInfo(key): // the info is unreadable now, but might be served later
 		l.o.Entries.DropInfo(key, object.Version{})
 	case !ok:
 		l.endNotFound(key)
@@ -143,7 +148,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 	}
 }
 
-// endNotFound drops the cached 404 of a key that a list has.
+// endNotFound drops the cached 404 of a key that has appeared in a list.
 func (l *Cache) endNotFound(key object.Key) {
 	err, purgeIndex := l.o.Entries.Negative.Get(key)
 	if err == nil || err.Status != http.StatusNotFound {
@@ -156,8 +161,8 @@ func (l *Cache) endNotFound(key object.Key) {
 	}
 }
 
-// reportChange calls Options.Changed if a later list has other bytes than an info that no purge covers. Another date
-// proves nothing, because stores round it in different ways.
+// reportChange calls Options.Changed if a list that is newer than an info shows a different ETag or size, and no purge
+// covers the info. A different date proves nothing, because stores round dates in different ways.
 func (l *Cache) reportChange(key object.Key, info *object.Info, e *object.ListEntry, list *object.Listing) {
 	hasOtherBytes := entries.Differs(info, &object.ListEntry{ETag: e.ETag, Size: e.Size})
 	if hasOtherBytes && !list.Replica && !info.Replica && list.Sent.After(info.Validated) &&
@@ -176,12 +181,12 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// mayRenew reports whether a list is a client's, comes from the first replica, and is newer than an info.
+// mayRenew reports whether a list was requested by a client, comes from the first replica, and is newer than an info.
 func mayRenew(list *object.Listing, info *object.Info) bool {
 	return !list.IsOwn && !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal
 }
 
-// isRenewable reports whether an entry that does not differ confirms all of an info.
+// isRenewable reports whether a matching list entry is detailed enough to renew an info.
 func isRenewable(info *object.Info, e *object.ListEntry, at time.Time) bool {
 	isFull := e.ETag != "" && e.Size >= 0 && !e.LastModified.IsZero() && info.Strong() && !info.LastModified.IsZero()
 	return isFull && !info.Replica && e.Class == info.Class() && info.IsRenewableAt(at)

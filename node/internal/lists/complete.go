@@ -13,11 +13,12 @@ import (
 	"rookery/internal/object"
 )
 
-// This file ends cached objects that a complete list lacks. The store cannot be searched by prefix. So the node keeps
-// the names of such lists, and each read looks for a list that should have had its name.
+// This file invalidates cached objects that are missing from a complete list. The store cannot be searched by prefix.
+// The node therefore keeps the names in such lists, and each read checks whether a list should have included its name.
 
 const (
-	// maxCompleteBytes limits the memory of the complete lists. An object whose list is dropped lasts its lifetime.
+	// maxCompleteBytes limits the memory of the complete lists. If a list is evicted, the objects that were missing
+	// from it stay cached until they expire.
 	maxCompleteBytes = 4 << 20
 	// completeOverhead is the memory of a complete list besides its prefix and its names.
 	completeOverhead = 256
@@ -28,13 +29,13 @@ type completeKey struct {
 	bucket      string
 	place       uint64
 	prefix      string
-	isRecursive bool // it has no delimiter
+	isRecursive bool // the list has no delimiter
 }
 
 type completeList struct {
 	delimiter string
 	sent      time.Time
-	names     []uint64 // hashes, in order
+	names     []uint64 // the hashes of the names, sorted
 }
 
 // completeLists has the latest complete lists. Safe for concurrent use.
@@ -44,7 +45,7 @@ type completeLists struct {
 
 	mu    sync.RWMutex
 	byKey map[completeKey]*completeList
-	// order has the same keys as byKey. Reads do not change it, so that they can share mu.
+	// order tracks the keys of byKey for eviction. Lookups do not update it, so that they need only a read lock.
 	order   cache.LRU[completeKey, *completeList]
 	bytes   int
 	lengths [object.MaxNameBytes + 1]uint32 // how many lists have a prefix of each length
@@ -64,7 +65,7 @@ func (l *completeList) size(key completeKey) int {
 	return completeOverhead + len(key.prefix) + len(l.delimiter) + 8*len(l.names)
 }
 
-// add keeps the names of a list that has a Scope, unless a later list is kept.
+// add records the names of a list that has a Scope, unless a later list with the same key is recorded already.
 func (c *completeLists) add(list *object.Listing) {
 	scope := list.Scope
 	if len(scope.Prefix) > object.MaxNameBytes {
@@ -91,8 +92,8 @@ func (c *completeLists) add(list *object.Listing) {
 	c.isInUse.Store(true)
 }
 
-// lastMissed returns when the latest list was sent that should have had a key's name, and did not. It returns the zero
-// time if there is no such list.
+// lastMissed returns the send time of the latest list that covers the key's name but does not include it. It returns
+// the zero time if there is no such list.
 func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 	name := maphash.String(c.seed, key.Name)
 	c.mu.RLock()
@@ -118,8 +119,8 @@ func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 	return sent
 }
 
-// endUnlisted makes S3 confirm an object, or a variant or part of it, that
-// a complete list has lacked since the last confirmation.
+// endUnlisted forces a revalidation of an object that was missing from a complete list since it was last validated.
+// This also applies to the object's variants and parts.
 func (l *Cache) endUnlisted(key object.Key) {
 	if b := l.o.Validity.Bucket(key); key.Version != "" || b == nil || !b.Writes.IsExclusive {
 		return
@@ -129,7 +130,8 @@ func (l *Cache) endUnlisted(key object.Key) {
 		return
 	}
 	if hot, ok := l.Store.Hot(key); ok && hot.Info.Validated.After(missed) {
-		return // it was written after the list, and this saves its hits a look at the disk
+		// The object was written after the list. Returning here saves a disk lookup on each hit.
+		return
 	}
 	if info, ok := l.Store.Info(key); ok && !info.Validated.IsZero() && !info.Validated.After(missed) {
 		l.o.Entries.MarkSuspect(key.Clone(), info.Version)
@@ -141,7 +143,7 @@ func (l *Cache) endUnlisted(key object.Key) {
 	}
 }
 
-// lastPage is in the last page of a list. A name cannot imitate the element, because XML escapes it.
+// lastPage is the XML element that marks the last page of a list. A name cannot imitate it, because names are escaped.
 var lastPage = []byte("<IsTruncated>false</IsTruncated>")
 
 // scopeOf returns the scope of a document that is the only page of its list, or nil.

@@ -13,8 +13,8 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file keeps the large pages that this node has fetched a second time, compressed to a quarter or less. A listing
-// of a large bucket pushes its own pages out of the plain cache, and then finds them here.
+// This file keeps a second, compressed copy of each large page that this node has fetched, at a quarter of the size or
+// less. Listing a large bucket evicts its own earlier pages from the uncompressed cache; later listings find them here.
 
 // compressFrom is the size of the smallest page that is compressed.
 const compressFrom = 16 << 10
@@ -25,7 +25,7 @@ type compressedPage struct {
 	plainBytes int
 }
 
-// compressedPages are guarded by documents.mu, apart from the codecs.
+// compressedPages caches compressed list pages. documents.mu guards all fields except the codecs.
 type compressedPages struct {
 	encoder func() (*zstd.Encoder, error)
 	decoder func() (*zstd.Decoder, error)
@@ -51,7 +51,7 @@ func newCompressedPages() *compressedPages {
 	return c
 }
 
-// dropExpired leaves the memory of expired pages to the plain cache.
+// dropExpired removes expired pages, so that the uncompressed cache can use their memory.
 func (c *compressedPages) dropExpired(now time.Time) {
 	if now.Sub(c.swept) < timing.SweepLists {
 		return
@@ -64,7 +64,8 @@ func (c *compressedPages) dropExpired(now time.Time) {
 	}
 }
 
-// dropOlder drops the page of a query, unless it is at least as new as a document. It reports whether there is none.
+// dropOlder drops the compressed page of a query if the page is older than d. It reports whether the query now has no
+// compressed page.
 func (c *compressedPages) dropOlder(q object.Query, d *document) bool {
 	if p, ok := c.pages.Get(q); ok && !p.Validated.Before(d.Validated) {
 		return false
@@ -102,8 +103,9 @@ func (s *documents) compress(q object.Query, d *document, lifetime time.Duration
 	}
 }
 
-// findCompressed returns the compressed copy of a list. If a name with its prefix was purged since, it drops the list's
-// further pages too, because no client will send their tokens again.
+// findCompressed returns the compressed copy of a list page. If a name under the list's prefix was purged since, it
+// drops the page. It then drops the list's other outdated pages too, because no client will send their continuation
+// tokens again.
 func (s *documents) findCompressed(q object.Query, purges *purge.State) (p compressedPage, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +125,8 @@ func (s *documents) findCompressed(q object.Query, purges *purge.State) (p compr
 	return compressedPage{}, false
 }
 
-// decompress returns the list of a page, and caches it. The caller releases it. It returns nil if there is no memory.
+// decompress returns the uncompressed document of a page, and caches it. The caller releases the document. It returns
+// nil if there is not enough memory.
 func (s *documents) decompress(ctx context.Context, q object.Query, p compressedPage) *document {
 	decoder, err := s.compressed.decoder()
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// listBytes and otherBytes are reserved before S3 sends a list or another document.
-	// Few documents are larger. For those, more memory is reserved when they have arrived.
+	// listBytes is the memory that is reserved before S3 sends a list, and otherBytes before it sends any other
+	// document. Few documents are larger; they get more memory when they have arrived.
 	listBytes  = 1 << 20
 	otherBytes = 256 << 10
 	// documentOverhead is the memory that a cached document needs besides its text.
@@ -32,12 +32,13 @@ type documents struct {
 	maxCache int64 // bytes
 
 	mu         sync.Mutex
-	cached     cache.LRU[object.Query, *document] // with compressed, limited by maxCache
+	cached     cache.LRU[object.Query, *document] // maxCache limits cached and compressed together
 	cacheBytes int64
 	compressed *compressedPages
 }
 
-// newDocuments returns documents without a limit, and without cached lists, if maxBytes is 0.
+// newDocuments returns a documents that is limited to maxBytes. If maxBytes is 0, memory is unlimited and no lists are
+// cached.
 func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 	const noLimit = 1 << 60
 	limit := max(cmp.Or(maxBytes, noLimit), listBytes)
@@ -51,8 +52,7 @@ func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 	return s
 }
 
-// document is a document of S3 in memory. It counts its references, and frees its memory with the
-// last one.
+// document is S3's response to a query, held in memory. It is reference-counted, and the last release frees its memory.
 type document struct {
 	*object.Document
 	purgeIndex object.PurgeIndex // read before the request to S3
@@ -74,7 +74,7 @@ func (d *document) release() {
 	}
 }
 
-// reserve waits for the memory of a typical document, and returns its size.
+// reserve waits for enough memory for a typical document, and returns the number of bytes reserved.
 func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error) {
 	bytes := int64(otherBytes)
 	if q.IsList() {
@@ -91,8 +91,7 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 	return bytes, nil
 }
 
-// add returns a document with one reference. It corrects the reserved memory to the document's
-// size.
+// add wraps from in a document with one reference. It adjusts the reserved memory to the document's actual size.
 func (s *documents) add(
 	bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64,
 ) (*document, error) {
@@ -144,7 +143,8 @@ func (s *documents) cache(q object.Query, d *document) {
 	s.cached.Add(q.Clone(), d.hold())
 }
 
-// makeRoom evicts lists, the plain ones first, until a size of at most maxCache fits. The caller holds mu.
+// makeRoom evicts lists until size more bytes fit, uncompressed lists first. size must not exceed maxCache. The caller
+// holds mu.
 func (s *documents) makeRoom(size int64) {
 	for s.cacheBytes+s.compressed.bytes+size > s.maxCache {
 		if s.cached.Len() > 0 {

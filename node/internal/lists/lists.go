@@ -1,7 +1,9 @@
 // Package lists answers queries to S3: lists of names, and documents about one object. Clients with the same query
 // share one request (queryfetch.go). A list may be cached (documents.go), and then its owner fetches it for all nodes
-// (owner.go). No read may return an older version than a list has shown (compare.go), or in some buckets an
-// object that a list lacks (complete.go). Lists also show writers that bypass the cluster (newnames.go).
+// (owner.go).
+//
+// No read may return an older version than a list has shown (compare.go). In some buckets, no read may return an object
+// that is missing from a list (complete.go). Lists also reveal writes that bypass the cluster (newnames.go).
 package lists
 
 import (
@@ -21,7 +23,7 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// Announcer passes lists to the other nodes, as node.Announcer describes.
+// Announcer passes lists to the other nodes. node.Announcer documents the method.
 type Announcer interface {
 	Announce(ctx context.Context, l *object.Listing)
 }
@@ -32,9 +34,10 @@ type Options struct {
 	Entries  *entries.Cache
 	Remote   *remote.Nodes
 	Copies   *copies.Set
-	// MarkFetches records an entry in the requests to S3 for its key, whose responses may be older than the list.
+	// MarkFetches records a list entry in the key's info fetches in progress, whose responses may be older than the
+	// list.
 	MarkFetches func(key object.Key, e *object.ListEntry)
-	// Changed is node.Options.Changed, and not nil.
+	// Changed is the callback node.Options.Changed. It must not be nil.
 	Changed   func(key object.Key, old object.Version)
 	Announcer Announcer // nil for a single node
 	Owners    Owners    // nil: this node fetches all its lists itself
@@ -54,10 +57,10 @@ type Cache struct {
 
 	// ownerFetches are the requests to the owners of lists: object.Query → *ownerFetch.
 	ownerFetches sync.Map
-	// pending are the lists that wait for their comparison. mu is held while they are replaced.
+	// pending holds the lists that wait for their comparison. Writers replace the slice while they hold mu.
 	pending atomic.Pointer[[]*pendingList]
 
-	mu sync.Mutex // also guards the fields of queryFetch that say so
+	mu sync.Mutex // also guards the marked fields of queryFetch
 	// fetches are the queries to S3 that a client may join or must wait for.
 	fetches map[object.Query]*queryFetch
 }
@@ -82,14 +85,15 @@ func (l *Cache) Query(
 	return l.query(ctx, b, q, control, queryPath{owner: l.owner(b, q)})
 }
 
-// OwnQuery is Query for this node's own work. It never asks the list's owner, which would take it for a client's list.
+// OwnQuery is like Query, but for lists that this node needs itself. It never asks the list's owner, which would treat
+// the request as a client's.
 func (l *Cache) OwnQuery(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) (*object.Result, error) {
 	return l.query(ctx, b, q, control, queryPath{isOwn: true})
 }
 
-// QueryAsOwner is Query for another node. It never asks a third node.
+// QueryAsOwner answers a query that another node has sent to this node. It never forwards the query to a third node.
 func (l *Cache) QueryAsOwner(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, onlyIfCached bool,
 ) (*object.Result, error) {
@@ -97,9 +101,9 @@ func (l *Cache) QueryAsOwner(
 	return l.query(ctx, b, q, control, queryPath{})
 }
 
-// queryPath says for whom a query is, and which node may answer it.
+// queryPath says who needs a query's result, and which other node may be asked for it.
 type queryPath struct {
-	isOwn bool   // no client waits for it
+	isOwn bool   // this node needs the result, and no client does
 	owner string // "" if no other node is asked
 }
 
@@ -162,7 +166,7 @@ func (l *Cache) cachedList(
 	return documentResult(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: ttl})
 }
 
-// isPending reports whether a write through this node, whose purge is not complete, affects a query.
+// isPending reports whether a query is affected by a write through this node whose purge is not complete yet.
 func (l *Cache) isPending(q *object.Query) bool {
 	if q.IsList() {
 		return l.purges.IsListPending(q.Key.Bucket, q.List.Prefix)
@@ -170,7 +174,7 @@ func (l *Cache) isPending(q *object.Query) bool {
 	return l.purges.IsPending(q.Key)
 }
 
-// listLifetime returns how long a list may be used. A replica's data may be outdated.
+// listLifetime returns how long a list may be used. A list from a replica may be outdated, so its lifetime is capped.
 func listLifetime(b *buckets.Bucket, d *document) *object.Lifetime {
 	life := object.Lifetime{Strict: true, Fresh: b.Lists}
 	if d.Replica {
@@ -179,7 +183,7 @@ func listLifetime(b *buckets.Bucket, d *document) *object.Lifetime {
 	return &life
 }
 
-// documentResult completes a result with a document, and releases the document when the body is closed.
+// documentResult returns res with a document as its body. Closing the body releases the document.
 func documentResult(d *document, res object.Result) *object.Result {
 	res.Info = object.Info{
 		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), Note: d.purgeIndex, Replica: d.Replica,
@@ -205,8 +209,8 @@ func (b *documentBody) Close() error {
 
 // queryNeed is what a client needs from a queryFetch.
 type queryNeed struct {
-	// maxAge is how long ago the query may have been sent, for clients of a node with a lease. 0
-	// means that it must be sent after the client's request arrived.
+	// maxAge is the maximum age of a request to S3 that the client may join. It is set only if the node has a lease. 0
+	// means that the request must be sent after the client arrived.
 	maxAge time.Duration
 	cache  bool // the answer may be cached
 	isOwn  bool // the client is this node itself

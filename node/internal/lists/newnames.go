@@ -13,11 +13,12 @@ import (
 	"rookery/internal/purge"
 )
 
-// This file finds names that a writer has added without the cluster: a page has them, an earlier page over the same
-// range did not, and no purge came between. Pages are compared by their ranges, because AWS never repeats a token.
+// This file detects objects that were written to S3 without going through the cluster. Such a name appears in a page,
+// was missing from an earlier page over the same range, and was not purged in between. Pages are matched by their
+// ranges of names, because AWS never repeats a continuation token.
 
 const (
-	// maxFormerBytes limits the memory of former pages, and maxFormerPages those of one list.
+	// maxFormerBytes limits the memory of all former pages. maxFormerPages limits the number of pages for one list.
 	maxFormerBytes = 2 << 20
 	maxFormerPages = 200
 	// afterAll sorts after every name in UTF-8.
@@ -29,7 +30,7 @@ type listKey struct {
 	prefix, delimiter string
 }
 
-// formerPage has all names of a list from first to last, as hashes in order. Immutable.
+// formerPage records the names that an earlier page had in the range [first, last], as sorted hashes. Immutable.
 type formerPage struct {
 	first, last string
 	names       []uint64
@@ -42,7 +43,7 @@ func (p *formerPage) lacks(name string, hash uint64) bool {
 	return !has && p.first <= name && name <= p.last
 }
 
-// formerPages has the pages that this node has fetched last. Safe for concurrent use.
+// formerPages records the pages that this node has fetched most recently. Safe for concurrent use.
 type formerPages struct {
 	seed maphash.Seed
 
@@ -65,7 +66,8 @@ func sizeOfPages(key listKey, pages []*formerPage) int {
 	return size
 }
 
-// pageOf returns nil if the range of a page is unknown, as for a part of an unsorted list.
+// pageOf builds the formerPage for a document. It returns nil if the page's range of names is unknown, as for one of
+// several pages of an unsorted list.
 func (f *formerPages) pageOf(q *object.Query, d *document, received time.Time) *formerPage {
 	p := &formerPage{last: afterAll, purgeIndex: d.purgeIndex, received: received}
 	if scopeOf(q, d.Document) == nil {
@@ -87,8 +89,8 @@ func (f *formerPages) pageOf(q *object.Query, d *document, received time.Time) *
 	return p
 }
 
-// add keeps a page, and returns the former pages that overlap it. Of those it keeps only the range after the new page,
-// for the comparison with the next one.
+// add records a page, and returns the former pages that overlap it. It trims these pages to the range after the new
+// page, which is still needed for the comparison with the next page.
 func (f *formerPages) add(q object.Query, page *formerPage) (overlapping []*formerPage) {
 	key := listKey{q.Key, q.List.Prefix, q.List.Delimiter}
 	f.mu.Lock()
@@ -128,13 +130,14 @@ func (l *Cache) reportNewNames(q *object.Query, d *document, list *object.Listin
 	isSorted := slices.IsSortedFunc(list.Entries, byName) // a short page of an unsorted list may look sorted
 	for _, former := range l.former.add(q.Clone(), page) {
 		hasRange := isSorted || (former.first == "" && former.last == afterAll)
-		if !hasRange || former.received.After(list.Sent) { // it may be the newer one
+		if !hasRange || former.received.After(list.Sent) { // the former page may be the newer one
 			continue
 		}
 		for i := range list.Entries {
 			key := list.Key(&list.Entries[i])
 			isNew := former.lacks(key.Name, maphash.String(l.former.seed, key.Name))
-			if isNew && l.o.Validity.CheckKey(key, former.purgeIndex) <= purge.Stale { // writes purge hard
+			// A write through the cluster causes a hard purge, so a soft purge does not explain a new name.
+			if isNew && l.o.Validity.CheckKey(key, former.purgeIndex) <= purge.Stale {
 				l.o.Changed(key, object.Version{})
 			}
 		}

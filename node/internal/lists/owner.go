@@ -9,13 +9,13 @@ import (
 	"rookery/node/internal/buckets"
 )
 
-// Owners reads cached lists from other nodes, as node.ListOwners describes.
+// Owners reads cached lists from other nodes. node.ListOwners documents the method.
 type Owners interface {
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// owner returns the node that fetches a list for the cluster, or for this zone, or "" for this node. The protocol
-// between nodes has no variants of lists, so each node fetches its own.
+// owner returns the node that fetches a list for the cluster or for this zone. It returns "" if this node fetches the
+// list itself. Each node fetches its own variants of lists, because the protocol between nodes cannot request them.
 func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 	if l.o.Owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
 		return ""
@@ -28,16 +28,16 @@ func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 	return ""
 }
 
-// ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the copy
-// that it has cached. It is not a cache.Loading, because the first client gets a counted reference to the
-// document, which it must release.
+// ownerFetch is a request to a list's owner. Later clients of this node wait for the request, and then use the cached
+// copy. cache.Loading cannot do this job, because the first client gets a counted reference to the document and must
+// release it.
 type ownerFetch struct {
 	done   chan struct{}
 	result object.Result // without a body; set before done is closed
 }
 
-// readFromOwner returns the owner's list, or nil if there is none that the client may use. The client
-// arrived under a lease. The caller then asks S3.
+// readFromOwner returns the list from its owner. It returns nil if the owner has no list that the client may use, and
+// the caller then asks S3. This node must have had a lease when the client arrived.
 func (l *Cache) readFromOwner(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, owner string,
 ) *object.Result {
@@ -51,7 +51,7 @@ func (l *Cache) readFromOwner(
 	if d == nil {
 		return nil
 	}
-	// The owner may not have applied all purges. Those after the client's arrival do not count.
+	// The owner may not have applied all purges yet. Only purges from before the client's arrival matter.
 	hasAppliedAll := d.purgeIndex.Council == arrival.Council && d.purgeIndex.Applied >= arrival.Applied
 	isAlive := hasAppliedAll || l.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.purgeIndex)
 	life := listLifetime(b, d)
@@ -123,8 +123,8 @@ func (l *Cache) fetchFromOwner(
 	return d, from
 }
 
-// readList reads the body of an owner's result. Memory is reserved only now, or two nodes could each hold all
-// of theirs while they wait for the other.
+// readList reads the body of an owner's result. Memory is reserved only after the owner has responded. Otherwise two
+// nodes could deadlock, each holding all its memory while it waits for the other.
 func (l *Cache) readList(ctx context.Context, q *object.Query, res *object.Result) (*document, error) {
 	reserved, err := l.documents.reserve(ctx, q)
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query
-// join it. Afterwards only clients join that accept an older response. The others share the next queryFetch,
-// which waits for this one. Only its own methods assign its fields.
+// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query join it.
+// Afterwards a client joins only if it accepts an older response. The others share the next queryFetch, which waits for
+// this one. Only its own methods assign its fields.
 type queryFetch struct {
 	cache    *Cache
 	query    object.Query
-	bucket   *buckets.Bucket // of the first client
+	bucket   *buckets.Bucket // the first client's bucket
 	fetched  chan struct{}   // closed when err is set
-	done     chan struct{}   // closed when document is set too, and all nodes have its entries
-	prev     *queryFetch     // to wait for; nil if there is none
+	done     chan struct{}   // closed when document is set too, and its entries are announced to all nodes
+	prev     *queryFetch     // the fetch to wait for; nil if there is none
 	document *document       // held until the last client has left
 	err      error
 
@@ -34,13 +34,12 @@ type queryFetch struct {
 	clients    int
 	answered   bool
 	mayCache   bool
-	isOwn      bool      // only this node has asked for it
-	sent       time.Time // zero until then
+	isOwn      bool      // only this node needs the result, and no client does
+	sent       time.Time // when the request was sent; zero before that
 	purgeIndex object.PurgeIndex
 }
 
-// fetchDocument returns the answer to a query that is in progress, or to a new one. The caller
-// releases the document.
+// fetchDocument joins the fetch of a query or starts one, and returns its document. The caller releases the document.
 func (l *Cache) fetchDocument(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, need queryNeed,
 ) (d *document, joined bool, err error) {
@@ -82,7 +81,7 @@ func (l *Cache) enterQuery(
 		cache: l, query: *q, bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f,
 		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache, isOwn: need.isOwn,
 	}
-	if !l.Tasks.Start(next.resolve) { // resolve needs mu before it sends the query
+	if !l.Tasks.Start(next.resolve) { // resolve waits for mu before it sends the query
 		span.End(flight.ErrClosed)
 		return nil, false, flight.ErrClosed
 	}
@@ -90,7 +89,7 @@ func (l *Cache) enterQuery(
 	return next, false, nil
 }
 
-// Waiting returns how many clients share the latest fetch of a query, and whether that is not sent yet.
+// Waiting returns how many clients share the latest fetch of a query, and whether its request is still unsent.
 func (l *Cache) Waiting(q object.Query) (clients int, isQueued bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,8 +99,8 @@ func (l *Cache) Waiting(q object.Query) (clients int, isQueued bool) {
 	return 0, false
 }
 
-// join adds a client, and reports whether it did. A query that has been sent must not be too old for the client, and
-// nothing with its prefix may have been purged since. The caller holds Cache.mu.
+// join adds a client, and reports whether it did. If the query has been sent, the client joins only if the request is
+// recent enough and no name under its prefix was purged since. The caller holds Cache.mu.
 func (f *queryFetch) join(need queryNeed) bool {
 	if l, q := f.cache, &f.query; !f.sent.IsZero() {
 		isYoung := need.maxAge > 0 && l.Now().Sub(f.sent) < min(need.maxAge, timing.JoinListFor)
@@ -115,7 +114,7 @@ func (f *queryFetch) join(need queryNeed) bool {
 	return true
 }
 
-// leave removes a client. A query without clients ends.
+// leave removes a client. When the last client leaves, it cancels the query or releases its document.
 func (f *queryFetch) leave() {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
@@ -164,7 +163,7 @@ func (f *queryFetch) resolve() {
 	close(f.done)
 }
 
-// compress caches a compressed copy of a list that may be cached.
+// compress caches a compressed copy of the list, if any of its clients allows caching.
 func (f *queryFetch) compress(d *document) {
 	f.cache.mu.Lock()
 	mayCache := f.mayCache
@@ -174,8 +173,8 @@ func (f *queryFetch) compress(d *document) {
 	}
 }
 
-// awaitPrevious waits a moment for the same query that was sent before. If that one fails temporarily, it returns the
-// error, to avoid more load on S3.
+// awaitPrevious waits briefly for the previous fetch of the same query. If the previous fetch fails with a temporary
+// error, awaitPrevious returns that error, to avoid more load on S3.
 func (f *queryFetch) awaitPrevious() error {
 	prev := f.prev
 	if prev == nil {
@@ -209,8 +208,8 @@ func (f *queryFetch) askS3() (*document, error) {
 	}
 }
 
-// send sends the query once. It needs the document's memory first, so that a crowd does not queue at S3 for responses
-// that have no room. While S3 is slow, other queries may have that memory.
+// send sends the query once. It reserves the document's memory first, so that many queries do not queue at S3 for
+// responses that would not fit. If S3 is slow, send frees the memory for other queries until the response begins.
 func (f *queryFetch) send() (*document, error) {
 	documents, q := f.cache.documents, &f.query
 	first, err := documents.reserve(f.ctx, q)
@@ -226,7 +225,8 @@ func (f *queryFetch) send() (*document, error) {
 	}
 	ctx := object.WithDocumentRoom(f.ctx, func() (err error) {
 		keepFirst()
-		if reserved == 0 { // another replica may have begun a response before
+		// The memory is already reserved if another replica has begun a response before.
+		if reserved == 0 {
 			reserved, err = documents.reserve(f.ctx, q)
 		}
 		return err
@@ -250,8 +250,8 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 	return f.purgeIndex
 }
 
-// announce announces the entries of a document that no client has yet. Then it drops them, because only the text counts
-// as a document's memory.
+// announce sends a document's entries to all nodes, before any client gets the document. Then it drops the parsed
+// entries, because the memory budget counts only a document's text.
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
 	list := &object.Listing{Bucket: key.Bucket, Place: key.Place, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}

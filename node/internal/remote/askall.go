@@ -6,9 +6,10 @@ import (
 	"rookery/node/internal/host"
 )
 
-// askAll calls ask for all nodes at the same time, so that the caller waits for one round trip. It returns the first
-// result in the order of the names that is not zero. Later ones go to discard, which may be nil. Their requests are not
-// cancelled, because that would close their connections. They may outlast the caller, so only the first gets ctx.
+// askAll calls ask for all nodes concurrently, so that the caller waits for only one round trip. It returns the first
+// non-zero result in the order of names. Later non-zero results are passed to discard, which may be nil. Their requests
+// are not cancelled, because cancelling would close their connections. These requests may outlast the caller, so only
+// the first node's request uses ctx.
 func askAll[T comparable](
 	ctx context.Context, tasks *host.Tasks, names []string, ask func(context.Context, string) T, discard func(T),
 ) (none T) {
@@ -31,7 +32,7 @@ func askAll[T comparable](
 	return found
 }
 
-// deliver sends a result, or discards it once decided is closed.
+// deliver sends a result on the channel to. If decided is closed first, it discards the result.
 func deliver[T comparable](result T, to chan<- T, decided <-chan struct{}, discard func(T)) {
 	var none T
 	select {

@@ -10,21 +10,21 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// maxFailed limits how many nodes are remembered. Each needs about 200 bytes.
+// maxFailed limits the number of nodes whose failures are recorded. Each entry needs about 200 bytes.
 const maxFailed = 1024
 
 // failures are the latest failures of one node.
 type failures struct {
-	// skipped is when its successors last served its keys. They have stored these objects, but a node does not learn
-	// from the ring that it was skipped. So each node that skipped it tells it with the next requests, and the node
-	// then asks its successors before S3.
+	// skipped is when the node's successors last served its keys, and thus stored these objects. The ring does not tell
+	// a node that it was skipped. Each node that skipped it therefore says so in its next requests, and the skipped
+	// node then asks its successors before S3.
 	skipped time.Time
 	// lacked is a purge that the node had not applied at lackedAt.
 	lacked   object.PurgeIndex
 	lackedAt time.Time
 }
 
-// lacks reports whether the node failed to apply this purge, or an earlier one, a moment ago.
+// lacks reports whether the node recently failed to apply the purge at mark, or an earlier purge.
 func (f *failures) lacks(mark object.PurgeIndex, now time.Time) bool {
 	return f.lacked.Council == mark.Council && f.lacked.Applied <= mark.Applied &&
 		now.Sub(f.lackedAt) < timing.LaggingFor
@@ -50,8 +50,8 @@ func (r *Nodes) noteSkipped(node string) {
 	r.noteFailure(node, func(f *failures) { f.skipped = r.Now() })
 }
 
-// Skip records that this node could not reach another. This node may be the one that others cannot reach, so it counts
-// as skipped too.
+// Skip records that this node could not reach another node. The fault may be on this node's side, in which case others
+// cannot reach it either, so this node is recorded as skipped too.
 func (r *Nodes) Skip(node string) {
 	r.NoteSelfSkipped()
 	r.noteSkipped(node)
@@ -73,9 +73,9 @@ func (r *Nodes) CountFailure(ctx context.Context, err error) {
 	}
 }
 
-// ShouldSkip reports whether an error of one node is a reason to ask the next: the node did not answer, or
-// does not have the bucket yet. A busy node is not skipped, because the next node would have to fetch
-// from S3 what the busy one has.
+// ShouldSkip reports whether an error from a node is a reason to try the next node: the node did not respond, or does
+// not have the bucket yet. A busy node is not skipped, because the next node would have to fetch bytes from S3 that the
+// busy node has cached.
 func ShouldSkip(ctx context.Context, err error) bool {
 	return err != nil && ctx.Err() == nil &&
 		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))

@@ -11,11 +11,12 @@ import (
 	"rookery/ring"
 )
 
-// This file reads what former owners have stored of this node's keys. They are asked before S3, and only for what they
-// have stored. That happens only for a day after this node's ring has changed or it has started, and for an hour after
-// it was skipped.
+// This file reads this node's keys from their former owners. Former owners are asked before S3, and only for data that
+// they have stored. They are asked only for a day after this node has started or its ring has changed, and for an hour
+// after this node was skipped.
 
-// For each miss, usualFormerOwners nodes are asked at once. After growth they are up to maxPredecessors, and one more.
+// On each miss, usualFormerOwners nodes are asked at once. After the cluster has grown, up to maxPredecessors+1 nodes
+// are asked.
 const usualFormerOwners, maxPredecessors = 2, 5
 
 // FormerOwners returns the nodes that may have stored an extent instead of this node:
@@ -56,9 +57,10 @@ func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []stri
 	return names
 }
 
-// FormerInfo returns a former owner's info of a key, or that of the node that offers it if offeredBy is not empty. The
-// info may be stale. It is nil if no node has one, or if this node has a later response from S3. Infos without a strong
-// ETag are not used, because the bytes could not be completed. If complete is set, partial infos are not used either.
+// FormerInfo returns a key's info from a former owner or, if offeredBy is not empty, from the node offeredBy. The info
+// may be stale. FormerInfo returns nil if no node has an info, or if this node has a later response from S3. It ignores
+// infos without a strong ETag, because their missing bytes could not be fetched. If complete is set, it also ignores
+// partial infos.
 func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
 	if r.IsAlone() {
 		return nil
@@ -75,7 +77,7 @@ func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string
 	return askAll(ctx, r.Tasks, r.FormerOwners(r.Rings.RingOf(0), key, 0), ask, nil)
 }
 
-// infoAt returns the info that another node has stored, or nil unless this node can use it.
+// infoAt returns the info that another node has stored. It returns nil if there is none that this node can use.
 func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest) *object.Info {
 	newer, before := r.entries.NewerSince(req.Key), r.validity.PurgeIndex()
 	res, cancel, err := r.askStored(ctx, node, req)
@@ -101,7 +103,8 @@ func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) str
 	}, nil)
 }
 
-// OpenBytes opens the first bytes of a part that a former owner has stored, or returns nil.
+// OpenBytes opens as many of a part's leading bytes as a former owner has stored. It returns nil if no former owner has
+// the first byte.
 func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 	key, pin, from, to := p.Key, p.Pin, p.From, p.To
 	extent := object.ExtentOf(from)
@@ -121,7 +124,7 @@ func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 	}, func(unused *flight.Get) { unused.Close() })
 }
 
-// IsElsewhere reports whether the owner of a byte's extent, or a former one, may have that byte.
+// IsElsewhere reports whether the byte at offset may be cached by the owner of its extent, or by a former owner.
 func (r *Nodes) IsElsewhere(ctx context.Context, key object.Key, info *object.Info, offset int64) bool {
 	extent := object.ExtentOf(offset)
 	var names []string

@@ -13,10 +13,11 @@ import (
 	"rookery/internal/object"
 )
 
-// Overhead is the most that a record has beside the object's bytes.
+// Overhead is the maximum number of bytes that a record adds to the object's size.
 const Overhead = object.MaxInfoBytes + 64
 
-// A record in a Tier has these fields. Nodes of several releases may share it, so another layout needs another format.
+// A record in a Tier has the following fields. Nodes of different releases may share a tier, so a change of the layout
+// needs a new recordFormat.
 //
 //	1 byte    recordFormat
 //	16 bytes  the key's hash
@@ -34,8 +35,8 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// isRecordable reports whether a record may have this info. Without a strong ETag S3 could not confirm it, and a
-// replica other than the first may lag behind.
+// isRecordable reports whether an info may be written to a record. The info needs a strong ETag, so that S3 can confirm
+// it later. It must also come from the first replica, because other replicas may lag behind.
 func isRecordable(info *object.Info) bool {
 	return info.Strong() && !info.Replica && !info.Unchanged && info.Version == object.VersionOf(info.ETag, info.Size)
 }
@@ -56,7 +57,7 @@ func encodeRecord(key object.Key, info *object.Info, fill func(body []byte) erro
 	return binary.LittleEndian.AppendUint32(record, crc32.Checksum(record, castagnoli)), nil
 }
 
-// decodeRecord returns the info and the bytes in a record of the key. The bytes are a part of record.
+// decodeRecord parses the key's record, and returns the object's info and bytes. body is a subslice of record.
 func decodeRecord(key object.Key, record []byte) (info object.Info, body []byte, err error) {
 	end := len(record) - recordSumBytes
 	if end < 0 || crc32.Checksum(record[:end], castagnoli) != binary.LittleEndian.Uint32(record[end:]) {
@@ -73,8 +74,8 @@ func decodeRecord(key object.Key, record []byte) (info object.Info, body []byte,
 	return info, r.Rest(), nil
 }
 
-// breaksResponse reports whether an info would add lines to a response, or move its end. S3's never do, but records
-// may be unsealed.
+// breaksResponse reports whether an info would inject header lines into an HTTP response, or change its framing. Infos
+// from S3 never do, but anyone with access to a tier without a secret can forge a record.
 func breaksResponse(info *object.Info) bool {
 	return !httpguts.ValidHeaderFieldValue(info.ETag) || slices.ContainsFunc(info.Header, func(f object.Field) bool {
 		switch strings.ToLower(f.Name) {

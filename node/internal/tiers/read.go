@@ -14,14 +14,15 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Read asks the bucket's tier for the key's record. It returns nil if there is none that may be used, and otherwise
-// the caller releases it. Several readers may wait, so the request ends with the node, and ctx is only for traces.
+// Read asks the bucket's tier for the key's record, which the caller must release. It returns nil if there is no usable
+// record. Several readers may wait for the request, so it is cancelled only when the node closes. ctx is only used for
+// tracing.
 func (t *Records) Read(ctx context.Context, b *buckets.Bucket, key object.Key) *Record {
 	return t.read(ctx, b, key, nil)
 }
 
-// read implements Read. free is not nil if the caller has reserved the memory, and read takes it over if it returns a
-// record.
+// read implements Read. If the caller has already reserved the memory, it passes free. A returned record then takes
+// over this reservation.
 func (t *Records) read(ctx context.Context, b *buckets.Bucket, key object.Key, free func()) *Record {
 	before, wasWriting := t.validity.PurgeIndex(), t.isWriting(key)
 	ctx, span := trace.Begin(trace.Detach(t.Tasks.Context, ctx), trace.Unmeasured, "read from redis")
@@ -58,8 +59,9 @@ func (t *Records) isWriting(key object.Key) bool {
 	return t.writing[key.Hash()] > 0
 }
 
-// noteStored records what a read has found in the tier. info is nil if that is no usable record. The read's result does
-// not count if a write was in progress when it began (wasWriting), or is now: the tier may have the newer record.
+// noteStored records which info a read has found in the tier. info is nil if the read found no usable record. The
+// result is ignored if a write is in progress, or was when the read began (wasWriting), because the tier may then have
+// a newer record.
 func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -74,7 +76,7 @@ func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool)
 	}
 }
 
-// hold offers a record to other reads, and returns it.
+// hold registers a record so that concurrent reads can share it, and returns it.
 func (t *Records) hold(key object.Key, r *Record) *Record {
 	if r.free == nil {
 		r.free = t.readMemory.TryHold(r.Info.Size)
@@ -91,8 +93,9 @@ func (t *Records) hold(key object.Key, r *Record) *Record {
 	return r
 }
 
-// mayBeOutdated reports whether S3 or a list may have shown this node a newer state of the object than a record's, or
-// whether the record's time lies ahead. That time is of another clock, so it orders nothing.
+// mayBeOutdated reports whether this node may have seen a newer state of the object than the record's info, in a
+// response from S3 or in a list. It also returns true if the record's validation time is in the future. That time comes
+// from another node's clock, so it cannot be used to order the record and this node's observations.
 func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	t.mu.Lock()
 	answer, isAnswered := t.answers.Get(key.Hash())
@@ -105,7 +108,8 @@ func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	return differsFromS3 || t.entries.Listed.MayContradict(key, info, confirmed) || info.Validated.After(t.Now())
 }
 
-// OpenHeld opens a part in a record that reads are using, which needs no request. It returns nil if there is none.
+// OpenHeld opens a part from a record that other reads already hold, without a request to the tier. It returns nil if
+// there is no such record.
 func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 	if !t.Takes(t.validity.BucketOfRead(ctx, p.Key), p.Key, p.Pin.Size) {
 		return nil
@@ -113,9 +117,9 @@ func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 	return t.body(t.Retain(p.Key), p)
 }
 
-// Open asks the bucket's tier for the record, and opens a part in it. It first waits for the memory, because the
-// object's size is known. It returns nil if that fails, and while the record is being written: the write itself may
-// need the bytes.
+// Open asks the bucket's tier for the record, and opens a part of it. The object's size is known, so Open reserves the
+// memory first. It returns nil if either step fails. It also returns nil while the record is being written, because the
+// write itself may be the reader that needs the bytes.
 func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 	b := t.validity.BucketOfRead(ctx, p.Key)
 	if !t.Takes(b, p.Key, p.Pin.Size) || t.isWriting(p.Key) {
@@ -132,8 +136,8 @@ func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 	return t.body(r, p)
 }
 
-// body opens a part of one version in a record, which may be nil, and takes over the caller's reference. It returns
-// nil if the record has another version, or is dead under the purge mark.
+// body opens the part p from the record r, which may be nil. It takes over the caller's reference to r. It returns nil
+// if the record has another version, or is dead under the purge mark.
 func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	if !r.Has(p.Pin, p.Floor) {
 		t.Release(r)
@@ -147,8 +151,7 @@ func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	return get
 }
 
-// Has reports whether a record, which may be nil, has the bytes of a version, and they are not dead under the purge
-// mark.
+// Has reports whether the record has the bytes of a version, and they are not dead under the purge mark. r may be nil.
 func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 	return r != nil && r.body != nil && r.Info.Version == pin.Version && r.Info.Size == pin.Size &&
 		!purge.DeadUnder(r.Info.Note, mark)
@@ -161,8 +164,9 @@ func (t *Records) awaitMemory(m *flight.RecordMemory, size int64) (free func()) 
 	return m.Hold(ctx, size)
 }
 
-// storeChunks stores the chunks of a record that a fetch of a part does not store whole. Otherwise each further
-// range would read the whole record again. As with a former owner, the bytes get the purge mark as their purge index.
+// storeChunks stores the chunks of a record that p does not fully cover; the fetch of p stores the others. Otherwise
+// each further range would read the whole record again. The bytes get the purge mark as their purge index, like bytes
+// from a former owner.
 func (t *Records) storeChunks(r *Record, p *flight.Part) {
 	key, info, mark := p.Key, &r.Info, p.Floor
 	if r.isOffered.Swap(true) || !t.Store.Accepts(key, info.Size) {

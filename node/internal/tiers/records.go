@@ -1,9 +1,9 @@
 // Package tiers reads and writes the records of objects in a store outside the cluster, such as Redis. A record has an
 // object's info and all its bytes (format.go).
 //
-// An info fetch reads a record and holds it for its readers (read.go). They check its info like a stored one, and their
-// chunk fetch takes the bytes like those of a former owner. Objects that S3 sends are written in the background
-// (write.go). The package does not decide when a tier is asked: package node does.
+// An info fetch reads a record and holds it for its readers (read.go). The readers validate the record's info like a
+// stored info, and their chunk fetch reads its bytes as if they came from a former owner. Objects that S3 sends are
+// written in the background (write.go). The package does not decide when a tier is asked: package node does.
 package tiers
 
 import (
@@ -36,17 +36,17 @@ type Records struct {
 	readMemory, writeMemory *flight.RecordMemory
 
 	mu sync.Mutex
-	// held has the newest record of each key that reads are using, so that one read asks the tier once.
+	// held maps each key to its newest record that is in use, so that a read asks the tier only once.
 	held map[object.Hash]*Record
-	// answers has S3's last answer about each key. It is the zero stamp for a 404 or 403.
+	// answers records S3's last response about each key. A zero stamp stands for a 404 or 403.
 	answers cache.LRU[object.Hash, stamp]
-	// stored has the record that this node has last read, written or begun to write.
+	// stored identifies, for each key, the record that this node has last read, written or begun to write.
 	stored  cache.LRU[object.Hash, stamp]
 	writing map[object.Hash]int // the number of writes in progress
 	failed  time.Time           // when a tier last returned an error
 }
 
-// New returns a Records that holds none.
+// New returns an empty Records.
 func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table) *Records {
 	return &Records{
 		Host: h, validity: v, entries: e, flights: flights,
@@ -64,7 +64,7 @@ func (t *Records) Load() (held, writing int) {
 	return len(t.held), len(t.writing)
 }
 
-// stamp is the part of an info that says which state of the object it has, and how new it is.
+// stamp holds the fields of an info that identify the object's state and show how recent the info is.
 type stamp struct {
 	version             object.Version
 	modified, validated time.Time
@@ -81,19 +81,19 @@ func (s *stamp) matches(info *object.Info) bool {
 	return s.version == info.Version && s.modified.Equal(info.LastModified)
 }
 
-// Takes reports whether the bucket's tier may have an object of this size. b may be nil.
+// Takes reports whether the bucket has a tier that accepts the key and an object of this size. b may be nil.
 func (t *Records) Takes(b *buckets.Bucket, key object.Key, size int64) bool {
 	return b.HasTier(key) && size <= min(b.Tier.MaxSize(), t.readMemory.Max())
 }
 
-// Record is a record that was read from a tier, and that no hard purge covered then.
+// Record is a record that was read from a tier. No hard purge covered it at the time of the read.
 type Record struct {
 	key object.Hash
-	// Info has a purge index that this node has applied, or that of another council. Its time of validation is zero if
-	// S3 must confirm it for another reason than a purge.
+	// Info is the record's info. Its purge index is one that this node has applied, or belongs to another council.
+	// Info.Validated is zero if S3 must confirm the info for a reason other than a purge.
 	Info object.Info
 	body []byte // nil if the memory was short, or the object is empty
-	free func() // frees the memory of body; nil without it
+	free func() // frees the memory of body; nil if none is reserved
 	refs int    // guarded by Records.mu
 	// isOffered: the chunks have been offered to the store.
 	isOffered atomic.Bool
@@ -146,8 +146,8 @@ func (t *Records) SetAnswer(key object.Key, info *object.Info) {
 	t.answers.Add(key.Hash(), answer)
 }
 
-// beginWrite counts a write as in progress, and reports whether it is needed and may start. After true the caller calls
-// endWrite.
+// beginWrite reports whether a write is needed and may start. If so, it counts the write as in progress, and the caller
+// must call endWrite.
 func (t *Records) beginWrite(w *Write, life object.Lifetime) bool {
 	key, info, needsS3 := w.Key, w.Info, w.IsFetched && !w.IsWhole
 	hash, now := key.Hash(), t.Now()
@@ -166,8 +166,8 @@ func (t *Records) beginWrite(w *Write, life object.Lifetime) bool {
 	return true
 }
 
-// isAsGood reports whether a record in the tier makes a write needless. A write sends all bytes again, so one that
-// only renews the record waits until half of its lifetime has passed.
+// isAsGood reports whether the record in the tier makes a write unnecessary. Every write sends all bytes again, so a
+// record is renewed only after half of its lifetime has passed.
 func (t *Records) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
 	renewAfter := life.Fresh / 2
 	if life.Fresh == 0 {

@@ -12,7 +12,8 @@ import (
 // maxWrites limits the keys whose records are being written or wait for memory.
 const maxWrites = 1024
 
-// Write is an object to write. The write reads it like a client, so it shares the client's chunk fetch.
+// Write describes an object to write to a tier. The write reads the object like a client, so it shares the client's
+// chunk fetch.
 type Write struct {
 	Bucket *buckets.Bucket
 	Key    object.Key
@@ -20,8 +21,8 @@ type Write struct {
 	// Chunks and Record came with the info, and may be nil. The write calls Retain to keep them, and Release later.
 	Chunks          *flight.ChunkFetch
 	Record          *Record
-	Retain, Release func() // nil if the info came with no request
-	// IsFetched: S3 has sent some of the bytes just now. Only then may it be asked for the others.
+	Retain, Release func() // nil if no info fetch was involved
+	// IsFetched is true if S3 has just sent some of the bytes. Only then may the write fetch the other bytes from S3.
 	IsFetched bool
 	// IsWhole: S3 is sending all bytes anyway.
 	IsWhole bool
@@ -30,10 +31,11 @@ type Write struct {
 	mark    object.PurgeIndex
 }
 
-// Write writes a record in the background, unless it must not be stored or the tier has one that is as good.
+// Write writes a record in the background, unless the object must not be stored or the tier's record is good enough.
 func (t *Records) Write(w Write) {
 	life := t.validity.Lifetime(w.Key, w.Info)
-	mark := t.validity.PurgeMark(w.Key, w.Info) // before the check, so it is not above the info's purge index
+	// The mark is read before the check below, so that it cannot exceed the info's purge index.
+	mark := t.validity.PurgeMark(w.Key, w.Info)
 	if !isRecordable(w.Info) || !life.Keep || !t.validity.IsTrusted(w.Key, w.Info) {
 		return
 	}
@@ -56,10 +58,11 @@ func (w *Write) run() {
 	var encoded []byte
 	if free := w.holdMemory(); free != nil {
 		defer free()
-		encoded, _ = encodeRecord(w.Key, w.Info, w.fill) // a client gets the same error, if there is one
+		// The error is ignored, because a client that reads the object gets the same error.
+		encoded, _ = encodeRecord(w.Key, w.Info, w.fill)
 	}
 	w.Release()
-	// A reload may have taken the tier from the bucket, for example because it is no longer open to all.
+	// A reload may have removed the bucket's tier, for example because the bucket is no longer public.
 	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil {
 		outcome = count.Written
 		if err := w.Bucket.Tier.Put(t.Tasks.Context, w.Key, encoded); err != nil {
@@ -71,8 +74,8 @@ func (w *Write) run() {
 	t.endWrite(w.Key, outcome == count.Written)
 }
 
-// holdMemory reserves the memory for the record, or returns nil. A renewal does not wait for it, because it may hold
-// a record in the memory of reads.
+// holdMemory reserves the memory for the record, or returns nil. A write that only renews a record does not wait for
+// memory, because it may be holding a record that is charged to readMemory.
 func (w *Write) holdMemory() (free func()) {
 	if w.IsFetched {
 		return w.records.awaitMemory(w.records.writeMemory, w.Info.Size)
@@ -80,8 +83,8 @@ func (w *Write) holdMemory() (free func()) {
 	return w.records.writeMemory.TryHold(w.Info.Size)
 }
 
-// fill reads all bytes of the object. None of them is dead under the purge mark, so they may have the info's purge
-// index.
+// fill reads all bytes of the object into body. It reads only bytes that are not dead under the purge mark, so the
+// record may give them the info's purge index.
 func (w *Write) fill(body []byte) error {
 	if known := w.inMemory(); known != nil || len(body) == 0 {
 		copy(body, known)

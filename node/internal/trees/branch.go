@@ -11,20 +11,21 @@ import (
 	"rookery/node/flight"
 )
 
-// After insistAfter failed referrals within an extent, a body reads from the owner. After plainAfter it leaves the
-// tree. The loss of one parent can cost three: the parent, and one member below each of the owner's two children.
+// After insistAfter failed referrals within an extent, a body insists on reading from the owner. After plainAfter
+// failures it leaves the tree. Losing one parent can cause three failures: the parent itself, and one member below each
+// of the owner's two children.
 const insistAfter, plainAfter = 3, 5
 
-// Branch is the place of one client's body in the trees of its extents. The zero value stays out of all trees. Only one
-// goroutine at a time may use it.
+// Branch tracks the position of one client's body in the tree of each extent that it reads. The zero value joins no
+// trees. Only one goroutine at a time may use it.
 type Branch struct {
 	trees    *Trees
 	extent   int64
-	failures int // of referrals in that extent
+	failures int // failed referrals in this extent
 	left     string
 	lacked   bool
 
-	owner, parent string // of the referral that the body is reading; "" if there is none
+	owner, parent string // the nodes in the current referral; "" if there is none
 }
 
 // NewBranch returns a branch that joins trees.
@@ -34,12 +35,12 @@ func (t *Trees) NewBranch() Branch { return Branch{trees: t} }
 type Order struct {
 	Part          *flight.Part // Follow may shorten it
 	Owner, Parent string
-	Request       *object.ReadRequest // for the part
+	Request       *object.ReadRequest // the request for Part
 	// Keep stores whole blocks of the part's extent. It may be nil.
 	Keep func(offset int64, data []byte) error
 }
 
-// Ask returns the Tree of the body's next request, which is for the byte at offset.
+// Ask returns the value of ReadRequest.Tree for the body's next request, which begins at offset.
 func (b *Branch) Ask(key object.Key, offset int64) object.TreeRequest {
 	b.Enter(offset)
 	if b.trees == nil || b.failures >= plainAfter {
@@ -61,10 +62,10 @@ func (b *Branch) Enter(offset int64) {
 	b.owner, b.parent = "", ""
 }
 
-// Follow opens the bytes of a referral, and waits for the first one. If that fails it returns nil, and the body asks
-// the owner again.
+// Follow opens the bytes that a referral points to, and waits for the first byte. On failure it returns nil, and the
+// body asks the owner again.
 func (b *Branch) Follow(ctx context.Context, o *Order) io.ReadCloser {
-	if b.trees == nil { // the node has lost its lease since it asked
+	if b.trees == nil { // the node has lost its lease since it sent the request
 		return nil
 	}
 	b.Enter(o.Part.From)
@@ -76,9 +77,10 @@ func (b *Branch) Follow(ctx context.Context, o *Order) io.ReadCloser {
 	return body
 }
 
-// Continues reports whether the error of a part only means that the body must ask the owner again. It returns false for
-// a part that Follow has not opened, and for the owner's own errors. A lost connection is none of these: on a saturated
-// link it says nothing about the owner, and a failed owner is skipped at the next request.
+// Continues reports whether the body can recover from a part's error by asking the owner again. It returns false for a
+// part that Follow has not opened, and for errors that the owner itself has returned. A lost connection to the owner is
+// recoverable: on a saturated link it does not mean that the owner has failed, and an owner that has failed is skipped
+// at the next request.
 func (b *Branch) Continues(err error) bool {
 	isOfRelay := errors.Is(err, errDropped) || errors.Is(err, object.ErrUnreachable)
 	isOfOwner := b.parent == b.owner && !isOfRelay
@@ -89,14 +91,16 @@ func (b *Branch) Continues(err error) bool {
 	return true
 }
 
-// fail records a failed referral. If this node has dropped the body, its client is slow or the memory is short.
+// fail records a failed referral. errDropped means that this node's own relay has dropped the body, because the client
+// is slow or memory is short.
 func (b *Branch) fail(err error) {
 	t := b.trees
 	t.leftParents.Inc()
 	t.Log.Debug("a referral has failed", "parent", b.parent, "owner", b.owner, "err", err)
 	b.left, b.lacked = b.parent, errors.Is(err, object.ErrNotHeld)
 	switch isLocal := errors.Is(err, errDropped); {
-	case isLocal && t.Rings.OwnsNothing && !errors.Is(err, errNoMemory): // it needs a relay to keep the rest
+	case isLocal && t.Rings.OwnsNothing && !errors.Is(err, errNoMemory):
+		// A node that owns nothing stays in the tree, because it needs a relay to store the remaining bytes.
 		if b.left = t.Name; b.parent == t.Name {
 			b.failures++
 		}

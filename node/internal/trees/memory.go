@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// leastPieces is how many pieces the memory should have room for. Clients such as aws-cli read ten ranges at once.
+	// leastPieces is the minimum number of pieces that should fit in the relay memory. Clients such as aws-cli read ten
+	// ranges at once.
 	leastPieces = 32
 	// maxRemembered limits the relays that are remembered for one extent.
 	maxRemembered = 128
@@ -27,7 +28,7 @@ const (
 type piece struct {
 	span
 	data []byte
-	refs int // the relay, and the goroutine that is storing the piece
+	refs int // held by the relay, and by a goroutine that is storing the piece
 	free func()
 }
 
@@ -37,18 +38,19 @@ type relays struct {
 	flights    *flight.Table
 	memory     *flight.RelayMemory
 	pieceBytes int64     // a power of two
-	buffers    sync.Pool // of *[]byte with pieceBytes
+	buffers    sync.Pool // holds *[]byte of length pieceBytes
 	sentBytes  *metrics.Counter
 	droppedAt  atomic.Pointer[time.Time] // when this node last dropped a child; nil for never
 
 	mu sync.Mutex // also guards all relays, their pieces and their readers
-	// byExtent also has relays that have ended, so that a late child is refused at once.
+	// byExtent lists the relays of each extent. It includes relays that have ended, so that a late child is refused at
+	// once.
 	byExtent cache.LRU[extent, []*relay]
 	added    signal
-	asked    cache.LRU[object.Hash, time.Time] // when a node that owns nothing last asked for a key
-	holding  []*relay                          // those that may have pieces, the oldest first
-	running  int64                             // those that are receiving bytes
-	received int64                             // by all relays
+	asked    cache.LRU[object.Hash, time.Time] // when each key was last requested, if the node owns nothing
+	holding  []*relay                          // the relays that may have pieces, the oldest first
+	running  int64                             // the number of relays that are receiving bytes
+	received int64                             // the bytes that all relays have received
 }
 
 func newRelays(h host.Host, flights *flight.Table) *relays {
@@ -83,7 +85,8 @@ func (s *relays) noteAsked(key object.Key) {
 }
 
 // mayBeReferred reports whether a referral for an object may be on its way to this node. Only a node that owns nothing
-// gets children without one, as a holder. It must refuse them at once if it has evicted the bytes.
+// can get children without a referral of its own, because it holds the bytes from an earlier tree. If it has evicted
+// the bytes, it must refuse these children at once.
 func (s *relays) mayBeReferred(key object.Key) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,14 +107,14 @@ func (s *relays) add(r *relay) {
 	s.added.notify()
 }
 
-// window returns by how many bytes the slowest reader of a relay may be behind. Half of the memory stays for bytes that
-// only late children need.
+// window returns how many bytes the slowest reader of a relay may fall behind. Half of the memory is left for bytes
+// that only late children need.
 func (s *relays) window() int64 {
 	return max(s.memory.Max()/2/max(s.running, 1), 2*leadPieces*s.pieceBytes)
 }
 
-// newPiece returns the piece that begins at from, or nil if readers need all of the memory. It drops the oldest pieces
-// that no reader needs.
+// newPiece allocates the piece that begins at from. To make room, it drops the oldest pieces that no reader needs. It
+// returns nil if readers need all of the memory.
 func (s *relays) newPiece(from, limit int64) *piece {
 	p := &piece{span: span{from, min(from-from%s.pieceBytes+s.pieceBytes, limit)}, refs: 1}
 	for {

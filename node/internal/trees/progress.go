@@ -7,27 +7,28 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file finds the members of a tree that receive slowly. Their children cannot do that: to them, a slow parent
-// looks like a slow S3, a slow owner or a slow network.
+// This file lets the owner detect the members of a tree that receive slowly. A member's children cannot detect this,
+// because they cannot tell a slow parent from a slow S3, a slow owner or a slow network.
 
 const (
-	// slowAfter is how many reports in a row make a member slow, so that one pause is not enough.
+	// slowAfter is the number of consecutive slow reports after which a member counts as slow, so that a single pause
+	// is not enough.
 	slowAfter = 2
-	// leastLead is the least distance in bytes at which one node is far ahead of another.
+	// leastLead is the minimum lead in bytes at which one node counts as far ahead of another.
 	leastLead = 1 << 20
-	// leastSiblingLead is that distance for two children of one parent. It is two frames, because a parent with little
-	// memory lets no child get much further ahead.
+	// leastSiblingLead is the minimum lead between two children of one parent. It is only two frames, because a parent
+	// with little memory lets no child get much further ahead.
 	leastSiblingLead = 512 << 10
-	// maxSent limits the closed bodies that a tree remembers. A client may read an extent in eight ranges.
+	// maxSent limits the length of tree.sent. A client may read one extent in eight ranges.
 	maxSent = 32
 )
 
-// progress has the bytes that a node had got at some time.
+// progress records which bytes a node had received at a point in time.
 type progress struct {
 	span
 	node string
 	at   time.Time
-	rate float64 // bytes a second, since the progress before it
+	rate float64 // bytes per second since the previous progress
 }
 
 // next returns the progress of the same node at a later time.
@@ -37,37 +38,39 @@ func (p progress) next(reached int64, at time.Time) progress {
 	return p
 }
 
-// farAhead returns the byte from which another node is far ahead of p, and at least so many bytes.
+// farAhead returns the offset at which another node counts as far ahead of p. The lead is never less than least bytes.
 func (p progress) farAhead(least int64) int64 {
 	return p.to + max(int64(p.rate*timing.FarBehind.Seconds()), least)
 }
 
-// isComparable reports whether p is of another node that has passed a member's next byte during that member's life.
+// isComparable reports whether p can be compared with the member m. p must belong to another node, include m's next
+// byte, and be recorded after m joined the tree.
 func (p progress) isComparable(m *member) bool {
 	return p.node != m.node && p.has(m.last.to) && p.at.After(m.placed)
 }
 
-// outruns reports whether p is both far ahead of a member and far faster. Speed alone proves nothing, because a late
-// node is fast until it reaches the bytes that S3 has yet to send.
+// outruns reports whether p is both far ahead of a member and far faster. Speed alone proves nothing, because a node
+// that starts late is fast until it catches up with the download from S3.
 func (p progress) outruns(m *member) bool {
 	return p.isComparable(m) && p.to >= min(m.last.farAhead(leastLead), m.to) && p.rate > slowFactor*m.last.rate
 }
 
-// report is what a member says about its relay.
+// report is the progress of a member's relay, as sent to the owner.
 type report struct {
 	node         string
-	reached      int64 // the first byte that it lacks
+	reached      int64 // the first byte that the member has not received
 	at           time.Time
 	isStarved    bool
 	isOwnerAhead bool // the owner has stored the next bytes, so the member does not wait for S3
 }
 
-// noteSent records a body that the owner has closed. Fast nodes end before their first report.
+// noteSent records the progress of a body that the owner has closed. This is how fast nodes are measured, because they
+// finish before their first report.
 func (t *tree) noteSent(body progress) {
 	t.sent = append(t.sent[max(0, len(t.sent)+1-maxSent):], body)
 }
 
-// shouldLeave records a report, and reports whether its sender should leave its parent.
+// shouldLeave records a progress report, and returns true if the sender should leave its parent.
 func (t *tree) shouldLeave(r *report) bool {
 	m := t.find(func(m *member) bool { return m.node == r.node && !m.isPlain && !m.isHolder && m.has(r.reached) })
 	if m == nil {
@@ -92,13 +95,14 @@ func (t *tree) shouldLeave(r *report) bool {
 	return false
 }
 
-// record updates a member with its report, and closes it if it is slow.
+// record updates a member from its report. If the member is slow, record closes it to new children.
 func (t *tree) record(m *member, r *report) {
 	m.last = m.last.next(r.reached, r.at)
 	if m.parent != nil && r.reached > m.from {
 		m.parent.delivered = max(m.parent.delivered, r.reached)
 	}
-	// If the owner has closed the node's body, the last bytes were only in the socket.
+	// If the owner has already closed this node's body, the last bytes had only reached the socket. The recorded
+	// progress is then too high, so it is dropped.
 	t.sent = slices.DeleteFunc(t.sent, func(p progress) bool { return p.node == m.node && p.has(r.reached) })
 	if !r.isStarved {
 		m.starved, m.outrun = 0, 0
@@ -119,22 +123,22 @@ func (t *tree) isOutrun(m *member) bool {
 		t.find(func(other *member) bool { return other.last.outruns(m) }) != nil
 }
 
-// hasSlowSibling reports whether a member is slow, and another child of its parent is falling behind too. The parent
-// then sends slowly, and the whole branch should leave together, so that it can form one new tree.
+// hasSlowSibling reports whether a member is slow, and another child of its parent is falling behind too. This means
+// that the parent sends slowly. The whole branch should then leave together, so that it can form one new tree.
 func (t *tree) hasSlowSibling(m *member) bool {
 	isSibling := func(other *member) bool { return other != m && other.parent == m.parent && other.outrun > 0 }
 	return m.isSlow && t.find(isSibling) != nil
 }
 
-// isSlowByItself reports whether a member is slow although its parent has sent far more to another child. The children
-// of a parent that is silent or sends slowly stay close together.
+// isSlowByItself reports whether a member is slow through no fault of its parent, which has sent far more to another
+// child. If the parent were stalled or slow, its children would stay close together.
 func (m *member) isSlowByItself() bool {
 	isBehindSibling := m.parent == nil || m.parent.delivered >= m.last.farAhead(leastSiblingLead)
 	return m.outrun >= slowAfter && isBehindSibling
 }
 
-// needsTrial reports whether a child should leave a parent that will take long, and that the owner can compare with
-// nobody because all readers are below it. The child then begins a second branch.
+// needsTrial reports whether a child should leave its parent to start a second branch. This applies if the parent still
+// needs a long time, and the owner has no other node to compare its speed with, because all readers are below it.
 func (t *tree) needsTrial(parent *member) bool {
 	takesLong := float64(parent.to-parent.last.to) > parent.last.rate*timing.TrialFrom.Seconds()
 	if parent.starved < slowAfter || !takesLong || !parent.isOpen() {
@@ -145,7 +149,7 @@ func (t *tree) needsTrial(parent *member) bool {
 	return t.find(isBeside) == nil && !slices.ContainsFunc(t.sent, isComparable)
 }
 
-// isInBranchOf reports whether a member is top, or below it.
+// isInBranchOf reports whether m is top or a descendant of top.
 func (m *member) isInBranchOf(top *member) bool {
 	for m != nil && m != top {
 		m = m.parent

@@ -23,7 +23,7 @@ func (r *relay) pump(ctx context.Context, open source) {
 			pos, err = r.receive(ctx, res.Body, end)
 			res.Body.Close()
 		}
-		if errors.Is(err, object.ErrInterrupted) { // the connection has not survived a wait for the readers
+		if errors.Is(err, object.ErrInterrupted) { // the connection was closed while the relay waited for readers
 			err = nil
 		}
 	}
@@ -33,7 +33,7 @@ func (r *relay) pump(ctx context.Context, open source) {
 	r.linger()
 }
 
-// receive reads a body that ends at an offset, and returns how far it has come.
+// receive reads body into the relay up to the offset end, and returns the offset that it has reached.
 func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, error) {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()
@@ -43,7 +43,7 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 			return r.end, err
 		}
 		room := p.data[r.end-p.from : min(p.to, end)-p.from]
-		p.refs++ // the relay may stop meanwhile, and then its last piece is spare
+		p.refs++ // if the relay stops during the read, it may drop this piece
 		n, err := r.readParent(body, room)
 		if r.all.release(p); r.hasEnded {
 			return r.end, r.err
@@ -71,7 +71,7 @@ func (r *relay) readParent(body io.Reader, room []byte) (int, error) {
 	return n, err
 }
 
-// awaitRoom returns the piece for the next byte, when the readers are ready for it.
+// awaitRoom waits until the readers have caught up enough, and returns the piece that will hold the next byte.
 func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {
 	for idleSince := time.Now(); ctx.Err() == nil; {
 		if n := len(r.pieces); n > 0 && r.end < r.pieces[n-1].to {
@@ -102,8 +102,8 @@ func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {
 	return nil, ctx.Err()
 }
 
-// awaitFastest waits until a reader has got further. It returns false if all have paused for so long that the relay
-// should free its parent and its memory.
+// awaitFastest waits until the fastest reader has advanced. It returns false if all readers have paused for so long
+// that the relay should release its parent and its memory.
 func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
 	before, deadline := r.lead(), idleSince.Add(timing.LagCredit)
 	r.waitBegan = time.Now()
@@ -116,8 +116,8 @@ func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
 	return time.Now().Before(deadline)
 }
 
-// linger frees the pieces of a relay that has ended, once its readers have them and late children have had their time.
-// The caller holds mu.
+// linger frees the pieces of a relay that has ended. It first waits until the readers have read them, and keeps them
+// for timing.Linger for children that arrive late. The caller holds mu.
 func (r *relay) linger() {
 	closing := r.all.Tasks.Context
 	for until := time.Now().Add(timing.Linger); len(r.pieces) > 0 && closing.Err() == nil; {
@@ -140,7 +140,8 @@ func (r *relay) linger() {
 	r.all.holding = slices.DeleteFunc(r.all.holding, func(other *relay) bool { return other == r })
 }
 
-// store passes each complete piece to keep, until that fails or the relay drops it for a slow disk.
+// store passes each complete piece to keep. It stops if keep fails, or if the relay drops the cursor own because the
+// disk is too slow.
 func (r *relay) store(own *cursor, keep func(offset int64, data []byte) error) {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()

@@ -28,8 +28,9 @@ type reader struct {
 	diskEnd int64
 }
 
-// OpenForChild adds the bytes of a part to the result for a child, or the first of them. It asks no other node for
-// them. The result's Stored says that they are on the disk, so the child waits for this node alone.
+// OpenForChild sets the body of res, the result for a child, to as many of the part's leading bytes as this node can
+// serve. It asks no other node for them. It sets res.Stored if the bytes come from the disk, in which case the child
+// depends only on this node's speed.
 func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Result) (*object.Result, error) {
 	body, end, err := t.relays.open(ctx, p, true)
 	if err != nil {
@@ -40,7 +41,7 @@ func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Re
 	return res, nil
 }
 
-// open returns the first bytes of a part from a relay or from the disk, and where they end.
+// open opens the leading bytes of a part from a relay or from the disk, and returns the offset at which they end.
 func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body io.ReadCloser, end int64, err error) {
 	stored := *p
 	stored.To, stored.OnlyStored = s.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, p.To), true
@@ -68,7 +69,8 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 }
 
 // attach returns a reader of the newest relay that offers the first byte of a part. If mayWait is set and no relay has
-// had that byte, it waits a moment for one. It skips relays whose readers would hold up the new one.
+// had that byte, it waits a moment for one. It skips relays whose readers are so slow that they would delay the new
+// reader.
 func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) (*reader, error) {
 	e, deadline := extentOf(p.Key, p.Pin.Version, p.From), time.Now().Add(timing.RelayWait)
 	s.mu.Lock()
@@ -100,7 +102,8 @@ func (r *relay) newReader(ctx context.Context, bytes span, isChild bool) *reader
 	return &reader{cursor: c, ctx: ctx, relay: r}
 }
 
-// isFarAhead reports whether the reader would wait longer for its first byte than its own bytes take.
+// isFarAhead reports whether the relay must receive more bytes to reach the reader's position than the reader has left
+// to read.
 func (r *reader) isFarAhead() bool {
 	r.relay.all.mu.Lock()
 	defer r.relay.all.mu.Unlock()
@@ -125,7 +128,7 @@ func (r *reader) awaitByte(deadline time.Time) error {
 		case r.ctx.Err() != nil:
 			return r.ctx.Err()
 		case from.hasEnded && r.isChild, !deadline.IsZero() && !time.Now().Before(deadline):
-			return errDropped // the cause concerns only this node
+			return errDropped // the relay's own error is of no use to another node
 		case from.hasEnded:
 			return from.err
 		}

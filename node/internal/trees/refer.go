@@ -9,11 +9,13 @@ import (
 )
 
 const (
-	// minBytes is the length from which a read joins a tree. A shorter one ends before a referral would pay.
+	// minBytes is the minimum length of a read that joins a tree. For a shorter read, a referral is not worth its cost.
 	minBytes = 2 << 20
-	// smallCluster is the number of nodes up to which a tree cannot help, because an owner has at most two readers.
+	// smallCluster is the largest number of nodes for which a tree cannot help, because an owner then has at most two
+	// readers.
 	smallCluster = fanOut + 1
-	// aheadExtents is how far a few nodes may get ahead of a herd while it reads one extent. They are twice as fast.
+	// aheadExtents is how many extents a few nodes may get ahead while the other nodes read one extent. These few nodes
+	// are twice as fast.
 	aheadExtents = 3
 )
 
@@ -30,8 +32,8 @@ func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	wanted := span{res.Offset, wantedEnd(req, res)}
 	number := object.ExtentOf(res.Offset)
 	if req.Pin == nil && number > 0 && !t.Rings.Owns(req.Key, number, res.Info.Size) {
-		// The key's owner has these bytes of another node's extent, and must not fetch further ones for a relay. If
-		// they are from a tree, the asking node should join that one, at the extent's owner.
+		// This node owns the key, but not this extent, so it must not fetch more of the extent for a relay. If its
+		// bytes came from a tree, the asking node should join that tree through the extent's owner.
 		wanted.to = res.Offset + res.Length
 		if res.Outcome == object.Hit && t.relays.hasRelayed(extentOf(req.Key, res.Info.Version, res.Offset)) {
 			t.replace(res, object.Referral{})
@@ -41,7 +43,7 @@ func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	t.choose(req, res, wanted)
 }
 
-// choose leaves a result as it is, or refers the asking node for the bytes that it wants.
+// choose decides whether the asking node gets the result's bytes or a referral, and changes the result accordingly.
 func (t *Trees) choose(req *object.ReadRequest, res *object.Result, wanted span) {
 	_, isStream := res.Body.(*flight.Body)
 	switch {
@@ -74,7 +76,7 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	referral := object.Referral{Node: t.Name, End: min(wanted.to, m.to)}
 	switch {
 	case m.isPlain:
-		if body, ok := res.Body.(*flight.Body); ok { // only nodes that keep the bytes join for other bodies
+		if body, ok := res.Body.(*flight.Body); ok { // a node joins for another type of body only if it keeps the bytes
 			t.watch(body, in, req.Asker, m)
 		}
 		return
@@ -87,8 +89,9 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	t.replace(res, referral)
 }
 
-// ownsNext reports whether the asking node owns one of the object's next extents. It will soon send that to the nodes
-// that are ahead of the herd, such as this one, which has read its own extent at once.
+// ownsNext reports whether the asking node owns one of the object's next extents. If so, it will soon be busy sending
+// that extent to the nodes that are ahead of the others. This node is such a node, because it reads its own extent
+// without delay.
 func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	size, here := res.Info.Size, object.ExtentOf(res.Offset)
 	for next := here + 1; next <= min(here+aheadExtents, object.ExtentOf(size-1)); next++ {
@@ -99,7 +102,8 @@ func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	return false
 }
 
-// treeOf returns the tree of an extent. It has ended if the owner has had nothing to do with it for a while.
+// treeOf returns the tree of an extent, and creates it if necessary. If the tree has been unused for timing.TreeFor,
+// treeOf first ends it.
 func (t *Trees) treeOf(e extent) *tree {
 	now := t.Now()
 	t.mu.Lock()
@@ -115,8 +119,8 @@ func (t *Trees) treeOf(e extent) *tree {
 	return in
 }
 
-// watch keeps a tree alive until one of the owner's bodies for a node is closed. It then records the body's speed, and
-// removes a plain member, which may be nil.
+// watch keeps a tree alive until body, which the owner is sending to node, is closed. It then records the body's speed,
+// and removes the member plain from the tree. plain may be nil.
 func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
 	opened := progress{node: node, span: span{body.Offset(), body.Offset()}, at: t.Now()}
 	count := func(change int) {
@@ -133,7 +137,7 @@ func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
 	body.OnClose(func() { count(-1) })
 }
 
-// replace gives a result a referral, which may be zero, in place of its body.
+// replace closes a result's body, and gives the result a referral instead. The referral may be zero.
 func (t *Trees) replace(res *object.Result, referral object.Referral) {
 	body := res.Body
 	isNeededSoon := referral.Node == t.Name && res.Outcome == object.Miss && !res.InMemory()

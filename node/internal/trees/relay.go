@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// leadPieces is how far a relay reads ahead of its fastest reader.
+	// leadPieces is how many pieces a relay reads ahead of its fastest reader.
 	leadPieces = 2
-	// slowFactor is how many times slower than both the relay and its fastest reader another one may be. In a healthy
-	// tree a node shares its link between two children, and at times with two readers of its own extents.
+	// slowFactor is how many times slower a reader may be than both the relay and the relay's fastest reader. It allows
+	// for a healthy tree, where a node shares its link between two children, and at times two readers of its own
+	// extents.
 	slowFactor = 6
 )
 
@@ -28,63 +29,68 @@ var (
 	errFarAhead = fmt.Errorf("the relay is far from the reader's first byte: %w", errDropped)
 )
 
-// cursor is how far a reader has come in a relay. relays.mu guards it.
+// cursor is a reader's position in a relay. relays.mu guards it.
 type cursor struct {
 	from, pos, to int64
-	// idle is how long the relay has waited for this reader and all others. perByte is that time for each byte
-	// that it had read by the last such wait, in nanoseconds.
+	// idle is the total time for which the relay has waited because all readers, including this one, were behind.
+	// perByte is idle in nanoseconds, divided by the bytes that this reader had read at the last such wait.
 	idle    time.Duration
 	perByte float64
-	// due is when the reader counts as too slow. Each byte that it reads moves that time on.
+	// due is the deadline after which the reader counts as too slow. Each byte that it reads extends the deadline.
 	due       time.Time
 	isChild   bool
 	isDropped bool
 }
 
-// earn moves the reader's due time on, to at most LagCredit from now.
+// earn extends the reader's deadline by credit, to at most timing.LagCredit from now.
 func (c *cursor) earn(credit time.Duration) {
 	c.due = c.due.Add(min(credit, timing.LagCredit-time.Until(c.due)))
 }
 
-// relay has the bytes that a node is receiving from its parent. It waits for its slowest reader, so that the readers of
-// a tree stay together and a small window is enough. It drops a reader that is far slower than the bytes came before
-// that. relays.mu guards the fields, and the callers of its methods hold it.
+// relay buffers the bytes that a node is receiving from its parent. It waits for its slowest reader, so that the
+// readers of a tree stay together and a small window is enough. It drops a reader that is far slower than the rate at
+// which bytes arrived before the relay had to wait. relays.mu guards the fields, and the callers of its methods hold
+// it.
 type relay struct {
-	span   // whole blocks
-	all    *relays
-	part   *flight.Part // for the key, the pin, and the purge mark, which is the purge index of the bytes
+	span // the relay's range, in whole blocks
+	all  *relays
+	// part provides the key, the pin and the purge mark. The mark becomes the purge index of the bytes.
+	part   *flight.Part
 	cancel context.CancelFunc
 
-	pieces []*piece // without a gap; the last one may be incomplete
-	end    int64    // the bytes before it have arrived
-	stored int64    // the bytes before it are on the disk
-	// readers are the node's clients and children. storer stands for the disk, and is nil if that gets no more bytes.
+	pieces []*piece // contiguous; the last piece may be incomplete
+	end    int64    // the end of the bytes that have arrived
+	stored int64    // the end of the bytes that are on the disk
+	// readers are the cursors of the node's clients and children. storer is the cursor of the goroutine that writes to
+	// the disk, or nil if no more bytes are stored.
 	readers []*cursor
 	storer  *cursor
 
 	hasEnded  bool
-	err       error     // why it has ended before its last byte
-	crawledAt time.Time // its end, if it was crawling then
+	err       error     // why the relay ended early
+	crawledAt time.Time // when the relay ended, if it was crawling then
 
 	began          time.Time
-	receivedBefore int64 // relays.received at that time
-	// perByte is the nanoseconds that the node has needed for a byte of any relay, from the start of this one until it
-	// first waited for its slowest reader, or had waited mostly for its fastest one. It is 0 until then.
+	receivedBefore int64 // the value of relays.received when the relay began
+	// perByte is the node's receiving speed over all relays, in nanoseconds per byte. It is measured from the start of
+	// this relay until the relay first waits for its slowest reader, or has spent most of its time waiting for its
+	// fastest reader. It is 0 until then.
 	perByte float64
-	idle    time.Duration // how long it has waited for its fastest reader
-	// waitBegan is the start of such a wait that idle does not include yet; zero if there is none.
+	idle    time.Duration // the total wait for the fastest reader
+	// waitBegan is the start of the current wait for the fastest reader, which idle does not include yet. It is zero if
+	// the relay is not waiting.
 	waitBegan time.Time
-	// shared is the most relays that have run beside this one, itself included. They share the node's link.
+	// shared is the highest number of relays, including this one, that have run at once. They share the node's link.
 	shared int64
-	// starved is how long it has waited for its parent since its last report. readBegan is the start of such a wait
-	// that starved does not include yet; zero if there is none.
+	// starved is how long the relay has waited for its parent since its last report. readBegan is the start of the
+	// current wait, which starved does not include yet. It is zero if the relay is not waiting.
 	starved   time.Duration
 	readBegan time.Time
 
 	arrived, consumed signal
 }
 
-// first returns the first byte that is in memory, or would be.
+// first returns the offset of the first byte in memory. If there is none, it returns the offset of the next byte.
 func (r *relay) first() int64 {
 	if len(r.pieces) == 0 {
 		return r.end
@@ -102,8 +108,8 @@ func (r *relay) offers(offset int64) bool {
 	return isOnDisk || isInMemoryOrComing
 }
 
-// isCrawling reports whether all readers are much slower than the source, and would hold up a new one. They hold up
-// nobody while the bytes go to the disk, or once all have arrived.
+// isCrawling reports whether all readers are much slower than the parent, and would therefore delay a new reader. Slow
+// readers cause no delay while the bytes are being stored on the disk, or once all bytes have arrived.
 func (r *relay) isCrawling() bool {
 	if r.hasEnded {
 		return time.Since(r.crawledAt) < timing.CrawledFor
@@ -119,7 +125,8 @@ func (r *relay) isCrawling() bool {
 	return idle > max(timing.CrawlAfter, busy)
 }
 
-// slowest returns the reader that needs the oldest byte in memory, and that byte. It returns nil if none needs any.
+// slowest returns the reader that needs the oldest byte in memory, and the offset of that byte. The reader is nil if no
+// reader needs bytes from memory.
 func (r *relay) slowest() (slowest *cursor, offset int64) {
 	if slowest, offset = r.storer, r.stored; slowest == nil {
 		offset = r.to
@@ -157,13 +164,13 @@ func (r *relay) dropFirstPiece() {
 	r.pieces = slices.Delete(r.pieces, 0, 1)
 }
 
-// pieceAt returns the piece that has a byte in memory.
+// pieceAt returns the piece that contains the byte at offset, which must be in memory.
 func (r *relay) pieceAt(offset int64) *piece {
 	size := r.all.pieceBytes
 	return r.pieces[offset/size-r.pieces[0].from/size]
 }
 
-// pace returns perByte, or what it would be now.
+// pace returns perByte if it is set, and otherwise the nanoseconds per byte measured so far.
 func (r *relay) pace() float64 {
 	if r.perByte > 0 {
 		return r.perByte
@@ -174,8 +181,9 @@ func (r *relay) pace() float64 {
 // measure sets perByte, unless it is set.
 func (r *relay) measure() { r.perByte = r.pace() }
 
-// countIdle ends a wait for the fastest reader. No reader has held up another in that time. Once such waits are most
-// of the relay's life, its speed is that of a slow client, so the speed without them is kept.
+// countIdle records a wait for the fastest reader. No reader has delayed another during this wait, so all deadlines are
+// extended. Once such waits make up most of the relay's life, its speed only reflects a slow client. countIdle then
+// sets perByte to the speed without the waits.
 func (r *relay) countIdle() {
 	waited := time.Since(r.waitBegan)
 	r.waitBegan = time.Time{}
@@ -223,7 +231,7 @@ func (r *relay) remove(gone *cursor) {
 	r.consumed.notify()
 }
 
-// drop ends a reader that holds up the others. It may still read what is on the disk.
+// drop removes a reader that delays the others. The reader may still read the bytes that are on the disk.
 func (r *relay) drop(slow *cursor) {
 	if slow.isDropped = true; slow.isChild {
 		r.all.droppedAt.Store(new(time.Now()))
@@ -232,8 +240,9 @@ func (r *relay) drop(slow *cursor) {
 	r.arrived.notify()
 }
 
-// dropIfLate drops a child that is too slow and far behind, and reports whether it did. With the bytes on the disk it
-// holds up nobody, but this node's link may be what slows it down. Unlike the other methods, it takes the lock.
+// dropIfLate drops a child that is too slow and far behind, and reports whether it did. If the bytes are on the disk,
+// such a child delays no other reader, but this node's link may be its bottleneck. Unlike the other methods, dropIfLate
+// takes the lock.
 func (r *relay) dropIfLate(child *cursor) bool {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 var errSlowBranch = fmt.Errorf("a node above this one receives slowly: %w", object.ErrUnreachable)
 
 // reporter tells the owner which bytes a relay still lacks, and reports whether the relay should leave its parent. The
-// error is object.ErrNotHeld if the owner takes no reports.
+// error is object.ErrNotHeld if the owner does not accept reports.
 type reporter func(ctx context.Context, lacking span, isStarved bool) (shouldLeave bool, err error)
 
 // reporterOf returns the reporter for the relay of an order.
@@ -67,8 +67,8 @@ func (r *relay) takeProgress() (lacking span, starved time.Duration) {
 	return span{r.end, r.to}, starved
 }
 
-// ShouldLeave records a request with the role object.TreeReport, whose bytes are p. It reports whether the sender
-// should leave its parent.
+// ShouldLeave records a progress report: a request with the role object.TreeReport. p is the range that the sender has
+// yet to receive. ShouldLeave reports whether the sender should leave its parent.
 func (t *Trees) ShouldLeave(req *object.ReadRequest, p *flight.Part) bool {
 	storedEnd := t.relays.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, min(p.To, p.From+leastLead))
 	in := t.treeOf(extentOf(p.Key, p.Pin.Version, p.From))

@@ -15,7 +15,8 @@ var errStalled = fmt.Errorf("the parent has sent no bytes for %v: %w", timing.Pa
 // source opens the first bytes of [from, to) at the parent.
 type source func(ctx context.Context, from, to int64) (*object.Result, error)
 
-// sourceOf returns the parent of an order. The relay keeps the bytes, so they must have checksums.
+// sourceOf returns the source that reads from the order's parent. The relay stores the bytes, so it requests them with
+// checksums.
 func (t *Trees) sourceOf(o *Order) source {
 	return func(ctx context.Context, from, to int64) (*object.Result, error) {
 		req := *o.Request
@@ -36,8 +37,8 @@ func (t *Trees) sourceOf(o *Order) source {
 	}
 }
 
-// sendToParent sends a child's request, and ends it if no bytes come. The connection alone would wait five times as
-// long for a node that shows signs of life.
+// sendToParent sends a child's request, and cancels it if no bytes arrive in time. The connection's own timeout would
+// be five times as long for a parent that is still responsive.
 func (t *Trees) sendToParent(ctx context.Context, parent string, req *object.ReadRequest) (*object.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stalled := time.AfterFunc(timing.RelayWait+timing.ParentWait, func() { cancel(errStalled) })

@@ -8,10 +8,12 @@ import (
 	"rookery/internal/object"
 )
 
-// fanOut is how many nodes read a byte from one node. With more, each would get a smaller part of its parent's link.
+// fanOut is the number of children that a node has for each byte. With more, each child would get a smaller share of
+// its parent's bandwidth.
 const fanOut = 2
 
-// maxHolders limits the members that a tree remembers after its end. A client may read an extent in eight ranges.
+// maxHolders limits the members that a tree keeps as holders after it has ended. A client may read one extent in eight
+// ranges.
 const maxHolders = 32
 
 // span is the bytes [from, to) of an extent.
@@ -29,19 +31,19 @@ type member struct {
 	keeps      bool // the node stores all that it reads
 	// isHolder: the node has read and stored the bytes in an earlier tree. It has no parent.
 	isHolder bool
-	// isPlain: the node has got the bytes without a referral, and keeps none for others.
+	// isPlain: the node gets the bytes directly from the owner, without a referral, and does not relay them.
 	isPlain bool
-	// isClosed: the node has failed, is slow or has dropped bytes, so neither it nor the members below it get new
+	// isClosed: the node has failed, is slow or has dropped bytes, so neither the node nor its descendants get new
 	// children.
 	isClosed bool
 	// isSlow: the node receives or sends so slowly that the members below it should leave.
 	isSlow bool
 
 	placed    time.Time
-	last      progress // of its last report
-	delivered int64    // the furthest byte that a child has reported to have received from it
-	// starved counts its last reports in a row in which it has waited for its parent, and outrun those in which
-	// another node was also far faster.
+	last      progress // the progress in the member's last report
+	delivered int64    // the highest offset that any of its children has reported
+	// starved counts the member's consecutive reports in which it was waiting for its parent. outrun counts the
+	// consecutive reports in which another node was also far faster.
 	starved, outrun int
 }
 
@@ -61,14 +63,17 @@ func (m *member) root() *member {
 	return m
 }
 
-// tree has the nodes that read an extent, as its owner knows them. The owner learns how far a slow member has come
-// and that a referral has failed, but not when a member ends. It does no I/O, and is not safe for concurrent use.
+// tree is the owner's view of the nodes that read an extent. The owner receives the progress of slow members and the
+// failures of referrals, but is not told when a member finishes. A tree does no I/O, and is not safe for concurrent
+// use.
 type tree struct {
 	ownerZone string
-	members   []*member  // holders, then the oldest first; at most one for each node and byte, other than plain ones
-	sending   int        // the bodies that the owner has open
-	sent      []progress // the last of those that it has closed
-	used      time.Time  // of the last request, or the end of the last body
+	// members lists the holders first, then the other members from the oldest on. Apart from plain members, there is at
+	// most one for each node and byte.
+	members []*member
+	sending int        // the number of bodies that the owner has open
+	sent    []progress // the progress of the bodies that the owner has closed last
+	used    time.Time  // the time of the last request, or of the end of the last body
 }
 
 // applicant is a node that asks for some bytes.
@@ -81,7 +86,7 @@ type applicant struct {
 	staysPlain bool
 }
 
-// end removes the members of a tree that nobody reads any more. Those that have stored the bytes stay as holders, the
+// end removes the members of a tree that is no longer in use. Members that have stored the bytes stay as holders, the
 // newest first.
 func (t *tree) end() {
 	var holders []*member
@@ -99,8 +104,8 @@ func (t *tree) end() {
 	t.members, t.sent = slices.Clone(holders[:min(len(holders), maxHolders)]), nil
 }
 
-// place decides where a node reads its bytes. If it returns a new member, the node reads from that one's parent.
-// Otherwise the node is that member already.
+// place decides where a node reads its bytes. If isNew is true, m is a new member, and the node reads from m's parent.
+// Otherwise m is the node's existing member.
 func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) })
 	if own != nil {
@@ -111,7 +116,8 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	}
 	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
 	m.placed, m.last = a.at, progress{node: a.node, span: span{a.from, a.from}, at: a.at}
-	m.isClosed = own != nil && own.isSlowByItself() // it would hold back its new parent and its new children too
+	// A node that is slow by itself would also delay its new parent and its new children.
+	m.isClosed = own != nil && own.isSlowByItself()
 	if !m.isPlain && !m.isClosed && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
 	}
@@ -124,8 +130,9 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	return m, true
 }
 
-// rejoinAt returns up to which byte a node that has lost its parent reads from the owner. Its siblings have stopped at
-// slightly different bytes. If one that was further has asked first, the node joins that one's tree there.
+// rejoinAt returns the offset up to which a node that has lost its parent reads from the owner. Its siblings have
+// stopped at slightly different offsets. If a sibling that is a little further has already rejoined, the node reads up
+// to that sibling's first byte, and can join its branch there.
 func (t *tree) rejoinAt(wanted span) int64 {
 	near := span{wanted.from + 1, min(wanted.from+object.ChunkBytes, wanted.to)}
 	if next := t.find(func(m *member) bool { return near.has(m.from) && m.isOpen() }); next != nil {
@@ -145,13 +152,15 @@ func (t *tree) remove(m *member) {
 	t.members = slices.DeleteFunc(t.members, func(other *member) bool { return other == m })
 }
 
-// leave removes the member of a node that asks again, and closes the parent that the node reports. All members below
-// one root move together, so if one has dropped the bytes, the others have too.
+// leave removes the existing member of a node that asks again, and closes the parent that the node reports as failed.
+// If the parent lacked the bytes, leave closes the whole branch: all members below one root advance together, so the
+// others have dropped the bytes too.
 func (t *tree) leave(own *member, a *applicant) {
-	if a.LeftLacked && own.parent != nil && own.parent.isHolder { // a purge or an eviction has probably hit all
+	// A purge or an eviction has probably removed the bytes from all holders.
+	if a.LeftLacked && own.parent != nil && own.parent.isHolder {
 		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
 	}
-	if own.parent.isOpen() { // otherwise another report has explained it
+	if own.parent.isOpen() { // otherwise an earlier report already explains the failure
 		switch {
 		case a.LeftLacked:
 			own.root().isClosed = true
@@ -173,10 +182,10 @@ func (t *tree) isAlone(a *applicant) bool {
 	return !isOfHerd && t.find(isReading) == nil
 }
 
-// parentFor returns the best member that has room for a child, or nil for the owner. The owner also takes the nodes for
-// which nobody has room.
+// parentFor returns the best member that has room for a child, or nil if the owner should be the parent. The owner is
+// also the fallback if no member has room.
 func (t *tree) parentFor(a *applicant) *member {
-	children := make(map[*member]int) // nil is the owner
+	children := make(map[*member]int) // the key nil stands for the owner
 	for _, m := range t.members {
 		if m.has(a.from) && !m.isHolder {
 			children[m.parent]++
@@ -198,8 +207,10 @@ func (t *tree) parentFor(a *applicant) *member {
 	return best
 }
 
-// compare orders two parents for a node, the better one first. Traffic between zones costs money. A holder spares the
-// owner. A member that began at the node's first byte is the least likely to have dropped it.
+// compare orders two candidate parents for a node, the better one first. It prefers, in this order: a member in the
+// same zone, because traffic between zones costs money; a member that is not loaded; a holder, which takes load off the
+// owner; a member that began at the node's first byte, and so is the least likely to have dropped it; and the member
+// that is closer to the owner.
 func (a *applicant) compare(x, y *member) int {
 	rank := func(m *member) (rank int) {
 		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, !m.isHolder, m.from != a.from} {

@@ -1,11 +1,11 @@
 // Package trees spreads bytes that many nodes read at the same time, so that no node sends them more than about twice.
 //
-// An owner sends its bytes to the first node that asks, as always. While it does, it answers further nodes with a
-// referral (tree.go, refer.go): it names itself, or a node that it has referred before. Such a node reads the bytes
-// into a relay (relay.go, pump.go), from which its own client and its children read them while they arrive (reader.go).
-// A relay holds a window of them in memory (memory.go), and stores them as copies if there is room.
+// An owner sends its bytes directly to the first node that asks. Meanwhile it answers further nodes with a referral
+// (tree.go, refer.go), which names a parent: the owner itself, or a node that was referred earlier. A referred node
+// reads the bytes into a relay (relay.go, pump.go), from which its own client and its children read them while they
+// arrive (reader.go). A relay holds a window of them in memory (memory.go), and stores them as copies if there is room.
 //
-// A relay has one parent for its whole life. If that fails, the relay ends, and so do all relays below it. Each
+// A relay has one parent for its whole life. If the parent fails, the relay ends, and so do all relays below it. Each
 // client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node
 // above it receives slowly. The owner finds such nodes by the relays' reports (report.go, progress.go).
 //
@@ -30,7 +30,7 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// maxExtents limits the extents for which a node keeps a tree, and those for which it remembers relays.
+// maxExtents limits the number of extents for which a node keeps a tree, and the number for which it records relays.
 const maxExtents = 1024
 
 // extent identifies an extent of a version.
@@ -51,7 +51,7 @@ type Options struct {
 	Outsiders func() int
 }
 
-// Trees is one node's part in all trees, as an owner and as a reader. Safe for concurrent use.
+// Trees holds one node's state for all trees, both as an owner and as a reader. Safe for concurrent use.
 type Trees struct {
 	host.Host
 	validity *validity.Rules
@@ -60,13 +60,13 @@ type Trees struct {
 	relays   *relays
 
 	referrals, leftParents *metrics.Counter
-	sending                atomic.Int64 // the long bodies that this node is sending as an owner
+	sending                atomic.Int64 // the number of long bodies that this node is sending as an owner
 
 	mu    sync.Mutex // guards the trees and their members
 	trees cache.LRU[extent, *tree]
 }
 
-// New returns the trees of a node.
+// New returns a node's Trees.
 func New(h host.Host, v *validity.Rules, flights *flight.Table, r *remote.Nodes, o Options) *Trees {
 	return &Trees{
 		Host: h, validity: v, remote: r, o: o, relays: newRelays(h, flights),
@@ -76,7 +76,8 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table, r *remote.Nodes,
 	}
 }
 
-// Ask returns the Tree for a client's read. Like copies, relays are only for a node with a lease.
+// Ask returns the value of ReadRequest.Tree for a client's read. A node joins trees only while it has a lease, the same
+// rule as for copies.
 func (t *Trees) Ask(req *object.ReadRequest) object.TreeRequest {
 	mayKeep := req.Wish == nil || !req.Wish.NoStore
 	if req.HeadOnly || req.OnlyStored() || req.Key.Variant != "" || !mayKeep || t.remote.IsAlone() ||

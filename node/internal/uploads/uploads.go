@@ -1,6 +1,6 @@
 // Package uploads keeps the bytes that clients upload to a bucket with cache.on_write: lazy. It sends no request to S3,
-// and stores no info, because only S3 knows an object's headers. The first read gets them with a HEAD. If that names
-// the ETag and the size of the upload, the stored bytes are those of its version.
+// and stores no info, because only S3 knows an object's headers. The first read gets the headers with a HEAD. If the
+// HEAD returns the ETag and the size of the upload, the stored bytes belong to the current version.
 package uploads
 
 import (
@@ -23,12 +23,12 @@ type Bytes struct {
 	remote   *remote.Nodes
 }
 
-// New returns the uploads of a node.
+// New returns a node's Bytes.
 func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Bytes {
 	return &Bytes{h, v, e, r}
 }
 
-// Keep implements node.Node.KeepUpload for a key with its origin ID.
+// Keep implements node.Node.KeepUpload. The key must have its origin ID set.
 func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []object.Field, body []byte) error {
 	size := int64(len(body))
 	info := &object.Info{
@@ -50,15 +50,15 @@ func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []
 	return u.remote.GiveChunksToOwner(ctx, key, info)
 }
 
-// savesGet reports whether a HEAD would let readers have the bytes of an upload. Otherwise each read would need a GET
-// after that HEAD. S3 refuses the GET of an archived object, but not its HEAD.
+// savesGet reports whether an upload's stored bytes could be served after just a HEAD. If not, each read would need a
+// GET in addition to the HEAD. Archived objects are excluded, because S3 answers their HEAD but refuses their GET.
 func (u *Bytes) savesGet(key object.Key, upload *object.Info) bool {
 	class := upload.Get("X-Amz-Storage-Class")
 	return upload.Strong() && u.validity.Lifetime(key, upload).Keep && class != "GLACIER" && class != "DEEP_ARCHIVE" &&
 		!u.validity.Bucket(key).Tiers.NoDisk
 }
 
-// Find returns the version of an upload whose bytes are all stored, and that no purge covers.
+// Find returns the version of the key's upload, if all its bytes are stored and no purge covers it.
 func (u *Bytes) Find(key object.Key) (v object.Version, ok bool) {
 	if !u.validity.Bucket(key).Writes.KeepsUploads || key.Part != 0 || u.entries.Unstorable.Has(key) {
 		return v, false

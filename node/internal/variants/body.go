@@ -10,8 +10,8 @@ import (
 	"rookery/node/flight"
 )
 
-// ReadPinned gives the result of a request with a Pin its bytes. It makes the variant again if they are missing, or
-// dead under the purge mark.
+// ReadPinned adds the body to the result of a request that has a Pin. It makes the variant again if the bytes are
+// missing, or dead under the purge mark.
 func (v *Reader) ReadPinned(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) (*object.Result, error) {
@@ -23,8 +23,8 @@ func (v *Reader) ReadPinned(
 	return res, nil
 }
 
-// remake makes a variant again for a reader that has begun with one version of it. The error is object.ErrGone if the
-// job gives other bytes.
+// remake makes a variant again for a reader that has already begun to read one version of it. The error is
+// object.ErrGone if the new job produces different bytes.
 func (v *Reader) remake(
 	ctx context.Context, key object.Key, version object.Version, from, to int64,
 ) (*object.Result, error) {
@@ -99,7 +99,7 @@ func (b *body) Span(most int64) object.Span {
 	return b.stored.Span(most)
 }
 
-// Blocks is flight.Body.Blocks.
+// Blocks calls flight.Body.Blocks on the stored body. It returns an empty span once the variant was made again.
 func (b *body) Blocks(most int64) (object.Span, []byte) {
 	if b.remade != nil {
 		return object.Span{}, nil

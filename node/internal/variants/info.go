@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// content is the part of a variant's info that does not come from the source's.
+// content holds the fields of a variant's info that are not copied from the source's info.
 type content struct {
 	etag                string
 	size                int64
@@ -17,14 +17,15 @@ type content struct {
 	unchanged           bool
 }
 
-// markerETag is the ETag of a marker: an empty variant which says that clients get the source. No client sees it. It
-// is strong so that markers are handed over.
+// markerETag is the ETag of a marker: an empty variant that means that clients get the source unchanged. No client sees
+// this ETag. It is strong so that markers can be handed over to other nodes.
 const markerETag = `"unchanged"`
 
-// etagBytes is how much of the hash an ETag has. Clients of S3 would take 16 bytes for an MD5, and verify it.
+// etagBytes is the number of hash bytes in a variant's ETag. S3 clients would mistake 16 bytes for an MD5, and verify
+// it.
 const etagBytes = 20
 
-// newContent describes what a job has made.
+// newContent returns the content for a job's output.
 func newContent(d *object.Derived) content {
 	if d.Unchanged {
 		return content{etag: markerETag, unchanged: true}
@@ -36,7 +37,7 @@ func newContent(d *object.Derived) content {
 	}
 }
 
-// contentOf describes a stored variant.
+// contentOf returns the content of a stored variant.
 func contentOf(variant *object.Info) content {
 	return content{
 		etag: variant.ETag, size: variant.Size, unchanged: variant.Unchanged,
@@ -73,7 +74,7 @@ func (c content) info(source *object.Info) *object.Info {
 	return info
 }
 
-// describesBytes reports whether a header field of the source would be wrong for other bytes.
+// describesBytes reports whether a header field describes the source's bytes, and so would be wrong for a variant.
 func describesBytes(name string) bool {
 	switch name {
 	case "Content-Type", "Content-Encoding", "Content-Md5", "Content-Digest", "Repr-Digest", "Digest",
@@ -83,8 +84,8 @@ func describesBytes(name string) bool {
 	return strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
-// variantVersion identifies a variant's bytes together with the version of the source. So the info needs no field for
-// the source, and the chunks of two jobs are only combined if their bytes are equal.
+// variantVersion returns a version that identifies both a variant's bytes and the version of its source. The info thus
+// needs no field for the source, and the chunks of two jobs are only combined if their bytes are equal.
 func variantVersion(source object.Version, etag string, size int64) object.Version {
 	return object.VersionOf(etag+string(source[:]), size)
 }
@@ -94,8 +95,8 @@ func markerVersion(source *object.Info) object.Version {
 	return variantVersion(stableVersion(source), markerETag, 0)
 }
 
-// stableVersion is equal for two reads of an object that has not changed. Without a strong ETag each GET has its own
-// Version, and the validators are all that can be compared.
+// stableVersion returns a version that is equal for two reads of an unchanged object. Without a strong ETag each GET
+// has its own Version, so only the validators can be compared.
 func stableVersion(info *object.Info) object.Version {
 	if info.Strong() {
 		return info.Version
@@ -103,8 +104,8 @@ func stableVersion(info *object.Info) object.Version {
 	return object.VersionOf(info.ETag+strconv.FormatInt(info.LastModified.Unix(), 10), info.Size)
 }
 
-// renewedBy returns a stored variant's info as source has confirmed it, or nil if the variant is made from another
-// version.
+// renewedBy returns a stored variant's info, renewed from the info of its source. It returns nil if the variant was
+// made from another version of the source.
 func renewedBy(source, variant *object.Info) *object.Info {
 	if info := contentOf(variant).info(source); variant.IsConfirmedBy(info) {
 		return info

@@ -9,15 +9,16 @@ import (
 	"rookery/node/flight"
 )
 
-// job makes one variant from one version of its source, for all readers that have read this version. Each
-// reader has read the source itself, so leases, purges and cache directives need no rules of their own here.
+// job makes one variant from one version of its source, for all readers that have read this version. Each reader has
+// read the source itself, so the job need not check leases, purges or cache directives.
 type job struct {
-	reader   *Reader
-	id       jobID
-	key      object.Key
-	source   *source
-	cancel   context.CancelFunc
-	refs     int  // readers, bodies and the job's goroutine; guarded by Reader.mu, as are the next two
+	reader *Reader
+	id     jobID
+	key    object.Key
+	source *source
+	cancel context.CancelFunc
+	// refs counts readers, bodies and the job's goroutine. Reader.mu guards refs, isAhead and isQueued.
+	refs     int
 	isAhead  bool // the job has never had a reader
 	isQueued bool // see object.Queued
 
@@ -36,7 +37,8 @@ type jobID struct {
 	stores   bool
 }
 
-// lend gives a result the bytes for its Offset and Length from the job's memory, until its body is closed.
+// lend sets a result's body to the range that its Offset and Length describe, without copying the job's output. The
+// body holds a reference to the job until it is closed.
 func (j *job) lend(res *object.Result) {
 	j.reader.mu.Lock()
 	defer j.reader.mu.Unlock()
@@ -101,8 +103,8 @@ func (j *job) derive(ctx context.Context, d Deriver) {
 	}
 }
 
-// failure returns the readers' error for that of Derive. It must not be one that makes them ask another node, which
-// would fail in the same way.
+// failure converts an error from Derive into the error for the job's readers. The result must not make the readers try
+// another node, which would fail in the same way.
 func (j *job) failure(ctx context.Context, err error) error {
 	_, isRefusal := errors.AsType[*object.DeriveError](err)
 	_, isS3s := errors.AsType[*object.OriginError](err)
@@ -150,7 +152,7 @@ func (j *job) noteQueued(waits bool) {
 	j.makeRoom()
 }
 
-// makeRoom cancels all jobs that never had a reader, if this one has and must wait. The caller holds Reader.mu.
+// makeRoom cancels all jobs that never had a reader, if j has had a reader and is queued. The caller holds Reader.mu.
 func (j *job) makeRoom() {
 	if !j.isQueued || j.isAhead {
 		return

@@ -15,8 +15,8 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
-// For a variant with a spread number it is only for the info.
+// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives. If
+// the variant has a spread number (see object.Key.Spread), it requests only the info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
@@ -28,22 +28,23 @@ func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	return source
 }
 
-// source is one reader's read of a whole source. One GET brings the info and the bytes, unless the variant has a
-// spread number. If the reader starts a job, the job takes the source over.
+// source is one reader's read of a whole source. A single GET returns both the info and the bytes, unless the variant
+// has a spread number. If the reader starts a job, the job takes the source over.
 type source struct {
 	reader *Reader
 	bucket *buckets.Bucket
 	req    *object.ReadRequest
 	res    *object.Result // its Body is only used through first
-	// detach stops the reader's context from ending the read. It returns false if that has happened.
+	// detach disconnects the read from the reader's context. It returns false if that context has already ended the
+	// read.
 	detach func() bool
 	cancel context.CancelFunc
 	first  *firstBody  // nil if res has no body
-	isLent atomic.Bool // the Deriver has got first
+	isLent atomic.Bool // first has been taken; see takeFirst
 }
 
-// openSource reads the source of a reader's variant. After detach the read ends with the node instead of ctx. The
-// caller closes the source.
+// openSource starts to read the source of a reader's variant. The read ends with ctx or, after source.detach is called,
+// when the node closes. The caller closes the source.
 func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
 	s := &source{reader: v, bucket: v.validity.BucketOfRead(ctx, req.Key), req: sourceRequest(req)}
 	own, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
@@ -59,7 +60,8 @@ func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*sour
 	if s.res.Body != nil {
 		s.first = &firstBody{body: s.res.Body}
 	}
-	// The fetch would go on for as long as the body is open, and a Deriver may need only some ranges of such an object.
+	// The body of a large object is closed at once. Its fetch would continue for as long as the body is open, and a
+	// Deriver may need only some ranges.
 	if s.res.Info.Size > object.ExtentBytes && s.res.Info.Strong() && s.res.Outcome != object.Bypass {
 		s.takeFirst().close()
 	}
@@ -88,7 +90,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 	return &lentBody{firstBody: first, staysOpen: s.res.Stored, stop: context.AfterFunc(ctx, s.cancel)}, nil
 }
 
-// openAgain reads the same version once more. Its age does not matter.
+// openAgain opens a range of the same version of the source with a new read. It accepts a cached version of any age.
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
@@ -129,7 +131,7 @@ func (b *firstBody) Read(p []byte) (int, error) {
 	return b.body.Read(p)
 }
 
-// close may be called more than once, and on nil.
+// close closes the body. It may be called more than once, and b may be nil.
 func (b *firstBody) close() {
 	if b == nil {
 		return
@@ -142,7 +144,7 @@ func (b *firstBody) close() {
 	}
 }
 
-// lentBody is the first body as the Deriver has it.
+// lentBody wraps the first body while the Deriver reads it.
 type lentBody struct {
 	*firstBody
 	staysOpen bool
@@ -172,7 +174,8 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 	return source
 }
 
-// readSource reads a source as a client of this node would. The result's time of validation is by this node's clock.
+// readSource reads a source as a client of this node would. The result's Info.Validated is converted to this node's
+// clock.
 func (v *Reader) readSource(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	asked := v.Now()
 	res, err := v.read(ctx, b, req)

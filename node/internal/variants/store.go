@@ -12,7 +12,8 @@ import (
 	"rookery/store"
 )
 
-// renew renews the stored variant if all of it is stored and it is made from this source. It returns its info, or nil.
+// renew renews the stored variant if it is completely stored and was made from this source. It returns the renewed
+// info, or nil.
 func (v *Reader) renew(key object.Key, source *object.Info) *object.Info {
 	stored, ok := v.Store.Info(key)
 	if !ok || v.validity.CheckPurges(key, &stored) == purge.Dead {
@@ -42,8 +43,8 @@ func (v *Reader) put(key object.Key, info *object.Info, body []byte) bool {
 	return isStored
 }
 
-// putInfo stores or renews a variant's info, and reports whether its version is the stored one now. Jobs end in any
-// order, so the info does not replace one whose source was validated later.
+// putInfo stores or renews a variant's info, and reports whether this version is now stored. Jobs finish in any order,
+// so putInfo keeps an existing info whose source was validated later.
 func (v *Reader) putInfo(key object.Key, info *object.Info) bool {
 	mu := &v.storing[int(key.Hash()[0])%len(v.storing)]
 	mu.Lock()
@@ -76,7 +77,7 @@ func (v *Reader) putChunks(
 }
 
 // copyFromFormerOwner copies a variant from a node that owned it before, and reports whether its info is stored now.
-// Concurrent readers share one copy.
+// Concurrent readers share one transfer.
 func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	hash := key.Hash()
 	if v.remote.IsAlone() || !v.Store.Accepts(key, 0) {
@@ -92,8 +93,8 @@ func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	return isCopied.(bool)
 }
 
-// copyVersion stores a former owner's variant, if that node has all of its bytes. They are stored with the purge
-// mark that the request names, as in package copies.
+// copyVersion copies a variant from a former owner, if that node has all of its bytes. As in package copies, the purge
+// mark in the request becomes the purge index of the bytes.
 func (v *Reader) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
 	if info.Size > 0 {
 		mark := v.validity.ReaderMark(key, info)
