@@ -14,8 +14,7 @@ type admissionFilter struct {
 	objects  average
 }
 
-// admits reports whether an object of n bytes that is not in the hot set may be added. max is the size of
-// the hot set in bytes.
+// admits reports whether a new object of n bytes may be added to the hot set. max is the hot set's size in bytes.
 func (a *admissionFilter) admits(hash object.Hash, n, max int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -11,26 +11,27 @@ import (
 	"rookery/internal/object"
 )
 
-// ErrHung is the reason of an ErrFull while a write does not end. The store resumes when it does.
+// ErrHung is wrapped in an ErrFull while a disk write hangs. The store accepts data again when the write returns.
 var ErrHung = fmt.Errorf("a write has not ended for %v", slowAfter)
 
-// errBehind is why a store refuses an info while its disks are too slow.
+// errBehind is the reason for refusing an info while the disks are too slow.
 var errBehind = errors.New("too many writes wait for the disk")
 
-// lookEvery is how often a caller that waits for a write checks whether the disk is still worth waiting for.
+// lookEvery is how often a caller that waits for a write checks whether it should give up.
 const lookEvery = 100 * time.Millisecond
 
-// backlog is the part of the store that runs writes in goroutines of its own, so that no caller is ever inside a system
-// call that hangs. It never abandons a write. Its users bound how much they add. It is safe for concurrent use.
+// backlog runs the store's writes in background goroutines, so that a hanging system call never blocks a caller. It
+// never abandons a write. Its queues have no limit, so callers must limit how much they add. It is safe for concurrent
+// use.
 type backlog struct {
 	pace *pace
-	// queues has one queue for infos and small objects, and one for each lane. Each keeps its order.
+	// queues has one queue for infos and small objects, and one for each lane. Each queue runs its jobs in order.
 	queues  []writeQueue
 	workers sync.WaitGroup
 	closed  atomic.Int64 // when close was called, on pace's clock; 0 before
 }
 
-// writeQueue is the writes of one goroutine.
+// writeQueue holds the jobs that one goroutine of the backlog runs.
 type writeQueue struct {
 	wake  chan struct{} // has a value if jobs or isClosed may have changed
 	began atomic.Int64  // when the running job began, on pace's clock; 0 if there is none
@@ -53,7 +54,7 @@ func newBacklog(p *pace, lanes int) *backlog {
 // add adds a job to the first queue.
 func (b *backlog) add(job func()) { b.queues[0].add(job) }
 
-// queueOf returns the queue for a chunk. All writes of one index entry get the same one.
+// queueOf returns the queue for writing a chunk. All writes of the same index entry go to the same queue.
 func (b *backlog) queueOf(r *newRecord) *writeQueue {
 	if r.h.size <= HotMax {
 		return &b.queues[0]
@@ -100,8 +101,9 @@ func (b *backlog) run(q *writeQueue) {
 	}
 }
 
-// isHung reports whether a job has run for slowAfter, during which no record was written. A job that waits for an
-// eviction on a slow disk does not hang, because the eviction writes copies. A nil backlog never hangs.
+// isHung reports whether a job has been running for slowAfter and no record was written in that time. A job that waits
+// for an eviction on a slow disk does not count as hung, because the eviction writes copies of records. isHung returns
+// false if b is nil.
 func (b *backlog) isHung() bool {
 	for i := 0; b != nil && i < len(b.queues); i++ {
 		began := b.queues[i].began.Load()
@@ -135,7 +137,7 @@ func (b *backlog) flush(giveUp func() bool) {
 	}
 }
 
-// isLate reports whether the store has been closing for too long to write further records.
+// isLate reports whether close was called at least slowAfter ago. Queued records are then dropped instead of written.
 func (b *backlog) isLate() bool {
 	closed := b.closed.Load()
 	return closed != 0 && b.pace.now()-time.Duration(closed) >= slowAfter

@@ -6,20 +6,21 @@ import (
 	"rookery/internal/object"
 )
 
-// A block run is a part of a chunk: consecutive whole blocks, fetched for a small read. Its record is
-// that of a chunk, and its chunk number is blockRunFlag plus the number of its first block in the object.
-// No object has so many chunks. So releases up to 0.2.0 never look such a record up, and evict it like
-// any other.
+// blockRunFlag marks a chunk number as the number of a block run.
+//
+// A block run is a part of a chunk: consecutive whole blocks that were fetched for a small read. It is stored in a
+// chunk record, whose chunk number is blockRunFlag plus the number of the run's first block in the object. No object
+// has that many chunks, so releases up to 0.2.0 never look such a record up, and evict it like any other.
 const blockRunFlag = 1 << 31
 
-// blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if none can
-// begin there.
+// blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if no block run can begin
+// at that offset.
 func blockRunNumber(offset int64) (n uint32, ok bool) {
 	block := offset / object.BlockBytes
 	return blockRunFlag | uint32(block), offset >= 0 && offset%object.BlockBytes == 0 && block < blockRunFlag
 }
 
-// offsetOf returns the position in the object at which the record with a chunk number begins.
+// offsetOf returns the offset in the object of the chunk or block run with the given chunk number.
 func offsetOf(number uint32) int64 {
 	if number&blockRunFlag != 0 {
 		return int64(number&^blockRunFlag) * object.BlockBytes
@@ -38,9 +39,9 @@ func (h *header) hasValidLength() bool {
 	return from < to && (to == chunkEnd || isShortRun)
 }
 
-// PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. If
-// they are the whole chunk, it is PutChunk. Otherwise they replace the block run that begins at the
-// same offset. The errors are those of PutChunk.
+// PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. Blocks that make up the
+// whole chunk are stored as a chunk, as by PutChunk. Otherwise they are stored as a block run, and replace any run that
+// begins at the same offset. PutBlocks returns the same errors as PutChunk.
 func (s *Store) PutBlocks(
 	key object.Key, v object.Version, size, offset int64, purgeIndex object.PurgeIndex, data []byte,
 ) error {
@@ -56,8 +57,8 @@ func (s *Store) PutBlocks(
 	return s.inserter.put(r)
 }
 
-// BlockRuns returns the bytes [from, to) of each block run in a chunk, ordered by from. They may overlap.
-// Like Has it reads no segment, so BlockRun may still return a miss.
+// BlockRuns returns the byte range [from, to) of each block run in a chunk, ordered by from. The ranges may overlap.
+// Like Has, it does not read the segments, so BlockRun may still return a miss.
 func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) iter.Seq2[int64, int64] {
 	return func(yield func(from, to int64) bool) {
 		hash, start := key.Hash(), chunk*object.ChunkBytes
@@ -77,7 +78,7 @@ func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) i
 	}
 }
 
-// BlockRun opens the block run that begins at offset. The result is used like a chunk that begins there.
+// BlockRun opens the block run that begins at offset. Offsets in the returned Chunk are relative to the run's start.
 func (s *Store) BlockRun(key object.Key, v object.Version, offset int64) (*Chunk, error) {
 	number, ok := blockRunNumber(offset)
 	if !ok {

@@ -16,7 +16,7 @@ func (s *Store) Has(key object.Key, v object.Version, chunk int64) bool {
 	return ok
 }
 
-// storedLength returns the length of a chunk or block run, without reading it. hash is the key's.
+// storedLength returns the length of a chunk or block run, without reading it. hash must be key.Hash().
 func (s *Store) storedLength(key object.Key, hash object.Hash, v object.Version, number uint32) (int64, bool) {
 	if !s.tiers.isOffDisk(key) {
 		if w := s.chunks.find(hash, v, number); w != nil {
@@ -51,7 +51,7 @@ type Blocks struct {
 	Data         []byte
 }
 
-// record returns the record of the blocks: a chunk if they are the whole of it, and otherwise a block run.
+// record returns the record that stores the blocks: a chunk if they fill a whole chunk, and otherwise a block run.
 func (b *Blocks) record() (*newRecord, error) {
 	number, ok := blockRunNumber(b.Offset)
 	if b.Offset%object.ChunkBytes == 0 && b.Offset+int64(len(b.Data)) == object.ChunkEnd(b.Offset, b.Size) {
@@ -64,9 +64,9 @@ func (b *Blocks) record() (*newRecord, error) {
 		len(b.Data), b.Offset, b.Size)
 }
 
-// QueueBlocks is PutBlocks without a copy of the data, and without a wait for the disk. It calls done once with the
-// result, when it no longer needs the data. done must not call the store. The Write is nil if done was called already,
-// as it always is without Options.Background.
+// QueueBlocks stores blocks like PutBlocks, but neither copies the data nor waits for the disk. It calls done once with
+// the result, when it no longer needs the data. done must not call the store. QueueBlocks returns nil if it has already
+// called done, which is always the case without Options.Background.
 func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
 	if s.chunks == nil || s.tiers.isOffDisk(b.Key) {
 		done(s.PutBlocks(b.Key, b.Version, b.Size, b.Offset, b.PurgeIndex, b.Data))
@@ -80,8 +80,8 @@ func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
 	return s.chunks.add(r, done)
 }
 
-// Chunk opens a stored chunk. The caller must close it. Until then its bytes can be read, even if
-// its segment is evicted; Options.Background limits that. Every error is ErrMiss.
+// Chunk opens a stored chunk. The caller must close it. The chunk stays readable until then, even if its segment is
+// evicted. With Options.Background, however, a read after the eviction may be a miss. Every error is ErrMiss.
 func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, error) {
 	if chunk < 0 || chunk >= maxChunksStored {
 		return nil, ErrMiss

@@ -16,9 +16,9 @@ type Chunk struct {
 	ix     *index
 	seg    *segment
 
-	// A chunk that waits for the disk has this field instead of ix and seg.
+	// queued is set instead of ix and seg if the chunk was opened while its write was still queued.
 	queued *Write
-	// A chunk of a key without the disk has these fields instead of all but head.
+	// memory and lender are set instead of reader, ix and seg if the chunk belongs to a memory-only key.
 	memory *memoryRun
 	lender object.Lender // may be nil
 }
@@ -43,8 +43,8 @@ func (c *Chunk) Close() error {
 	return nil
 }
 
-// ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before it
-// returns any of the block's bytes, unless it needs only a part of a block that Span would return. If a
+// ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before it returns any of
+// the block's bytes. It skips the check only for a partial read of a block that was verified recently (see Span). If a
 // block is bad or cannot be read, the error is ErrMiss, and the bytes before that block are valid.
 func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
@@ -66,7 +66,7 @@ func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	return done, nil
 }
 
-// readSome reads the next bytes into p, from wherever they are by now.
+// readSome reads some bytes at off into p from the chunk's current location: memory, the write queue or a segment.
 func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 	switch {
 	case c.memory != nil:
@@ -83,8 +83,9 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 	return c.readMoved(p, off)
 }
 
-// readMoved reads from a record that was written or copied since the chunk was opened. A record from another fetch
-// is a miss, because the caller has not checked its purge index.
+// readMoved looks the chunk up again and reads from its new record, which was written or copied after the chunk was
+// opened. It returns a miss if the record comes from another fetch, because the caller has not checked that record's
+// purge index.
 func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	v, number := parseChunkKey(c.entry[:])
 	moved, err := c.reader.reopen(c.key, v, number)
@@ -98,9 +99,9 @@ func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	return moved.readFromFile(p, off)
 }
 
-// readFromFile reads the next bytes into p. If off is the start of a block that fits into p, it reads
-// as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they are
-// trusted, or reads one block into a buffer and copies the requested part.
+// readFromFile reads some bytes at off from the segment into p. If off is the start of a block that fits into p, it
+// reads as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they were verified
+// recently. Failing that, it reads and verifies one block in a buffer, and copies the requested part.
 func (c *Chunk) readFromFile(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes

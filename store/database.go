@@ -9,9 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// database is the part of the store that holds the open index, and serialises the changes of its entries. The index is
-// closed and opened again after a failure, so users take it from usable for each operation. It is safe for concurrent
-// use.
+// database holds the open index, and serialises changes to its entries. The index is closed and reopened after a
+// failure, so callers must get it from the method usable for each operation. It is safe for concurrent use.
 type database struct {
 	counts *counters
 
@@ -23,7 +22,7 @@ type database struct {
 	stripes [64]ioLock
 }
 
-// adopt makes an index the open one. It must be consistent with the segments.
+// adopt installs ix as the open index. ix must be consistent with the segments.
 func (d *database) adopt(ix *index) {
 	d.index.Store(ix)
 	d.disk.adopt(ix.disk)
@@ -47,7 +46,8 @@ func (d *database) usable() *index {
 	return ix
 }
 
-// readable returns the index, or nil if it is closed or corrupt. One that has failed may lack the last changes.
+// readable returns the index, or nil if it is closed or corrupt. Unlike usable, it also returns an index that has
+// failed, which may lack the latest changes.
 func (d *database) readable() *index {
 	ix := d.index.Load()
 	if ix == nil || ix.isCorrupt() {
@@ -97,7 +97,7 @@ func (d *database) dropIf(ix *index, entryKey []byte, loc location) error {
 	return ix.delete(entryKey)
 }
 
-// disk identifies the database that was opened last.
+// disk holds the id of the most recently opened database, and signals when a database is opened or the id changes.
 type disk struct {
 	mu     sync.Mutex
 	id     [16]byte      // zero until a database has been opened

@@ -21,7 +21,8 @@ const (
 // errLocked means that another process still has the store open.
 var errLocked = errors.New("is in use by another process")
 
-// directory is the store's directory. It has the names of the files, and the lock that keeps other processes out.
+// directory is the store's directory. It provides the paths of the files, and holds the lock that keeps other processes
+// out.
 type directory struct {
 	fs   vfs.FS
 	path string
@@ -77,9 +78,8 @@ func lockDir(opt *Options) (io.Closer, error) {
 	}
 }
 
-// parents returns the directories that must be synced so that the store's directory survives a
-// power failure: its parent and, if that does not exist yet, all further ones up to the first that
-// exists.
+// parents returns the directories that must be synced so that the store's directory survives a power failure: its
+// ancestors, from the parent up to and including the first ancestor that already exists.
 func (d *directory) parents() []string {
 	var all []string
 	for dir := d.path; ; {

@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// extraID is the random id of an extra disk. The disk has it in a file, and the index lists the ids of the disks that
-// it covers. The segments of any other disk are deleted: they may belong to another index, or have ids that were used
-// again, and recovery would index their records over newer ones.
+// extraID is the random id of an extra disk. It is stored in a file on that disk, and the index lists the ids of the
+// disks whose records it covers. The store deletes the segments of a disk that is not listed. They may belong to
+// another index, or their segment ids may have been reused, and recovery would then replace newer records with theirs.
 type extraID [16]byte
 
 func (d *directory) idFile() string { return d.fs.PathJoin(d.path, "ID") }
@@ -34,8 +34,8 @@ func (d *directory) readID() (extraID, error) {
 	return id, errors.Join(err, file.Close())
 }
 
-// renewID gives an extra disk without segments a new id. It syncs their deletion first, so that they cannot return
-// under that id after a power failure.
+// renewID gives a new id to an extra disk whose segments were deleted. It syncs the deletion first, so that the
+// segments cannot reappear under the new id after a power failure.
 func (d *directory) renewID() (id extraID, _ error) {
 	if err := d.sync(d.segmentDir()); err != nil {
 		return id, err

@@ -11,10 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Disk is an extra disk: it has segments, but no index. If it fails or hangs for a minute, or cannot be used at the
-// start, the store gives it up and continues with the others. The disk is used again, empty, after the next start.
+// Disk configures an extra disk, which holds segments but no index. If the disk fails or hangs for a minute, or is
+// unusable at the start, the store stops using it and continues with the other disks. After the next start the store
+// uses the disk again, without its old data.
 type Disk struct {
-	// Dir is the directory in which the store creates its own.
+	// Dir is the directory in which the store creates its subdirectory.
 	Dir string
 	// Capacity limits the bytes of the segments, including deleted ones that readers still have open.
 	Capacity int64
@@ -27,18 +28,18 @@ type Disk struct {
 type DiskStats struct {
 	Dir            string
 	Capacity, Used int64
-	// Fault is why a disk gets no new segments, or nil.
+	// Fault is the reason why the disk gets no new segments, or nil.
 	Fault   error
 	GivenUp bool
 }
 
-// Disks returns the state of the disk of Options.Dir, and then those of Options.Disks.
+// Disks returns the state of each disk: first the home disk (Options.Dir), and then Options.Disks in order.
 func (s *Store) Disks() []DiskStats {
 	var all []DiskStats
 	for _, v := range s.space.volumes {
 		st := DiskStats{Dir: v.path, Capacity: v.capacity, Used: v.held.Load()}
 		if v.isExtra() {
-			st.GivenUp = v.guard.is(givenUp) // first, so that such a disk always has a Fault
+			st.GivenUp = v.guard.is(givenUp) // read first, so that a disk with GivenUp always has a Fault
 			_, st.Fault = v.guard.lastFault()
 		} else {
 			st.Used += s.db.bytes()
@@ -51,9 +52,9 @@ func (s *Store) Disks() []DiskStats {
 	return all
 }
 
-// CheckDisks returns an error or nil for each of opt.Disks, and writes nothing. A disk is refused if its file system
-// is smaller than the capacities on it together. So a path whose disk is not mounted cannot fill the root disk. A
-// second path to a directory is refused too.
+// CheckDisks checks opt.Disks without writing to them, and returns an error or nil for each. It refuses a disk whose
+// file system is smaller than the sum of the capacities configured on it, so that the store cannot fill the root disk
+// when a disk is not mounted. It also refuses a disk that has the same directory as an earlier one.
 func CheckDisks(opt Options) []error {
 	if len(opt.Disks) == 0 {
 		return nil
@@ -83,14 +84,15 @@ func CheckDisks(opt Options) []error {
 	return errs
 }
 
-// fileSystem describes a mounted file system. It is zero for one that is not the operating system's.
+// fileSystem describes a mounted file system. It is zero if the vfs.FS does not use the operating system's files.
 type fileSystem struct {
 	device uint64
 	bytes  int64
 	inode  uint64 // of the directory; 0 if it does not exist yet
 }
 
-// fileSystemOf returns the file system in which dir is, or would be created.
+// fileSystemOf returns the file system that contains dir. If dir does not exist, it uses the nearest ancestor that
+// does.
 func fileSystemOf(files vfs.FS, dir string) (fileSystem, error) {
 	info, err := files.Stat(dir)
 	if parent := files.PathDir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {

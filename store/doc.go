@@ -1,13 +1,18 @@
-// Package store caches on one node what the node has read from S3. It keeps the objects' bytes in append-only segment
-// files, their locations in a Pebble database (the index), and whole small objects in memory (the hot set).
+// Package store is a node's local cache of the data that the node has read from S3. It keeps the objects' bytes in
+// append-only segment files, their locations in a Pebble database (the index), and whole small objects in memory (the
+// hot set).
 //
 // The store owns its directory, and its files on a disk never exceed that disk's capacity. It chooses what to evict. It
 // never returns a byte that does not match its checksum, and never rewrites or reuses a file that a reader may have
-// open. It does not handle freshness, purges, owners or requests, but stores the purge indexes and times for them.
+// open. Freshness, purges, owners and requests are left to the caller; the store only records the purge indexes and
+// times that the caller needs for them.
 //
-// The store is a cache and not a source of truth, except for the small amount of data in a Durable. Every other fault
-// on the disk (a bad block, a lost index entry, a hash collision of two keys, a full or failing disk, a corrupt index)
-// is counted and treated as a miss, by callers too. Fetching the object again repairs it.
+// The store is a cache and not a source of truth, except for the small amount of data in a Durable. For all other data,
+// a fault on the disk (a bad block, a lost index entry, a hash collision of two keys, a full or failing disk, a corrupt
+// index) is counted and treated as a miss. Callers treat it as a miss too, and repair it by fetching the object again.
+//
+// An info is an object's metadata (object.Info). A record is one info, chunk or block run in a segment. A memory-only
+// key belongs to a bucket that may not use the disk, so its records are kept in the hot set.
 //
 // # Files
 //
@@ -18,26 +23,28 @@
 //
 // # Several disks
 //
-// There is one index and one sequence of segment ids; only the segments' files spread. The home disk (DIR) has the
-// index, so its failure stops all writes. An extra disk costs only its own segments: each of its operations passes a
-// guard, which lets the caller continue if the disk hangs. An entry whose segment is missing is a miss.
+// All disks share one index and one sequence of segment ids; only the segment files are spread over the disks. The home
+// disk (DIR) holds the index, so its failure stops all writes. The failure of an extra disk loses only that disk's
+// segments. Each operation on an extra disk runs through a guard, which lets the caller continue if the disk hangs. An
+// index entry whose segment is missing is a miss.
 //
 // # Parts, from the lowest up
 //
-// A part calls only those that precede it. The function assemble connects them, and Store's methods call them.
+// A part calls only the parts that are listed before it. The function assemble connects the parts, and Store's methods
+// call them.
 //
-//	tiers        which keys may use the disk, and which the memory
-//	hotSet       the objects in memory, and the records of keys without the disk
-//	windows      the bytes that were fetched ahead of a reader
-//	popularity   the clock of requests, and the policy of eviction
-//	directory    the names of the files, and LOCK
-//	database     the open index, its id, and the locks of its entries
-//	verifier     which blocks were verified in a file that has not changed since
-//	segments     the segments' files, and the table of the open ones
+//	tiers        decides which keys may use the disk, and which may use memory
+//	hotSet       holds the objects in memory, and the records of memory-only keys
+//	windows      protects prefetched bytes from eviction until their reader arrives
+//	popularity   counts requests, and reports them to the eviction policy
+//	directory    provides the paths of the files, and holds LOCK
+//	database     holds the open index, its id, and the locks of its entries
+//	verifier     records which blocks were verified since their file last changed
+//	segments     manages the segment files, and the table of open segments
 //	space        compares the files' size with the capacities, and chooses the disk for a segment
-//	fullness     whether the home disk fails, and when to try it again
+//	fullness     records whether the home disk is full or failing, and when to retry it
 //	reader       finds, reads and verifies records
-//	writer       the open segments (streams), and the ids of new ones
+//	writer       appends records to the open segments (streams), and assigns segment ids
 //	liveness     decides whether a record is current and not purged
 //	reserves     counts which bytes of each segment a reserve keeps
 //	sweeper      deletes the index entries of evicted records
@@ -46,24 +53,24 @@
 //	backlog      runs the writes of queuedInfos and queuedChunks in its goroutines
 //	extraDisks   opens, probes and gives up the extra disks
 //	recovery     opens the index, and makes it consistent with the segments
-//	scrubber     verifies all records in turn
-//	recounter    counts all segments for the reserves in turn
+//	scrubber     verifies all records, a few at a time
+//	recounter    keeps the reserves' byte counts up to date, a few segments at a time
 //	maintenance  does the work that no request triggers
 //
 // # Writes in the background
 //
 // A node sets Options.Background, so that no read waits for a disk. A change is then queued, and lookups find it in
-// memory until it is written. A write is never abandoned: a disk that hangs only makes the store refuse new records
-// until it resumes. Reads of the home disk pass a runner, which makes them misses after 3 s. Without the option each
-// caller does its own writes and evictions, which makes tests and the benchmark of hit ratios repeatable.
+// memory until it is written. A write is never abandoned: while a disk hangs, the store only refuses new records. Reads
+// of the home disk go through a runner, which turns them into misses after 3 s. Without the option each caller does its
+// own writes and evictions, which makes tests and the benchmark of hit ratios repeatable.
 //
-// After a failed write the index is opened again. If the disk still refuses, it is opened for reading only, and the
-// changes of infos stay queued.
+// After a failed write the store reopens the index. If the disk still refuses writes, the store opens the index
+// read-only, and changes to infos stay queued.
 //
 // # Locks, in the order in which they are taken
 //
 //	reclaimer.mu      held while a segment is reclaimed or the index is reopened
-//	stream.mu         guards the end of an open segment; that of the active stream is the last
+//	stream.mu         guards the end of an open segment; the active stream is locked after any other
 //	database.stripes  held while an index entry is compared and changed
 //
 // A hit takes none of these locks. It looks up a segment in the table, and holds a reference to it while it reads.
@@ -75,10 +82,11 @@
 //
 // # Eviction
 //
-// Package eviction chooses the victim, and docs/dev/eviction.md has the figures. An eviction reads the victim twice in
-// large pieces, and uses the index only for the records that it copies. Reserves record nothing on the disk: a victim
-// is counted before it is evicted, so they hold from the first write after a start.
+// Package eviction chooses the segment to evict (the victim), and docs/dev/eviction.md has the measurements. An
+// eviction reads the victim twice in large pieces, and uses the index only for the records that it copies. Reserves
+// keep no state on the disk. The store counts a victim's reserved bytes before it evicts the victim, so reserves are
+// enforced from the first write after a start.
 //
-// The hot set's admission favours the number of hits over their bytes, because large objects are cheap to send from the
-// disk.
+// The hot set's admission filter maximises the number of hits and not the bytes served, because large objects are cheap
+// to send from the disk.
 package store

@@ -51,8 +51,7 @@ type Durable struct {
 	lost   <-chan struct{}
 }
 
-// pageEntries and pageBytes limit how much Scan reads at once, because the database cannot be
-// closed meanwhile.
+// pageEntries and pageBytes limit how much Scan reads at once, because the database cannot be closed during a read.
 const (
 	pageEntries = 256
 	pageBytes   = 1 << 20
@@ -97,7 +96,7 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	value, err := ix.get([]byte{}, d.key(key))
-	if failed := ix.failed(); failed != nil { // the value may be one that the disk does not have
+	if failed := ix.failed(); failed != nil { // the value may never have reached the disk
 		err = failed
 	}
 	if errors.Is(err, errAbsent) {
@@ -109,8 +108,8 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 	return value, nil
 }
 
-// Scan calls each for the keys from <= key < to, in ascending order, until each returns false.
-// Writes may continue during a scan: it returns each key as it is when the scan reaches it.
+// Scan calls the function each for the keys from <= key < to, in ascending order, until it returns false. Writes may
+// continue during a scan, so a key has the value that it had when the scan reached it.
 func (d *Durable) Scan(from, to []byte, each func(key, value []byte) bool) error {
 	for {
 		entries, more, err := d.page(from, to)
@@ -186,8 +185,8 @@ func (d *Durable) Write(drop, set [][2][]byte) error {
 	return nil
 }
 
-// delete deletes the keys from <= key < to. It deletes a single key as such, because every read of the database has to
-// look at the ranges that were deleted recently.
+// delete deletes the keys from <= key < to. If the range holds only one possible key, it uses a point deletion, because
+// recent range deletions slow down every read of the database.
 func (d *Durable) delete(b batch, from, to []byte) error {
 	if rest, ok := bytes.CutPrefix(to, from); ok && string(rest) == "\x00" {
 		return b.Delete(d.key(from), nil)
@@ -213,8 +212,8 @@ func (d *Durable) makeRoom(set [][2][]byte) error {
 	return nil
 }
 
-// Wait waits until the disk works, and then returns nil. Its error is ErrDiskLost, ctx's error, or
-// reports that the store is closed.
+// Wait blocks until the disk works, and then returns nil. It returns ErrDiskLost if the data is lost, ctx's error if
+// ctx ends, and another error if the store is closed.
 func (d *Durable) Wait(ctx context.Context) error {
 	for {
 		_, _, opened := d.db.disk.now()

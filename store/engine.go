@@ -8,9 +8,10 @@ import (
 
 // engine is the part of a *pebble.DB that the index uses.
 //
-// Go compiles a generic type again in each package that can reach it through fields or the signatures of methods, also
-// unexported ones. Pebble's DB, Batch, Iterator, Options and IterOptions lead to many such types, which would cost each
-// importer of this package seconds. So no field or method of a Store's parts may name them.
+// The interface exists to keep builds fast. Go compiles a generic type again in each package that can reach it through
+// fields or method signatures, even unexported ones. Pebble's DB, Batch, Iterator, Options and IterOptions refer to
+// many generic types, which would add seconds to the build of each package that imports this one. So no field or method
+// of a Store's parts may mention these Pebble types.
 type engine interface {
 	Get(key []byte) ([]byte, io.Closer, error)
 	Close() error

@@ -17,12 +17,12 @@ import (
 //	m extra          the random ids of the extra disks (16 bytes each, no format byte)
 //	r NAME 0 key     the data of a Durable, with values in its own format
 //
-// Values of the first three begin with a format byte. A lookup compares the whole key with the
-// record's key before it uses an entry.
+// The values of the first three kinds of key begin with a format byte. Before a lookup uses an entry, it compares the
+// requested object key with the key in the record.
 const (
 	entryFormat       = 1
-	infoFormat        = 2 // of an info's entry; in format 1 it has no purge index
-	partialFormat     = 3 // infoFormat for a partial info, which releases up to 0.2.0 must take for a miss
+	infoFormat        = 2 // for an info's entry; format 1 lacks the purge index
+	partialFormat     = 3 // like infoFormat, but for a partial info; releases up to 0.2.0 must treat it as a miss
 	infoKeyBytes      = 1 + 16
 	chunkKeyBytes     = 1 + 16 + 16 + 4
 	locationBytes     = 1 + 8 + 4 + 4
@@ -48,11 +48,11 @@ type location struct {
 	payload uint32 // bytes
 }
 
-// same reports whether two locations are of the same record.
+// same reports whether two locations point to the same record.
 func (l location) same(o location) bool { return l.segment == o.segment && l.offset == o.offset }
 
-// infoEntry is the index entry of an info. It contains the time of validation and the purge index, which
-// are also in the record. So a revalidation rewrites these 65 bytes and no segment.
+// infoEntry is the index entry of an info. It repeats the record's validation time and purge index, so that a
+// revalidation only has to rewrite these 65 bytes and does not write to a segment.
 type infoEntry struct {
 	location
 	version    object.Version

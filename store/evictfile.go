@@ -12,18 +12,18 @@ import (
 	"rookery/internal/lib/pause"
 )
 
-// readersFor is how long the readers of an evicted segment may keep its space. One that is not paused needs less for
-// its chunk.
+// readersFor is how long evict waits for the readers of a segment before it frees the segment's space. A reader that is
+// not paused finishes its chunk in less time.
 const readersFor = 250 * time.Millisecond
 
-// evict deletes a segment's file and removes it from the table. With Options.Background it also frees the space: if
-// readers still have the file open after readersFor, it truncates the file. They continue with a copy of their chunk,
-// or get a miss. Bytes that the kernel is still sending stay intact, because it drops whole pages and does not change
-// them.
+// evict deletes a segment's file and removes the segment from the table. With Options.Background it also frees the
+// space: if readers still have the file open after readersFor, it truncates the file. Such a reader continues with a
+// copy of its chunk in another segment, or gets a miss. Bytes that the kernel is still sending stay intact, because
+// truncation drops whole pages and does not modify them.
 func (t *segments) evict(seg *segment) error {
 	var writable vfs.File // the segment's own descriptor may be read-only
 	if t.closing != nil && seg.file.Fd() != vfs.InvalidFd && seg.volume.isWritable() {
-		// After an error, readers keep the space.
+		// If this fails, the file is not truncated, and its space stays in use until the readers close it.
 		writable, _ = seg.volume.dir.fs.OpenReadWrite(seg.path, vfs.WriteCategoryUnspecified)
 	}
 	seg.refs.Add(1) // so that the space counts until both descriptors are closed

@@ -18,11 +18,11 @@ type extraDisk struct {
 	*volume
 	id           extraID // zero until its segments are open
 	limitedUntil time.Time
-	isPaused     bool // at the last check
+	isPaused     bool // whether the disk was suspect at the last check
 }
 
-// extraDisks is the part of the store that opens, probes and gives up the disks of Options.Disks. Open and Close call
-// it, and between them only the maintenance loop, so it has no lock.
+// extraDisks opens and probes the disks of Options.Disks, and gives up the broken ones. It needs no lock, because only
+// Open, Close and the maintenance loop call it, and never at the same time.
 type extraDisks struct {
 	all       []*extraDisk
 	fs        vfs.FS // without a guard
@@ -35,7 +35,7 @@ type extraDisks struct {
 	log       *slog.Logger
 }
 
-// open creates and locks the directories, and gives up the disks where that fails.
+// open creates and locks the store's directory on each extra disk. It gives up a disk if this fails.
 func (e *extraDisks) open(opt Options) {
 	for i, err := range CheckDisks(opt) {
 		d := &extraDisk{volume: e.space.volumes[1+i]}
@@ -82,7 +82,7 @@ func (e *extraDisks) adopt(ix *index, openSegments func(*volume) error) error {
 	return nil
 }
 
-// attach opens the segments of a disk if the index covers it, and otherwise deletes them.
+// attach opens a disk's segments if covered lists the disk's id. Otherwise it deletes them and gives the disk a new id.
 func (e *extraDisks) attach(d *extraDisk, covered []extraID, openSegments func(*volume) error) error {
 	d.guard.enter(starting, nil)
 	d.id = extraID{}
@@ -118,7 +118,7 @@ func (e *extraDisks) ids() (ids []extraID) {
 	return ids
 }
 
-// deleteStrays deletes the segments' files that are not in the table.
+// deleteStrays deletes the segment files on d that are not in the table of segments.
 func (e *extraDisks) deleteStrays(d *extraDisk) error {
 	ids, err := d.segmentIDs()
 	for _, id := range ids {
@@ -129,7 +129,8 @@ func (e *extraDisks) deleteStrays(d *extraDisk) error {
 	return err
 }
 
-// giveUp removes a disk's segments from the table. The reclaimer must not run meanwhile.
+// giveUp stops using a disk until the next start, and removes its segments from the table. The reclaimer must not run
+// during the call.
 func (e *extraDisks) giveUp(d *extraDisk, reason error) {
 	e.log.Error("using a disk failed; the store continues without it until the next start",
 		"dir", d.path, "err", reason)
@@ -162,7 +163,7 @@ func (e *extraDisks) check() {
 	}
 }
 
-// logPause logs the beginning of a disk's pause.
+// logPause logs a warning if a disk has become suspect since the last check.
 func (e *extraDisks) logPause(d *extraDisk, fault error) {
 	wasPaused := d.isPaused
 	d.isPaused = d.guard.is(suspect)
@@ -176,7 +177,8 @@ func (e *extraDisks) logPause(d *extraDisk, fault error) {
 	}
 }
 
-// drop gives up a disk that is in use, and removes its id from the index. Without an index, adopt does that later.
+// drop gives up a disk that is in use, and removes its id from the index. If no index is usable, adopt removes the id
+// later.
 func (e *extraDisks) drop(d *extraDisk, reason error) error {
 	e.giveUp(d, reason)
 	if ix := e.db.usable(); ix != nil {
@@ -200,7 +202,7 @@ func (e *extraDisks) probe(d *extraDisk) error {
 	})
 }
 
-// tryFile writes, syncs, reads and deletes a file of so many bytes.
+// tryFile tests a disk by writing, syncing, reading and deleting a file of the given size.
 func tryFile(fs vfs.FS, path string, bytes int) error {
 	file, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -212,7 +214,7 @@ func tryFile(fs vfs.FS, path string, bytes int) error {
 	return errors.Join(err, file.Close(), fs.Remove(path))
 }
 
-// limitFor is how long a disk does not grow after its file system was full.
+// limitFor is how long the store keeps its data on a disk from growing after the file system was full.
 const limitFor = time.Minute
 
 // limit keeps a disk at its present size while its file system is full, or while the index is about to outgrow the

@@ -26,10 +26,10 @@ type failStopFS struct {
 	mu      sync.Mutex
 	files   map[string]*fileSize // by path
 	stopped atomic.Bool
-	// takesTurns says that the writers of tables pause often.
+	// takesTurns makes flushes and compactions pause often while they write a table (see turns).
 	takesTurns bool
-	// onStop is called with the error of each failed write until the file system has stopped. It is called
-	// before the write is reported as successful.
+	// onStop is called with the error of a failed write, unless the file system has already stopped. The call comes
+	// before Pebble is told that the write succeeded.
 	onStop func(error)
 	// faults counts failed operations, including reads. If an index cannot be opened and there were
 	// no faults, the index is corrupt. Otherwise the disk has failed.
@@ -40,8 +40,8 @@ type failStopFS struct {
 // fileSize is the size of one file. All open handles of the file share it.
 type fileSize struct{ bytes atomic.Int64 }
 
-// newFailStopFS returns a fail-stop file system over inner. Its count includes the files that are already
-// in dir.
+// newFailStopFS returns a fail-stop file system that wraps inner. The field used starts at the size of the files that
+// are already in dir.
 func newFailStopFS(inner vfs.FS, dir string, onStop func(error)) (*failStopFS, error) {
 	f := &failStopFS{FS: inner, files: make(map[string]*fileSize), onStop: onStop, memory: vfs.NewMem()}
 	names, err := inner.List(dir)
@@ -110,9 +110,9 @@ func (f *failStopFS) removed(path string) {
 	}
 }
 
-// hide reports whether the caller must hide err from Pebble and report success. That is so if err
-// stops the file system, or if the file system has stopped before. Pebble removes files that may not exist, so such
-// errors do not stop the file system.
+// hide reports whether the caller must hide err from Pebble and report success. It returns true if the file system has
+// stopped, and it stops the file system if err is a real failure. fs.ErrNotExist and fs.ErrExist are not failures,
+// because Pebble removes files that may not exist.
 func (f *failStopFS) hide(err error) bool {
 	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 		return f.stopped.Load()
@@ -212,8 +212,8 @@ func (f *failStopFS) MkdirAll(dir string, perm os.FileMode) error {
 	return f.change(func() error { return f.FS.MkdirAll(dir, perm) }, func() {})
 }
 
-// change runs do, which changes a directory, and then account if do succeeded. If the file system has
-// stopped, it does nothing.
+// change calls do, which modifies a directory. If do succeeds, change calls account to update the file sizes. It calls
+// neither function if the file system has stopped.
 func (f *failStopFS) change(do func() error, account func()) error {
 	if f.stopped.Load() {
 		return nil
@@ -228,9 +228,9 @@ func (f *failStopFS) change(do func() error, account func()) error {
 	return err
 }
 
-// List stops the file system if it fails, as a failed write does. Pebble lists its directory again late in
-// Open. If Open failed at that point, it would close resources that one of Pebble's goroutines
-// still uses, and that goroutine would panic (Pebble v2.1.7, collectTableStats).
+// List lists a directory. An error is hidden and stops the file system, as a failed write does, because Pebble lists
+// its directory again late in Open. If Open failed at that point, it would close resources that one of Pebble's
+// goroutines still uses, and that goroutine would panic (Pebble v2.1.7, collectTableStats).
 func (f *failStopFS) List(dir string) ([]string, error) {
 	names, err := f.FS.List(dir)
 	if err != nil && f.hide(err) {

@@ -13,7 +13,7 @@ type failStopFile struct {
 	fs      *failStopFS
 	size    *fileSize
 	end     int64 // offset of the next write
-	turns   turns // of the flush or compaction that writes it
+	turns   turns // paces the flush or compaction that writes the file
 }
 
 func (f *failStopFile) Write(p []byte) (int, error) {

@@ -7,30 +7,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// settleTime is how long a file must stay unchanged before blocks that are verified in it may be sent
-// unchecked. A change time is too coarse to tell apart two writes in quick succession (up to a second,
-// depending on the file system), and a write sets it before it changes the bytes.
+// settleTime is how long a file must stay unchanged before its verified blocks may be sent without another check. The
+// wait is needed because a file's change time is too coarse to tell two quick writes apart (up to a second, depending
+// on the file system), and because a write sets the change time before it changes the bytes.
 const settleTime = 2 * time.Second
 
-// settleAfterAppend replaces settleTime if the last write is the store's own, which has ended, and the file system
-// keeps fractions of a second. Its change times then follow the kernel's tick, which is 10 ms at most.
+// settleAfterAppend is the shorter settle time that applies after the store has completed an append of its own, if the
+// file system records fractions of a second. Change times are then as precise as the kernel's tick, which is at most 10
+// ms.
 const settleAfterAppend = 20 * time.Millisecond
 
-// stamp changes with every write to a file. A program can set back the modification time, but not the
-// change time.
+// stamp is a file's size and change time (ctime), and so changes with every write. It does not use the modification
+// time, which a program can set back.
 type stamp struct {
 	size    int64
 	changed unix.Timespec
 }
 
-// fileState is a time during which a segment's file had one stamp. Verified blocks count only within the
-// state in which they were read. The store's own appends end a state too: they would hide a change by
-// another program. So bytes of the active segment are copied while records are being appended.
+// fileState represents a period during which a segment's file kept the same stamp. A block counts as verified only
+// during the period in which it was read. The store's own appends also end a period, because they could hide a change
+// by another program. So while records are being appended to a segment, its bytes are copied instead of sent from the
+// file.
 type fileState struct {
 	stamp      stamp
 	generation uint64 // unique in the store
 	settles    time.Time
-	settled    atomic.Bool // the stamp was still the same at settles or later
+	settled    atomic.Bool // the stamp was still unchanged at or after the time in settles
 }
 
 // stamp returns the stamp of a segment's file. It costs one fstat.
@@ -43,7 +45,8 @@ func (g *segment) stamp() (stamp, bool) {
 	return stamp{stat.Size, stat.Ctim}, err == nil
 }
 
-// observe returns the current state of a segment's file; nil if it cannot be read.
+// observe returns the current state of a segment's file, or nil if fstat fails. It begins a new state if the file has
+// changed.
 func (r *verifier) observe(seg *segment) *fileState {
 	current, ok := seg.stamp()
 	state := seg.state.Load()
@@ -58,7 +61,8 @@ func (r *verifier) observe(seg *segment) *fileState {
 	return state
 }
 
-// observeAppend begins the state after an append, so that a new object is soon sent from its file.
+// observeAppend begins a new state after an append. It uses the short settle time, so that a new object can soon be
+// sent directly from the file.
 func (r *verifier) observeAppend(seg *segment) {
 	if current, ok := seg.stamp(); ok && current.changed.Nsec != 0 {
 		r.beginState(seg, current, settleAfterAppend)

@@ -10,17 +10,16 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// filter is a Bloom filter of the index keys of all records. It answers most lookups of missing
-// records without the index, and never misses a stored key. Keys cannot be removed from it. So it
-// is rebuilt without the deleted keys when more keys were added than it was sized for. Until it is
-// first built, mayHave always returns true.
+// filter is a Bloom filter of the index keys of all records. It answers most lookups of missing records without reading
+// the index, and has no false negatives. Keys cannot be removed from a Bloom filter, so the filter is rebuilt from the
+// index once more keys have been added than it was sized for. Until the first build, mayHave always returns true.
 type filter struct {
 	max     int64        // bytes
-	counted atomic.Int64 // the keys at the last build
+	counted atomic.Int64 // the number of keys at the last build
 
-	// writing is held for reading from before a key is added to the filter until the index contains
-	// it. So once another goroutine has held writing exclusively, the index contains every key that
-	// was not added to next.
+	// A writer holds writing for reading from before it adds a key to the filter until the key is in the index. begin
+	// locks it exclusively to install next. After that, every key is either already in the index or will be added to
+	// next by its writer, so a rebuild misses no key.
 	writing sync.RWMutex
 	now     atomic.Pointer[bloom] // used by lookups
 	next    atomic.Pointer[bloom] // being built
@@ -44,11 +43,12 @@ func (f *filter) add(key []byte) {
 
 func (f *filter) added() { f.writing.RUnlock() }
 
-// room returns for how many keys the filter has memory.
+// room returns the number of keys that fit into the filter's memory limit.
 func (f *filter) room() int64 { return 8 * f.max / bitsPerKey }
 
-// IndexLoad returns the number of records as a share of those that the index's memory is enough for. Above 1, more and
-// more misses have to read the index. The records are counted at the start, and then whenever many were added.
+// IndexLoad returns the number of records, divided by the number that the index's memory is sized for. The further it
+// exceeds 1, the more misses have to read the index. The records are counted at the start, and again whenever many have
+// been added.
 func (s *Store) IndexLoad() float64 {
 	ix := s.db.readable()
 	if ix == nil {
@@ -142,8 +142,7 @@ func isRecord(key []byte) bool { return key[0] == infoPrefix || key[0] == chunkP
 // entryBytes is the least space that an entry takes in the index's files.
 const entryBytes = 64
 
-// pageKeys is the number of keys that addPage reads at once. The database cannot be closed
-// meanwhile.
+// pageKeys limits how many keys addPage reads at once, because the database cannot be closed during a read.
 const pageKeys = 2 << 10
 
 // buildFilter builds the filter from the index keys of all records. It stops early if stop is
@@ -161,8 +160,7 @@ func (ix *index) buildFilter(stop <-chan struct{}) error {
 	return nil
 }
 
-// buildFilterFor builds a filter that is sized for the given number of keys, and returns the actual
-// number.
+// buildFilterFor builds a filter that is sized for the expected number of keys, and returns how many keys it found.
 func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int64, err error) {
 	next := ix.filter.begin(expected)
 	if next == nil {

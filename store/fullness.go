@@ -10,7 +10,7 @@ type fullness struct {
 	mu     sync.Mutex
 	reason error
 	until  time.Time // when to try the disk again
-	gaveUp bool      // a segment was evicted, and its room has not stayed with the store
+	gaveUp bool      // a segment was evicted to free disk space, and keptRoom has not been called since
 }
 
 // record stores the time and the reason of a failed write. It reports whether the failure is new.
@@ -22,14 +22,14 @@ func (f *fullness) record(now time.Time, reason error) bool {
 	return news
 }
 
-// is reports whether the disk is full or failing and it is too early to try it again.
+// is reports whether the disk is full or failing, and the time for a retry has not come yet.
 func (f *fullness) is(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.reason != nil && now.Before(f.until)
 }
 
-// err returns why the disk accepted no data at the last attempt, or nil.
+// err returns the error of the last attempt to write to the disk, or nil if that attempt succeeded.
 func (f *fullness) err() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -37,8 +37,8 @@ func (f *fullness) err() error {
 }
 
 // mayGiveUpSegment reports whether the store may evict a segment to free space on a full disk. After it has returned
-// true, it returns false until keptRoom is called. So a capacity that is larger than the disk still gives a working
-// cache, but if another program takes all room at once, the store does not evict everything.
+// true once, it returns false until keptRoom is called. The eviction keeps the cache working if its capacity is larger
+// than the disk. The limit keeps the store from evicting everything if another program takes all the freed space.
 func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -47,15 +47,16 @@ func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	return may
 }
 
-// keptRoom records that the room of the evicted segment went to a new one, or was still free a while later.
+// keptRoom records that no other program took the space of the evicted segment: a new segment got it, or it was still
+// free a while later.
 func (f *fullness) keptRoom() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.gaveUp = false
 }
 
-// isProbeDue reports whether it is time to find out if the disk has room: after a failure, or after a segment was given
-// up.
+// isProbeDue reports whether it is time to test the disk for free space. A test is due retryAfter after a failed write,
+// or after a segment was evicted because the disk was full.
 func (f *fullness) isProbeDue(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

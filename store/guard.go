@@ -12,9 +12,10 @@ import (
 const (
 	// giveUpAfter is how long an extra disk may fail or hang before the store gives it up.
 	giveUpAfter = time.Minute
-	// spinUpTime replaces slowAfter at the start.
+	// spinUpTime is the timeout of a disk's operations while the disk is starting. It is used instead of slowAfter.
 	spinUpTime = 20 * time.Second
-	// guardSlots limits the concurrent operations of an extra disk, and so the threads that it can block.
+	// guardSlots limits the concurrent operations on an extra disk, and so the number of threads that the disk can
+	// block.
 	guardSlots = 32
 )
 
@@ -33,7 +34,7 @@ type diskState int32
 const (
 	starting diskState = iota
 	working
-	suspect // it is read, but gets no new segments, and none of its segments are evicted
+	suspect // the disk is still read, but gets no new segments, and none of its segments are evicted
 	givenUp
 )
 
@@ -43,14 +44,14 @@ type guard struct {
 	state atomic.Int32 // a diskState
 
 	mu           sync.Mutex // guards the fields below, and changes of state
-	fault        error      // the last one, or why the disk was given up
+	fault        error      // the latest error, or the reason why the disk was given up
 	faultAt      time.Time
 	failingSince time.Time // the first error since the last successful probe; zero if there is none
 }
 
 func newGuard(opt *Options, d Disk) *guard {
 	g := &guard{runner: runner{now: opt.Now, after: d.after, slots: make(chan struct{}, guardSlots)}}
-	g.late = func(err error) { _ = g.record(err) } // the caller has left
+	g.late = func(err error) { _ = g.record(err) } // no caller waits for the error any more
 	if g.after == nil {
 		g.after = time.After
 	}
@@ -76,7 +77,8 @@ func (g *guard) lastFault() (time.Time, error) {
 	return g.faultAt, g.fault
 }
 
-// guarded is within for an extra disk. It records the error.
+// guarded runs op on an extra disk with a timeout (see within). An error makes the disk suspect, and is returned as an
+// errExtraDisk.
 func guarded[T any](g *guard, op func() (T, error)) (none T, _ error) {
 	patience := slowAfter
 	switch {
@@ -89,13 +91,14 @@ func guarded[T any](g *guard, op func() (T, error)) (none T, _ error) {
 	return result, g.record(err)
 }
 
-// do is guarded for an operation without a result.
+// do calls guarded with an operation that returns only an error.
 func (g *guard) do(op func() error) error {
 	_, err := guarded(g, func() (struct{}, error) { return struct{}{}, op() })
 	return err
 }
 
-// close is do for an operation that frees a resource, and so must also run on an unresponsive disk.
+// close runs an operation that frees a resource. Unlike do, it starts op even if the disk is unresponsive, and then
+// does not wait for it.
 func (g *guard) close(op func() error) {
 	once := sync.OnceValue(op)
 	if errors.Is(g.do(once), errSlow) {
@@ -133,7 +136,7 @@ func isOutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// recordProbe records that a probe has succeeded, however late.
+// recordProbe records that a probe has succeeded, even if it did so after its timeout.
 func (g *guard) recordProbe() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// guardedFS is the file system of an extra disk. It passes each operation that the store uses there through a guard.
+// guardedFS is the file system of an extra disk. Each operation that the store uses runs through the disk's guard.
 type guardedFS struct {
 	vfs.FS
 	guard *guard
@@ -57,9 +57,9 @@ func (f guardedFS) MkdirAll(dir string, perm os.FileMode) error {
 	return f.guard.do(func() error { return f.FS.MkdirAll(dir, perm) })
 }
 
-// Lock locks a file with flock(2). Pebble's own Lock holds a mutex of the whole process while it creates its file, so a
-// disk that hangs would keep the index from opening. Nobody waits for this lock: a former process of the node has
-// released it before that of the home disk.
+// Lock locks a file with flock(2). It avoids Pebble's Lock, which holds a process-wide mutex while it creates the file,
+// so that a hanging disk would keep the index from opening. Lock does not wait if the file is locked, because the
+// node's previous process releases this lock before it releases the home disk's lock.
 func (f guardedFS) Lock(name string) (io.Closer, error) {
 	return guarded(f.guard, func() (io.Closer, error) {
 		file, err := f.FS.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
@@ -89,11 +89,11 @@ type guardedFile struct {
 	vfs.File
 	guard *guard
 
-	mu     sync.RWMutex // keeps Close apart from abandoned operations
+	mu     sync.RWMutex // keeps Close from running during an abandoned operation
 	closed bool
 }
 
-// onFile is guarded for an operation on an open file.
+// onFile runs op through the guard of the file's disk, and keeps the file open while op runs.
 func onFile[T any](f *guardedFile, op func() (T, error)) (T, error) {
 	return guarded(f.guard, func() (none T, _ error) {
 		f.mu.RLock()
@@ -105,7 +105,7 @@ func onFile[T any](f *guardedFile, op func() (T, error)) (T, error) {
 	})
 }
 
-// ReadAt reads bytes that are in the page cache directly, so most hits need no goroutine and no copy.
+// ReadAt bypasses the guard if the bytes are in the page cache, so most hits need no goroutine and no extra copy.
 func (f *guardedFile) ReadAt(p []byte, off int64) (int, error) {
 	if fd := f.Fd(); fd != vfs.InvalidFd && readIfCached(fd, p, off) {
 		return len(p), nil
@@ -137,7 +137,7 @@ func (f *guardedFile) Preallocate(offset, length int64) error {
 	return err
 }
 
-// Prefetch is only advice, so its own error does not count against the disk.
+// Prefetch is only a hint to the kernel, so an error from the call itself does not count as a fault of the disk.
 func (f *guardedFile) Prefetch(offset, length int64) error {
 	_, err := onFile(f, func() (none struct{}, _ error) {
 		_ = f.File.Prefetch(offset, length)
@@ -157,7 +157,7 @@ func (f *guardedFile) Sync() error {
 	return err
 }
 
-// Close closes the file when its abandoned operations have ended. It leaves errors to the guard.
+// Close closes the file once its abandoned operations have ended. It always returns nil; the guard records any error.
 func (f *guardedFile) Close() error {
 	f.guard.close(func() error {
 		f.mu.Lock()

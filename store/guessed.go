@@ -9,19 +9,20 @@ import (
 	"rookery/internal/object"
 )
 
-// guessedFor is how long a chunk that was fetched ahead waits for its reader.
+// guessedFor is how long after SkipNextRead the next read of a prefetched chunk is left uncounted.
 const guessedFor = 2 * time.Minute
 
-// SkipNextRead says that the bytes [from, to) were stored for a reader that has yet to come. Storing them has counted
-// as its read, so the next read does not count. Otherwise a single scan would look popular.
+// SkipNextRead tells the store that the bytes [from, to) were prefetched for a reader that has not read them yet.
+// Storing them already counted as one request, so the store does not count the next read. Otherwise bytes that are read
+// only once would look popular.
 func (s *Store) SkipNextRead(key object.Key, v object.Version, from, to int64) {
 	for chunk := object.ChunkOf(from); chunk <= object.ChunkOf(to-1); chunk++ {
 		s.reader.popularity.guessed.add(xxh3.Hash(chunkKey(nil, key.Hash(), v, uint32(chunk))))
 	}
 }
 
-// guessedChunks remembers chunks by their hash, and forgets one when another takes its slot. It is safe for concurrent
-// use, and has no lock.
+// guessedChunks is a fixed-size table of the hashes of prefetched chunks. A new chunk replaces the chunk in its slot.
+// The table is lock-free and safe for concurrent use.
 type guessedChunks [2048]atomic.Pointer[guessedChunk]
 
 type guessedChunk struct {
@@ -33,7 +34,7 @@ func (g *guessedChunks) add(hash uint64) {
 	g[hash%uint64(len(g))].Store(&guessedChunk{hash, time.Now()})
 }
 
-// take reports whether a chunk was waiting for its reader, and forgets it.
+// take removes a chunk from the table, and reports whether it had been added within guessedFor.
 func (g *guessedChunks) take(hash uint64) bool {
 	slot := &g[hash%uint64(len(g))]
 	c := slot.Load()

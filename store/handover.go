@@ -8,20 +8,22 @@ import (
 )
 
 const (
-	// handOverGap is the time without a record after which a hand-over has ended.
+	// handOverGap is how long after its last record a hand-over counts as finished.
 	handOverGap = 5 * time.Second
-	// unknownFor is how long the segments of an earlier process count as read. Their read marks are lost.
+	// unknownFor is how long after Open a hand-over treats the segments of an earlier process as read, because their
+	// read marks were lost with that process.
 	unknownFor = 10 * time.Minute
-	// That ends sooner for a segment without any read, once the store has had readsToKnow requests for each segment.
+	// readsToKnow shortens unknownFor: a segment that has had no read counts as unread as soon as the store has served
+	// this many requests per inherited segment.
 	readsToKnow = 8
-	// leastUnread is how many unread segments a full store needs to accept a record. Accepted records may still be on
-	// their way.
+	// leastUnread is how many unread segments a full store needs to accept a record of a hand-over. It leaves a margin
+	// for records that were accepted but have not arrived yet.
 	leastUnread = 2
 )
 
-// AdmitsHandOver reports whether the store has room for a chunk of a leaving node, or can evict records that were not
-// read lately. If so, the next evictions take such records first. A chunk with a reserve is always admitted. size is
-// that of the object, and an info counts as chunk 0.
+// AdmitsHandOver reports whether the store accepts a chunk from a leaving node. It does if it has room, or if it can
+// evict records that were not read recently; the next evictions then take those records first. A chunk that belongs to
+// a reserve is always accepted. size is the size of the whole object. For an info, pass chunk 0.
 func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	plan := s.reclaimer.reserves.plan.Load()
 	isReserved := plan != nil && (*plan.of.Load())(key, chunk, size) >= 0
@@ -33,16 +35,16 @@ func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	return s.Filling() || s.segments.hasAtLeast(leastUnread, h.replaceable())
 }
 
-// handOver keeps the records of a leaving node from evicting those that are in use. That node usually returns with its
-// disk. Safe for concurrent use.
+// handOver keeps the records that a leaving node hands over from evicting records that are in use here, because the
+// leaving node usually returns with its disk. It is safe for concurrent use.
 type handOver struct {
 	popularity *popularity
 	now        func() time.Time
-	opened     time.Time // the store
+	opened     time.Time // when the store was opened
 
 	mu    sync.Mutex
-	last  time.Time // of the latest record
-	began int64     // on the clock of requests
+	last  time.Time // when the latest record was offered
+	began int64     // when the hand-over began, on the request clock
 }
 
 // extend begins a hand-over, or continues one.
@@ -56,8 +58,9 @@ func (h *handOver) extend() {
 	h.last = now
 }
 
-// replaceable returns the test for the segments that a hand-over may evict. Its own are not among them, because the
-// most useful records come first. No segment passes it outside of a hand-over.
+// replaceable returns a function that reports whether the hand-over may evict a segment. The function rejects the
+// segments that the hand-over itself has filled, because the leaving node sends its most useful records first. It
+// rejects all segments if no hand-over is in progress.
 func (h *handOver) replaceable() func(*segment) bool {
 	now := h.now()
 	h.mu.Lock()
@@ -72,7 +75,7 @@ func (h *handOver) replaceable() func(*segment) bool {
 	}
 }
 
-// victim returns the oldest of some segments that a hand-over may evict, or nil.
+// victim returns the oldest segment in all that a hand-over may evict, or nil.
 func (h *handOver) victim(all []*segment) (oldest *segment) {
 	isReplaceable := h.replaceable()
 	for _, seg := range all {

@@ -17,7 +17,7 @@ type head struct {
 	key        object.Key
 	entry      [maxEntryKey]byte // the index key, padded with zeros
 	at         location
-	start      int64 // of the payload, in the segment
+	start      int64 // offset of the payload in the segment
 	purgeIndex object.PurgeIndex
 	size       int64        // bytes of the whole object
 	info       *object.Info // nil for a chunk
@@ -42,7 +42,7 @@ const headBytesMax = 4 << 10
 // headBytes is the size of a head without its strings and its info, in bytes.
 const headBytes = 256
 
-// bytes returns the memory that a cached head takes; 0 for nil.
+// bytes returns how much memory a cached head uses. It returns 0 if h is nil.
 func (h *head) bytes() int64 {
 	if h == nil {
 		return 0
@@ -57,21 +57,21 @@ func (h *head) bytes() int64 {
 	return int64(n)
 }
 
-// heads caches the heads of large objects that were read recently. So a lookup does not need to
-// read the index and the record's header. (Small objects are in locations, which
-// needs less memory.) Every change of an index entry removes the entry's head before the writer
-// continues, so heads are never older than the index.
+// heads caches the heads of recently read large objects, so that a lookup needs to read neither the index nor the
+// record's header. Small objects are cached in locations instead, which needs less memory. A writer that changes an
+// index entry removes the entry's head before it continues, so a cached head is never older than the index.
 type heads struct {
 	sets   []headSet
 	shards [32]headShard
 	victim atomic.Uint32 // chooses the slot to replace in a full set
-	free   atomic.Int64  // bytes for more heads
+	free   atomic.Int64  // bytes that are left for more heads
 }
 
 // headWays is the number of slots in each set. A head can be in any slot of its set.
 const headWays = 8
 
-// headSet has a part of the index key's hash beside each head, so that a lookup loads only one head.
+// headSet is one set of the cache. Beside each head it stores a tag, which is a part of the index key's hash, so that a
+// lookup has to load only the head whose tag matches.
 type headSet struct {
 	tags  [headWays]atomic.Uint32
 	heads [headWays]atomic.Pointer[head]
@@ -83,7 +83,7 @@ const headSetBytes = headWays * (4 + 8)
 // headShard serialises changes to some of the sets.
 type headShard struct {
 	mu      sync.Mutex
-	changes atomic.Uint64 // of index entries
+	changes atomic.Uint64 // counts changes to the shard's index entries
 }
 
 func newHeads(memory int64) *heads {
@@ -120,7 +120,8 @@ func (c *heads) get(entryKey []byte, key object.Key) *head {
 	return nil
 }
 
-// byEntry is get for callers that need only the index entry, which may be that of another key with the same hash.
+// byEntry returns the cached head of an index key, or nil. Unlike get, it does not compare the object's key, so the
+// head may belong to another key with the same hash.
 func (c *heads) byEntry(entryKey []byte) *head {
 	set, _, tag := c.at(entryKey)
 	h, _ := set.find(entryKey, tag)
@@ -161,8 +162,8 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	set.heads[way].Store(h)
 }
 
-// choose returns the slot for a new head. If the set has both kinds, that is a free slot if there is memory for another
-// head, and otherwise a used one.
+// choose returns the slot for a new head. It prefers a free slot if hasMemory is set. Otherwise it prefers a used slot,
+// so that replacing the old head frees memory.
 func (c *heads) choose(set *headSet, hasMemory bool) int {
 	first := int(c.victim.Add(1) % headWays)
 	for i := range headWays {

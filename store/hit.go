@@ -13,13 +13,14 @@ type Hit struct {
 	Note   object.PurgeIndex // the purge index that the bytes were stored with
 	Offset int64             // of Body in the object
 	Body   []byte
-	// File replaces Body in a hit of OpenSmall whose bytes the kernel may send. Release closes it.
+	// File is set instead of Body if OpenSmall found that the kernel may send the bytes from the segment's file.
+	// Release closes it.
 	File *Chunk
 
 	buffer []byte
 }
 
-// hitClassBytes is the difference between the sizes of the buffers in hits.
+// hitClassBytes is the step between the buffer sizes that the pools in hits provide.
 const hitClassBytes = 16 << 10
 
 // hits has a pool of *Hit for each size of a buffer.

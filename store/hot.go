@@ -10,8 +10,8 @@ import (
 // Options.HotObjectBytes.
 const HotMax = 256 << 10
 
-// HotObject is an object in memory with its body, or only the info of an object of any size.
-// It is shared. Only Alive and Prepared may change.
+// HotObject is an entry of the hot set: either a whole object with its body, or only the info of an object of any size.
+// Readers share it, so only Alive and Prepared may change.
 type HotObject struct {
 	Info object.Info
 	Body []byte // nil without a body, and for an empty object
@@ -24,14 +24,15 @@ type HotObject struct {
 	key     object.Key
 	weight  int64
 	wasRead atomic.Bool // Hot has returned it
-	// counted is the entry's own part of hotSet.used. It is guarded by otter's lock of the key.
+	// counted is how many bytes the entry adds to hotSet.used, without a large body. Otter's lock for the key guards
+	// it.
 	counted int64
 	large   *largeBody // accounts for the rest of the weight; nil if there is none
 
-	// Only for a key without the disk:
+	// The following fields are used only for a memory-only key.
 
 	records  *memoryRecords
-	buffer   []byte // Body, or a former Body whose memory the records still use
+	buffer   []byte // Body, or an earlier Body whose memory the records still use
 	isHidden bool   // the entry has only records, and Hot does not return it
 }
 
@@ -44,8 +45,9 @@ func (s *Store) Hot(key object.Key) (*HotObject, bool) { return s.hot.get(key) }
 // ignores large objects that are offered for the first time.
 func (s *Store) PutHot(key object.Key, info *object.Info, body []byte) { s.hot.offer(key, info, body) }
 
-// IsWorthHot records that an object was read from the disk, and reports whether to offer it to PutHot: if the
-// hot set has room, has an outdated entry for the key, or if the object was read shortly before.
+// IsWorthHot records that an object was read from the disk, and reports whether the caller should pass it to PutHot. It
+// returns true if the hot set has room, if the hot set has an outdated entry for the key, or if the object was also
+// read a short time ago.
 func (s *Store) IsWorthHot(key object.Key, info *object.Info) bool {
 	return s.hot.isWorthOffering(key, info)
 }
@@ -53,12 +55,12 @@ func (s *Store) IsWorthHot(key object.Key, info *object.Info) bool {
 // PutHotInfo stores the info of an object of any size in memory, without the body.
 func (s *Store) PutHotInfo(key object.Key, info *object.Info) { s.hot.offerInfo(key, info) }
 
-// FitsHot reports whether the hot set may keep the key's object if it has size bytes.
+// FitsHot reports whether the hot set may keep an object with this key and size.
 func (s *Store) FitsHot(key object.Key, size int64) bool { return s.hot.fits(key, size) }
 
 // HotHasRoom reports whether at least a quarter of the hot set would still be free after n more
 // bytes.
 func (s *Store) HotHasRoom(n int64) bool { return s.hot.hasRoom(n) }
 
-// DropHot removes the key's object from memory. A key without the disk keeps its records.
+// DropHot removes the key's object from memory. The records of a memory-only key stay.
 func (s *Store) DropHot(key object.Key) { s.hot.drop(key) }

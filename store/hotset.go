@@ -17,15 +17,15 @@ const (
 	hotFieldOverhead = 32
 )
 
-// hotSet is the part of the store that keeps objects in memory: whole small objects, infos, and the records of keys
-// without the disk (memory.go). It never uses the disk. It is safe for concurrent use: otter locks each key.
+// hotSet keeps objects in memory: whole small objects, infos, and the records of memory-only keys (memory.go). It never
+// uses the disk. It is safe for concurrent use, because otter locks each key.
 //
 // The admission filter decides which new objects are admitted, and otter decides which ones to evict (W-TinyLFU by
 // weight). Otter can exceed its own limit by the size of its write buffer, so used is counted separately and never
 // exceeds max.
 type hotSet struct {
 	max     int64
-	largest int64 // bytes of a body
+	largest int64 // size of the largest allowed body, in bytes
 	tiers   *tiers
 	counts  *counters
 
@@ -35,8 +35,8 @@ type hotSet struct {
 	rereads   *rereads
 }
 
-// hotTable is an *otter.Cache. With a field of that generic type, Go would compile otter again in each package that
-// uses a Store, which takes seconds each time.
+// hotTable has the methods of *otter.Cache that the hot set uses. If the field had that generic type, Go would compile
+// otter again in each package that uses a Store, which takes seconds each time.
 type hotTable interface {
 	GetIfPresent(object.Hash) (*HotObject, bool)
 	GetEntryQuietly(object.Hash) (otter.Entry[object.Hash, *HotObject], bool)
@@ -74,7 +74,7 @@ func newHotSet(max, largest int64, tiers *tiers, counts *counters) *hotSet {
 				h.counts.hotEvicted.Inc()
 			}
 		},
-		// Maintenance runs on the goroutine that writes, so there are no goroutines to wait for.
+		// Otter's maintenance runs on the writing goroutine, so there are no background goroutines to wait for.
 		Executor: func(run func()) { run() },
 	})
 	return h
@@ -95,7 +95,7 @@ func (h *hotSet) get(key object.Key) (*HotObject, bool) {
 	return o, true
 }
 
-// fits reports whether the set may keep the key's object if it has size bytes.
+// fits reports whether the set may keep an object with this key and size.
 func (h *hotSet) fits(key object.Key, size int64) bool {
 	return h.cache != nil && size <= h.largest && !h.tiers.isOffMemory(key)
 }
@@ -117,7 +117,8 @@ func (h *hotSet) offer(key object.Key, info *object.Info, body []byte) {
 	}
 }
 
-// isWorthOffering records a read from the disk, and reports whether a copy of the object is likely to be read.
+// isWorthOffering records a read from the disk, and reports whether a copy of the object in memory is likely to be
+// read.
 func (h *hotSet) isWorthOffering(key object.Key, info *object.Info) bool {
 	if !h.fits(key, info.Size) {
 		return false
@@ -137,7 +138,7 @@ func (h *hotSet) offerInfo(key object.Key, info *object.Info) {
 	}
 }
 
-// replace replaces the key's object. A key without the disk keeps its records.
+// replace stores o in place of the current object of its key. The records of a memory-only key stay.
 func (h *hotSet) replace(o *HotObject) {
 	if !h.tiers.isOffDisk(o.key) {
 		h.put(o)
@@ -185,7 +186,7 @@ func hotWeight(key object.Key, info *object.Info, body int) int64 {
 	return int64(n)
 }
 
-// drop removes the key's object. A key without the disk keeps its records.
+// drop removes the key's object. The records of a memory-only key stay.
 func (h *hotSet) drop(key object.Key) {
 	if h.tiers.isOffDisk(key) {
 		_ = h.change(key, func(o *HotObject) error { // after an error there is no entry at all
@@ -215,7 +216,8 @@ func (h *hotSet) clear() {
 	}
 }
 
-// hasRecord reports whether a record on the disk is the chunk or the info of an object in the set.
+// hasRecord reports whether the set holds the data of a disk record of the given kind: any entry holds the info, and an
+// entry with a body also holds the chunk.
 func (h *hotSet) hasRecord(hash object.Hash, of kind) bool {
 	if h.cache == nil {
 		return false
@@ -224,7 +226,8 @@ func (h *hotSet) hasRecord(hash object.Hash, of kind) bool {
 	return ok && (of == kindInfo || held.Value.Body != nil)
 }
 
-// wasRead is hasRecord for objects that were read from memory. The disk does not see these reads.
+// wasRead reports whether the set holds the data of a disk record (see hasRecord) and a reader has used it. Eviction
+// needs this, because reads from memory set no read marks in the segments.
 func (h *hotSet) wasRead(hash object.Hash, of kind) bool {
 	if h.cache == nil {
 		return false

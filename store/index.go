@@ -26,8 +26,8 @@ var (
 // An index without compactions would grow without limit.
 const maxBackgroundErrors = 64
 
-// index is one opening of the Pebble database. After a failure it accepts no writes, and the store
-// opens the database again as a new index.
+// index is the Pebble database from the time it is opened until it is closed. After a failure it accepts no writes, and
+// the store reopens the database as a new index.
 type index struct {
 	db   engine
 	fs   *failStopFS
@@ -60,11 +60,11 @@ type indexFailure struct {
 func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
-// indexSizes is the division of Options.IndexMemory and LocationMemory between their uses, in bytes.
+// indexSizes says how many bytes of Options.IndexMemory and Options.LocationMemory each user of that memory gets.
 type indexSizes struct {
 	memtable, cache, locations, heads, filter, verified, eviction, marks int64
 	files                                                                int
-	// takesTurns says that its work in the background must not hold a processor for long.
+	// takesTurns makes the index's background work pause often, so that requests get the processor (see turns).
 	takesTurns bool
 }
 
@@ -101,8 +101,8 @@ func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*i
 	return ix, nil
 }
 
-// openToRead opens the database in dir without a write to the disk: its changes stay in memory. The caller marks it as
-// failed before others use it.
+// openToRead opens the database in dir without writing to the disk; any changes stay in memory. The caller must mark
+// the index as failed before other goroutines use it.
 func openToRead(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
 	ix, err := newIndex(inner, dir, sizes, log)
 	if err != nil {
@@ -111,7 +111,7 @@ func openToRead(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*
 	ix.fs.stopped.Store(true)
 	opts := pebbleOptions(ix, sizes)
 	opts.ErrorIfNotExists, opts.DisableAutomaticCompactions, ix.isReadOnly = true, true, true
-	opts.L0StopWritesThreshold = math.MaxInt32 // no compaction would end the wait
+	opts.L0StopWritesThreshold = math.MaxInt32 // compactions are off, so a stalled write would wait forever
 	if ix.db, err = openEngine(dir, opts); err != nil {
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func newIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*in
 	return ix, nil
 }
 
-// pebbleOptions returns the options of an index's database. The comment on engine says why it is not a method.
+// pebbleOptions returns the options of an index's database. It is not a method, for the reason given at engine.
 func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 	opts := &pebble.Options{
 		FS:                          ix.fs,
@@ -207,7 +207,7 @@ func (ix *index) isCorrupt() bool {
 	return f != nil && f.corrupt
 }
 
-// use calls do with the database, which stays open during the call.
+// use calls do with the database, which stays open during the call. It returns errIndexClosed if the index has failed.
 func (ix *index) use(do func(engine) error) error {
 	if ix.failure.Load() != nil {
 		return errIndexClosed
@@ -215,7 +215,8 @@ func (ix *index) use(do func(engine) error) error {
 	return ix.read(do)
 }
 
-// read is use for callers that only read records' entries, which they may also do after a failure.
+// read calls do with the database, which stays open during the call. Unlike use, it also works after a failure, unless
+// the index is corrupt. So do must only read the entries of records.
 func (ix *index) read(do func(engine) error) error {
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
@@ -273,7 +274,7 @@ func (ix *index) writeEntry(key []byte, fill func(batch) error) error {
 	return ix.write(fill, pebble.NoSync)
 }
 
-// sync makes all entries that were written before durable.
+// sync makes all entries that have been written so far durable.
 func (ix *index) sync() error {
 	ix.isDirty.Store(false)
 	return ix.write(func(b batch) error { return b.LogData(nil, nil) }, pebble.Sync)

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Info returns the info of the key's current version, after verifying its checksum. Validated and
-// the purge index are as the last Renew set them. Every failure is a miss.
+// Info returns the info of the key's current version, after verifying its checksum. The info's Validated time and purge
+// index reflect the last call of Renew. Every failure is a miss.
 func (s *Store) Info(key object.Key) (object.Info, bool) {
 	if s.tiers.isOffDisk(key) {
 		info, ok := s.hot.info(key)
@@ -34,17 +34,17 @@ func (s *Store) HasInfo(key object.Key) bool {
 }
 
 // LacksInfo reports whether the key certainly has no info. It reads only memory, so it is far cheaper than Info for
-// keys that are probably not stored. It may return false for these too.
+// keys that are probably not stored. A result of false does not prove that the key has an info.
 func (s *Store) LacksInfo(key object.Key) bool {
 	ix, hash := s.db.readable(), key.Hash()
 	var scratch [infoKeyBytes]byte
-	// The queue comes first, because an info enters the filter before it leaves the queue.
+	// Check the queue before the filter, because an info is added to the filter before it leaves the queue.
 	return ix != nil && !s.tiers.isOffDisk(key) && !s.reader.queued.has(hash) &&
 		!ix.filter.mayHave(infoKey(scratch[:0], hash))
 }
 
-// Doubted reports whether an info that was last confirmed at the time validated may be outdated:
-// the index has failed since then, and newer infos could not be stored until it was reopened.
+// Doubted reports whether an info that S3 last confirmed at the given time may be outdated. That is the case if the
+// index has failed since that time, because a newer info could not be stored until the index was reopened.
 func (s *Store) Doubted(validated time.Time) bool {
 	outage := s.db.outage.Load()
 	return outage != 0 && validated.UnixNano() < outage
@@ -64,10 +64,9 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 	return s.infos.put(r)
 }
 
-// Renew records that S3 confirmed the info of version v at the time validated. purgeIndex is from before
-// the request to S3. It replaces the info's purge index, unless that one is from the same council and
-// newer. Renew only writes the index entry. The error is ErrMiss if the stored info is not, or no longer,
-// of version v.
+// Renew records that S3 confirmed the info of version v at the given time. purgeIndex must have been read before the
+// request to S3 was sent. It replaces the stored purge index, unless the stored index is newer and from the same
+// council. Renew writes only the index entry. It returns ErrMiss if no info of version v is stored.
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.confirm(validated, purgeIndex)
@@ -75,7 +74,7 @@ func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, pur
 	})
 }
 
-// Suspect erases the time of validation of the key's info, until the next Renew. The errors are those of Renew.
+// Suspect clears the validation time of the key's info until the next Renew. It returns the same errors as Renew.
 func (s *Store) Suspect(key object.Key, v object.Version) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.validated = time.Time{}
@@ -83,8 +82,9 @@ func (s *Store) Suspect(key object.Key, v object.Version) error {
 	})
 }
 
-// Extend is Renew for weaker evidence than a response about the object itself. It keeps the purge index, never
-// lowers the time, and does not undo Suspect.
+// Extend moves the validation time of the key's info forward. Callers use it instead of Renew when their evidence is
+// weaker than a response from S3 about the object itself. It keeps the purge index, never moves the time back, and does
+// not undo Suspect.
 func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		if e.validated.IsZero() || !validated.After(e.validated) {
@@ -95,8 +95,8 @@ func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) er
 	})
 }
 
-// renewInfo calls change with the entry of the key's info, and stores the entry if change returns true. The errors are
-// those of Renew.
+// renewInfo calls change with the index entry of the key's info, and stores the entry if change returns true. It
+// returns the same errors as Renew.
 func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEntry) bool) error {
 	if s.tiers.isOffDisk(key) {
 		return s.hot.changeInfo(key, v, change)
@@ -104,8 +104,8 @@ func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEnt
 	return s.infos.renew(key.Hash(), v, change)
 }
 
-// DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version stands for
-// any. The version's chunks are then no longer requested, and are evicted with their segments.
+// DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version matches any
+// version. The version's chunks are then no longer requested, and are evicted with their segments.
 func (s *Store) DropInfo(key object.Key, v object.Version) error {
 	if s.tiers.isOffDisk(key) {
 		s.unindex(key)
@@ -115,8 +115,9 @@ func (s *Store) DropInfo(key object.Key, v object.Version) error {
 	return s.infos.drop(key.Hash(), v)
 }
 
-// unindex drops an info that the key has on the disk from an earlier time. The node is about to learn more about the
-// object, and must not return to that info if the bucket gets the disk again.
+// unindex deletes the info that a memory-only key may still have on the disk from a time when its bucket used the disk.
+// The node is about to get newer information about the object, so the old info must not reappear if the bucket is
+// allowed to use the disk again.
 func (s *Store) unindex(key object.Key) {
 	if s.db.usable() != nil && s.infos.drop(key.Hash(), object.Version{}) != nil {
 		s.counts.writeErrors.Inc()

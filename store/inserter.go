@@ -10,8 +10,8 @@ import (
 	"rookery/internal/lib/eviction"
 )
 
-// inserter is the part of the store that adds new records to the disk. It has the reclaimer make room when the writer
-// has none, and pauses all writes while the disk is full or failing.
+// inserter adds new records to the disk. It calls the reclaimer when the writer has no room, and pauses all writes
+// while the disk is full or failing.
 type inserter struct {
 	segmentBytes int64
 	writer       *writer
@@ -58,7 +58,7 @@ func (n *inserter) put(r *newRecord) error {
 	return nil
 }
 
-// lanesFor counts the request for a new record, and returns where it goes.
+// lanesFor counts the miss that a new record stands for, and returns the lanes to write it to: main or probation.
 func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	request := eviction.ByReader
 	if n.prewarmed.has(r.hash, now) {
@@ -72,8 +72,8 @@ func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	return n.writer.probation
 }
 
-// mayRetry reports whether an append should be repeated, and makes room for it. After an error of an extra disk, or
-// on one that limps, the writer continues on another one.
+// mayRetry reports whether an append that returned err should be repeated, and evicts segments if the append lacked
+// room. If an extra disk failed or a disk is very slow, the repeated append goes to another disk.
 func (n *inserter) mayRetry(err error) bool {
 	if errors.Is(err, errExtraDisk) {
 		n.counts.writeErrors.Inc()
@@ -90,9 +90,9 @@ func (n *inserter) mayRetry(err error) bool {
 	return n.reclaimer.makeRoom()
 }
 
-// refuse records why the disk accepts no data, and returns an ErrFull. Two errors are not recorded,
-// because they do not come from the disk: a lack of room within the capacity ends when a reader
-// closes a chunk, and the maintenance loop reopens a closed index.
+// refuse records err as the reason why the disk accepts no data, and wraps it in an ErrFull. It does not record
+// errNoRoom and errIndexClosed, which are not faults of the disk: room within the capacity returns when a reader closes
+// its chunk, and the maintenance loop reopens a closed index.
 func (n *inserter) refuse(err error) error {
 	if !errors.Is(err, errNoRoom) && !errors.Is(err, errIndexClosed) {
 		n.counts.writeErrors.Inc()

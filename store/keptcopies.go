@@ -2,19 +2,22 @@ package store
 
 import "slices"
 
-// This file has the reclaimer's work for reserves: it passes over protected segments, and copies the admitted records
-// of the others to segments that will be protected. So each record is written at most twice.
+// This file implements reserves in the reclaimer. The reclaimer skips protected segments. When it evicts any other
+// segment, it copies the records that reserves have admitted to segments that will be protected. So each such record is
+// written at most twice.
 
 const (
-	// countedInOrder is how many victims in a row may turn out to be protected. Then further ones are tried at random,
-	// because after a start the oldest segments are often thousands of a reserve.
+	// countedInOrder is how many candidates unreservedVictim tries in eviction order. If none of them can be evicted,
+	// it tries further segments at random, because after a start thousands of the oldest segments often belong to a
+	// reserve.
 	countedInOrder = 8
-	// maxUncopyable is how many victims are passed over because there is no room to copy their reserved records.
+	// maxUncopyable limits how many candidates are skipped because there is no room to copy their reserved records.
 	maxUncopyable = 64
 )
 
-// unreservedVictim returns the first of the segments in the order of choose that is not protected. If all are, a disk
-// was lost or made smaller, and the reserves must yield. It returns nil while the victim's records could not be copied.
+// unreservedVictim returns a segment of all that is not protected, trying them in the order that choose picks them. If
+// every segment is protected, a disk was lost or made smaller, and it returns a protected segment. It returns nil if
+// there is no room to copy the victim's reserved records until readers release a deleted segment.
 func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *segment) *segment {
 	ix := r.db.readable()
 	if !r.reserves.adopt() || ix == nil {
@@ -46,13 +49,14 @@ func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *se
 			return seg
 		case r.segments.hasUnlinked():
 			return nil
-		default: // a crash during an eviction has left no room for copies, and another victim must make it
+		default: // a crash during an eviction left no room for copies, so another victim must be evicted first
 			uncopyable = append(uncopyable, seg)
 		}
 	}
 }
 
-// keep copies a record if a reserve has admitted it. It reports whether nothing is left to do for the record.
+// keep copies a record if a reserve has admitted it. It returns true if the record was copied or no longer needs a
+// copy.
 func (t *retirement) keep(one *retired) bool {
 	from, reserves := t.victim.segment, t.reserves
 	if !from.isReserved.Load() {
@@ -69,7 +73,8 @@ func (t *retirement) keep(one *retired) bool {
 	return err == nil
 }
 
-// settleReserves moves the shares of a victim whose records were copied to the segments that have them now.
+// settleReserves updates the reserves' counts after a victim's records were copied. It removes the victim's shares, and
+// counts the new records in the segments that received the copies.
 func (r *reclaimer) settleReserves(ix *index, victim *segment, copies []*segment) {
 	r.reserves.forget(victim)
 	for _, seg := range copies {

@@ -6,16 +6,17 @@ import (
 	"rookery/internal/object"
 )
 
-// largeBody accounts for a body of more than HotMax bytes. Its memory counts against the hot set's limit until the
-// last entry and the last reader have released it. Otherwise slow readers could keep any number of evicted bodies.
-// The methods do nothing on nil.
+// largeBody counts the references to a body of more than HotMax bytes. The body counts against the hot set's limit
+// until the last entry and the last reader have released it. Otherwise slow readers could keep any number of evicted
+// bodies in memory. The methods do nothing on a nil largeBody.
 type largeBody struct {
 	set   *hotSet
 	bytes int64
 	refs  atomic.Int64
 }
 
-// newLargeBody returns nil for a small body. The result has no references, and is not counted yet.
+// newLargeBody returns the largeBody for body, or nil if body is small. The result has no references, and does not
+// count against the hot set's limit yet.
 func (h *hotSet) newLargeBody(body []byte) *largeBody {
 	if len(body) <= HotMax {
 		return nil
@@ -30,14 +31,14 @@ func (b *largeBody) size() int64 {
 	return b.bytes
 }
 
-// retain adds the reference of an entry.
+// retain adds a reference for an entry of the hot set.
 func (b *largeBody) retain() {
 	if b != nil {
 		b.refs.Add(1)
 	}
 }
 
-// lend adds the reference of a reader. It returns nil if the body has been released meanwhile.
+// lend adds a reference for a reader. It returns nil if the last reference has already been released.
 func (b *largeBody) lend() object.Lender {
 	for b != nil {
 		refs := b.refs.Load()
@@ -58,6 +59,6 @@ func (b *largeBody) Release() {
 	}
 }
 
-// Lend keeps a large Body within the hot set's limit while the caller reads it, even if the object is evicted. The
-// caller releases the result. It is nil if there is nothing to release, as for a small Body.
+// Lend makes a large Body count against the hot set's limit while the caller reads it, even if the object is evicted.
+// The caller must release the result. Lend returns nil if there is nothing to release, as for a small Body.
 func (o *HotObject) Lend() object.Lender { return o.large.lend() }

@@ -8,10 +8,9 @@ type liveness struct {
 	isPurged func(object.Key, object.Version, object.PurgeIndex) bool // Options.Dead; may be nil
 }
 
-// check returns a record's key, and reports whether the index points to the record (current)
-// and whether a purge has invalidated it (dead). For an info, the purge index of its last confirmation
-// decides that. The records of a key without the disk are dead too.
-// check holds no lock that a reader or Options.Dead needs.
+// check returns a record's key, and reports whether the index points to the record (current) and whether a purge has
+// invalidated it (dead). For an info it uses the purge index of the last revalidation. Records of a memory-only key
+// also count as dead. check holds no lock that a reader or Options.Dead needs.
 func (l liveness) check(ix *index, entryKey []byte, at location, h *header) (key object.Key, current, dead bool) {
 	var scratch [maxEntryBytes]byte
 	value, err := ix.get(scratch[:0], entryKey)

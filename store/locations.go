@@ -10,18 +10,18 @@ import (
 	"rookery/internal/object"
 )
 
-// locations caches the index entries of small objects, so that a hit from the disk needs no lookup in
-// Pebble. One slot has the entries of an object's info and of its only chunk. A slot has no key: the reader
-// compares that of the record. Every change of an index entry removes it from the slot before the writer
-// continues, so slots are never older than the index. Safe for concurrent use.
+// locations caches the index entries of small objects, so that a hit from the disk needs no lookup in Pebble. One slot
+// holds the entries of an object's info and of its only chunk. A slot does not store the object's key, so the reader
+// must check the key in the record. A writer that changes an index entry removes it from the slot before it continues,
+// so a slot is never older than the index. It is safe for concurrent use.
 type locations struct{ shards [locationShards]locationShard }
 
 type locationShard struct {
 	mu       sync.Mutex
-	changes  uint64 // of index entries
+	changes  uint64 // counts changes to the shard's index entries
 	sets     [][slotWays]slot
 	victim   uint8      // chooses the slot to replace in a full set
-	councils [][16]byte // of the purge indexes in the slots
+	councils [][16]byte // the council ids that the slots' purge indexes refer to
 }
 
 const (
@@ -29,7 +29,8 @@ const (
 	slotBytes      = 32
 	slotWays       = 16 // slots in a set; an object can be in any slot of its set
 	bodyUnit       = 8  // bytes
-	// A slot's purge index has the council's position in locationShard.councils in its highest bits.
+	// The low appliedBits of slot.purgeIndex hold PurgeIndex.Applied. The high bits hold the position of the council's
+	// id in locationShard.councils.
 	appliedBits = 60
 	maxCouncils = 1 << (64 - appliedBits)
 )
@@ -46,8 +47,8 @@ type slot struct {
 // located is the content of a slot.
 type located struct {
 	info infoEntry // without the payload's length and the version
-	// chunk is in the info's segment. Its payload's length is rounded up, and is 0 if the chunk's location
-	// is not known.
+	// chunk is in the same segment as the info. chunk.payload is rounded up to a bodyUnit, and is 0 if the chunk's
+	// location is not cached.
 	chunk location
 }
 
@@ -59,7 +60,7 @@ func newLocations(memory int64) *locations {
 	return l
 }
 
-// lock locks the shard of an index key's object, and returns it with the object's set and tag.
+// lock locks the shard for the object that entryKey belongs to. It returns the shard, and the object's set and tag.
 func (l *locations) lock(entryKey []byte) (shard *locationShard, set *[slotWays]slot, tag uint16) {
 	hash := entryKey[1:infoKeyBytes]
 	n := binary.LittleEndian.Uint64(hash)
@@ -70,7 +71,7 @@ func (l *locations) lock(entryKey []byte) (shard *locationShard, set *[slotWays]
 
 func shardOf(entryKey []byte) int { return int(entryKey[1]) % locationShards }
 
-// slotWith returns the slot that has a tag; nil if there is none.
+// slotWith returns the slot with the given tag, or nil if there is none.
 func slotWith(set *[slotWays]slot, tag uint16) *slot {
 	for i := range set {
 		if set[i].tag == tag {
@@ -80,8 +81,8 @@ func slotWith(set *[slotWays]slot, tag uint16) *slot {
 	return nil
 }
 
-// get returns the slot of an index key's object. since counts the changes of entries so far: pass it to put after a
-// lookup in the index.
+// get returns the cached entries of the object that entryKey belongs to. since is the shard's count of changes; a
+// caller that goes on to read the index passes it to put.
 func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
@@ -100,7 +101,7 @@ func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 	return at, shard.changes, true
 }
 
-// entry returns the one of the two entries that an index key names, and whether the slot has it.
+// entry returns the info's entry or the chunk's entry, depending on entryKey, and reports whether it is cached.
 func (at *located) entry(entryKey []byte) (infoEntry, bool) {
 	if entryKey[0] == infoPrefix {
 		return at.info, true
@@ -108,13 +109,14 @@ func (at *located) entry(entryKey []byte) (infoEntry, bool) {
 	return infoEntry{location: at.chunk}, at.chunk.payload > 0 && isInSlots(entryKey)
 }
 
-// isInSlots reports whether an index key may belong to a small object: that of an info, or of a first chunk.
+// isInSlots reports whether a slot can cache the entry of an index key. Slots hold only infos and first chunks.
 func isInSlots(entryKey []byte) bool {
 	isFirstChunk := entryKey[0] == chunkPrefix && binary.BigEndian.Uint32(entryKey[len(entryKey)-4:]) == 0
 	return entryKey[0] == infoPrefix || isFirstChunk
 }
 
-// put caches the entry of a small object's record, unless an entry may have changed after get returned since.
+// put caches the index entry of a small object's record. since comes from an earlier call of get. put does nothing if
+// an entry of the shard has changed after that call.
 func (l *locations) put(entryKey []byte, e *infoEntry, since uint64) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
@@ -123,15 +125,15 @@ func (l *locations) put(entryKey []byte, e *infoEntry, since uint64) {
 	}
 }
 
-// set is put for callers that hold the entry's stripe lock, so that the entry cannot change.
+// set caches an index entry unconditionally. The caller holds the entry's stripe lock, so the entry cannot change.
 func (l *locations) set(entryKey []byte, e *infoEntry) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
 	shard.store(set, tag, entryKey, e)
 }
 
-// store writes an entry into its object's slot. A chunk is cached only beside its info, and only if both are in one
-// segment.
+// store writes an entry into its object's slot. It caches a chunk only if the slot already holds the object's info, and
+// both records are in the same segment.
 func (h *locationShard) store(set *[slotWays]slot, tag uint16, entryKey []byte, e *infoEntry) {
 	if !isInSlots(entryKey) || e.segment > math.MaxUint32 || e.purgeIndex.Applied >= 1<<appliedBits {
 		return
@@ -161,7 +163,8 @@ func (h *locationShard) freeSlot(set *[slotWays]slot) *slot {
 	return &set[h.victim%slotWays]
 }
 
-// council returns the position of a council's id. If there is no room for another id, all slots are dropped.
+// council returns the position of a council's id in councils, and adds the id if it is new. If councils is full, it
+// first clears the list and all slots of the shard.
 func (h *locationShard) council(id [16]byte) uint64 {
 	if i := slices.Index(h.councils, id); i >= 0 {
 		return uint64(i)
@@ -174,7 +177,7 @@ func (h *locationShard) council(id [16]byte) uint64 {
 	return uint64(len(h.councils) - 1)
 }
 
-// forget removes an entry that was changed or deleted. With an info it removes the whole slot.
+// forget removes an entry that was changed or deleted. For an info's entry it clears the whole slot.
 func (l *locations) forget(entryKey []byte) {
 	if !isInSlots(entryKey) {
 		return
@@ -214,8 +217,8 @@ func slotEntry(h *header, value []byte) (infoEntry, bool) {
 	return e, err == nil && e.version == h.version
 }
 
-// renew writes the entry of an info whose record stays where it is, and keeps the object's slot. The caller holds the
-// entry's stripe lock.
+// renew rewrites the index entry of an info whose record has not moved, and keeps the object cached in its slot. The
+// caller holds the entry's stripe lock.
 func (ix *index) renew(entryKey []byte, e *infoEntry) error {
 	at, _, cached := ix.locations.get(entryKey)
 	var scratch [maxEntryBytes]byte

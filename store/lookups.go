@@ -113,7 +113,7 @@ func (r *reader) open(key object.Key, v object.Version, number uint32) (*Chunk, 
 	return c, err
 }
 
-// reopen is open for a request that was counted before.
+// reopen opens a chunk or block run without counting a request. Every error is an ErrMiss.
 func (r *reader) reopen(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	ix := r.db.readable()
 	if ix == nil {

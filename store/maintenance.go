@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// maintenance is the maintenance loop. It is the highest part: it calls the others for the work that
-// no request triggers.
+// maintenance is the maintenance loop. It calls the other parts of the store for the work that no request triggers, and
+// none of them calls it.
 type maintenance struct {
 	db        *database
 	segments  *segments
@@ -75,7 +75,7 @@ func (m *maintenance) tick() {
 		m.probe(ix)
 	}
 	if ix.isDirty.Load() {
-		_ = ix.sync() // an error ends the index, which reports it
+		_ = ix.sync() // an error marks the index as failed, and the index logs it
 	}
 	m.recounter.tick(ix)
 	if !m.space.hasRoom() {
@@ -102,8 +102,8 @@ func (m *maintenance) updateFilter() {
 	}
 }
 
-// reopen opens a failed index again, unless it is too early to retry the disk. An index that is open for reading stays
-// so until the disk takes a write.
+// reopen opens a failed index again, unless it is too early to retry the disk. A read-only index stays open until a
+// test write to the disk succeeds.
 func (m *maintenance) reopen() {
 	if m.full.is(m.now()) {
 		return
@@ -134,18 +134,18 @@ func (m *maintenance) openIndex() error {
 	return m.recovery.openIndex()
 }
 
-// probeBytes is the room that a full disk must have again.
+// probeBytes is how much free space a full disk must have to pass the test in tryHome.
 const probeBytes = 256 << 10
 
-// tryHome tests whether the home disk takes a write.
+// tryHome tests whether the home disk accepts a write.
 func (m *maintenance) tryHome() error {
 	dir := m.space.home().dir
 	return tryFile(dir.fs, dir.probePath(), probeBytes)
 }
 
-// probe checks whether a full disk has free space again, by creating the next segment. Without it,
-// only the next write would detect that. If the disk still has some room, no other program is taking all of it, so
-// another segment may be given up.
+// probe checks whether a full disk has free space again, by creating the next segment. Otherwise the store would notice
+// the space only at its next write. If the disk has at least some free space, no other program is taking all of it, so
+// probe allows the store to evict another segment (see fullness.mayGiveUpSegment).
 func (m *maintenance) probe(ix *index) {
 	var err error
 	isPaused := m.full.err() != nil
@@ -168,7 +168,8 @@ func (m *maintenance) probe(ix *index) {
 	}
 }
 
-// probeLimping lets the disks that are avoided take records again, if they are fast by now.
+// probeLimping tests each disk that the writer avoids for being slow, and lets it receive records again if the test is
+// fast.
 func (m *maintenance) probeLimping() {
 	for _, v := range m.space.volumes {
 		if !v.isWritable() || !m.space.avoids(v) || m.now().Sub(v.probed) < retryAfter {

@@ -11,17 +11,17 @@ import (
 	"rookery/internal/object"
 )
 
-// errNoMemory is the error for a record of a key without the disk that the hot set does not take.
+// errNoMemory is returned when the hot set refuses a record of a memory-only key.
 var errNoMemory = fmt.Errorf("%w: the bucket has no disk, and the record is not kept in memory", ErrFull)
 
 // runOverhead is an estimate of a memoryRun's memory apart from its bytes.
 const runOverhead = 96
 
-// memoryRecords are the records of a key without the disk. They are part of the key's entry in the hot set, so they
-// share its limit and are evicted with it. Immutable once the entry is in the set.
+// memoryRecords holds the records of a memory-only key. They are part of the key's entry in the hot set, so they count
+// against the hot set's limit and are evicted with the entry. They must not change once the entry is in the set.
 type memoryRecords struct {
 	info *object.Info // nil if there is none
-	// runs are the chunks and block runs of one version of size bytes.
+	// runs are the chunks and block runs of one version of the object. version and size describe that version.
 	runs    []memoryRun
 	version object.Version
 	size    int64
@@ -35,7 +35,7 @@ type memoryRun struct {
 	isShared   bool // data is a part of the entry's buffer
 }
 
-// entry returns the key's entry, also a hidden one, or nil. It does not count as a read.
+// entry returns the key's entry, even if it is hidden, or nil. The call does not count as a read.
 func (h *hotSet) entry(key object.Key) *HotObject {
 	if h.cache == nil {
 		return nil
@@ -46,8 +46,9 @@ func (h *hotSet) entry(key object.Key) *HotObject {
 	return nil
 }
 
-// change replaces the entry of a key without the disk by a copy that edit has changed. edit may be called twice, and
-// must not call the store. If it returns an error, the entry stays. If the copy does not fit, the entry is dropped.
+// change copies the entry of a memory-only key, calls edit on the copy, and stores the copy in place of the entry. edit
+// may be called twice, and must not call the store. If edit returns an error, the old entry stays. If the copy does not
+// fit, the entry is dropped.
 func (h *hotSet) change(key object.Key, edit func(next *HotObject) error) (err error) {
 	if h.cache == nil {
 		return errNoMemory
@@ -80,8 +81,8 @@ func (h *hotSet) change(key object.Key, edit func(next *HotObject) error) (err e
 	return errNoMemory
 }
 
-// takeOver reserves the memory that next needs beyond that of old, and reports whether it is free. The caller holds
-// otter's lock of the key, and replaces old afterwards.
+// takeOver transfers the memory that is counted for old to next, and reserves any more that next needs. It returns
+// false if the hot set has no room for it. The caller holds otter's lock for the key, and replaces old afterwards.
 func (h *hotSet) takeOver(old, next *HotObject) bool {
 	more := next.counted - old.counted
 	if next.large != old.large {
@@ -107,7 +108,7 @@ func (o *HotObject) clone() *HotObject {
 	return next
 }
 
-// weigh drops the buffer of an entry with records if nothing uses it, and sets the entry's weight.
+// weigh computes the weight of an entry that has records. It first drops the entry's buffer if nothing uses it.
 func (o *HotObject) weigh() {
 	r := o.records
 	if o.Body == nil && !slices.ContainsFunc(r.runs, func(run memoryRun) bool { return run.isShared }) {
@@ -125,8 +126,8 @@ func (o *HotObject) weigh() {
 	o.counted = o.weight - o.large.size()
 }
 
-// show makes an entry with records return another object to Hot. Records with the same bytes as its
-// body then use its memory.
+// show gives an entry that has records the info and body of shown, so that Hot returns them. Runs whose bytes equal a
+// part of the body then share the body's memory.
 func (o *HotObject) show(shown *HotObject) {
 	o.Info, o.Body, o.isHidden = shown.Info, shown.Body, false
 	if o.Body == nil {
@@ -140,7 +141,7 @@ func (o *HotObject) show(shown *HotObject) {
 		switch {
 		case r.size == o.Info.Size && bytes.HasPrefix(o.Body[from:], run.data):
 			run.data, run.isShared = o.Body[from:][:len(run.data)], true
-		case run.isShared: // it would keep the former buffer
+		case run.isShared: // drop the run, which would keep the old buffer alive
 			continue
 		}
 		kept = append(kept, run)
@@ -149,13 +150,14 @@ func (o *HotObject) show(shown *HotObject) {
 	r.runs = kept
 }
 
-// putBytes stores a chunk or block run of a key without the disk. The records of another version are dropped.
+// putBytes stores a chunk or block run of a memory-only key. It drops the chunks and block runs of any other version.
 func (h *hotSet) putBytes(key object.Key, described *header, data []byte) error {
 	if !h.fits(key, described.size) {
 		return errNoMemory
 	}
 	if described.size > HotMax && !h.hasRoom(int64(len(data))) {
-		// Each chunk has its own hash in the filter. Otherwise the first one would admit all others.
+		// Each chunk gets its own hash in the admission filter. Otherwise the rejection of an object's first chunk
+		// would count as a first offer of all its other chunks, and they would be admitted.
 		part := key.Hash()
 		binary.LittleEndian.PutUint32(part[:], binary.LittleEndian.Uint32(part[:])+described.chunk+1)
 		if !h.admission.admits(part, int64(len(data)), h.max) {
@@ -171,18 +173,19 @@ func (h *hotSet) putBytes(key object.Key, described *header, data []byte) error 
 		r.runs = append(slices.DeleteFunc(r.runs, run.replaces), run)
 		return nil
 	})
-	if err == nil && h.entry(key) == nil { // otter has preferred more popular objects
+	if err == nil && h.entry(key) == nil { // otter evicted the entry in favour of more popular objects
 		return errNoMemory
 	}
 	return err
 }
 
-// replaces reports whether the run has the other's number, or is a whole chunk that includes it.
+// replaces reports whether r makes other redundant: r has the same number, or is the whole chunk that contains other.
 func (r *memoryRun) replaces(other memoryRun) bool {
 	return r.number == other.number || int64(r.number) == object.ChunkOf(offsetOf(other.number))
 }
 
-// findRun returns a chunk or block run of a key without the disk, and its entry. Both are nil if there is none.
+// findRun returns a chunk or block run of a memory-only key, and the key's entry. Both are nil if the run is not
+// stored.
 func (h *hotSet) findRun(key object.Key, v object.Version, number uint32) (*memoryRun, *HotObject) {
 	o := h.entry(key)
 	if o == nil || o.records == nil || o.records.version != v {
@@ -196,7 +199,7 @@ func (h *hotSet) findRun(key object.Key, v object.Version, number uint32) (*memo
 	return nil, nil
 }
 
-// open opens a chunk or block run of a key without the disk.
+// open opens a chunk or block run of a memory-only key.
 func (h *hotSet) open(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	run, o := h.findRun(key, v, number)
 	if run == nil {

@@ -2,7 +2,7 @@ package store
 
 import "rookery/internal/object"
 
-// info returns the info of a key without the disk.
+// info returns the info of a memory-only key.
 func (h *hotSet) info(key object.Key) (object.Info, bool) {
 	if o := h.entry(key); o != nil && o.records != nil && o.records.info != nil {
 		return *o.records.info, true
@@ -10,7 +10,7 @@ func (h *hotSet) info(key object.Key) (object.Info, bool) {
 	return object.Info{}, false
 }
 
-// putInfo stores the info of a key without the disk. info is a copy.
+// putInfo stores a copy of the info of a memory-only key.
 func (h *hotSet) putInfo(key object.Key, info object.Info) error {
 	if !h.fits(key, 0) {
 		return errNoMemory
@@ -21,8 +21,8 @@ func (h *hotSet) putInfo(key object.Key, info object.Info) error {
 	})
 }
 
-// changeInfo replaces the info of a key without the disk, if it is of version v. change gets its index entry,
-// as it would be on the disk. Otherwise the error is ErrMiss.
+// changeInfo updates the info of a memory-only key. It calls change with an infoEntry built from the info, as if the
+// info were on the disk. It returns ErrMiss if no info of version v is stored.
 func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoEntry) bool) error {
 	return h.change(key, func(o *HotObject) error {
 		if o.records.info == nil || o.records.info.Version != v {
@@ -36,10 +36,10 @@ func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoE
 	})
 }
 
-// dropInfo deletes the info of a key without the disk, if it is of version v. The version's bytes stay for their
-// readers.
+// dropInfo deletes the info of a memory-only key if it is of version v. It keeps the version's bytes, which readers may
+// still need.
 func (h *hotSet) dropInfo(key object.Key, v object.Version) {
-	_ = h.change(key, func(o *HotObject) error { // after any error the version has no info either
+	_ = h.change(key, func(o *HotObject) error { // an error also means that no info of v is stored
 		if o.records.info == nil || !isVersion(o.records.info.Version, v) {
 			return ErrMiss
 		}
@@ -48,7 +48,8 @@ func (h *hotSet) dropInfo(key object.Key, v object.Version) {
 	})
 }
 
-// list returns the records of a key: its bytes first, so that a new owner has them when it gets the info.
+// list returns the records of a key. The chunks and block runs come before the info, so that a new owner already has
+// the bytes when it receives the info.
 func (r *memoryRecords) list(key object.Key) (all []Record) {
 	for _, run := range r.runs {
 		one := Record{Key: key, Version: r.version, Size: r.size, Note: run.purgeIndex, Read: true}

@@ -38,44 +38,45 @@ type Options struct {
 	// Capacity limits the bytes on the disk: segments, deleted segments that readers still have
 	// open, Pebble's files, and a reserve for Pebble's compactions.
 	Capacity int64
-	// Disks are further disks for segments. Their capacities are in addition to Capacity, and they use FS too.
+	// Disks are extra disks for segments. Their capacities add to Capacity, and the store accesses them through FS too.
 	Disks []Disk
-	// SegmentBytes is the size of a segment, at most 1 GiB. 0 means 1/32 of the capacity, from 4 to 64 MiB,
-	// and above 1 TiB 1/16,384 of it.
+	// SegmentBytes is the size of a segment, at most 1 GiB. 0 means 1/32 of the capacity, but at least 4 MiB and at
+	// most 64 MiB. For a capacity above 1 TiB, 0 means 1/16,384 of the capacity.
 	SegmentBytes int64
 	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's
 	// block cache and memtables, the filter of stored keys, the headers of recently read records,
 	// the history of requests, and the marks of verified blocks. 0 means 32 MiB.
 	IndexMemory int64
-	// MarkMemory and GhostMemory replace the shares of IndexMemory for the marks of read records and for the hashes of
-	// evicted ones, unless they are 0. A small store can so evict like a large one.
+	// MarkMemory is the memory for the read marks of records, and GhostMemory is the memory for the hashes of evicted
+	// records. 0 means a share of IndexMemory. Setting them lets a small store evict as a large store would.
 	MarkMemory, GhostMemory int64
 	// IndexFiles is how many of the index's files may be open. 0 means a number that suits IndexMemory.
 	IndexFiles int
-	// LocationMemory limits the memory for the locations of small objects, in bytes. Each takes 32 bytes.
-	// 0 means a quarter of IndexMemory, in addition to it.
+	// LocationMemory limits the memory for the locations of small objects, in bytes. Each object needs 32 bytes. 0
+	// means a quarter of IndexMemory. This memory is not part of IndexMemory.
 	LocationMemory int64
 	// HotBytes limits the memory of the hot set, in bytes, including all metadata. 0 disables the
 	// hot set.
 	HotBytes int64
-	// HotObjectBytes is the size of the largest body in the hot set. It is at least HotMax. Above that,
-	// it may be at most two fifths of HotBytes.
+	// HotObjectBytes is the size of the largest body in the hot set. A value below HotMax is raised to HotMax. A value
+	// above HotMax must not exceed two fifths of HotBytes.
 	HotObjectBytes int64
-	// ReinsertShare is how many bytes may be copied forward for each byte that is written. 0 means
+	// ReinsertShare is how many bytes evictions may copy to newer segments for each new byte that is written. 0 means
 	// 0.38; a negative value disables copying.
 	ReinsertShare float64
-	// Background moves all writes of records, and evictions, to goroutines of the store. A change then returns once it
-	// is queued, and lookups see it at once. No caller waits longer than 3 s for a disk that hangs, except those of a
-	// Durable. An open chunk of an evicted segment may become a miss, so that paused readers hold no space.
+	// Background moves all writes of records, and all evictions, to the store's own goroutines. A method that changes
+	// the store then returns once the change is queued, and lookups see the change at once. No method waits longer than
+	// 3 s for a hanging disk, except the methods of Durable. A read of an open chunk may become a miss after its
+	// segment is evicted, so that paused readers hold no disk space.
 	Background bool
-	// Dead reports whether a purge has invalidated a record that was stored with the purge index. Dead
-	// records are not copied forward, except chunks in a Window, and Records omits them. Any goroutine that
-	// stores something may call Dead, because it may have to reclaim a segment. Dead must not block or call the
-	// store. nil means that no record is dead.
+	// Dead reports whether a purge has invalidated a record that was stored with purgeIndex. Evictions do not copy dead
+	// records, except for chunks in a Window, and Records omits them. Any goroutine that stores something may call
+	// Dead, because it may have to evict a segment. Dead must not block or call the store. nil means that no record is
+	// dead.
 	Dead func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool
-	// OnRead is called for each chunk that is read from the disk, and for each one that was missing
-	// and is stored now (stored is false). hash identifies the chunk. OnRead must not block or call
-	// the store. It may be nil.
+	// OnRead is called with stored set to true for each chunk that is read from the disk, and with false for each
+	// missing chunk when it is written. hash identifies the chunk. OnRead must not block or call the store. It may be
+	// nil.
 	OnRead  func(hash uint64, bytes int, stored bool)
 	Now     func() time.Time // nil means time.Now
 	Log     *slog.Logger     // nil discards all messages

@@ -7,15 +7,16 @@ import (
 )
 
 const (
-	// timePerMiB is how long a disk that keeps up takes to accept a MiB: 350 MB/s. The kernel's copy into the page
-	// cache takes up to 1.7 ms, and a usual cloud volume 4 to 8.
+	// timePerMiB is the longest that a write of one MiB may take without adding to the lag. It equals 350 MB/s. The
+	// kernel's copy into the page cache takes up to 1.7 ms per MiB, and a typical cloud volume takes 4 to 8 ms.
 	timePerMiB = 3 * time.Millisecond
-	// behindAfter is the lag from which the disks count as behind. Until then fetches wait for them, so a herd that
-	// arrives within that time finds all bytes stored.
+	// behindAfter is the lag at which the disks count as behind. Below it, fetches wait for the disks, so a burst of
+	// readers that arrives within this time finds all bytes stored.
 	behindAfter = 5 * time.Second
-	// mostLag is the most that one write adds to the lag, so that a disk which has hung does not count as slow.
+	// mostLag limits how much one write adds to the lag, so that a disk that hung once does not count as slow.
 	mostLag = time.Second
-	// limpsAfter is the time for one record from which a disk limps. The kernel pauses a writer for 200 ms at most.
+	// limpsAfter is the time to write one record above which a disk counts as very slow ("limping"). It is well above
+	// the 200 ms for which the kernel throttles a writer at most.
 	limpsAfter = 500 * time.Millisecond
 )
 
@@ -24,7 +25,7 @@ const (
 type pace struct {
 	progress    atomic.Int64 // when a write last ended, in nanoseconds since start
 	start       time.Time
-	isSimulated bool // the clock has nothing to do with the processor
+	isSimulated bool // the clock is simulated, so processor time cannot be compared with it
 
 	mu sync.Mutex
 	// lag grows by the time that writes take beyond timePerMiB, and shrinks by the time between them.
@@ -50,8 +51,8 @@ func (p *pace) begin() time.Duration {
 	return now
 }
 
-// run calls write, and returns how much of its time is not due to the disk. That is measured only once there is some
-// lag, and is 0 until then.
+// run calls write, and returns how much of its duration was spent on a processor or waiting for one, and so was not
+// caused by the disk. It measures this only once the lag has reached mostLag, and otherwise returns 0.
 func (p *pace) run(write func()) time.Duration {
 	if p != nil && !p.isSimulated && p.hasLag(mostLag) {
 		return timeOffDisk(write)
@@ -60,14 +61,15 @@ func (p *pace) run(write func()) time.Duration {
 	return 0
 }
 
-// look records that a disk limps if a write to it has taken too long by now.
+// look marks disk v as limping if the write that started at began has already taken longer than limpsAfter.
 func (p *pace) look(v *volume, began time.Duration) {
 	if p != nil && p.now()-began > limpsAfter {
 		v.limps.Store(true)
 	}
 }
 
-// end records the end of a write of so many bytes to a disk. offDisk is the result of run.
+// end records that a write of the given size to disk v has ended. began is the result of begin, and offDisk is the
+// result of run.
 func (p *pace) end(v *volume, began, offDisk time.Duration, bytes int64) {
 	if p == nil {
 		return

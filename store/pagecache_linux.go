@@ -30,9 +30,9 @@ func inPageCache(fd uintptr, off, n int64) bool {
 	return failed == 0 && stat.Cache >= uint64(pages)
 }
 
-// readFromPageCache reads len(p) bytes at off, and returns false unless they all were in the page cache. It
-// never waits for the disk, so it does not prepare Go's scheduler for a wait. That would wake the runtime's
-// monitor thread whenever the process had been idle, and cost more than the read.
+// readFromPageCache reads len(p) bytes at off, and returns false unless all of them were in the page cache. The read
+// never waits for the disk, so it uses a raw system call, which bypasses Go's scheduler. An ordinary system call would
+// wake the runtime's monitor thread whenever the process had been idle, and that costs more than the read.
 func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	part := unix.Iovec{Base: unsafe.SliceData(p)}
 	part.SetLen(len(p))
@@ -45,8 +45,8 @@ func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	return failed == 0 && int(n) == len(p)
 }
 
-// readIfCached is readFromPageCache for a disk that may hang. It starts no read of missing pages, which could wait for
-// the disk's queue.
+// readIfCached reads len(p) bytes at off if all of them are in the page cache. Unlike readFromPageCache, it does not
+// make the kernel start reading missing pages, which could block on the queue of a hanging disk.
 func readIfCached(fd uintptr, p []byte, off int64) bool {
 	if len(p) == 0 || !inPageCache(fd, off, int64(len(p))) {
 		return false
@@ -71,7 +71,7 @@ func deviceReadAhead(file vfs.File) int64 {
 	return kib << 10
 }
 
-// sleepThread sleeps in a system call. time.Sleep takes at least a millisecond in a process that is otherwise idle.
+// sleepThread sleeps in a system call, because time.Sleep takes at least a millisecond in an otherwise idle process.
 func sleepThread(d time.Duration) {
 	_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil) // a signal only shortens it
 }

@@ -21,5 +21,5 @@ func inPageCache(uintptr, int64, int64) bool { return false }
 // readFromPageCache returns false, because only Linux can read without waiting for the disk.
 func readFromPageCache(uintptr, []byte, int64) bool { return false }
 
-// readIfCached returns false, for the same reason.
+// readIfCached returns false, because only Linux can read without waiting for the disk.
 func readIfCached(uintptr, []byte, int64) bool { return false }

@@ -6,22 +6,23 @@ import (
 )
 
 const (
-	// A reader looks for its pages up to maxPolls times. The first wait lies between these two, which suit local NVMe
-	// and a cloud's volumes.
+	// A reader polls for its pages up to maxPolls times. It waits between leastPoll and longestPoll before the first
+	// poll. The lower bound suits local NVMe, and the upper bound suits cloud volumes.
 	maxPolls, leastPoll, longestPoll = 4, 10 * time.Microsecond, time.Millisecond
-	// maxPollers limits the threads that sleep.
+	// maxPollers limits how many threads sleep in a poller at once.
 	maxPollers = 64
 )
 
-// poller waits for pages that the kernel is already reading. Unlike a read, that cannot hang, and it spares a fast disk
-// the two changes of thread that a runner costs. It is safe for concurrent use.
+// poller waits for pages that the kernel is already reading, by polling the page cache. Unlike a blocking read, polling
+// cannot hang. On a fast disk it also saves the two thread switches that a runner costs. It is safe for concurrent use.
 type poller struct {
-	// wait is the time before the first look, in nanoseconds. It settles where four of five reads are complete.
+	// wait is the delay before the first poll, in nanoseconds. It adapts so that four of five first polls succeed.
 	wait    atomic.Int64
 	waiting atomic.Int32
 }
 
-// read repeats a readFromPageCache that has failed, and so has started the disk's read. It gives up after a moment.
+// read retries a failed readFromPageCache, which has made the kernel start reading the pages. It returns false if they
+// have not arrived after maxPolls polls.
 func (w *poller) read(fd uintptr, p []byte, off int64) bool {
 	defer w.waiting.Add(-1)
 	if w.waiting.Add(1) > maxPollers || !inPageCache(fd, off, int64(len(p))) {

@@ -11,21 +11,22 @@ import (
 	"rookery/internal/object"
 )
 
-// popularity is the part of the store that tells the policy of eviction about the requests for records. It is safe for
-// concurrent use, and a read seldom takes a lock.
+// popularity reports the requests for records to the eviction policy. It is safe for concurrent use, and counting a
+// read seldom takes a lock.
 type popularity struct {
 	onRead  func(hash uint64, bytes int, stored bool) // Options.OnRead
 	policy  *eviction.Policy
 	windows *windows
 	guessed guessedChunks
-	_       [64]byte // every hit writes the clock, so it is not in the cache line of the pointers
+	_       [64]byte // padding: every hit writes clock, so it must not share a cache line with the pointers
 
-	// clock is the number of chunks that were read, or were missing and then stored.
+	// clock is the request clock. It counts the chunks that were read, or were missing and then stored.
 	clock     atomic.Int64
 	inherited atomic.Int64 // the number of segments from an earlier process
 }
 
-// newPopularity returns the counts for a disk of capacity bytes. The policy's ghosts use at most memory bytes.
+// newPopularity returns the popularity for a disk of capacity bytes. memory limits the bytes that the policy uses for
+// the hashes of evicted records (its ghosts).
 func newPopularity(capacity, memory int64, w *windows, onRead func(hash uint64, bytes int, stored bool)) *popularity {
 	p := &popularity{onRead: onRead, policy: eviction.New(capacity, memory), windows: w}
 	p.clock.Store(1)
@@ -33,11 +34,11 @@ func newPopularity(capacity, memory int64, w *windows, onRead func(hash uint64, 
 	return p
 }
 
-// now returns the time on the clock of requests. It is never 0.
+// now returns the time on the request clock. It is never 0.
 func (p *popularity) now() int64 { return p.clock.Load() }
 
-// inherit tells the policy about the segments of an earlier process. All are on probation, in the order of their last
-// writes.
+// inherit registers the segments of an earlier process with the policy. They all start on probation, ordered by the
+// time of their last write.
 func (p *popularity) inherit(all []*segment) {
 	p.inherited.Add(int64(len(all)))
 	slices.SortFunc(all, func(a, b *segment) int {
@@ -48,8 +49,8 @@ func (p *popularity) inherit(all []*segment) {
 	}
 }
 
-// countRead counts a request for the record at a location. It marks the record as read, unless the request may be
-// part of the one that stored it.
+// countRead counts a request for the record at a location. It marks the record as read, unless this read may belong to
+// the same client request that caused the record to be stored.
 func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
 	if !seg.isRead.Load() {
 		seg.isRead.Store(true)
@@ -67,15 +68,15 @@ func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
 	}
 }
 
-// markRead marks a record as read. A mark stands for all records that share it.
+// markRead sets a record's read mark. Neighbouring records may share the mark, and then count as read too.
 func (p *popularity) markRead(seg *segment, at location, of kind) {
 	if seg.mark(at.offset, of) && of == kindChunk {
 		seg.use.Read(max(int64(at.payload), 1<<seg.markShift), p.now())
 	}
 }
 
-// countChunk counts a request for a chunk that the store has, also if it waits for the disk. It returns the time, or
-// 0 if the request was counted when the chunk was fetched ahead.
+// countChunk counts a hit on a chunk that is on the disk or queued for writing. It returns the time on the request
+// clock, or 0 if the request was already counted when the chunk was prefetched.
 func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	hash := xxh3.Hash(entryKey)
 	if p.guessed.take(hash) {
@@ -87,8 +88,8 @@ func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	return now
 }
 
-// countMiss counts the request for a record that is about to be stored, and reports whether it skips probation. An
-// info goes where its object's first chunk would.
+// countMiss counts the request for a record that is about to be stored, and reports whether the record skips probation.
+// An info skips probation if its object's first chunk would.
 func (p *popularity) countMiss(r *newRecord, request eviction.Request) (isMain bool) {
 	c := chunkOf(r.hash, &r.h)
 	if r.h.kind == kindInfo {
@@ -98,7 +99,8 @@ func (p *popularity) countMiss(r *newRecord, request eviction.Request) (isMain b
 	return p.policy.Miss(c, request, p.clock.Add(1))
 }
 
-// chunkOf describes a chunk to the policy. For an info it describes the object's first chunk. hash is the key's.
+// chunkOf returns the eviction policy's description of a chunk record. For an info it describes the object's first
+// chunk. hash is the hash of the object's key.
 func chunkOf(hash object.Hash, h *header) eviction.Chunk {
 	payload := h.payload
 	if h.kind == kindInfo {
@@ -110,11 +112,12 @@ func chunkOf(hash object.Hash, h *header) eviction.Chunk {
 	}
 }
 
-// ReadHash returns the hash that Options.OnRead gets for the first record of some bytes of a version.
+// ReadHash returns the hash that Options.OnRead receives for the first chunk or block run of the given byte range of a
+// version.
 func ReadHash(key object.Key, pin object.Pin, offset, length int64) uint64 {
 	number := uint32(object.ChunkOf(offset))
 	if offset%object.ChunkBytes != 0 || offset+length < object.ChunkEnd(offset, pin.Size) {
-		number, _ = blockRunNumber(offset + object.BlockBytes - 1) // a record begins with a block
+		number, _ = blockRunNumber(offset + object.BlockBytes - 1) // a block run begins at a block boundary
 	}
 	return xxh3.Hash(chunkKey(make([]byte, 0, maxEntryKey), key.Hash(), pin.Version, number))
 }

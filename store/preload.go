@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// preloadPage is the number of chunks' entries that preloadSome reads at once. The longer that takes, the more of them
-// are discarded because an entry of their shard has changed.
+// preloadPage is the number of chunk entries that preloadSome reads at once. The longer a page takes, the more of its
+// entries are discarded because their shard has changed in the meantime.
 const preloadPage = 512
 
 // preload fills the slots of small objects from a newly opened index, so that their first reads do not need
@@ -34,8 +34,8 @@ func (ix *index) preload(stop <-chan struct{}) error {
 	return nil
 }
 
-// preloadSome fills the slots of one page. It returns the key at which the next page begins, or nil after the last one,
-// and the number of small objects.
+// preloadSome fills slots from one page of index entries. It returns the key at which the next page begins (nil after
+// the last page), and the number of small objects that it found.
 func (ix *index) preloadSome(db engine, from []byte) (rest []byte, found int, err error) {
 	since := ix.locations.changes()
 	chunks, err := db.newIterator(from, []byte{chunkPrefix + 1})
@@ -70,7 +70,7 @@ func (ix *index) preloadSome(db engine, from []byte) (rest []byte, found int, er
 	return rest, found, infos.Close()
 }
 
-// shardChanges are the numbers of changes in all shards of locations at one time.
+// shardChanges is a snapshot of the change counters of all shards of locations.
 type shardChanges [locationShards]uint64
 
 func (l *locations) changes() (all shardChanges) {
@@ -84,8 +84,8 @@ func (l *locations) changes() (all shardChanges) {
 
 func (l *locations) slots() int { return len(l.shards) * len(l.shards[0].sets) * slotWays }
 
-// preload caches both entries of an object, unless one may have changed after since. It uses only free slots, because
-// the others belong to objects that were requested.
+// preload caches the info's and the chunk's entry of an object, unless its shard has changed after the snapshot since.
+// It fills only free slots, because the used slots belong to objects that clients have requested.
 func (l *locations) preload(chunkKey []byte, at *located, since *shardChanges) {
 	shard, set, tag := l.lock(chunkKey)
 	defer shard.mu.Unlock()

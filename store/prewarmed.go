@@ -11,8 +11,8 @@ import (
 // maxPrewarmed is how many objects can be prewarmed at the same time.
 const maxPrewarmed = 1024
 
-// Prewarm says that the bytes of a key are about to be stored for readers that come later. They skip probation, and
-// are not skipped for a slow disk.
+// Prewarm tells the store that the key's bytes are about to be stored for future readers. These bytes skip probation,
+// and Write.Skip does not drop them when the disks are slow.
 func (s *Store) Prewarm(key object.Key) { s.inserter.prewarmed.add(key.Hash(), s.opt.Now()) }
 
 // IsPrewarming reports whether the bytes of a key would count as prewarmed if they were stored now.
@@ -24,10 +24,10 @@ func (s *Store) IsPrewarming(key object.Key) bool {
 	return ok && s.opt.Now().Before(until)
 }
 
-// prewarmedFor is how long after a call of Prewarm its key's bytes count as prewarmed.
+// prewarmedFor is how long a key counts as prewarmed after a call of Prewarm.
 const prewarmedFor = time.Minute
 
-// prewarmedKeys are the keys that were last given to Prewarm. It is safe for concurrent use.
+// prewarmedKeys holds the keys that were most recently passed to Prewarm. It is safe for concurrent use.
 type prewarmedKeys struct {
 	mu    sync.Mutex
 	until cache.LRU[object.Hash, time.Time]
@@ -40,7 +40,8 @@ func (p *prewarmedKeys) add(key object.Hash, now time.Time) {
 	p.until.Add(key, now.Add(prewarmedFor))
 }
 
-// has reports whether a key is being prewarmed. Each stored chunk prolongs that.
+// has reports whether a key is being prewarmed. If so, it extends the key's deadline, so that the key stays prewarmed
+// while its chunks keep arriving.
 func (p *prewarmedKeys) has(key object.Hash, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// timeOffDisk calls write, and estimates how much of its time went into running on a processor or waiting for one.
-// That costs about 30 µs.
+// timeOffDisk calls write, and estimates how much of its duration was spent running on a processor or waiting for one.
+// The measurement costs about 30 µs.
 func timeOffDisk(write func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	before := threadTime()
 	write()
 	inKernel, ended := threadTime()-before, time.Now()
-	// After a long system call, a goroutine also waits in Go's own queue. This wait is a second sample of that one.
+	// After a long system call, the goroutine also waits in Go's run queue, which threadTime does not include. Yield to
+	// measure one such wait, and count it twice: once for the system call, and once for the yield.
 	runtime.Gosched()
 	return inKernel + 2*time.Since(ended)
 }

@@ -15,11 +15,11 @@ import (
 // queuedCopyBytes is how many bytes PutBlocks and PutChunk may have queued before their callers wait.
 const queuedCopyBytes = 2 << 20
 
-// errCanceled is the result of a Write that was canceled.
+// errCanceled is the error that the done function of a canceled Write receives.
 var errCanceled = errors.New("the write was canceled")
 
-// Write is a chunk or block run that waits for the disk. Until it is written, reads get its bytes from memory. It is
-// safe for concurrent use.
+// Write is a queued write of a chunk or block run. Until it completes, reads get the bytes from memory. It is safe for
+// concurrent use.
 type Write struct {
 	of    *queuedChunks
 	entry [maxEntryKey]byte
@@ -32,7 +32,8 @@ type Write struct {
 	data []byte // nil after the write
 }
 
-// Cancel ends a write that has not begun with an error, and reports whether it did. w may be nil.
+// Cancel cancels the write if it has not begun, and reports whether it did. The write's done function then receives an
+// error. w may be nil.
 func (w *Write) Cancel() bool {
 	if w == nil || w.record.Swap(nil) == nil {
 		return false
@@ -41,8 +42,9 @@ func (w *Write) Cancel() bool {
 	return true
 }
 
-// Skip is Cancel for bytes that need not be stored. It cancels the write only while the disks stay behind, and never if
-// the bytes are prewarmed or in a reserve. The store counts skipped bytes.
+// Skip cancels the write of bytes that the caller does not need to have stored, and reports whether it did. It cancels
+// only while the disks are behind, and never if the bytes are prewarmed or belong to a reserve. The store counts the
+// skipped bytes in a metric.
 func (w *Write) Skip() bool {
 	q, n := w.of, w.of.inserter
 	if !q.backlog.pace.isBehind() || n.prewarmed.has(hashOf(w.entry[:]), n.now()) ||
@@ -54,7 +56,7 @@ func (w *Write) Skip() bool {
 	return true
 }
 
-// skipsFor is for how long after a skipped write Store.Skips says so.
+// skipsFor is how long Store.Skips returns true after a write was skipped.
 const skipsFor = time.Minute
 
 // Skips reports whether the store has lately skipped bytes because its disks were too slow.
@@ -70,7 +72,8 @@ func (w *Write) run() {
 	}
 }
 
-// end gives the bytes back to their owner. That comes first, so that readers find them there after a failure.
+// end finishes the write. It returns the bytes to their owner, by calling done, before it removes the write from the
+// queue. So after a failure, a reader that no longer finds the write finds the bytes at the owner.
 func (w *Write) end(err error) {
 	w.mu.Lock()
 	w.data = nil
@@ -79,7 +82,7 @@ func (w *Write) end(err error) {
 	w.of.remove(w)
 }
 
-// readAt copies bytes to p. It returns false after the write.
+// readAt copies the bytes at off to p. It returns false once the write has ended.
 func (w *Write) readAt(p []byte, off int64) (int, bool) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -89,19 +92,19 @@ func (w *Write) readAt(p []byte, off int64) (int, bool) {
 	return copy(p, w.data[off:]), true
 }
 
-// queuedChunks is the part of the store that has the chunks and block runs in the backlog. It is safe for concurrent
-// use.
+// queuedChunks tracks the chunks and block runs that wait in the backlog, so that lookups find them. It is safe for
+// concurrent use.
 type queuedChunks struct {
 	inserter *inserter
 	backlog  *backlog
 	refusal  func() error // Store.refusal
 
-	queued    [256]atomic.Int64 // how many writes the keys with this first byte of their hash have
+	queued    [256]atomic.Int64 // number of queued writes, by the first byte of the key's hash
 	copied    atomic.Int64      // bytes of the queued copies
 	skippedAt atomic.Int64      // the last Skip, in Unix nanoseconds
 
 	mu      sync.Mutex
-	byEntry map[[maxEntryKey]byte]*Write // the last write of each
+	byEntry map[[maxEntryKey]byte]*Write // the latest write of each index key
 }
 
 // add queues a record. If the disk accepts no data, it calls done at once and returns nil.
@@ -121,7 +124,8 @@ func (q *queuedChunks) add(r *newRecord, done func(error)) *Write {
 	return w
 }
 
-// addCopy queues a copy of a record. While many copies are queued, it waits for the write unless the disk hangs.
+// addCopy copies a record's payload and queues the record. If more than queuedCopyBytes of such copies are queued, it
+// waits until the record is written or the disk hangs.
 func (q *queuedChunks) addCopy(r *newRecord) error {
 	r.payload = slices.Clone(r.payload)
 	bytes, done := int64(len(r.payload))+changeBytes, make(chan struct{})

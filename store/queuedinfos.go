@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// queuedInfoBytes is the memory of the queued infos from which new ones and renewals wait, or are refused. Drops
-	// may take as much again.
+	// queuedInfoBytes limits the memory of the queued changes to infos. Above it, new infos and renewals wait or are
+	// refused. Invalidations may use twice this limit.
 	queuedInfoBytes = 2 << 20
 	// changeBytes is the memory of a queued change without its record.
 	changeBytes = 256
 )
 
-// infoChange is the next state of a key's info. The info is dropped if isDropped is set. Otherwise it gets the
-// entry, and the record if there is one.
+// infoChange is a pending change to a key's info. If isDropped is set, the info is deleted. Otherwise entry replaces
+// the info's index entry, and record, if it is not nil, replaces the info's record.
 type infoChange struct {
 	isDropped bool
 	record    *newRecord // never changed
@@ -34,28 +34,29 @@ func (c *infoChange) bytes() int64 {
 	return 2*changeBytes + c.record.h.recordBytes()
 }
 
-// queuedInfo is the last change of a key's info, until the disk has it.
+// queuedInfo holds the latest change to a key's info until the change has been written to the disk.
 type queuedInfo struct {
 	infoChange
 	revision int // rises with each change
 }
 
-// queuedInfos is the infoTable that leaves the writes to the backlog. Lookups see a change at once. A key has one
-// queued change, which its later ones replace, so they cannot be reordered. A change that the index refuses is kept
-// until the index works again. It is safe for concurrent use.
+// queuedInfos is an infoTable that writes in the background, through the backlog. Lookups see a change at once. Each
+// key has at most one queued change, and a later change replaces it, so changes cannot be reordered. If the index
+// refuses a change, the change is kept until the index works again. It is safe for concurrent use.
 type queuedInfos struct {
 	stored  storedInfos
 	backlog *backlog
 	refusal func() error // Store.refusal
 	now     func() time.Time
 
-	// Keys share these counters by the first byte of their hash: how many are queued, and how many have been written.
+	// queued counts the keys with a queued change, and written counts the completed changes. Both are indexed by the
+	// first byte of the key's hash.
 	queued, written [256]atomic.Int64
 
 	mu     sync.Mutex
 	byKey  map[object.Hash]*queuedInfo
 	bytes  int64
-	failed []object.Hash // queued, but in no queue of the backlog
+	failed []object.Hash // keys whose change the index refused; retry adds them to the backlog again
 }
 
 // has reports whether a key's info has a queued change. q may be nil.
@@ -97,7 +98,8 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 	return info, ok
 }
 
-// put queues an info. If it cannot, it drops the previous one, or makes it suspect if it has the same version.
+// put queues an info. If the info cannot be queued, put invalidates the key's previous info: it clears the validation
+// time if both have the same version, and otherwise drops the previous info.
 func (q *queuedInfos) put(r *newRecord) error {
 	err := q.refusal()
 	if err == nil {
@@ -144,8 +146,8 @@ func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
 	return nil
 }
 
-// invalidate is update for a change that ends the use of an info, and so never waits for room. If the index cannot be
-// read, it drops the info.
+// invalidate calls do with a key's current info, as update does. It is for changes that invalidate the info, and so
+// never waits for room in the queue. If the index cannot be read, it drops the info.
 func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 	err := q.update(hash, func(c infoChange) error {
 		do(c)
@@ -158,8 +160,8 @@ func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 	}
 }
 
-// setInvalid is set for such a change. If there is no memory even for that, all infos are revalidated instead
-// (Store.Doubted). The caller holds mu.
+// setInvalid queues a change that invalidates an info. If the queue has no memory left even for this change, it records
+// an outage instead, so that all infos must be revalidated (see Store.Doubted). The caller holds mu.
 func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	if q.byKey[hash] == nil && q.bytes >= 2*queuedInfoBytes {
 		q.stored.db.outage.Store(q.now().UnixNano() + 1)
@@ -168,7 +170,8 @@ func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	q.set(hash, c)
 }
 
-// awaitRoom waits while too many changes are queued for a disk that keeps up. For any other disk the error is ErrFull.
+// awaitRoom waits for the queued changes to be written if they have reached queuedInfoBytes. It returns ErrFull instead
+// of waiting if the disk is behind or accepts no data.
 func (q *queuedInfos) awaitRoom() error {
 	q.mu.Lock()
 	isFull := q.bytes >= queuedInfoBytes
@@ -186,8 +189,8 @@ func (q *queuedInfos) awaitRoom() error {
 	return fmt.Errorf("%w: %w", ErrFull, errBehind)
 }
 
-// update calls do under mu with a key's info: its queued change, or else its entry in the index. The error is ErrMiss
-// if there is no info, and ErrFull if the index cannot be read.
+// update calls do, with mu held, on the current state of a key's info: the queued change if there is one, and otherwise
+// the index entry. It returns ErrMiss if there is no info, and ErrFull if the index cannot be read.
 func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error {
 	var c infoChange
 	var err error
@@ -228,7 +231,7 @@ func (q *queuedInfos) set(hash object.Hash, c infoChange) {
 	one.revision++
 }
 
-// write makes a key's change on the disk.
+// write writes a key's queued change to the disk.
 func (q *queuedInfos) write(hash object.Hash) {
 	q.mu.Lock()
 	one := q.byKey[hash]
@@ -250,7 +253,7 @@ func (q *queuedInfos) write(hash object.Hash) {
 	}
 }
 
-// apply makes a change. If a record is not written, the previous info is dropped.
+// apply writes a change to the disk. If the change has a record that cannot be written, apply drops the previous info.
 func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	switch {
 	case c.record != nil:
@@ -267,7 +270,7 @@ func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	return q.stored.drop(hash, object.Version{})
 }
 
-// retry queues the changes again that the index has refused. q may be nil.
+// retry adds the changes that the index has refused to the backlog again. q may be nil.
 func (q *queuedInfos) retry() {
 	if q == nil {
 		return

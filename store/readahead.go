@@ -6,14 +6,16 @@ import (
 	"rookery/internal/object"
 )
 
-// leastReadAhead is the length from which bytes are requested in advance. It is the kernel's usual read-ahead, and so
-// the least that one request for pages covers.
+// leastReadAhead is the shortest range that ReadAhead requests from the disk. It equals the kernel's default
+// read-ahead, and so one request for pages covers at least this many bytes.
 const leastReadAhead = 128 << 10
 
-// ReadAhead starts to read the stored bytes [from, to) of a version from the disk, unless those of the first chunk are
-// in the page cache. The kernel's own read-ahead follows the file, whose next records often belong to other objects. It
-// stays idle for pages that were requested in this way. Beyond the first chunk, the disk's read-ahead limits the bytes.
-// It returns the end of the requested bytes, which is from if there are none.
+// ReadAhead asks the kernel to start reading the stored bytes [from, to) of a version from the disk. It does nothing if
+// the range's first chunk is already in the page cache. Beyond the first chunk, it requests only as much as the disk's
+// read-ahead setting allows. It returns the end of the requested range, or from if it requested nothing.
+//
+// The kernel's own read-ahead follows the file, whose next records often belong to other objects. Pages that ReadAhead
+// has requested do not trigger it.
 func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end int64) {
 	if to-from < leastReadAhead || s.tiers.isOffDisk(key) {
 		return from
@@ -45,8 +47,9 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end
 	return from
 }
 
-// isUnmixed reports whether the chunks from an offset on follow each other in one file, for several times the disk's
-// read-ahead. The kernel then wastes little, and is faster, because its own read-ahead uses larger pages.
+// isUnmixed reports whether the chunks that start at from are contiguous in one file, over several times the disk's
+// read-ahead size. The kernel's own read-ahead then reads few unneeded bytes, and is faster because it uses larger
+// pages.
 func (r *reader) isUnmixed(hash object.Hash, v object.Version, from, readAhead int64) bool {
 	chunks := max(8, 4*readAhead/object.ChunkBytes)
 	first, _ := r.indexed(hash, v, uint32(object.ChunkOf(from)))
@@ -60,8 +63,8 @@ type fileRange struct {
 	from, to int64
 }
 
-// rangeIn returns where a chunk's record has the blocks for the bytes [from, to) of its object. The first block comes
-// with the header.
+// rangeIn returns the part of a segment's file that holds the blocks for the object's bytes [from, to). at is the
+// location of the chunk's record. If the range includes the chunk's first block, it also includes the record's header.
 func rangeIn(at location, keyBytes int, from, to int64) fileRange {
 	start, payload := from-from%object.ChunkBytes, int64(at.offset)+int64(headerBytes(keyBytes, at.payload))
 	r := fileRange{at.segment, int64(at.offset), payload + object.BlockEnd(to-1-start, int64(at.payload))}
@@ -71,8 +74,8 @@ func rangeIn(at location, keyBytes int, from, to int64) fileRange {
 	return r
 }
 
-// readAheadFor returns the read-ahead of the disk from which a range must be read, or 0 if it is in the page cache. It
-// looks only at the middle, because the pages at the ends are shared with other records.
+// readAheadFor returns the read-ahead size of the disk that holds a range, or 0 if the range is in the page cache. It
+// checks only the middle page, because the pages at the ends are shared with other records.
 func (t *segments) readAheadFor(r fileRange) int64 {
 	seg := t.acquire(r.segment)
 	if seg == nil {
@@ -85,13 +88,14 @@ func (t *segments) readAheadFor(r fileRange) int64 {
 	return max(seg.volume.readAhead.Load(), leastReadAhead)
 }
 
-// lacksPage reports whether the page cache is known to lack a byte.
+// lacksPage reports whether the byte at offset is certainly not in the page cache.
 func (g *segment) lacksPage(offset int64) bool {
 	fd := g.file.Fd()
 	return seesPageCache && fd != vfs.InvalidFd && !inPageCache(fd, offset, 1)
 }
 
-// request makes the kernel read a range, and does not wait for the bytes. An error is left to their read.
+// request asks the kernel to read a range, and does not wait for the bytes. It ignores errors, which the later read of
+// the bytes will report.
 func (t *segments) request(r fileRange) {
 	seg := t.acquire(r.segment)
 	if seg == nil {
@@ -99,13 +103,13 @@ func (t *segments) request(r fileRange) {
 	}
 	defer t.release(seg)
 	if marks := seg.verified.Load(); marks != nil {
-		marks.clear(r.from, r.to) // or Span would take the new pages for those that were verified
+		marks.clear(r.from, r.to) // otherwise Span would treat the newly read pages as verified
 	}
 	_, _ = seg.unlessHung(func() (int, error) {
 		if seg.volume.readAhead.Load() == 0 {
 			seg.volume.readAhead.Store(max(deviceReadAhead(seg.file), leastReadAhead))
 		}
-		// The kernel cuts each call to the size of the device's requests or read-ahead.
+		// The kernel limits each call to the device's request size or read-ahead size, so several calls are needed.
 		for at := r.from; at < r.to; at += leastReadAhead {
 			if !inPageCache(seg.file.Fd(), at, min(leastReadAhead, r.to-at)) {
 				_ = seg.file.Prefetch(at, r.to-at) // Pebble v2.1.7 returns an error even after a success

@@ -19,9 +19,9 @@ var (
 	errOtherKey = errors.New("record belongs to another key")
 )
 
-// reader is the part of the store that reads records from the disk. It finds them through the index or its caches,
-// verifies them, and counts the requests. It has no state of its own. With Options.Background it never waits for
-// a write, and for a read only until slowAfter.
+// reader reads records from the disk. It finds them through the index or its caches, verifies them, and counts the
+// requests. It has no state of its own. With Options.Background it never waits for a write, and waits at most slowAfter
+// for a read.
 type reader struct {
 	db         *database
 	segments   *segments
@@ -33,7 +33,7 @@ type reader struct {
 	log        *slog.Logger
 }
 
-// found is a record that lookup found. It holds a reference to the record's segment.
+// found is the result of reader.lookup. It holds a reference to the record's segment.
 type found struct {
 	ix    *index
 	seg   *segment
@@ -74,8 +74,8 @@ func (r *reader) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 	return f, err
 }
 
-// readCached fills f from a cached entry. It returns false unless the record there is intact and is the
-// requested one. The index then decides what is wrong.
+// readCached fills f from the record that the cached entry e points to. It returns false if that record's header is
+// damaged or belongs to another record. The caller can then consult the index to find out what is wrong.
 func (t *segments) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bool {
 	seg := t.acquire(e.segment)
 	if seg == nil {
@@ -122,7 +122,8 @@ func (r *reader) locate(f *found, entryKey []byte) error {
 	return ErrMiss // the sweep deletes the entry
 }
 
-// entry is index.get for callers that must not hang with the disk.
+// entry appends the index entry for entryKey to dst. With Options.Background it gives up after slowAfter, so that the
+// caller is not blocked by a hanging disk.
 func (r *reader) entry(ix *index, dst, entryKey []byte) ([]byte, error) {
 	if r.home.reads == nil || !ix.filter.mayHave(entryKey) {
 		return ix.get(dst, entryKey)
@@ -183,7 +184,7 @@ func (r *reader) badRecord(f *found, entryKey []byte, err error) error {
 	return miss
 }
 
-// unindex deletes the entry of a damaged record. If the disk refuses that, the next read finds the damage again.
+// unindex deletes the index entry of a damaged record. If the deletion fails, the next read detects the damage again.
 func (r *reader) unindex(ix *index, entryKey []byte, at location) {
 	drop := func() { _ = r.db.dropIf(ix, entryKey, at) }
 	if r.queued == nil {

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// reclaimer is the part of the store that frees space. It keeps room for one more segment, so that a stream whose
-// segment is full need not wait. Package eviction chooses the victim. Its records that were read, and those in a Window
-// or a Reserve, are copied to another segment first.
+// reclaimer frees space by evicting segments. It keeps room for one more segment, so that a stream whose segment is
+// full need not wait. Package eviction chooses the victim. Before the reclaimer deletes the victim, it copies to
+// another segment the records that were read, and the records that a Window or a Reserve protects.
 //
-// With Options.Background it has a goroutine. Otherwise the caller that has taken the room does the work.
+// With Options.Background the reclaimer runs in its own goroutine. Otherwise the caller whose write used up the room
+// does the eviction.
 type reclaimer struct {
 	db         *database
 	segments   *segments
@@ -31,10 +32,11 @@ type reclaimer struct {
 	mu      ioLock // held while a segment is reclaimed, and by whilePaused
 	sweeper *sweeper
 	turns   turns
-	only    *volume // the disk that must lose a segment, or nil
+	only    *volume // if not nil, the next victim must be on this disk
 }
 
-// run makes room and sweeps the index when that is wanted, until stop is closed.
+// run is the reclaimer's goroutine. Each time it is woken, it makes room and sweeps the index. It returns when stop is
+// closed.
 func (r *reclaimer) run(stop <-chan struct{}) {
 	var again <-chan time.Time
 	for {
@@ -47,7 +49,7 @@ func (r *reclaimer) run(stop <-chan struct{}) {
 		r.mu.Lock()
 		r.reclaimUntilRoom()
 		if r.space.room() <= r.space.ahead() {
-			r.reclaimOne() // it wakes this loop again
+			r.reclaimOne() // reclaimOne wakes this loop again
 		}
 		if again = nil; r.sweeper.sweepSome() {
 			again = time.After(r.sweeper.pause())
@@ -73,7 +75,8 @@ func (r *reclaimer) makeRoom() bool {
 	return r.space.hasRoom()
 }
 
-// makeRoomAhead is makeRoom for callers that do not need the room yet. It does not wait for another reclaim.
+// makeRoomAhead starts to make room before a write needs it. Unlike makeRoom, it does not wait for an eviction that is
+// already running.
 func (r *reclaimer) makeRoomAhead() {
 	if r.space.hasRoom() && r.space.room() > r.space.ahead() {
 		return
@@ -87,15 +90,16 @@ func (r *reclaimer) makeRoomAhead() {
 	}
 }
 
-// whilePaused calls change while no segment is being reclaimed, so that change may read and delete
-// any segment. It makes no room: Open calls it before the reserves are known. The next write or tick does that.
+// whilePaused calls change while no segment is being reclaimed, so that change may read and delete any segment. It does
+// not make room afterwards, because Open calls it before the reserves are set. The next write or tick makes room.
 func (r *reclaimer) whilePaused(change func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return change()
 }
 
-// reclaimUntilRoom is makeRoom for callers that already hold mu.
+// reclaimUntilRoom evicts segments until there is room for a new one, or no segment can be evicted. The caller holds
+// mu.
 func (r *reclaimer) reclaimUntilRoom() {
 	for !r.space.hasRoom() && r.reclaimOne() {
 	}
@@ -110,8 +114,8 @@ func (r *reclaimer) reclaimAny() bool {
 	return r.reclaimOne()
 }
 
-// reclaimOne removes the segment that victim chooses, after it has copied the records that are to stay. It reports
-// whether a segment was removed. The caller holds mu.
+// reclaimOne evicts one segment, after copying the records that should be kept. It reports whether a segment was
+// evicted. The caller holds mu.
 func (r *reclaimer) reclaimOne() bool {
 	v := r.victim()
 	if v == nil {

@@ -84,7 +84,7 @@ func (h *header) recordBytes() int64 { return int64(h.bytes()) + int64(h.payload
 // sum returns the stored CRC32C of block n of the payload.
 func (h *header) sum(n int) uint32 { return binary.LittleEndian.Uint32(h.sums[4*n:]) }
 
-// matches reports whether each block of the whole payload has its CRC32C.
+// matches reports whether every block of the payload matches its CRC32C in the header.
 func (h *header) matches(payload []byte) bool {
 	for n := range blocks(h.payload) {
 		block := payload[n*object.BlockBytes : min((n+1)*object.BlockBytes, len(payload))]

@@ -21,9 +21,9 @@ type Record struct {
 	Version object.Version
 	Size    int64 // of the whole object, in bytes
 	Chunk   int64 // the chunk's number, or InfoRecord
-	// From and To are the bytes of a block run in the object. Both are 0 for other records.
+	// From and To are the byte range of a block run in the object. Both are 0 for other records.
 	From, To int64
-	// Note is the purge index that a chunk was stored with. For an info it may be a newer one.
+	// Note is the purge index that a chunk was stored with. For an info it may be the index of a later revalidation.
 	Note object.PurgeIndex
 	// Read is true if the record was read again since it was written, has passed probation, or is in memory.
 	Read bool
@@ -31,7 +31,7 @@ type Record struct {
 	Reserved bool
 }
 
-// setBytes describes the chunk or block run with that number and length.
+// setBytes sets Chunk, From and To for the chunk or block run with the given number and length.
 func (r *Record) setBytes(number uint32, length int) {
 	r.Chunk = object.ChunkOf(offsetOf(number))
 	if number&blockRunFlag != 0 {
@@ -40,11 +40,11 @@ func (r *Record) setBytes(number uint32, length int) {
 	}
 }
 
-// Records returns the stored records that no purge has invalidated, without their data, until ctx
-// ends. The first are those that reserves keep, and then the objects in memory, the most popular ones first. Then come
-// the records that were read since they were written, and then all others, both from the newest segment
-// to the oldest. Records that are stored, moved or evicted during the iteration may be missing or returned
-// twice. The iteration blocks no other caller.
+// Records iterates over the stored records that no purge has invalidated, without their data, until ctx ends. It yields
+// the records that reserves keep first, and then the objects in memory, from the most popular to the least. Then it
+// yields the records that were read since they were written, and finally all others. These last two groups run from the
+// newest segment to the oldest. A record that is stored, moved or evicted during the iteration may be skipped or
+// yielded twice. The iteration blocks no other caller.
 func (s *Store) Records(ctx context.Context) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		s.backlog.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() || s.backlog.pace.isBehind() })

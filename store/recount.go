@@ -8,23 +8,25 @@ import (
 	"rookery/internal/object"
 )
 
-// This file says when segments are counted for reserves.
+// This file decides when the store counts the reserved bytes in each segment.
 
 const (
-	// In one tick, about so many records are counted for the first time, and so many are counted again. Each costs a
-	// read of its header and a lookup in the index.
+	// countedPerTick is about how many new records are counted in one tick, and recountedPerTick is about how many old
+	// records are counted again. Each record costs a read of its header and a lookup in the index.
 	countedPerTick, recountedPerTick = 16 << 10, 1 << 10
-	// recountedForVictim is how many segments of a full reserve are counted again before its new bytes are evicted.
+	// recountedForVictim is how many segments of a full reserve are counted again, in search of room, before bytes that
+	// the reserve has not admitted are evicted.
 	recountedForVictim = 2
-	// maxVersions is for how many large objects the newest version is kept.
+	// maxVersions limits the number of large objects in newestVersions.
 	maxVersions = 1 << 14
 )
 
-// recounter is the maintenance loop's work for reserves. It counts new segments, oldest first, and all others again in
-// turn. So records stop counting when they are purged, replaced, or owned by another node.
+// recounter counts the reserved bytes in the segments, on behalf of the maintenance loop. It counts new segments first,
+// oldest first, and recounts the other segments in rotation. Recounting frees the reserved space of records that were
+// purged or replaced, or that another node now owns.
 type recounter struct {
 	reclaimer *reclaimer
-	credit    int // records that may be counted again; negative after a segment with many
+	credit    int // how many records may still be recounted; negative after a segment with many records
 }
 
 func (c *recounter) tick(ix *index) {
@@ -50,7 +52,8 @@ func (c *recounter) withReserves(f func()) {
 	}
 }
 
-// count counts a segment unless it is gone, and returns the number of its records.
+// count counts a segment's reserved bytes, unless the segment was evicted. It returns the cost of the work: the number
+// of records plus one.
 func (c *recounter) count(ix *index, seg *segment, all bool) (records int) {
 	c.withReserves(func() {
 		if r := c.reclaimer.reserves; r.segments.has(seg.id) {
@@ -61,7 +64,8 @@ func (c *recounter) count(ix *index, seg *segment, all bool) (records int) {
 	return records + 1
 }
 
-// due returns the segments with records that were never counted, and the others in the order of their last counts.
+// due returns the segments to count. fresh are the segments with records that were never counted. others are the rest,
+// starting with the segment that was counted longest ago.
 func (r *reserves) due() (fresh, others []*segment) {
 	for seg := range r.tallies {
 		if !r.segments.has(seg.id) {
@@ -81,8 +85,8 @@ func (r *reserves) due() (fresh, others []*segment) {
 	return fresh, others
 }
 
-// countVictim brings the shares of a segment up to date before it is evicted. If a reserve has no room for them, some
-// of its segments are counted again: their objects may just have been replaced.
+// countVictim recounts a segment's shares before the segment is evicted. If a reserve has no room for its share,
+// countVictim also recounts some of the reserve's other segments, because their objects may just have been replaced.
 func (r *reserves) countVictim(ix *index, seg *segment) {
 	r.count(ix, seg, true)
 	for _, s := range r.tallies[seg].shares {
@@ -95,18 +99,20 @@ func (r *reserves) countVictim(ix *index, seg *segment) {
 	r.admit(seg)
 }
 
-// newestVersions finds the chunks of replaced versions. The store keeps them until they are evicted.
+// newestVersions detects chunks that belong to a replaced version of an object. The store keeps such chunks until they
+// are evicted.
 type newestVersions struct {
 	large cache.LRU[object.Hash, writtenVersion]
 }
 
 type writtenVersion struct {
 	version object.Version
-	written int64 // of its newest chunk, in Unix nanoseconds
+	written int64 // when the version's newest chunk was written, in Unix nanoseconds
 }
 
-// isReplaced reports whether a chunk is of an older version. The owner of an object's first extent has the current
-// info. The owners of the others can only compare the chunks that they have stored.
+// isReplaced reports whether a chunk belongs to an outdated version of its object. For a chunk in the first extent it
+// compares with the stored info, because the owner of that extent has the current info. For later extents it can only
+// compare with the other chunks that this node has stored.
 func (n *newestVersions) isReplaced(ix *index, hash object.Hash, h *header) bool {
 	if offsetOf(h.chunk) < object.ExtentBytes {
 		var scratch [maxEntryBytes]byte

@@ -29,8 +29,8 @@ type recovery struct {
 	// The following fields are used only within reclaimer.whilePaused, which serialises its callers.
 
 	corrupt bool // the index's files are unusable
-	// failedFirst and failedLast are the first and the last time that the index was closed because its flushes and
-	// compactions failed (see wornOut).
+	// failedFirst and failedLast are the first and the latest time at which the index was closed because its flushes
+	// and compactions failed (see wornOut).
 	failedFirst, failedLast time.Time
 }
 
@@ -48,8 +48,8 @@ func (r *recovery) openIndex() error {
 	})
 }
 
-// openToRead keeps the stored records usable while the disk refuses writes. The index may lack its last changes, so S3
-// must confirm each info.
+// openToRead opens the index read-only, so that the stored records stay usable while the disk refuses writes. The index
+// may lack its latest changes, so every info must be revalidated with S3.
 func (r *recovery) openToRead(reason error) {
 	ix, err := openToRead(r.dir.fs, r.dir.indexDir(), r.sizes, r.log)
 	if err != nil {
@@ -57,7 +57,7 @@ func (r *recovery) openToRead(reason error) {
 		return
 	}
 	if value, err := ix.get(nil, []byte(tailKey)); err == nil {
-		_ = r.replayFrom(ix, value) // the records that it misses stay misses
+		_ = r.replayFrom(ix, value) // after an error, the remaining records are misses
 	}
 	ix.failure.Store(&indexFailure{err: reason})
 	r.db.outage.Store(r.now().UnixNano())
@@ -92,18 +92,17 @@ func (r *recovery) replaceIndex() error {
 	if err != nil {
 		return err
 	}
-	// A failed index is still read, but no longer changed.
+	// A failed index still serves reads but records no changes, so note the time of the outage (see Store.Doubted).
 	ix.onFail.Store(new(func() { r.db.outage.Store(r.now().UnixNano() + 1) }))
 	r.db.adopt(ix)
 	return nil
 }
 
 const (
-	// wornAfter is how long the disk may fail Pebble's flushes and compactions, each time soon
-	// after the index was opened, before the index is replaced by an empty one.
+	// wornAfter is how long Pebble's flushes and compactions may keep failing, soon after each reopening of the index,
+	// before the store replaces the index with an empty one.
 	wornAfter = 10 * time.Minute
-	// wornPause is how long the index must work without such a failure for that time to start
-	// again.
+	// wornPause is how long the index must work without such a failure to restart the wornAfter period.
 	wornPause = time.Minute
 )
 
@@ -157,8 +156,8 @@ func (r *recovery) openSegments(v *volume) error {
 	return nil
 }
 
-// wornOut reports whether the disk has failed the index's flushes and compactions so often, and for
-// so long, that the index's files must be given up.
+// wornOut reports whether disk errors have made the index's flushes and compactions fail so often, and for so long,
+// that the index must be replaced with an empty one.
 func (r *recovery) wornOut(old *index) bool {
 	if old.background.Load() < maxBackgroundErrors {
 		return false
@@ -204,7 +203,7 @@ func (r *recovery) catchUp(ix *index) error {
 	return ix.sync()
 }
 
-// replayFrom indexes the records that come after a tail.
+// replayFrom indexes the records that were written after the tail. value is the encoded tail.
 func (r *recovery) replayFrom(ix *index, value []byte) error {
 	t, err := parseTail(value)
 	if err != nil {

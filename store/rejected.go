@@ -10,16 +10,16 @@ const (
 	rejectedFill = 2
 )
 
-// rejectedSet records which objects were not admitted, until one to two times the capacity, or less if the
-// objects are small, was not admitted after them. It consists of two Bloom filters, so it may contain
-// objects that were never added. It is not safe for concurrent use.
+// rejectedSet remembers the objects that the admission filter has recently rejected. It forgets an object once later
+// rejections add up to between one and two times the capacity, or sooner if the objects are small. It consists of two
+// Bloom filters, so it may report objects that were never added. It is not safe for concurrent use.
 type rejectedSet struct {
 	now, before []uint64
 	set         int   // number of bits set in now
 	bytes       int64 // total size of the objects in now
 }
 
-// add adds an object of n bytes by its key.
+// add adds the key of an object of n bytes.
 func (r *rejectedSet) add(key []byte, n, capacity int64) {
 	if r.now == nil || r.bytes >= capacity || r.set >= 64*len(r.now)/rejectedFill {
 		r.before, r.now = r.now, make([]uint64, max(capacity/rejectedBytesPerBit/64, leastRejectedWords))
@@ -48,7 +48,7 @@ func holds(filter []uint64, key []byte) bool {
 	return true
 }
 
-// rejectedBits returns an object's bits in a filter with this number of words.
+// rejectedBits returns the positions of a key's two bits in a filter of the given number of words.
 func rejectedBits(key []byte, words int) [2]uint64 {
 	h := xxh3.Hash128(key)
 	return [2]uint64{h.Hi % uint64(64*words), h.Lo % uint64(64*words)}

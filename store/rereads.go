@@ -8,15 +8,16 @@ import (
 )
 
 const (
-	// An object is read again soon if the disk has delivered at most 1/soonShare of the hot set's size meanwhile.
+	// A second read of an object counts as soon if the reads from the disk since the first add up to at most
+	// 1/soonShare of the hot set's size.
 	soonShare = 2
 	// rereadUnit is the unit of rereads.clock in bytes. No object in the hot set weighs much less.
 	rereadUnit = 1 << 10
 )
 
-// rereads finds the small objects that are read from the disk again soon. Only these are worth a copy for a full hot
-// set, which would drop most others before their next read. It is safe for concurrent use. Keys share its cells, so it
-// forgets some reads.
+// rereads detects the small objects that are read from the disk twice within a short time. Only these objects are worth
+// copying into a full hot set, which would evict most others before their next read. Different keys share cells, so
+// some reads are forgotten. It is safe for concurrent use.
 type rereads struct {
 	cells []atomic.Uint64 // a part of a key's hash in the high half, and the clock at its last read in the low half
 	clock atomic.Uint32   // weight of all reads so far; it wraps around
@@ -28,7 +29,8 @@ func newRereads(hotBytes int64) *rereads {
 	return &rereads{cells: make([]atomic.Uint64, soon/2+1), soon: uint32(soon)}
 }
 
-// isSoon records a read of an object with that weight in bytes, and reports whether it follows the last one soon.
+// isSoon records a read of an object of weight bytes, and reports whether the object's previous read was recent (see
+// soonShare).
 func (r *rereads) isSoon(hash object.Hash, weight int64) bool {
 	now := r.clock.Add(uint32((weight + rereadUnit - 1) / rereadUnit))
 	tag := uint64(binary.LittleEndian.Uint32(hash[8:]) | 1)

@@ -8,28 +8,29 @@ import (
 	"rookery/internal/object"
 )
 
-// Reserve is space on the disk in which some objects are never evicted for others.
+// Reserve is disk space that is set aside for certain objects. Their bytes in it are never evicted to make room for
+// other objects.
 type Reserve struct {
-	Bucket, Match string // only to tell reserves apart
+	Bucket, Match string // identify the reserve; the store does not interpret them
 	Bytes         int64
-	// Idle is how long a segment must be unread before newer bytes of a full reserve take its place.
+	// Idle is how long a segment of a full reserve must go unread before newer bytes may replace it in the reserve.
 	Idle time.Duration
 }
 
-// ReserveOf returns the index of the reserve for a chunk of an object of size bytes, or -1 for none. An info counts as
-// chunk 0. It must not block or call the store.
+// ReserveOf returns the index of the reserve that a chunk belongs to, or -1 if there is none. size is the size of the
+// whole object, and chunk is 0 for an info. The function must not block or call the store.
 type ReserveOf func(key object.Key, chunk, size int64) int
 
-// ReserveUse is a reserve and the bytes that it keeps. They may exceed its size by a segment.
+// ReserveUse is a reserve and the number of bytes that it keeps. Used may exceed Bytes by up to one segment.
 type ReserveUse struct {
 	Reserve
 	Used int64
 }
 
-// UseReserves replaces the reserves. Each keeps the first bytes of its objects that it has room for, until they are
-// purged or replaced. Further bytes are cached like all others, and space that a reserve does not use serves everybody.
-// If the reserves fill the disk, they lose bytes like other objects. UseReserves must not be called concurrently
-// with itself.
+// UseReserves replaces the reserves. A reserve admits the bytes of its objects in order of arrival until it is full,
+// and keeps them until they are purged or replaced. Bytes that do not fit are cached like any others, and all objects
+// may use the space that a reserve leaves empty. If the reserves fill the whole disk, their bytes are evicted too.
+// UseReserves must not be called concurrently with itself.
 func (s *Store) UseReserves(all []Reserve, of ReserveOf) { s.reclaimer.reserves.use(all, of) }
 
 // Reserves returns the reserves in use. After a start or a change, their bytes are counted anew in the background.
@@ -42,14 +43,16 @@ func (s *Store) Reserves() (all []ReserveUse) {
 	return all
 }
 
-// reservePlan is one setting of the reserves. Only its atomic values change.
+// reservePlan is the configuration from a call of UseReserves, with the usage of each reserve. Only the atomic values
+// change after it is created.
 type reservePlan struct {
 	all  []Reserve
 	of   atomic.Pointer[ReserveOf]
 	used []atomic.Int64 // bytes of the admitted shares
 }
 
-// use is UseReserves. It does not wait for a reclaim: the reclaimer adopts the plan when it next needs it.
+// use implements UseReserves. It does not wait for a running eviction; the reclaimer adopts the new plan when it next
+// needs it.
 func (r *reserves) use(all []Reserve, of ReserveOf) {
 	plan := r.plan.Load()
 	if len(all) == 0 {

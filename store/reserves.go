@@ -10,12 +10,13 @@ import (
 	"rookery/internal/object"
 )
 
-// reserves is the part of the store that counts which bytes of each segment belong to which reserve: the segment's
-// shares. A reserve admits shares while it has room. A segment that is nearly full of admitted shares is protected: it
-// is not evicted. The admitted records of other segments are copied together when these are evicted (keptcopies.go).
+// reserves counts how many bytes of each segment belong to each reserve. One reserve's bytes in one segment are called
+// a share. A reserve admits shares while it has room. A segment that is nearly full of admitted shares is protected
+// from eviction. When any other segment is evicted, its admitted records are copied to segments that hold only such
+// records (keptcopies.go).
 //
-// Writes and hits do nothing for reserves. The maintenance loop counts the segments, and the reclaimer counts a victim
-// that it has not reached yet. Nothing is recorded on the disk. reclaimer.mu guards all fields but plan.
+// Reserves add no work to writes and hits. The maintenance loop counts the segments, and the reclaimer counts a victim
+// if the loop has not reached it yet. Nothing is recorded on the disk. reclaimer.mu guards all fields except plan.
 type reserves struct {
 	plan atomic.Pointer[reservePlan] // nil without reserves
 
@@ -25,7 +26,7 @@ type reserves struct {
 	liveness liveness
 	now      func() time.Time
 
-	counted  *reservePlan // the plan of the tallies
+	counted  *reservePlan // the plan for which the tallies were counted
 	tallies  map[*segment]*tally
 	versions newestVersions
 	passes   uint64 // number of counts so far
@@ -34,13 +35,13 @@ type reserves struct {
 // tally is the result of counting a segment.
 type tally struct {
 	shares []share
-	end    int64  // up to which the segment was counted
-	pass   uint64 // reserves.passes at the last count from its start
+	end    int64  // the offset up to which the segment was counted
+	pass   uint64 // the value of reserves.passes when the whole segment was last counted
 	// lastRead is when a read of the segment was last noticed.
 	lastRead time.Time
 }
 
-// share is what a segment has of one reserve's current records.
+// share is the total size of one reserve's current records in one segment.
 type share struct {
 	reserve    int
 	bytes      int64
@@ -56,7 +57,7 @@ func (t *tally) share(reserve int) *share {
 	return &t.shares[i]
 }
 
-// has reports whether a reserve has admitted its share. t may be nil.
+// has reports whether the given reserve has admitted its share of the segment. t may be nil.
 func (t *tally) has(reserve int) bool {
 	return t != nil && slices.ContainsFunc(t.shares, func(s share) bool { return s.reserve == reserve && s.isAdmitted })
 }
@@ -71,7 +72,8 @@ func (t *tally) admitted() (bytes int64) {
 	return bytes
 }
 
-// adopt forgets the tallies of a former plan. It reports whether there are reserves.
+// adopt switches to the current plan, and discards the tallies if the plan has changed. It reports whether there are
+// any reserves.
 func (r *reserves) adopt() bool {
 	if plan := r.plan.Load(); plan != r.counted {
 		for seg := range r.tallies {
@@ -82,7 +84,8 @@ func (r *reserves) adopt() bool {
 	return r.counted != nil
 }
 
-// hasRoom reports whether a reserve admits more. It shrinks by the share of the disks that were given up.
+// hasRoom reports whether a reserve can admit more bytes. If disks were given up, the reserve shrinks in proportion to
+// the lost capacity.
 func (r *reserves) hasRoom(reserve int) bool {
 	var lost int64
 	for _, v := range r.space.volumes {
@@ -94,12 +97,13 @@ func (r *reserves) hasRoom(reserve int) bool {
 	return float64(r.counted.used[reserve].Load()) < size
 }
 
-// isProtected reports whether nine tenths of a segment are admitted, apart from the end where no chunk fits.
+// isProtected reports whether admitted shares fill at least nine tenths of a segment. It ignores the space at the
+// segment's end that may be too small for a chunk.
 func (r *reserves) isProtected(seg *segment) bool {
 	return r.tallies[seg].admitted() >= (seg.bytes-min(object.ChunkBytes, seg.bytes/4))/10*9
 }
 
-// change calls f for the tally of a segment, and updates the sums.
+// change calls f to modify a segment's tally, and then updates the used bytes of each reserve.
 func (r *reserves) change(seg *segment, f func(*tally)) {
 	before := r.tallies[seg]
 	if before == nil {
@@ -124,7 +128,7 @@ func (t *tally) admittedOf(reserve int) int64 {
 	return t.share(reserve).bytes
 }
 
-// forget frees the shares of a segment that is gone.
+// forget removes a segment's tally, and frees its shares in the reserves.
 func (r *reserves) forget(seg *segment) {
 	if r.tallies[seg] != nil {
 		r.change(seg, func(t *tally) { t.shares = nil })
@@ -132,7 +136,8 @@ func (r *reserves) forget(seg *segment) {
 	}
 }
 
-// count counts a segment's records, either all or those that were added since its last count. It returns their number.
+// count adds up a segment's reserved bytes, and returns how many records it examined. If all is false, it examines only
+// the records that were added since the last count.
 func (r *reserves) count(ix *index, seg *segment, all bool) (records int) {
 	r.change(seg, func(t *tally) {
 		if all || t.end == 0 {
@@ -143,11 +148,11 @@ func (r *reserves) count(ix *index, seg *segment, all bool) (records int) {
 			}
 		}
 		end := seg.size.Load()
-		_ = seg.walk(t.end, func(offset int64, h *header) error { // what cannot be read is not worth keeping
+		_ = seg.walk(t.end, func(offset int64, h *header) error { // unreadable records are not worth keeping
 			records, end = records+1, max(end, offset+h.recordBytes())
 			if reserve := r.counted.reserveOf(h); reserve >= 0 && r.isCurrent(ix, seg, offset, h) {
 				t.share(reserve).bytes += h.recordBytes()
-				if r.hot.hasRecord(hashOfKey(h), h.kind) { // its reads do not reach the disk
+				if r.hot.hasRecord(hashOfKey(h), h.kind) { // reads from memory do not set seg.isRead
 					t.lastRead = r.now()
 				}
 			}
@@ -168,7 +173,7 @@ func (r *reserves) isCurrent(ix *index, seg *segment, offset int64, h *header) b
 	return current && !dead && (h.kind == kindInfo || !r.versions.isReplaced(ix, hash, h))
 }
 
-// admit admits the shares of a counted segment whose reserves have room, or can make it.
+// admit admits each share of a counted segment whose reserve has room, or can make room by releasing idle shares.
 func (r *reserves) admit(seg *segment) {
 	for _, s := range r.tallies[seg].shares {
 		if !s.isAdmitted && (r.hasRoom(s.reserve) || r.releaseIdle(s.reserve, seg)) {
@@ -177,7 +182,8 @@ func (r *reserves) admit(seg *segment) {
 	}
 }
 
-// releaseIdle makes room in a full reserve for a segment that is in use, by releasing shares that nobody reads.
+// releaseIdle makes room in a full reserve for the recently read segment inUse, by releasing the shares of segments
+// that have not been read for Reserve.Idle. It reports whether the reserve now has room.
 func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	since := r.now().Add(-r.counted.all[reserve].Idle)
 	if !r.lastRead(inUse).After(since) {
@@ -193,7 +199,8 @@ func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	return true
 }
 
-// first returns the segment with the lowest rank among those with an admitted share of a reserve, or nil.
+// first returns the segment with the lowest rank among the segments that have an admitted share of the reserve. It
+// returns nil if there is none.
 func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment) {
 	var lowest int64
 	for seg, t := range r.tallies {
@@ -209,7 +216,7 @@ func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment
 	return first
 }
 
-// lastRead returns when a counted segment was last seen to have been read.
+// lastRead returns when a read of a counted segment was last noticed. It consumes the segment's isRead flag.
 func (r *reserves) lastRead(seg *segment) time.Time {
 	t := r.tallies[seg]
 	if seg.isRead.Swap(false) {

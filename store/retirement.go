@@ -6,21 +6,22 @@ import (
 	"sync/atomic"
 )
 
-// retirement copies the records of one victim that are to stay. It leaves the index entries of the others to the sweep.
+// retirement is the state of one eviction while it copies the victim's records that should be kept. The sweeper later
+// deletes the index entries of the other records.
 type retirement struct {
 	*reclaimer
 	ix     *index
 	victim *victim
-	to     *stream // for copies
+	to     *stream // receives the copies
 	quota  quota
-	room   int64 // for records in windows
+	room   int64 // bytes that may still be copied for windows
 
 	payload   []byte     // reused for each copy
-	targets   []*segment // that have got copies
-	hasFailed bool       // a copy has failed, so no further ones are tried except for reserves
+	targets   []*segment // the segments that have received copies
+	hasFailed bool       // a copy has failed, so only the records of reserves are still copied
 }
 
-// retired is a record of a victim.
+// retired is a record in a segment that is being evicted.
 type retired struct {
 	newRecord
 	at location
@@ -54,7 +55,8 @@ func (r *reclaimer) retireAll(ix *index, v *victim) {
 	r.settleReserves(ix, v.segment, t.targets)
 }
 
-// copyIfWanted copies a record that was read or is in a window. It reports whether nothing is left to do for it.
+// copyIfWanted copies a record that was read or is in a window. It returns true if the record was copied or no longer
+// needs a copy.
 func (t *retirement) copyIfWanted(one *retired) bool {
 	bytes := one.h.recordBytes()
 	switch {
@@ -71,7 +73,8 @@ func (t *retirement) copyIfWanted(one *retired) bool {
 	return err == nil
 }
 
-// isAwaited reports whether a window keeps a record. After a purge it keeps only chunks, which its reader still needs.
+// isAwaited reports whether a window protects a record. After a purge, a window no longer protects the info, but it
+// still protects the chunks, because its reader needs them.
 func (t *retirement) isAwaited(one *retired) bool {
 	if !t.windows.protects(one.hash, &one.h) {
 		return false
@@ -83,7 +86,7 @@ func (t *retirement) isAwaited(one *retired) bool {
 	return !dead
 }
 
-// isDead reports whether a purge has invalidated a record that the index points to. A copy would keep
+// isDead reports whether a purge has invalidated a record that the index points to. Copying such a record would keep
 // data that no client may receive.
 func (t *retirement) isDead(one *retired) bool {
 	_, _, dead := t.liveness.check(t.ix, one.entryKey(nil), one.at, &one.h)
@@ -93,9 +96,9 @@ func (t *retirement) isDead(one *retired) bool {
 	return dead
 }
 
-// copy writes a record again, if its bytes are valid and the index still points to it. It returns the segment with the
-// copy, or nil if the index does not. If the stream has no room, the copy goes to the active one, which then has: one
-// of the two has just taken the last free segment.
+// copy writes a record to the given stream, if its bytes are valid and the index still points to it. It returns the
+// segment that holds the copy, or nil if it made no copy. If the stream has no room, the copy goes to the active
+// stream. That stream must have room, because one of the two has just taken the last free segment.
 func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 	t.payload = slices.Grow(t.payload[:0], int(one.h.payload))[:one.h.payload]
 	if one.payload = t.payload; t.victim.readPayload(one.at, &one.h, one.payload) != nil {
@@ -109,7 +112,7 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 		var at location
 		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)
 		if seg != nil && t.victim.isMarked(one.at.offset, one.h.kind) {
-			t.popularity.markRead(seg, at, one.h.kind) // so that it survives its probation
+			t.popularity.markRead(seg, at, one.h.kind) // so that the copy survives probation
 		}
 	}
 	if seg != nil {
@@ -135,11 +138,11 @@ func (t *retirement) sync() (err error) {
 	return errors.Join(err, t.ix.sync())
 }
 
-// reinsertBudget limits how many bytes are copied forward. Each stored byte adds share bytes to the
-// budget, and each copy uses as many bytes as it writes.
+// reinsertBudget limits how many bytes evictions copy to newer segments. Each newly stored byte adds share bytes to the
+// budget, and each copy subtracts its size.
 type reinsertBudget struct {
 	share float64
-	max   int64 // upper limit of bytes
+	max   int64 // upper limit of the field bytes
 	bytes atomic.Int64
 }
 

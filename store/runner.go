@@ -13,8 +13,9 @@ const slowAfter = 3 * time.Second
 
 var errSlow = errors.New("an operation has not ended in time")
 
-// runner runs the operations of a disk that may hang. A system call cannot be cancelled, so each operation has its own
-// goroutine, which the caller abandons. Nothing waits for such a goroutine. A runner is safe for concurrent use.
+// runner runs operations on a disk that may hang. A system call cannot be cancelled, so each operation runs in its own
+// goroutine, which the caller abandons after a timeout. Nothing waits for an abandoned goroutine. A runner is safe for
+// concurrent use.
 type runner struct {
 	now   func() time.Time
 	after func(time.Duration) <-chan time.Time
@@ -76,7 +77,7 @@ func (r *runner) countOverdue(change int64) {
 	}
 }
 
-// hasHungFor reports whether operations have been overdue for so long without a break.
+// hasHungFor reports whether at least one operation has been overdue at all times during the last d.
 func (r *runner) hasHungFor(d time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,11 +87,13 @@ func (r *runner) hasHungFor(d time.Duration) bool {
 // pieceBytes is the most that one operation of a runner reads or writes.
 const pieceBytes = 256 << 10
 
-// pieces has the buffers of these operations. An abandoned operation must not use its caller's buffer, which may by
-// then hold the bytes of another object. For the same reason a piece does not return to the pool after an error.
+// pieces is the pool of buffers for the operations of a runner. An abandoned operation must not use its caller's
+// buffer, which may by then hold the bytes of another object. For the same reason a buffer is not returned to the pool
+// after an error.
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
-// readInPieces is io.ReaderAt for a file whose reads may be abandoned. run runs each of them.
+// readInPieces reads like file.ReadAt, but through pooled buffers, so that a read can safely be abandoned. It passes
+// the read of each piece to run.
 func readInPieces(
 	file io.ReaderAt, p []byte, off int64, run func(func() (int, error)) (int, error),
 ) (done int, _ error) {

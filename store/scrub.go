@@ -17,13 +17,13 @@ import (
 const (
 	scrubBytesPerTick   = 4 << 20
 	scrubEntriesPerTick = 1024
-	// scrubEntriesIfBusy replaces that limit after a tick with more requests than it. Each entry is a
-	// random read, which clients need more, and their reads verify records too.
+	// scrubEntriesIfBusy is the lower limit on entries that applies if the store has served more than this many
+	// requests since the last tick. Each entry costs a random read, and clients need the disk more. Their reads verify
+	// records too.
 	scrubEntriesIfBusy = 64
 )
 
-// scrubber is the part of the store that verifies all records in turn. Only the maintenance loop calls it, so it has no
-// lock.
+// scrubber verifies all records on the disk, a few in each tick. Only the maintenance loop calls it, so it has no lock.
 type scrubber struct {
 	db         *database
 	segments   *segments
@@ -33,7 +33,7 @@ type scrubber struct {
 
 	next     []byte // the next index key; nil means the first one
 	payload  []byte // reused for each record
-	lastTick int64  // on popularity.clock
+	lastTick int64  // the value of popularity.clock at the last tick
 }
 
 // indexEntry is a copy of an index entry. It stays valid after the iterator is closed.

@@ -17,32 +17,33 @@ import (
 
 const segmentSuffix = ".seg"
 
-// segment is one file of records. Its bytes before size never change. The table holds one reference
-// to it, and so does every open chunk. The file is closed when the last reference is released.
+// segment is one file of records. The bytes below the offset size never change. The table of segments holds one
+// reference to it, and so does every open chunk. The file is closed when the last reference is released.
 type segment struct {
 	id     uint64
 	path   string
 	file   vfs.File
 	volume *volume
 	bytes  int64 // how much it counts against the capacity
-	// isInherited says that an earlier process wrote it, at the time modified.
+	// isInherited is true if an earlier process wrote the segment. modified is then the file's modification time.
 	isInherited bool
 	modified    time.Time
 
 	size atomic.Int64 // end of the last whole record
 	refs atomic.Int64
 	use  eviction.Segment
-	// marks has two bits for each 1<<markShift bytes. One is set when an info that begins there is read, and the
-	// other when a chunk is.
+	// marks holds the read marks: two bits for each 1<<markShift bytes of the file. One bit is set when an info that
+	// begins in those bytes is read, and the other bit when a chunk that begins there is read.
 	marks     []atomic.Uint64
 	markShift uint8
-	// isRead is set by each read. The count of reserves clears it.
+	// isRead is set by each read, and cleared by reserves.lastRead.
 	isRead atomic.Bool
-	// isReserved says that a reserve has admitted some of its records.
+	// isReserved is true if a reserve has admitted some of the segment's records.
 	isReserved atomic.Bool
-	// isOpen says that a stream still appends to it.
+	// isOpen is true while a stream appends to the segment.
 	isOpen atomic.Bool
-	// isDeleted says that it was evicted while it had readers, and isEmptied that they have lost its bytes.
+	// isDeleted is true if the segment was evicted while it had readers. isEmptied is true if its file was then
+	// truncated, so that those readers can no longer read it.
 	isDeleted, isEmptied atomic.Bool
 	// state is nil until the first append or Span.
 	state atomic.Pointer[fileState]
@@ -50,7 +51,7 @@ type segment struct {
 	verified atomic.Pointer[verified]
 	// closed is called when the last reference is released.
 	closed func(*segment) error
-	// untrack frees the segment's space. Only its first call counts.
+	// untrack subtracts the segment from the space in use. Calls after the first do nothing.
 	untrack func()
 }
 
@@ -85,7 +86,7 @@ func (g *segment) isMarked(offset uint32, of kind) bool {
 	return g.marks[at].Load()&bit != 0
 }
 
-// mark sets the read mark of the record at offset, and reports whether it is new.
+// mark sets the read mark of the record at offset, and reports whether the mark was unset before.
 func (g *segment) mark(offset uint32, of kind) bool {
 	at, bit := g.markOf(offset, of)
 	return g.marks[at].Or(bit)&bit == 0
@@ -121,8 +122,9 @@ func parseSegmentName(name string) (uint64, bool) {
 	return id, err == nil
 }
 
-// write writes the record at the end of the segment. It does not increase the segment's size, so a
-// partly written record is ignored. Before a second write for the record it calls giveUp, and ends with its error.
+// write writes the record at the end of the segment. It does not increase the segment's size, so a partly written
+// record is ignored. If the header and the payload need separate writes, it calls giveUp between them, and stops if
+// giveUp returns an error.
 func (g *segment) write(h *header, payload []byte, giveUp func() error) error {
 	buf := getBuffer()
 	defer buffers.Put(buf)
@@ -161,10 +163,10 @@ func (g *segment) readPayload(at location, h *header, p []byte) error {
 	return nil
 }
 
-// readCached is readFull for a chunk's bytes at most, which are usually in the page cache. It is for readers that must
-// not hang with the disk.
+// readCached fills p, which is at most one chunk long, from offset off of the file. It tries the page cache first,
+// which usually has the bytes. With Options.Background it gives up if the disk hangs.
 func (g *segment) readCached(p []byte, off int64) error {
-	// Any other file system gets all reads: the guard of an extra disk, and that of Options.FS.
+	// Only vfs.Default may be bypassed. An extra disk's guard and a custom Options.FS must see every read.
 	v := g.volume
 	switch {
 	case v.dir.fs == vfs.Default && readFromPageCache(g.file.Fd(), p, off):
@@ -181,14 +183,15 @@ func (g *segment) readCached(p []byte, off int64) error {
 	return err
 }
 
-// unlessHung runs a read of the file, and abandons it if the home disk hangs. An extra disk's file does that itself.
+// unlessHung calls read, and abandons it if the home disk hangs. On an extra disk it calls read directly, because the
+// file's guard already has a timeout.
 func (g *segment) unlessHung(read func() (int, error)) (int, error) {
 	if g.volume.reads == nil {
 		return read()
 	}
 	return within(g.volume.reads, slowAfter, func() (int, error) {
 		if !g.retain() {
-			return 0, fs.ErrClosed // the caller has left
+			return 0, fs.ErrClosed // the caller gave up and released the segment
 		}
 		defer g.release() //nolint:errcheck // a file that was only read has nothing to report
 		return read()

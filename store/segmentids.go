@@ -1,19 +1,20 @@
 package store
 
-// This file has the writer's work when a stream needs a new segment.
+// This file creates a stream's next segment, and assigns its id.
 
-// idsAside is how many ids are set aside at a time for the streams that lie before the tail.
+// idsAside is how many segment ids are set aside at a time for the streams other than the active one. Their segments
+// need ids below the index's tail (see writer).
 const idsAside = 1024
 
-// segmentIDs are the ids for new segments. The active stream's lock guards them.
+// segmentIDs allocates the ids of new segments. The active stream's lock guards it.
 type segmentIDs struct {
 	last uint64 // the highest id that was ever used or set aside
-	// The ids from next to end are unused, and lie before the tail of an index.
+	// The ids in [next, end) are unused. They are lower than the tail of the index in the field of.
 	of        *index
 	next, end uint64
 }
 
-// left returns how many unused ids lie before the tail of an index.
+// left returns how many of the ids that were set aside below the tail of ix are still unused.
 func (s *segmentIDs) left(ix *index) uint64 {
 	if s.of != ix {
 		return 0
@@ -35,15 +36,15 @@ func (w *writer) continueAfter(id uint64) {
 	w.ids.last = max(w.ids.last, id)
 }
 
-// prepare creates a segment for the active stream, unless its present one has room for another byte.
+// prepare creates a new segment for the active stream, unless its current segment still has room.
 func (w *writer) prepare(ix *index) error {
 	w.active().mu.Lock()
 	defer w.active().mu.Unlock()
 	return w.fit(ix, w.active(), 1)
 }
 
-// fit makes sure that a stream's segment has room for n bytes. If it has not, fit creates a new segment, or returns
-// errNoRoom. The caller holds the stream's lock.
+// fit makes sure that a stream's segment has room for n bytes, and creates a new segment if necessary. It returns
+// errNoRoom if there is no room for a new segment. The caller holds the stream's lock.
 func (w *writer) fit(ix *index, to *stream, n int64) error {
 	if seg := to.seg; seg != nil && seg.size.Load()+n <= w.space.segmentBytes && !w.space.avoids(seg.volume) {
 		return nil
@@ -76,8 +77,9 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	return nil
 }
 
-// nextID returns the id for a stream's next segment, which a disk is about to get. Ids are set aside early, when the
-// active stream has no segment anyway. The caller holds that stream's lock.
+// nextID returns the id for a stream's next segment, which will be created on disk v. Setting ids aside ends the active
+// stream's segment, so nextID does it early, when that stream needs a new segment anyway. The caller holds the active
+// stream's lock.
 func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	ids, isActive := &w.ids, to == w.active()
 	left := ids.left(ix)
@@ -94,7 +96,7 @@ func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	case !isActive:
 		ids.next++
 		return ids.next - 1, nil
-	case v.isExtra(): // a process that does not see this disk must not use the id again
+	case v.isExtra(): // record the id in the index, so that a later process without this disk does not reuse it
 		err := w.claim(ix, ids.last+1)
 		return ids.last, err
 	}
@@ -102,8 +104,8 @@ func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	return ids.last, nil
 }
 
-// claim moves the tail to the start of a segment, and syncs it. The caller holds the lock of the active stream, which
-// has no segment.
+// claim moves the index's tail to the start of segment id, and syncs the index. The caller holds the lock of the active
+// stream, which must have no segment.
 func (w *writer) claim(ix *index, id uint64) error {
 	w.ids.last = id
 	return ix.setTail(tail{segment: id})

@@ -15,8 +15,8 @@ import (
 	"rookery/internal/lib/disksize"
 )
 
-// segments is the part of the store that creates, opens and deletes the segments' files. It has the table of the
-// segments that lookups can read. It is safe for concurrent use.
+// segments creates, opens and deletes the segment files, and holds the table of the segments that lookups can read. It
+// is safe for concurrent use.
 type segments struct {
 	segmentBytes int64
 	markShift    uint8
@@ -28,7 +28,7 @@ type segments struct {
 	inOrder []*segment // by id
 	// held is the space that all segments use, including deleted ones that readers still have open.
 	held atomic.Int64
-	// closing has the goroutines that close the files of deleted segments; nil without Options.Background.
+	// closing tracks the goroutines that close the files of deleted segments. It is nil without Options.Background.
 	closing *sync.WaitGroup
 }
 
@@ -92,7 +92,8 @@ func (t *segments) remove(seg *segment) error {
 	return seg.release()
 }
 
-// removeDeleted is remove for a segment whose file was deleted. It only logs an error.
+// removeDeleted removes a segment whose file was deleted from the table. Unlike remove, it logs an error instead of
+// returning it.
 func (t *segments) removeDeleted(seg *segment) {
 	if err := t.remove(seg); err != nil {
 		t.log.Warn("closing a segment failed", "segment", seg.path, "error", err)
@@ -120,10 +121,9 @@ func (t *segments) position(id uint64) (at int, isThere bool) {
 	return slices.BinarySearchFunc(t.inOrder, id, func(seg *segment, id uint64) int { return cmp.Compare(seg.id, id) })
 }
 
-// idle returns the segments that may be reclaimed, oldest first. They need no new references, since
-// only a reclaim removes segments. While a removed segment still has readers, only segments without
-// readers are returned: removing another one in use would free no space, and slow readers could
-// empty the store.
+// idle returns the segments that may be evicted, oldest first. It adds no references, because only the reclaimer
+// removes segments. While a removed segment still has readers, idle returns only segments without readers. Evicting
+// another segment with readers would free no space, so slow readers could make the store evict everything.
 func (t *segments) idle() []*segment {
 	all := t.sorted()
 	if !t.hasUnlinked() {
@@ -143,7 +143,7 @@ func (t *segments) hasUnlinked() bool {
 	return unlinked > 0
 }
 
-// hasAtLeast reports whether so many segments pass a test.
+// hasAtLeast reports whether passes returns true for at least count segments.
 func (t *segments) hasAtLeast(count int, passes func(*segment) bool) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -179,9 +179,9 @@ func (t *segments) create(v *volume, id uint64) (*segment, error) {
 	return t.track(v, id, file, t.segmentBytes), nil
 }
 
-// open opens a segment that an earlier process wrote. It counts with its preallocated size,
-// because the disk may still reserve that space. If segments were smaller then, it must not count with today's size,
-// or a full disk would lose most of its data.
+// open opens a segment that an earlier process wrote. The segment counts against the capacity with the size that was
+// preallocated for it, because the file system may still reserve that space. It does not count with the current segment
+// size: if that has grown since, a full store would seem far too large and evict most of its data.
 func (t *segments) open(v *volume, id uint64) (*segment, error) {
 	file, err := v.dir.fs.Open(v.segmentPath(id))
 	if err != nil {
@@ -217,8 +217,8 @@ func (t *segments) track(v *volume, id uint64, file vfs.File, bytes int64) *segm
 	return seg
 }
 
-// closeFile closes the file of a segment without references, and frees its space and memory. To close a deleted file is
-// a write, which a reader must not wait for.
+// closeFile closes the file of a segment without references, and frees its space and memory. Closing a deleted file
+// writes to the disk, so with Options.Background a goroutine closes it, and the reader does not wait.
 func (t *segments) closeFile(seg *segment) error {
 	closeNow := func() error {
 		defer seg.untrack()
@@ -236,8 +236,8 @@ func (t *segments) closeFile(seg *segment) error {
 	return nil
 }
 
-// unlink deletes a segment's file. The segment stays in the table, and readable. An extra disk returns no error:
-// it gets no new segments until its probe has deleted the file.
+// unlink deletes a segment's file. The segment stays in the table and can still be read. unlink ignores an error of an
+// extra disk, because that disk then gets no new segments until a probe has deleted the file.
 func (t *segments) unlink(seg *segment) error {
 	if err := seg.volume.dir.fs.Remove(seg.path); !errors.Is(err, errExtraDisk) {
 		return err

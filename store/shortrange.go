@@ -2,15 +2,16 @@ package store
 
 import "rookery/internal/object"
 
-// shortRangeBytes is the length of the longest short range. Longer ones are cheaper if the kernel sends
-// them from the file.
+// shortRangeBytes is the longest range that ReadShortRange reads. Longer ranges are cheaper if the kernel sends them
+// from the file.
 const shortRangeBytes = 32 << 10
 
-// ReadShortRange is ReadSmall for a short range in one chunk of a large object with a strong ETag. accept gets the hit
-// before its bytes are read.
+// ReadShortRange reads the info and a short range of a large object in one call. The range must lie within one chunk,
+// and the object must have a strong ETag. ReadShortRange calls accept with the hit before it reads the bytes, and
+// returns nil if accept returns false. As with ReadSmall, a nil result is not a miss.
 //
-// It returns nil unless the info and the chunk were read lately, and the next chunk of the extent too. So a sequential
-// reader that may need a read-ahead does not get its bytes here.
+// It also returns nil unless the info, the chunk and the extent's next chunk were all read recently. So a sequential
+// reader, which may need read-ahead, is not served here.
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -18,7 +19,8 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 	return s.reader.readShortRange(key, r, accept)
 }
 
-// readShortRange returns a short range whose heads are cached, if accept returns true for it; otherwise nil.
+// readShortRange implements ReadShortRange. It returns nil unless the records' heads are cached and accept returns
+// true.
 func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
@@ -53,7 +55,8 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 	return o
 }
 
-// strongInfo returns the cached head of a key's info, if that has a strong ETag and no queued change; otherwise nil.
+// strongInfo returns the cached head of a key's info. It returns nil if the head is not cached, if the info has no
+// strong ETag, or if a change to the info is queued.
 func (r *reader) strongInfo(ix *index, key object.Key, hash object.Hash) *head {
 	if r.queued.has(hash) {
 		return nil
@@ -76,8 +79,8 @@ func (r *reader) countInfo(h *head) bool {
 	return true
 }
 
-// readFrom fills p from the chunk of a head, and counts the request. It returns false if the chunk was evicted or is
-// damaged.
+// readFrom fills p from offset off of the chunk that h describes, and counts the request. It returns false if the chunk
+// was evicted or is damaged.
 func (r *reader) readFrom(ix *index, h *head, p []byte, off int64) bool {
 	seg := r.segments.acquire(h.at.segment)
 	if seg == nil {

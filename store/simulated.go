@@ -7,12 +7,13 @@ import (
 
 // simulatedFS is a file system whose operations take time on the clock of a testing/synctest bubble.
 type simulatedFS interface {
-	// MaintenanceTicks triggers the maintenance loop, whose scrub is costly on a clock that runs fast.
+	// MaintenanceTicks returns the channel that triggers the maintenance loop. It replaces the usual ticker, because
+	// the loop's scrub would be costly on a simulated clock that runs fast.
 	MaintenanceTicks() <-chan time.Time
 }
 
-// ioLock is a mutex that is held while files are read or written. A goroutine that waits for a sync.Mutex stops the
-// clock of a bubble, so on a simulatedFS it is a channel.
+// ioLock is a mutex that is held while files are read or written. On a simulatedFS it is implemented with a channel,
+// because a goroutine that waits for a sync.Mutex keeps the clock of a synctest bubble from advancing.
 type ioLock struct {
 	mu   sync.Mutex
 	held chan struct{} // nil on a real file system

@@ -6,14 +6,14 @@ import (
 	"rookery/internal/object"
 )
 
-// nearBytes is how far a small object's info may begin before its chunk, so that one read gets both.
+// nearBytes is the largest distance from a small object's info to its chunk at which ReadSmall gets both with one read.
 const nearBytes = 4 << 10
 
 // ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the
 // index. It returns the object if accept returns true for it. Only then does the read count as a request.
 //
 // A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
-// Info and Chunk then decide.
+// The caller must then use Info and Chunk to find out whether the object is stored.
 func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -21,8 +21,9 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	return s.reader.readSmall(key, false, accept)
 }
 
-// OpenSmall is ReadSmall for a reader that can send bytes from a file. If Chunk.Span returns all bytes of the object,
-// they are not read, and the hit has a File instead. accept may get the hit before its bytes are read.
+// OpenSmall works like ReadSmall, for callers that can send bytes directly from a file. If the kernel may send the
+// whole object (see Chunk.Span), OpenSmall does not read the bytes, and sets the hit's File instead of its Body. accept
+// may be called before the bytes are read.
 func (s *Store) OpenSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -30,7 +31,8 @@ func (s *Store) OpenSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	return s.reader.readSmall(key, true, accept)
 }
 
-// readSmall returns a small object whose location is in memory, if accept returns true for it; otherwise nil.
+// readSmall implements ReadSmall and OpenSmall. It returns nil unless the object's location is cached and accept
+// returns true.
 func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
@@ -72,15 +74,15 @@ func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool)
 	return o
 }
 
-// maySend reports whether the kernel might send a small object's chunk from the file. Any other is read together with
-// its headers, which takes one request to the disk.
+// maySend reports whether the kernel might be able to send a small object's chunk from the file. If not, the caller
+// reads the chunk together with the headers, in one request to the disk.
 func (g *segment) maySend(chunk location) bool {
 	return chunk.payload >= object.BlockBytes && !g.lacksPage(int64(chunk.offset)+object.BlockBytes/2)
 }
 
-// readSlot reads the two records of a slot at once, the chunk's without its payload if isHeaderOnly is set. It
-// returns a hit with the info, and the chunk's record, whose header it parses into f. The hit is nil if either record
-// is not the requested one.
+// readSlot reads a small object's info record and chunk record with one read. If isHeaderOnly is set, it leaves out the
+// chunk's payload. It returns a hit with the info, and the bytes of the chunk's record, and it parses the chunk's
+// header into f. The hit is nil if either record is not the requested one.
 func readSlot(f *found, key []byte, at *located, isHeaderOnly bool) (o *Hit, chunk []byte) {
 	gap := int64(at.chunk.offset) - int64(at.info.offset)
 	n := gap + int64(headerBytes(len(key), at.chunk.payload))
@@ -96,8 +98,9 @@ func readSlot(f *found, key []byte, at *located, isHeaderOnly bool) (o *Hit, chu
 	return o, b[gap:]
 }
 
-// openSmall gives a hit the file of its bytes if the kernel may send them all, or else the bytes. Reading them verifies
-// them, so that the next hit can be sent from the file. It returns false if they are damaged.
+// openSmall sets o.File if the kernel may send the whole object from the file. Otherwise it reads the bytes into
+// o.Body, which verifies them, so that the next hit can be sent from the file. It returns false if the bytes are
+// damaged.
 func (r *reader) openSmall(o *Hit, h *head, f *found) bool {
 	if h.start+o.Info.Size > f.seg.size.Load() || o.Info.Size > int64(len(o.buffer)) || !f.seg.retain() {
 		return false
@@ -106,8 +109,8 @@ func (r *reader) openSmall(o *Hit, h *head, f *found) bool {
 	return o.File.Span(0, o.Info.Size).Length == o.Info.Size || o.Load() == nil
 }
 
-// parseInfo fills o from the bytes at the location of a slot's info. It reports whether these are an intact record of
-// the key.
+// parseInfo decodes the info record that a slot points to into o.Info. It reports whether the record is intact and
+// belongs to the key.
 func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 	h, payload, ok := parseRecord(record, key, at.info.segment)
 	if !ok || h.kind != kindInfo {
@@ -121,8 +124,8 @@ func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 	return true
 }
 
-// parseChunkHeader parses the header at the location of a slot's chunk into f. It reports whether the record has all
-// bytes of the hit's version of the key.
+// parseChunkHeader parses the header of the chunk record that a slot points to into f. It reports whether the record
+// belongs to the key and holds the whole object that o.Info describes.
 func (o *Hit) parseChunkHeader(record, key []byte, f *found) bool {
 	h, err := parseHeader(record)
 	f.h, f.at.payload, o.Note = h, h.payload, h.purgeIndex
@@ -139,8 +142,8 @@ func (o *Hit) takeBody(record []byte, h *header) bool {
 	return h.matches(o.Body)
 }
 
-// parseRecord parses the whole record at the start of b. It returns false unless the record is intact, has the key, and
-// was written to the segment.
+// parseRecord parses the whole record at the start of b. It returns false unless the record is intact, belongs to the
+// given key, and was written to the given segment.
 func parseRecord(b, key []byte, segment uint64) (h header, payload []byte, ok bool) {
 	h, err := parseHeader(b)
 	if err != nil || h.segment != segment || h.recordBytes() > int64(len(b)) || !bytes.Equal(h.key, key) {

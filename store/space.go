@@ -13,8 +13,8 @@ type space struct {
 	volumes      []*volume // the home disk is the first
 	db           *database
 	segments     *segments
-	mostAhead    int64 // limits ahead; 0 without Options.Background
-	// spare is how many segments' room only the copies of reserves may use.
+	mostAhead    int64 // upper limit of the method ahead; 0 without Options.Background
+	// spare is the number of free segments that are held back for copying the records of reserves.
 	spare atomic.Int64
 }
 
@@ -23,14 +23,14 @@ func (s *space) used() int64 { return s.segments.held.Load() + s.db.bytes() }
 
 func (s *space) home() *volume { return s.volumes[0] }
 
-// indexNeeds returns how many bytes the home disk keeps for the index: the reserve, Pebble's files, and as many bytes
-// again, because a compaction of the whole database needs that much.
+// indexNeeds returns how many bytes of the home disk are set aside for the index: s.reserve, plus twice the size of
+// Pebble's files, because a compaction of the whole database needs room for a second copy.
 func (s *space) indexNeeds() int64 { return 2*s.db.bytes() + s.reserve }
 
 // isIndexLarge reports whether the index needs most of the home disk.
 func (s *space) isIndexLarge() bool { return s.indexNeeds() > s.home().capacity/4*3 }
 
-// free returns how many more bytes stay within a disk's capacity. It is negative if the disk has too many.
+// free returns how many bytes of a disk's capacity are unused. The result is negative if the disk is over its capacity.
 func (s *space) free(v *volume) int64 {
 	if v.isExtra() {
 		return v.capacity - v.held.Load()
@@ -41,7 +41,7 @@ func (s *space) free(v *volume) int64 {
 // fits reports whether the home disk has room for n more bytes.
 func (s *space) fits(n int64) bool { return s.free(s.home()) >= n }
 
-// avoids reports whether a disk gets no records because it limps, and another one can take them.
+// avoids reports whether the writer must avoid a disk, because it is very slow and another disk can take its records.
 func (s *space) avoids(v *volume) bool {
 	return v.limps.Load() && slices.ContainsFunc(s.volumes, func(other *volume) bool {
 		room := s.free(other) + other.held.Load()
@@ -69,7 +69,8 @@ func (s *space) room() (segments int64) {
 	return max(0, segments-s.spare.Load())
 }
 
-// ahead returns for how many further segments the reclaimer's goroutine makes room, so that no lane waits for it.
+// ahead returns for how many extra segments the reclaimer's goroutine makes room in advance, so that no lane has to
+// wait for an eviction.
 func (s *space) ahead() int64 {
 	var usable int64
 	for _, v := range s.volumes {
@@ -80,7 +81,8 @@ func (s *space) ahead() int64 {
 	return min(usable/segmentsPerSpare, s.mostAhead)
 }
 
-// hasRoom reports whether no segment needs to be evicted: there is room for a new one, and no disk has too many.
+// hasRoom reports whether there is room for a new segment and no disk is over its capacity. If so, nothing needs to be
+// evicted.
 func (s *space) hasRoom() bool { return s.room() > 0 && s.overfull() == nil }
 
 // overfull returns a disk whose segments exceed its capacity, or nil. That happens if the index grows, or if the
@@ -94,8 +96,8 @@ func (s *space) overfull() *volume {
 	return nil
 }
 
-// emptiest returns the disk for the next segment, or nil if none has room. It is the one that uses the lowest share of
-// its capacity, so the disks take turns in proportion to their sizes.
+// emptiest returns the disk for the next segment, or nil if no disk has room. It chooses the disk that uses the
+// smallest fraction of its capacity, so that the disks receive segments in proportion to their sizes.
 func (s *space) emptiest() (best *volume) {
 	share := func(v *volume) float64 { return float64(v.held.Load()) / float64(v.capacity) }
 	for _, v := range s.volumes {

@@ -6,11 +6,10 @@ import (
 	"rookery/internal/object"
 )
 
-// Span returns the position, in the segment's file, of at most max bytes of the chunk from off on.
-// It includes only blocks that were verified within verifiedFor and since the file was last changed,
-// and that are still in the kernel's page cache. So the kernel sends verified bytes and does not read
-// the disk. If there are no such blocks, Length is 0, and the caller uses ReadAt, which verifies the
-// bytes. The file stays open until Close.
+// Span returns the part of the segment's file that holds up to max bytes of the chunk, starting at off. It includes
+// only blocks that were verified within verifiedFor and since the file last changed, and that are still in the kernel's
+// page cache. So the kernel sends verified bytes and does not read the disk. If there are no such blocks, Length is 0,
+// and the caller uses ReadAt, which verifies the bytes. The file stays open until Close.
 //
 // If the kernel dropped a page and read it from the disk again without ReadAt, the page cannot be
 // distinguished from one that stayed in the cache. The time limit verifiedFor bounds this risk.
@@ -29,7 +28,8 @@ func (c *Chunk) Span(off, max int64) object.Span {
 	return object.Span{FD: c.seg.file.Fd(), Offset: c.start + off, Length: n, Source: c, Generation: v.file.generation}
 }
 
-// trustedBytes returns how many bytes from off on, at most max, have a recent mark in v and are in the page cache.
+// trustedBytes returns how many bytes, starting at off and up to max, were recently verified according to v and are in
+// the page cache.
 func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
 	now, length := minuteOf(c.reader.verifier.now()), int64(c.at.payload)
 	end := off - off%object.BlockBytes
@@ -43,8 +43,8 @@ func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
 	return n
 }
 
-// readTrusted reads as many bytes at off into p as Span would return, and does not verify them again. It
-// checks the file after the read, so it also notices a change during the read.
+// readTrusted reads the bytes at off that Span would return into p, without verifying them again, and returns their
+// number. It checks the file for changes after the read, so it also notices a change during the read.
 func (c *Chunk) readTrusted(p []byte, off int64) int {
 	if !c.hasSpans() {
 		return 0
@@ -55,16 +55,16 @@ func (c *Chunk) readTrusted(p []byte, off int64) int {
 		n = c.trustedBytes(v, off, int64(len(p)))
 	}
 	isRead := n > 0 && c.seg.readCached(p[:n], c.start+off) == nil
-	// The file is observed in any case, because blocks get marks only after its state has settled.
+	// Call observe even if nothing was read, because blocks are marked as verified only after it has seen the file's
+	// state settle.
 	if now := c.reader.verifier.observe(c.seg); !isRead || now != v.file {
 		return 0
 	}
 	return int(n)
 }
 
-// IsIntact implements object.SpanSource, also after Close. If the file was changed since Span returned
-// the span, it verifies the span's blocks again. An evicted segment cannot be checked, and counts as
-// intact.
+// IsIntact implements object.SpanSource, and may be called after Close. If the file has changed since Span returned the
+// span, it verifies the span's blocks again. An evicted segment cannot be checked, and counts as intact.
 func (c *Chunk) IsIntact(span object.Span) bool {
 	if c.reader.segments.acquire(c.seg.id) == nil {
 		return true
@@ -90,11 +90,10 @@ func (c *Chunk) hasSpans() bool {
 	return c.seg != nil && c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
 }
 
-// Blocks returns the position, in the segment's file, of the chunk's whole blocks from off on, at
-// most max bytes of them, and the CRC32C (little endian) of each block. The blocks may not have
-// been verified since they were written, so the receiver verifies them. Length is 0 if off is not
-// the start of a block, if max is less than a block, or if the blocks are not in the kernel's page
-// cache. The file stays open until Close.
+// Blocks returns the part of the segment's file that holds whole blocks of the chunk, starting at off and up to max
+// bytes long. It also returns the CRC32C (little endian) of each block. The blocks may not have been verified since
+// they were written, so the receiver must verify them. Length is 0 if off is not the start of a block, if max is less
+// than a block, or if the blocks are not in the kernel's page cache. The file stays open until Close.
 func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	if c.seg == nil {
 		return object.Span{}, nil
@@ -107,7 +106,7 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	if n < left {
 		n -= n % object.BlockBytes
 	}
-	var last [1]byte // pages count as cached while the disk is still reading them
+	var last [1]byte // the last byte is read, because inPageCache also counts pages that are still being loaded
 	if n <= 0 || !inPageCache(fd, c.start+off, n) || !readFromPageCache(fd, last[:], c.start+off+n-1) {
 		return object.Span{}, nil
 	}

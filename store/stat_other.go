@@ -4,5 +4,5 @@ package store
 
 import "golang.org/x/sys/unix"
 
-// statAtOnce returns false, so that the caller uses the usual call.
+// statAtOnce returns false, so that the caller falls back to unix.Fstat.
 func statAtOnce(uintptr, *unix.Stat_t) bool { return false }

@@ -89,7 +89,8 @@ func (s *Store) Healthy() error {
 	return s.refusal()
 }
 
-// refusal is Healthy, but returns nil when a full disk may be tried again.
+// refusal returns an ErrFull if the store accepts no writes now. Unlike Healthy, it ignores a full disk once it is time
+// to retry the disk.
 func (s *Store) refusal() error {
 	if s.full.is(s.opt.Now()) {
 		return ErrFull

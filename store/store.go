@@ -145,7 +145,8 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 	}, recovery
 }
 
-// startBackground puts the backlog in front of the inserter, and gives the reclaimer a goroutine.
+// startBackground implements Options.Background. It routes all writes through the backlog, and starts the reclaimer's
+// goroutine.
 func (s *Store) startBackground() {
 	_, isSimulated := s.opt.FS.(simulatedFS)
 	s.writer.pace = newPace(isSimulated)
@@ -163,11 +164,13 @@ func (s *Store) startBackground() {
 	s.maintenance.done.Go(func() { s.reclaimer.run(s.maintenance.stop) })
 }
 
-// Flush waits until the disk has got the changes that were queued before (Options.Background). It syncs nothing.
+// Flush waits until the changes that were queued before the call have been written (see Options.Background). It does
+// not sync them.
 func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
 
-// Close waits for queued changes and the maintenance loop, and closes the files. After 3 s it drops queued records. A
-// chunk that is still open keeps its file open until the chunk is closed. No other method may be running.
+// Close waits for the maintenance loop and the queued changes, and closes the files. It drops the records that are
+// still queued after 3 s. A chunk that is still open keeps its file open until the chunk is closed. No other method may
+// be running.
 func (s *Store) Close() error {
 	s.maintenance.close()
 	s.backlog.close()
@@ -188,6 +191,6 @@ func (s *Store) closeFiles() error {
 	return errors.Join(err, s.dir.close())
 }
 
-// Filling reports whether the store can still grow without evictions. A full store keeps room for one
-// segment, or for some more.
+// Filling reports whether the store can still grow without evictions. It does not count the room that even a full store
+// keeps free, which is one segment or a few.
 func (s *Store) Filling() bool { return s.space.room() >= 2+s.space.ahead() }

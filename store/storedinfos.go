@@ -7,17 +7,18 @@ import (
 	"rookery/internal/object"
 )
 
-// infoTable has the infos of the keys that may use the disk. The errors are those of the Store's methods.
+// infoTable stores the infos of the keys that may use the disk. Its methods return the same errors as the corresponding
+// methods of Store.
 type infoTable interface {
 	get(key object.Key) (object.Info, bool)
 	put(r *newRecord) error
 	// renew calls change with the entry of an info of version v, and stores the entry if change returns true.
 	renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error
-	// drop deletes an info if it is of version v. The zero version stands for any.
+	// drop deletes an info if it is of version v. The zero version matches any version.
 	drop(hash object.Hash, v object.Version) error
 }
 
-// storedInfos is the infoTable that makes each change on the disk before it returns.
+// storedInfos is an infoTable that writes each change to the disk before it returns.
 type storedInfos struct {
 	db       *database
 	reader   *reader
@@ -53,11 +54,11 @@ func (s storedInfos) drop(hash object.Hash, v object.Version) error {
 	return err
 }
 
-// isVersion reports whether a version is the wanted one. The zero version stands for any.
+// isVersion reports whether v equals wanted. If wanted is zero, every version matches.
 func isVersion(v, wanted object.Version) bool { return v == wanted || wanted == object.Version{} }
 
-// change calls do with the index entry of an info, under its stripe lock. The error is ErrMiss if there is no entry or
-// do returns that, and otherwise ErrFull.
+// change calls do with the index entry of an info, and holds the entry's stripe lock during the call. It returns
+// ErrMiss if there is no entry or if do returns ErrMiss. It wraps any other error in ErrFull.
 func (s storedInfos) change(hash object.Hash, do func(*index, []byte, infoEntry) error) error {
 	ix := s.db.usable()
 	if ix == nil {

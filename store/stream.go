@@ -5,7 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// stream is the open end of a sequence of segments. The writer has several, so that records of one kind stay together.
+// stream appends records to one segment after another. The writer has several streams, so that records of the same
+// class stay together.
 type stream struct {
 	isMain bool // its segments skip probation
 
@@ -13,7 +14,7 @@ type stream struct {
 	seg *segment // nil if the next append must create one
 }
 
-// end closes the stream's segment, which may then be evicted. The caller holds mu.
+// end stops appending to the stream's segment, which may then be evicted. The caller holds mu.
 func (s *stream) end() {
 	if s.seg != nil {
 		s.seg.isOpen.Store(false)
@@ -21,7 +22,7 @@ func (s *stream) end() {
 	}
 }
 
-// seal is end for callers that do not hold mu. It waits for a write.
+// seal waits for a running write, and then ends the stream's segment. The caller must not hold mu.
 func (s *stream) seal() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -29,23 +30,26 @@ func (s *stream) seal() {
 }
 
 const (
-	// maxLanes and the first stream together copy about 10 GB/s. maxDiskLanes is the most that several disks get on a
-	// machine with few processors.
+	// maxLanes limits the number of further streams; together with the first stream they copy about 10 GB/s.
+	// maxDiskLanes limits the further streams that a store gets for having several disks, on a machine with few
+	// processors.
 	maxLanes, maxDiskLanes = 15, 7
-	// segmentsPerLane keeps the unfinished segments of those lanes a small part of the capacity.
+	// segmentsPerLane is how many segments the capacity must hold for each lane that is added for several disks. It
+	// keeps the lanes' unfinished segments a small part of the capacity.
 	segmentsPerLane = 32
-	// segmentsPerSpare is the same for the lanes of one disk, and for the room that is made ahead of them. Each takes
-	// less than a hundredth of the capacity.
+	// segmentsPerSpare is how many segments the capacity must hold for each lane that is added for more processors, and
+	// for each segment that the reclaimer frees in advance. Each of these two uses takes less than a hundredth of the
+	// capacity.
 	segmentsPerSpare = 128
 )
 
-// lanes is a stream, and further ones that take chunks of large objects while the first is busy with one. The kernel
-// copies into a file with one processor at a time, which is too slow for fast disks. So a store writes a segment for
-// every second processor, and two for each of several disks.
+// lanes is a group of streams that write in parallel. The further streams take chunks of large objects while the first
+// stream is writing such a chunk. The kernel copies into one file with only one processor at a time, which is too slow
+// for fast disks. So a store has one stream for every two processors, or two streams per disk if it has several disks.
 type lanes struct {
 	first   stream
 	further []stream
-	isBusy  atomic.Bool // the first stream has such a chunk
+	isBusy  atomic.Bool // the first stream is writing a large chunk
 }
 
 // laneCount returns the number of further streams for a store.

@@ -7,30 +7,31 @@ import (
 )
 
 const (
-	// sweptPerEvicted is how many index entries are looked at for each evicted record. A quarter of them are then dead,
-	// and an eighth of the whole index.
+	// sweptPerEvicted is how many index entries the sweeper examines for each evicted record. In the steady state, a
+	// quarter of the examined entries and an eighth of the whole index are then dead.
 	sweptPerEvicted = 4
-	// sweepPage is the most entries that are looked at under one lock.
+	// sweepPage is the largest number of entries that the sweeper examines without releasing the lock.
 	sweepPage = 256
-	// sweepPause follows each page in the background, so that requests get the processor. It leaves the sweep enough
-	// time for 50,000 evicted records a second. It ends if more than sweepsOwed entries are due.
+	// sweepPause is the pause after each page of a background sweep, which lets requests use the processor. With it,
+	// the sweep still keeps up with 50,000 evicted records a second. The sweeper does not pause while more than
+	// sweepsOwed entries are due.
 	sweepPause, sweepsOwed = time.Millisecond, 4 << 20
 )
 
-// sweeper is the part of the store that deletes the index entries of evicted records. Until then they are misses. It
-// reads the index in order and deletes in batches, which costs a tenth of a lookup and a commit for each record. Only
-// the reclaimer uses it, under its lock.
+// sweeper deletes the index entries of evicted records. Until it does, lookups treat these entries as misses. It scans
+// the index in order and deletes in batches, which costs a tenth as much as one lookup and one commit per record. Only
+// the reclaimer uses it, with reclaimer.mu held.
 type sweeper struct {
 	db       *database
 	segments *segments
 
-	owed int    // entries that are still to be looked at
+	owed int    // how many entries are still to be examined
 	next []byte // the next index key; nil means the first one
 	// passes counts how often the sweep has reached the end since the last eviction. After two, no dead entry is left.
 	passes int
 }
 
-// owe records the eviction of some records.
+// owe schedules the sweeping that is due after the given number of records were evicted.
 func (s *sweeper) owe(records int) { s.owed, s.passes = s.owed+sweptPerEvicted*records, 0 }
 
 // pause returns how long to wait before the next page.
@@ -56,13 +57,13 @@ func (s *sweeper) sweepSome() bool {
 		}
 		dead, err = dead[n:], s.delete(ix, dead[:n])
 	}
-	if err != nil { // the index reports its failure, and the scrub deletes such entries too
+	if err != nil { // the index logs its own failure, and the scrubber also deletes dead entries
 		s.owed = 0
 	}
 	return true
 }
 
-// findDead returns the keys of the next page whose segments are gone.
+// findDead reads the next page of index entries, and returns the keys of the entries whose segments no longer exist.
 func (s *sweeper) findDead(ix *index) (dead [][]byte, err error) {
 	from := s.next
 	if from == nil {
@@ -94,7 +95,7 @@ func (s *sweeper) isDead(value []byte) bool {
 	return err != nil || !s.segments.has(at.segment)
 }
 
-// delete deletes the entries of one stripe that are still dead. They are in order.
+// delete deletes the entries of the given keys that are still dead. The keys must be sorted, and share one stripe lock.
 func (s *sweeper) delete(ix *index, keys [][]byte) error {
 	mu := s.db.stripe(keys[0])
 	mu.Lock()

@@ -6,11 +6,12 @@ import (
 	"rookery/internal/object"
 )
 
-// UseTiers sets the function that returns the tiers of a key's bucket. nil allows all tiers for all keys. of must not
-// block or call the store. UseTiers must not be called concurrently with itself.
+// UseTiers sets the function that returns the tiers of a key's bucket. nil allows all tiers for all keys. The function
+// must not block or call the store. UseTiers must not be called concurrently with itself.
 //
-// The records of a key without the disk are kept in the hot set (memory.go). Those that it has on the disk from an
-// earlier time are neither read nor copied forward. A key whose tiers change loses what it has in memory.
+// The records of a key that may not use the disk are kept in the hot set (memory.go). If such a key still has older
+// records on the disk, the store neither reads them nor copies them in an eviction. When a key's tiers change, its
+// entry in the hot set is dropped.
 func (s *Store) UseTiers(of func(object.Key) object.Tiers) {
 	var next *tiersOf
 	if of != nil {
@@ -24,7 +25,7 @@ func (s *Store) UseTiers(of func(object.Key) object.Tiers) {
 	}
 }
 
-// Accepts reports whether the records of the key's object can be stored at present, if it has size bytes.
+// Accepts reports whether the store can currently keep the records of an object with this key and size.
 func (s *Store) Accepts(key object.Key, size int64) bool {
 	if s.tiers.isOffDisk(key) {
 		return s.FitsHot(key, size)

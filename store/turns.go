@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// turnLength is how long work in the background runs before it lets requests have the processor.
+	// turnLength is how long background work runs before it pauses to let requests use the processor.
 	turnLength = 500 * time.Microsecond
-	// pauseLength leaves requests about two thirds of a busy processor. If they need more than their share, they queue
-	// up for as long as a compaction lasts.
+	// pauseLength is the pause between turns. It leaves about two thirds of a busy processor to requests. If requests
+	// need more than that, they queue up until the compaction ends.
 	pauseLength = 2 * turnLength
 )
 
-// turns divides one goroutine's work in the background into short turns. Go looks at the sockets only every 10 ms while
-// all processors are busy, and a miss needs that several times. So a compaction on a single processor delayed misses by
-// 50 to 300 ms. The zero value never pauses.
+// turns divides one goroutine's background work into short turns with pauses between them. While all processors are
+// busy, Go polls the sockets only every 10 ms, and a miss needs several polls. Without pauses, a compaction on a single
+// processor delays misses by 50 to 300 ms. The zero value never pauses.
 type turns struct {
 	isOn  bool
 	began time.Time
@@ -27,7 +27,8 @@ type turns struct {
 	waiting *atomic.Int32
 }
 
-// needsTurns reports whether the work in the background can occupy all processors: a compaction and an eviction.
+// needsTurns reports whether background work can occupy all processors. One compaction and one eviction can run at the
+// same time, so they can occupy two.
 func needsTurns(opt *Options) bool { return opt.Background && runtime.GOMAXPROCS(0) <= 2 }
 
 // step pauses for a moment if the turn is over. runtime.Gosched would not do, because it does not poll the sockets.

@@ -19,7 +19,7 @@ const verifiedFor = 10 * time.Minute
 // another one. The cell then belongs to the block that was verified last, and the other one is
 // verified again.
 type verified struct {
-	file  *fileState // in which the blocks were read
+	file  *fileState // the state of the file when the blocks were read
 	began int64      // minutes since 1970, before the first mark
 	last  atomic.Int64
 	cells []atomic.Uint32
@@ -51,24 +51,24 @@ func (v *verified) holds(offset, now int64) bool {
 		isRecent(v.began+int64(cell>>16), now)
 }
 
-// isRecent reports whether every time in the minute then is within verifiedFor of every time in the
-// minute now. It returns false if the clock was set back.
+// isRecent reports whether the minute then is less than verifiedFor before the minute now. The result holds for any
+// times within the two minutes. It returns false if the clock was set back.
 func isRecent(then, now int64) bool {
 	return then <= now && now-then < int64(verifiedFor/time.Minute)
 }
 
-// verifier is the part of the store that records which blocks were verified recently, in a file that has not changed
-// since (filestate.go). The kernel may send such blocks unchecked. It is safe for concurrent use, and takes no lock.
+// verifier records which blocks were verified recently, in a file that has not changed since (filestate.go). The kernel
+// may send such blocks without another check. It is lock-free and safe for concurrent use.
 type verifier struct {
 	now func() time.Time
-	max int64 // bytes for the marks of all segments
+	max int64 // memory limit for the marks of all segments, in bytes
 
 	used        atomic.Int64
-	generations atomic.Uint64 // the last one of a fileState
+	generations atomic.Uint64 // the generation of the newest fileState
 }
 
-// add marks the block at offset of a segment as verified in a state of its file. It does nothing if the
-// limit leaves no room for the segment's marks.
+// add marks the block at offset in segment g as verified. file is the state that the file had when the block was read.
+// add does nothing if the memory limit leaves no room for the segment's marks.
 func (r *verifier) add(g *segment, file *fileState, offset int64, at time.Time) {
 	now := minuteOf(at)
 	v := g.verified.Load()
@@ -80,8 +80,8 @@ func (r *verifier) add(g *segment, file *fileState, offset int64, at time.Time) 
 	v.mark(offset, now)
 }
 
-// begin replaces old, which is a segment's marks or nil, with new marks. It returns nil if the
-// limit leaves no room for them, or if another goroutine has replaced them first.
+// begin replaces a segment's marks, old, with an empty set of marks. old may be nil. begin returns nil if the memory
+// limit leaves no room for the new marks, or if another goroutine has replaced the old marks first.
 func (r *verifier) begin(g *segment, old *verified, file *fileState, now int64) *verified {
 	v := &verified{file: file, began: now - 1, cells: make([]atomic.Uint32, g.bytes/object.BlockBytes+1)}
 	r.drop(g, old)
@@ -92,7 +92,7 @@ func (r *verifier) begin(g *segment, old *verified, file *fileState, now int64) 
 	return v
 }
 
-// drop removes the marks old from a segment, unless they were already replaced or removed.
+// drop removes old from a segment, unless these marks were already replaced or removed.
 func (r *verifier) drop(g *segment, old *verified) {
 	if old != nil && g.verified.CompareAndSwap(old, nil) {
 		r.used.Add(-old.bytes())

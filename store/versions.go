@@ -10,8 +10,8 @@ import (
 // maxVersionEntries limits the index entries that LastVersion looks at. An object that is often replaced has many.
 const maxVersionEntries = 1024
 
-// LastVersion returns the version of a key whose first chunk was written to the disk last. It is for bytes that were
-// stored without an info. Like Has it reads no segment.
+// LastVersion returns the version of the key whose first chunk was written most recently. It lets callers find bytes
+// that were stored without an info. Like Has, it does not read the segments.
 func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	if v, ok = s.chunks.firstChunkOf(key.Hash()); ok {
 		return v, true
@@ -19,7 +19,8 @@ func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	return s.reader.lastVersion(key.Hash())
 }
 
-// firstChunkOf returns a version of a key whose first chunk is queued. q may be nil.
+// firstChunkOf returns the version of a first chunk of the key that is queued for writing, if there is one. q may be
+// nil.
 func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	if q == nil || q.queued[hash[0]].Load() == 0 {
 		return object.Version{}, false
@@ -34,7 +35,8 @@ func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	return object.Version{}, false
 }
 
-// lastVersion is Store.LastVersion for the chunks in the index. An error of the index counts as a miss.
+// lastVersion searches the index for the version of a key whose first chunk was written most recently. It treats an
+// error of the index as a miss.
 func (r *reader) lastVersion(hash object.Hash) (v object.Version, ok bool) {
 	ix := r.db.readable()
 	if ix == nil {

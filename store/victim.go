@@ -13,15 +13,16 @@ import (
 type victim struct {
 	*segment
 	inWindows int64 // bytes of the records that windows protect
-	// wanted has the bytes of the other records that were read, by their sizeClass.
+	// wanted holds the total size of the records that were read and are in no window, for each sizeClass.
 	wanted [sizeClasses]int64
 }
 
 // sizeClasses has four classes for each power of two, up to the largest record.
 const sizeClasses = 4 * 22
 
-// sizeClass returns the class of a record's size. The smallest are copied first, because each saves one request. The
-// info of a small object counts with its chunk, since neither is useful without the other.
+// sizeClass returns the size class of a record. An eviction copies the smallest classes first, because a copied record
+// saves one request whatever its size. The info of a small object gets the class of its chunk, since neither is useful
+// without the other.
 func sizeClass(h *header) int {
 	bytes := uint64(h.payload)
 	if h.kind == kindInfo && h.size <= HotMax {
@@ -57,8 +58,8 @@ func (r *reclaimer) victim() *victim {
 	return chosen
 }
 
-// firstToGo returns the one to evict among some segments. It passes over those of which windows protect more than half,
-// because to copy these records would free too little.
+// firstToGo chooses the segment to evict from all. It skips a segment if windows protect more than half of it, because
+// copying those records would free too little space.
 func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 	if seg := r.handOver.victim(all); seg != nil {
 		if unread := r.survey(seg); unread.inWindows <= seg.bytes/2 {
@@ -78,7 +79,7 @@ func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 	return v
 }
 
-// survey reads a segment's headers.
+// survey reads a segment's record headers, and adds up the bytes that an eviction would want to copy.
 func (r *reclaimer) survey(seg *segment) *victim {
 	v := &victim{segment: seg}
 	_ = seg.walk(0, func(offset int64, h *header) error { // retireAll reports the error
@@ -102,8 +103,9 @@ func (r *reclaimer) wasRead(seg *segment, offset uint32, hash object.Hash, h *he
 // quota is how many bytes of each size class may be copied.
 type quota [sizeClasses]int64
 
-// quota shares out the bytes that may be copied, to the smallest records first. With those in windows, at most three
-// quarters of a segment are copied, so that space is always freed.
+// quota divides the bytes that may be copied among the size classes, smallest class first. most limits the total.
+// Including the records in windows, at most three quarters of a segment are copied, so that an eviction always frees
+// space.
 func (v *victim) quota(most int64) (q quota) {
 	left := min(most, v.bytes/4*3-min(v.inWindows, v.bytes/2))
 	for class, bytes := range v.wanted {
@@ -113,11 +115,11 @@ func (v *victim) quota(most int64) (q quota) {
 	return q
 }
 
-// take takes a record's bytes from the quota, and reports whether it had them.
+// take subtracts a record's size from the quota of its class. It returns false if too little quota is left.
 func (q *quota) take(h *header) bool {
 	left := &q[sizeClass(h)]
 	if *left < h.recordBytes() {
-		*left = 0 // or the class would keep infos without their chunks
+		*left = 0 // otherwise later infos of the class would be copied without their chunks
 		return false
 	}
 	*left -= h.recordBytes()

@@ -13,17 +13,18 @@ type volume struct {
 	dir      *directory // nil if an extra disk could not be opened
 	capacity int64
 	guard    *guard // nil for the home disk
-	// reads runs the home disk's reads for callers that must not hang with it; nil without Options.Background.
+	// reads runs the reads of the home disk with a timeout, so that a hanging disk does not block callers. It is nil
+	// without Options.Background.
 	reads *runner
 	polls poller
 
-	held     atomic.Int64 // its part of segments.held
-	segments atomic.Int64 // how many are in the table
+	held     atomic.Int64 // this disk's part of segments.held
+	segments atomic.Int64 // how many of this disk's segments are in the table
 	// limit keeps an extra disk below its capacity for a while: see extraDisks.limit.
 	limit atomic.Int64
-	// readAhead is that of its device in bytes; 0 until it is first needed.
+	// readAhead is the read-ahead size of the disk's device, in bytes. It is 0 until it is first needed.
 	readAhead atomic.Int64
-	// limps says that a write was very slow, and that no probe was fast since.
+	// limps is set by a very slow write, and cleared by a fast probe.
 	limps  atomic.Bool
 	probed time.Time // only the maintenance loop uses it
 }
@@ -31,10 +32,10 @@ type volume struct {
 // homeReadSlots limits the concurrent reads that reach the home disk. It is the queue depth of a fast SSD.
 const homeReadSlots = 256
 
-// noLimit is the usual value of volume.limit.
+// noLimit is the value of volume.limit while a disk may use its whole capacity.
 const noLimit = math.MaxInt64
 
-// newVolumes returns the home disk, followed by the extra disks. It does not use them.
+// newVolumes returns the home disk, followed by the extra disks. It does no I/O.
 func newVolumes(opt *Options, home *directory) []*volume {
 	all := []*volume{{path: opt.Dir, dir: home, capacity: opt.Capacity}}
 	if opt.Background {
@@ -50,7 +51,8 @@ func newVolumes(opt *Options, home *directory) []*volume {
 
 func (v *volume) isExtra() bool { return v.guard != nil }
 
-// isWritable reports whether segments may be created and deleted. fullness decides that for the home disk.
+// isWritable reports whether segments may be created and deleted on the disk. It always returns true for the home disk,
+// whose failures the type fullness tracks.
 func (v *volume) isWritable() bool { return !v.isExtra() || v.guard.is(working) }
 
 func (v *volume) segmentPath(id uint64) string {

@@ -9,7 +9,8 @@ import (
 const (
 	// walkBytes is the size of the first read for a header. Only a longer header needs a second read.
 	walkBytes = 4096
-	// denseBytes is the size of a record below which it is cheaper to read its neighbours' payloads too.
+	// denseBytes is the record size up to which walk reads ahead in larger pieces. For such small records, reading the
+	// payloads too is cheaper than reading each header separately.
 	denseBytes = 32 << 10
 )
 
@@ -46,8 +47,8 @@ func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) err
 	return nil
 }
 
-// readHeader reads the header at offset into buf, whatever the header's length. It begins with a read of want bytes,
-// and returns all that it has read. end is the end of the segment's data.
+// readHeader reads and parses the header at offset, using buf. It first reads want bytes, and reads again if the header
+// is longer. It also returns all the bytes that it has read. end is the end of the segment's data.
 func (g *segment) readHeader(buf []byte, want int, offset, end int64) ([]byte, header, error) {
 	for _, n := range [...]int{want, maxHeaderBytes} {
 		n, err := g.file.ReadAt(buf[:max(min(int64(n), end-offset), 0)], offset)

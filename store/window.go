@@ -6,16 +6,16 @@ import (
 	"rookery/internal/object"
 )
 
-// windowShare is the part of the disk that all windows together protect at most.
+// windowShare limits all windows together to 1/windowShare of the disk.
 const windowShare = 4
 
-// Window protects the bytes that were fetched ahead of one reader from eviction, until the reader has had them. If the
-// open windows exceed their share of the disk, all of them shrink in proportion. Only one goroutine at a time may use
-// it.
+// Window protects the bytes that were prefetched for one reader from eviction, until the reader has read them. If the
+// open windows exceed their share of the disk, all of them shrink in proportion. Only one goroutine at a time may use a
+// Window.
 type Window struct {
 	set         *windows
 	of          windowKey
-	opened      int64 // on the clock of requests
+	opened      int64 // when it was opened, on the request clock
 	from, bytes int64 // whole chunks; guarded by set.mu
 }
 
@@ -27,10 +27,10 @@ type windowKey struct {
 // windows are the open windows of a store. Safe for concurrent use.
 type windows struct {
 	max int64        // bytes
-	now func() int64 // the clock of requests
+	now func() int64 // returns the time on the request clock
 
 	mu    sync.Mutex
-	bytes int64 // before they shrink
+	bytes int64 // total size of all windows, before any shrinking
 	byKey map[windowKey]map[*Window]struct{}
 }
 
@@ -39,7 +39,7 @@ func newWindows(capacity int64) *windows {
 	return &windows{max: capacity / windowShare, byKey: make(map[windowKey]map[*Window]struct{})}
 }
 
-// OpenWindow returns an empty window into a version. The caller closes it.
+// OpenWindow returns an empty window for a version of an object. The caller must close it.
 func (s *Store) OpenWindow(key object.Key, v object.Version) *Window {
 	return s.windows.open(key, v)
 }
@@ -55,7 +55,8 @@ func (set *windows) open(key object.Key, v object.Version) *Window {
 	return w
 }
 
-// Move makes the window cover [from, to), and returns how far it reaches after it has shrunk: at least to from.
+// Move makes the window cover [from, to), and returns the end of the protected range. The result is less than to if the
+// window had to shrink, but is never less than from.
 func (w *Window) Move(from, to int64) (end int64) {
 	w.set.mu.Lock()
 	defer w.set.mu.Unlock()
@@ -88,8 +89,8 @@ func (w *Window) Close() {
 	}
 }
 
-// protects reports whether a record is a chunk in a window, or the info of such a chunk. A hit needs both. hash is the
-// key's.
+// protects reports whether a record is a chunk in a window, or the info of such a chunk. The info is protected because
+// a hit needs both. hash is the hash of the object's key.
 func (set *windows) protects(hash object.Hash, h *header) bool {
 	at := offsetOf(h.chunk)
 	return set.any(windowKey{hash, h.version}, func(w *Window) bool {
@@ -99,8 +100,8 @@ func (set *windows) protects(hash object.Hash, h *header) bool {
 	})
 }
 
-// hasFetched reports whether a chunk is in a window that was open when the chunk's segment was last written. A read of
-// it is then the one that it was fetched for.
+// hasFetched reports whether a chunk was prefetched for a window: it lies in a window that was already open when the
+// chunk's segment was last written. A read of such a chunk is the expected first read, and not a sign of popularity.
 func (set *windows) hasFetched(entryKey []byte, written int64) bool {
 	v, number := parseChunkKey(entryKey)
 	return set.any(windowKey{hashOf(entryKey), v}, func(w *Window) bool {
@@ -111,7 +112,7 @@ func (set *windows) hasFetched(entryKey []byte, written int64) bool {
 // has reports whether the window protects the byte at offset. The caller holds set.mu.
 func (w *Window) has(offset int64) bool { return w.from <= offset && offset < w.end() }
 
-// any reports whether one of the windows into a version matches.
+// any reports whether matches returns true for any open window of the given version.
 func (set *windows) any(of windowKey, matches func(*Window) bool) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()

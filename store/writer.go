@@ -19,9 +19,10 @@ var errLimps = errors.New("its writes take more than " + limpsAfter.String())
 // A stream's appends are serialised, and each record is indexed before the next one is written. So a segment has no
 // gaps, except for a failed write at its end. Readers never lock a stream.
 //
-// The index's tail follows one stream, the active one. After a crash, the records behind the tail are indexed again in
-// the order of their segments' ids. A copy must not follow a newer version of its record there, so the segments of all
-// other streams have lower ids than the tail (segmentids.go). Their records are misses if a crash has lost the entries.
+// The index's tail tracks only one stream, the active stream. After a crash, recovery indexes the records after the
+// tail again, in the order of their segment ids. This replay must not let a copy override a newer version of its
+// record, so the segments of all other streams get ids below the tail (segmentids.go) and are not replayed. If a crash
+// loses their index entries, their records are misses.
 type writer struct {
 	db         *database
 	segments   *segments
@@ -33,7 +34,7 @@ type writer struct {
 
 	probation *lanes // for new records; its first stream is the active one
 	main      *lanes // for records that skip probation, and for copies
-	kept      stream // for the copies of reserves
+	kept      stream // for the copies of records that reserves keep
 	ids       segmentIDs
 }
 
@@ -50,7 +51,8 @@ func (w *writer) seal() {
 	}
 }
 
-// append writes a new record to one of some lanes. It uses a free one instead of waiting behind a large chunk.
+// append writes a new record to the first stream of the given lanes. If the record is a large chunk and that stream is
+// already writing one, append uses a free further stream instead of waiting.
 func (w *writer) append(to *lanes, r *newRecord) error {
 	isLargeChunk := r.h.kind == kindChunk && r.h.payload > HotMax
 	var lane *stream
@@ -102,8 +104,8 @@ func (w *writer) appendNew(to *stream, r *newRecord) error {
 	return w.index(ix, to, r, at)
 }
 
-// appendCopy writes a record again if the index still points to its original, and returns where the copy is. The
-// segment is nil if the index does not.
+// appendCopy writes a copy of a record, and returns the copy's segment and location. If the index no longer points to
+// the original, it writes nothing and returns a nil segment.
 func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original location) (*segment, location, error) {
 	to.mu.Lock()
 	defer to.mu.Unlock()
@@ -132,7 +134,8 @@ func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original locati
 	return to.seg, at, nil
 }
 
-// writeAndIndex is for callers that hold the stream's lock and the entry's stripe lock.
+// writeAndIndex writes a record and points the index to it. The caller holds the stream's lock and the entry's stripe
+// lock.
 func (w *writer) writeAndIndex(ix *index, to *stream, r *newRecord) (location, error) {
 	at, err := w.write(to, r)
 	if err != nil {
@@ -160,7 +163,8 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 		defer to.end()
 		return at, errors.Join(err, w.segments.discardEmpty(seg))
 	}
-	// Smaller records are never sent from their file, but they change it for the larger ones before them.
+	// A record smaller than a block is never sent from the file, but appending it changes the file's state, on which
+	// the larger records before it depend.
 	if h.payload >= object.BlockBytes || seg.state.Load() != nil {
 		w.verifier.observeAppend(seg)
 	}
@@ -184,10 +188,11 @@ func (w *writer) index(ix *index, to *stream, r *newRecord, at location) (err er
 	return err
 }
 
-// bringInfoNear prepares the append of a small object's chunk. If other records were written after the object's info,
-// it writes the info again. The caller holds the lock of the stream, which has room for both.
+// bringInfoNear is called before a small object's chunk is appended. If the object's info is not within nearBytes of
+// the end of the stream's segment, it writes the info again, so that one read gets both records. The caller holds the
+// lock of the stream, which has room for both.
 func (w *writer) bringInfoNear(ix *index, to *stream, entryKey []byte, chunk *header) error {
-	mu := w.db.stripe(entryKey) // it also covers the info
+	mu := w.db.stripe(entryKey) // the info has the same stripe
 	mu.Lock()
 	defer mu.Unlock()
 	at, _, ok := ix.locations.get(entryKey)

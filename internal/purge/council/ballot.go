@@ -8,10 +8,10 @@ import (
 	"sync"
 )
 
-// This file has single-decree Paxos (Lamport, "Paxos Made Simple", 2001), by which nodes choose the founder of
-// a council. docs/dev/purge.md has the proof.
+// This file implements single-decree Paxos (Lamport, "Paxos Made Simple", 2001), which the nodes use to choose the
+// founder of a council. docs/dev/purge.md has the proof.
 
-// ballot numbers one attempt of one node.
+// ballot identifies one attempt of one node to choose a founder.
 type ballot struct {
 	Round uint64
 	By    string // the proposer's raft id
@@ -21,7 +21,8 @@ func (b ballot) compare(other ballot) int {
 	return cmp.Or(cmp.Compare(b.Round, other.Round), strings.Compare(b.By, other.By))
 }
 
-// proposal asks for a promise to ignore lower ballots. With a Founder, it also asks to accept that node.
+// proposal asks an acceptor to promise that it will ignore lower ballots. If Founder is set, it also asks the acceptor
+// to accept that node as the founder.
 type proposal struct {
 	Ballot  ballot
 	Founder string `json:",omitempty"` // a raft id
@@ -40,7 +41,8 @@ type acceptor struct {
 	mu   sync.Mutex // held from reading the vote until the next one is synced
 }
 
-// receive returns the vote after a proposal. It has succeeded if the vote promises its ballot.
+// receive applies a proposal and returns the resulting vote. The proposal succeeded if v.Promised equals p.Ballot. A
+// zero proposal only reads the vote.
 func (a *acceptor) receive(p proposal) (v vote, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -66,15 +68,15 @@ func (a *acceptor) receive(p proposal) (v vote, err error) {
 	return v, nil
 }
 
-// proposer makes one node's attempts. Not safe for concurrent use.
+// proposer runs one node's ballots. It is not safe for concurrent use.
 type proposer struct {
 	id     string
 	quorum int // this node included
 	own    *acceptor
-	// sendToOthers returns the votes of the other nodes that respond, one for each at most.
+	// sendToOthers sends a proposal to the other nodes, and returns at most one vote from each node that responds.
 	sendToOthers func(proposal) []vote
 
-	// failedFounder is a chosen node that has founded no council. Another one may be chosen in its place.
+	// failedFounder is a node that was chosen but did not found a council. Another node may be chosen in its place.
 	failedFounder string
 
 	highest uint64 // the highest round that another node has promised
@@ -86,7 +88,7 @@ func (p *proposer) attempt() (founder string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// The own promise is on the disk before any other node sees the ballot, so no ballot is used twice.
+	// This node stores its own promise before any other node sees the ballot, so it never uses a ballot twice.
 	next := proposal{Ballot: ballot{Round: max(own.Promised.Round, p.highest) + 1, By: p.id}}
 	promises, err := p.collect(next)
 	if len(promises) < p.quorum {
@@ -107,7 +109,8 @@ func (p *proposer) attempt() (founder string, err error) {
 	return next.Founder, nil
 }
 
-// collect returns the votes for a proposal. There are none unless this node's own is among them.
+// collect sends a proposal to all nodes, and returns the votes that agree to it. If this node's own acceptor refuses
+// the proposal, collect sends nothing and returns no votes.
 func (p *proposer) collect(next proposal) (agreed []vote, err error) {
 	own, err := p.own.receive(next)
 	if err != nil || own.Promised != next.Ballot {

@@ -9,22 +9,23 @@ import (
 	"rookery/internal/lib/pause"
 )
 
-// This file lets an election succeed that needs the vote of a node with a slow disk. That node syncs its term and its
-// vote first. If this takes longer than raft's election timeout, each vote arrives after the next election has begun.
+// This file lets an election succeed even if it needs the vote of a node with a slow disk. A voter syncs its term and
+// its vote before it responds. If that takes longer than raft's election timeout, each vote would arrive only after the
+// next election has begun.
 
-// campaigns counts this node's elections since it last had a lease, and sets raft's election timeout. It is safe for
-// concurrent use.
+// campaigns counts the elections that this node has started since it last had a lease, and lengthens raft's election
+// timeout accordingly. It is safe for concurrent use.
 type campaigns struct {
 	o *Options
 
 	mu    sync.Mutex
 	raft  *raft.Raft
-	term  uint64 // of the last one
+	term  uint64 // of the latest election
 	count int
 }
 
-// RequestVote implements raft.Transport. It asks again while the election lasts, because a slow voter answers a
-// repeated request without a write.
+// RequestVote implements raft.Transport. It repeats a failed request as long as the election lasts, because a slow
+// voter can respond to a repeated request without another write to its disk.
 func (c caller) RequestVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse,
 ) error {
@@ -39,8 +40,9 @@ func (c caller) RequestVote(
 	}
 }
 
-// RequestPreVote implements raft.WithPreVote. After a failed election, a node that has just voted for another one gives
-// that one as much time as itself. Otherwise two candidates would keep ending each other's elections.
+// RequestPreVote implements raft.WithPreVote. If this node has failed to win an election and has just voted for another
+// candidate, it first waits as long as it would wait for its own election. Otherwise two candidates would keep
+// interrupting each other's elections.
 func (c caller) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse,
 ) error {
@@ -53,14 +55,15 @@ func (c caller) RequestPreVote(
 	return c.NetworkTransport.RequestPreVote(id, to, q, a)
 }
 
-// attach must be called before raft's first election.
+// attach sets the raft instance whose timeout c controls. It must be called before raft's first election.
 func (c *campaigns) attach(r *raft.Raft) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.raft = r
 }
 
-// patience returns how long an election gets after this node's failed ones: four heartbeats, and then eight.
+// patience returns the time to allow for an election: four heartbeats after one failed election of this node, and eight
+// after more. It returns 0 if none has failed.
 func (c *campaigns) patience() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +74,7 @@ func (c *campaigns) patienceLocked() time.Duration {
 	return time.Duration(4*min(c.count, 2)) * c.o.Heartbeat
 }
 
-// record gives the next election more time if this one should fail.
+// record counts the election of a term, and lengthens the timeout for the next election in case this one fails.
 func (c *campaigns) record(term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +94,7 @@ func (c *campaigns) end() {
 	}
 }
 
-// setTimeout is for callers that hold mu.
+// setTimeout sets raft's election timeout. The caller holds mu.
 func (c *campaigns) setTimeout(d time.Duration) {
 	config := c.raft.ReloadableConfig()
 	config.ElectionTimeout = d + electionSlack

@@ -11,11 +11,11 @@ import (
 	"rookery/internal/purge"
 )
 
-// commitTimeout is how long a purge looks for a leader at least.
+// commitTimeout is the minimum time for which a purge keeps trying to reach a leader.
 func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
 
-// commit sends a batch to the leader until it is committed. The leader may change
-// meanwhile. It tries for commitTimeout, and then up to wait while a quorum is running.
+// commit sends a batch to the leader, and retries until the batch is committed, even if the leader changes. It tries
+// for at least commitTimeout. While gossip lists a quorum as running, it continues until wait has passed.
 func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*response, error) {
 	began := s.o.Now()
 	ctx, cancel := context.WithTimeout(ctx, max(wait, s.o.commitTimeout()))
@@ -55,8 +55,8 @@ func (s *replica) send(ctx context.Context, q *request) (*response, error) {
 	return s.callLeader(ctx, q)
 }
 
-// callLeader sends a request to the leader, which may be this node. It gives up as soon as
-// another node leads, because a leader that hangs keeps its connections open.
+// callLeader sends a request to the leader, which may be this node. It gives up as soon as another node becomes the
+// leader, because a hanging leader keeps its connections open.
 func (s *replica) callLeader(ctx context.Context, q *request) (*response, error) {
 	leader := s.leader()
 	switch leader {
@@ -99,7 +99,7 @@ func (s *replica) quorumIsUp() bool {
 	return 2*up > voters
 }
 
-// propose commits entries of orders. Only the leader can.
+// propose commits the purge entries of a request. It returns errNotLeader unless this node is the leader.
 func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 	f := s.leadership.Load()
 	if f == nil {

@@ -7,8 +7,8 @@ import (
 	"rookery/internal/object"
 )
 
-// AwaitComplete returns nil once all purges up to a committed index are complete, whichever nodes they were sent to.
-// After an error, such as a change of the leader, the caller may try again.
+// AwaitComplete returns nil once all purges up to the committed index upTo are complete, no matter which node received
+// them. After an error, such as a change of the leader, the caller may try again.
 func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) error {
 	s, err := c.present()
 	if err != nil {
@@ -22,9 +22,9 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
-	// The leader waits once for all nodes.
+	// Let the leader do the waiting, so that all nodes share one wait.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
-	if errors.Is(err, errEntry) { // a leader of 0.2.0 does not have the operation
+	if errors.Is(err, errEntry) { // a leader that runs 0.2.0 does not support opComplete
 		err = s.awaitComplete(ctx, upTo.Applied)
 	}
 	if err == nil && len(c.inOtherCouncils(s.own.council)) > 0 {
@@ -35,7 +35,7 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 
 var errLeaderBehind = errors.New("the leader has not applied the entry yet")
 
-// awaitComplete waits until an index is complete.
+// awaitComplete waits until the purges up to the given log index are complete.
 func (s *replica) awaitComplete(ctx context.Context, number uint64) error {
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: number}); err != nil {
 		return err

@@ -7,12 +7,12 @@ import (
 	"rookery/internal/object"
 )
 
-// This file is the leader's side of completion. Each member sends the leader the index that it has applied whenever
-// that rises, and a node that tracks a purge asks only the leader. So concurrent purges share their messages, and a
-// broken link between two other nodes delays none.
+// This file implements the leader's part in completing a purge. Each member sends the leader its applied index whenever
+// the index rises, and a node that tracks a purge asks only the leader. So concurrent purges share their messages, and
+// a broken link between two followers delays no purge.
 
-// confirmation says that a member has applied an index, so that its purge marks are in place. Raft's own responses say
-// only what the member has stored.
+// confirmation records that a member has applied the log up to an index, so that its purge marks are in effect. Raft's
+// own responses only show which entries the member has stored.
 type confirmation struct {
 	number uint64
 	at     time.Time
@@ -21,8 +21,8 @@ type confirmation struct {
 // confirmEvery is the longest time between two confirmations of a member.
 func (o *Options) confirmEvery() time.Duration { return 2 * o.Heartbeat }
 
-// responded records a member's response to raft, and starts to receive its confirmations if nothing does. So the
-// leader does not call members that are gone.
+// responded records that a member has responded to raft. It also starts a goroutine that receives the member's
+// confirmations, unless one is running. Starting it only here keeps the leader from dialing members that are gone.
 func (s *replica) responded(id string, took time.Duration, hadEntries bool) {
 	f := s.leadership.Load()
 	if f == nil {
@@ -50,7 +50,7 @@ func (s *replica) follow(f *leadership, id string) error {
 	defer context.AfterFunc(f.ctx, func() { conn.Close() })()
 	for a := new(response); ; {
 		err = conn.SetDeadline(time.Now().Add(2 * s.o.confirmEvery()))
-		if err == nil && !a.Repeats { // a node of 0.4.0 responds once to each request
+		if err == nil && !a.Repeats { // a node that runs 0.4.0 responds only once to each request
 			q := &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true}
 			err = writeMessage(conn, q)
 		}
@@ -67,8 +67,8 @@ func (s *replica) follow(f *leadership, id string) error {
 	}
 }
 
-// collect returns the standing once each member has confirmed an index or can hold no lease, or after q.Wait. Only
-// the leader can.
+// collect waits until each member has confirmed the index q.Number or can no longer hold a lease, but at most for
+// q.Wait. It then returns the standing. It returns errNotLeader unless this node is the leader.
 func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
 	f, err := s.leads()
 	if err != nil {
@@ -84,7 +84,8 @@ func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
 	return &response{Standing: st}, err
 }
 
-// awaitConfirmations waits until each member has confirmed an index or can hold no lease, or until ctx ends.
+// awaitConfirmations waits until each member has confirmed the given index or can no longer hold a lease, or until ctx
+// ends.
 func (s *replica) awaitConfirmations(ctx context.Context, f *leadership, number uint64) {
 	_, largest := s.machine.leases()
 	for _, m := range s.members() {
@@ -94,7 +95,7 @@ func (s *replica) awaitConfirmations(ctx context.Context, f *leadership, number 
 	}
 }
 
-// setFollowed records whether a goroutine receives a member's confirmations, and returns whether one did.
+// setFollowed records whether a goroutine is receiving a member's confirmations, and returns the previous value.
 func (c *contacts) setFollowed(id string, is bool) (was bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,7 +146,8 @@ func (c *contacts) await(ctx context.Context, id string, number uint64, longest 
 	}
 }
 
-// behind returns a channel that is closed at a member's next confirmation, or nil if it has confirmed the index.
+// behind returns nil if a member has confirmed the given index. Otherwise it returns a channel that is closed at the
+// member's next confirmation.
 func (c *contacts) behind(id string, number uint64) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

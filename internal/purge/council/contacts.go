@@ -20,10 +20,10 @@ type contacts struct {
 
 // contact is the leader's record of one member.
 type contact struct {
-	responded time.Time     // to raft; before that, the last tick of an earlier leader
-	asked     time.Time     // for a lease, or when the record was created
-	roundTrip time.Duration // the shortest response to raft; 0 before the first
-	stored    time.Duration // how long the member took for its last entries; 0 before the first
+	responded time.Time     // when it last responded to raft; initially the time of the previous leader's last tick
+	asked     time.Time     // when it last requested a lease; initially when the record was created
+	roundTrip time.Duration // its shortest response time to raft; 0 before the first response
+	stored    time.Duration // how long it took to store its latest entries; 0 before the first
 
 	isFollowed bool // a goroutine receives its confirmations
 	confirmed  confirmation
@@ -45,7 +45,7 @@ func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m, took := c.of(id), max(took, 1)
-	if c.now().Sub(m.responded) > o.Heartbeat { // it could not ask meanwhile
+	if c.now().Sub(m.responded) > o.Heartbeat { // the member was unreachable, so it could not have requested a lease
 		m.asked = c.now()
 	}
 	if m.responded = c.now(); m.roundTrip == 0 || took < m.roundTrip {
@@ -63,16 +63,16 @@ func (c *contacts) recordAddition() {
 	c.added = c.now()
 }
 
-// silence is the time in which a member has not responded to raft.
+// silence describes for how long a member has not responded to raft.
 type silence struct {
 	lasts time.Duration
-	// isUnproven is set if it has not responded to this leader, or not since the last member was added. A new machine
-	// often replaces one that has just failed.
+	// isUnproven is set if the member has never responded to this leader, or has not responded since the leader last
+	// added a member. Such a member may be down, because a new machine often replaces one that has just failed.
 	isUnproven bool
-	unasked    time.Duration // since its last lease request
+	unasked    time.Duration // time since the member's last lease request
 }
 
-// silences returns the silence of each member but this node. It drops the records of former members.
+// silences returns the silence of each member except this node. It also drops the records of former members.
 func (c *contacts) silences(members []raft.Server, self string) map[string]silence {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,24 +19,24 @@ import (
 // errClosed is returned by every method after Close.
 var errClosed = errors.New("the council is closed")
 
-// Council is this node's member of the purge council. Its methods are safe for
-// concurrent use. The caller of Open must call Close.
+// Council is this node's part in the purge council. Its methods are safe for concurrent use. The caller of Open must
+// call Close.
 type Council struct {
 	o           Options
 	id          string // this node's raft id
-	process     string // random: tells this Council from earlier and later ones with the same id
+	process     string // a random id that distinguishes this Council from others with the same raft id
 	lease       ownLease
 	pool        *pool
 	queue       *queue
 	uncommitted *uncommitted
 	tracker     *tracker
-	acceptor    acceptor // for the first council
-	recoverer   acceptor // for the one after a lost council
+	acceptor    acceptor // votes for the founder of the first council
+	recoverer   acceptor // votes for the founder of a council that replaces a lost one
 	counts      counts
 	diskLogged  atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
 
-	// moving is held while the node moves to another council. It is a channel, because a simulated clock stops while a
-	// goroutine waits for a mutex.
+	// moving is a lock that is held while the node moves to another council. It is a channel, because the simulated
+	// clock of tests stops while a goroutine waits for a mutex.
 	moving     chan struct{}
 	isYielding atomic.Bool               // the node is about to leave a working council
 	ledAt      atomic.Pointer[time.Time] // when the node last had a leader, started, or moved
@@ -51,9 +51,8 @@ type Council struct {
 	running sync.WaitGroup
 }
 
-// Open opens the council of a node. A node that belonged to a council rejoins it.
-// Another node waits for an invitation; the founder founds a council once the
-// expected nodes are there.
+// Open opens the council of a node. A node that belonged to a council rejoins it. Any other node waits for an
+// invitation or, if it is the founder, founds a council once the expected nodes are running.
 func Open(o Options) (*Council, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -99,8 +98,8 @@ func Open(o Options) (*Council, error) {
 	return c, nil
 }
 
-// Ready returns a channel that is closed when the node gets its first lease. It
-// has then applied every purge that was committed before.
+// Ready returns a channel that is closed when the node gets its first lease. By then the node has applied every purge
+// that was committed before the lease was granted.
 func (c *Council) Ready() <-chan struct{} { return c.lease.ready }
 
 // ID returns this node's raft id.
@@ -249,8 +248,8 @@ func (c *Council) connect(ctx context.Context, id string, h hello) (net.Conn, er
 	return conn, nil
 }
 
-// diskFails ends the lease, since a node that cannot store the log must not serve. It
-// logs a lasting failure every diskLogEvery.
+// diskFails handles a disk error. It ends the lease, because a node that cannot store the log must not serve cached
+// objects. It logs the error at most once per diskLogEvery.
 func (c *Council) diskFails(err error) {
 	c.o.State.Revoke()
 	c.counts.diskErrors.Inc()

@@ -6,9 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// cutLongLog compacts the log whenever it has grown by SnapshotBytes. raft itself
-// counts entries, and purges that name thousands of keys each would fill a small
-// disk before there are enough entries.
+// cutLongLog compacts the log whenever it has grown by SnapshotBytes. raft's own compaction only counts entries, so
+// purges that name thousands of keys each could fill a small disk before it runs.
 func (s *replica) cutLongLog() {
 	usual := s.raft.ReloadableConfig()
 	for {
@@ -42,15 +41,14 @@ func (l *logs) growth() int64 {
 	return l.grown
 }
 
-// shortened subtracts the growth that a compaction has dealt with.
+// shortened subtracts the bytes that a compaction has removed from the log's growth.
 func (l *logs) shortened(by int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.grown -= by
 }
 
-// tail returns how many of the newest entries fit into a number of bytes, at most
-// most.
+// tail returns how many of the newest entries fit into the given number of bytes. The result does not exceed most.
 func (l *logs) tail(bytes int64, most uint64) (entries uint64) {
 	l.mu.Lock()
 	first, last := l.first, l.last

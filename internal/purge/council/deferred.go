@@ -9,29 +9,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxDeferredBytes limits the log entries that wait for the disk. Further ones are written at once.
+// maxDeferredBytes limits the size of the log entries that wait for a background write. Beyond it, entries are written
+// synchronously.
 const maxDeferredBytes = 4 << 20
 
-// deferringDisk is a Disk that can also write in the background. A node that never votes stores its log entries so, and
-// its disk then delays no purge. Writes reach the disk in their order, so a crash loses only the end of the log, which
-// the leader sends again. docs/dev/purge.md has the proof. Scan does not see the waiting entries.
+// deferringDisk is a Disk that can also write in the background. A node that never votes stores its log entries in the
+// background, so that its disk delays no purge. Writes reach the disk in order, so a crash loses only the end of the
+// log, which the leader sends again. docs/dev/purge.md has the proof. Scan does not see the entries that are still
+// waiting.
 type deferringDisk struct {
 	Disk
 	added   chan struct{} // wakes run; room for one
-	writing chan struct{} // has an element while waiting entries are written
+	writing chan struct{} // a lock, held while the waiting entries are written
 
 	mu        sync.Mutex
 	waiting   [][2][]byte
 	bytes     int
-	hasFailed bool // the last write of waiting entries
+	hasFailed bool // the last write of waiting entries has failed
 }
 
 func newDeferringDisk(d Disk) *deferringDisk {
 	return &deferringDisk{Disk: d, added: make(chan struct{}, 1), writing: make(chan struct{}, 1)}
 }
 
-// takeEntriesOf defers the log entries of a replica whose raft has started. A node that has just been told not to vote
-// still does so until the leader has replaced it.
+// takeEntriesOf makes a replica write its log entries in the background. The replica's raft must have started. Entries
+// are still written synchronously while the node is a voter: a node that was just configured not to vote remains one
+// until the leader has replaced it.
 func (d *deferringDisk) takeEntriesOf(s *replica) {
 	s.logs.deferred.Store(new(func(entries []*raft.Log, set [][2][]byte) bool {
 		return !s.votes() && !givesVote(entries, s.id) && d.tryDefer(set)
@@ -39,7 +42,8 @@ func (d *deferringDisk) takeEntriesOf(s *replica) {
 	s.running.Go(func() { d.run(s.ctx) })
 }
 
-// tryDefer sets new keys without waiting for the disk. It returns false if the disk fails or is too far behind.
+// tryDefer queues new keys and values for a background write. It returns false if the disk is failing or too far
+// behind.
 func (d *deferringDisk) tryDefer(set [][2][]byte) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -109,7 +113,7 @@ func (d *deferringDisk) run(ctx context.Context) {
 	}
 }
 
-// givesVote reports whether one of some entries makes a member a voter.
+// givesVote reports whether any of the entries is a configuration in which the member is a voter.
 func givesVote(entries []*raft.Log, member string) bool {
 	isVoter := func(m raft.Server) bool { return string(m.ID) == member && m.Suffrage == raft.Voter }
 	return slices.ContainsFunc(entries, func(e *raft.Log) bool {

@@ -7,10 +7,12 @@ import (
 	"rookery/internal/purge"
 )
 
-// The details of an entry's orders are in raft.Log.Extensions. So they are committed together with the purge, and the
-// entry's own layout stays the same. Nodes of 0.2.0 store and replicate that field, and never read it.
+// The details of an entry's orders are stored in raft.Log.Extensions, so that they are committed together with the
+// purge and the entry's own layout does not change. Nodes that run 0.2.0 store and replicate that field, but never read
+// it.
 //
-// After detailsFormat, each scope with details has its number among all scopes of the entry, and its details.
+// The encoding begins with the byte detailsFormat. For each scope that has details, the scope's position among all
+// scopes of the entry follows, and then its details.
 const detailsFormat = 1
 
 // encodeDetails encodes the details of scopes. It returns nil if there are none.
@@ -20,7 +22,8 @@ func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b 
 		for j, scope := range orders[i].Scopes {
 			d := orders[i].DetailsOf(j)
 			if d != (purge.Details{}) && d.Cause != purge.Quiet && !hasEvents(scope.Bucket) {
-				d = purge.Details{Origin: d.Origin} // another node may have events for this name, and other objects
+				// Keep the origin: on another node, this bucket name may have events and refer to other objects.
+				d = purge.Details{Origin: d.Origin}
 			}
 			if d != (purge.Details{}) {
 				if b == nil {
@@ -34,7 +37,8 @@ func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b 
 	return b
 }
 
-// attachDetails gives the orders of an entry their details. It ignores malformed ones, which must not stop a purge.
+// attachDetails decodes b and attaches the details to the orders of an entry. It ignores malformed details, which must
+// not stop a purge.
 func attachDetails(orders []purge.Order, b []byte) {
 	if len(b) == 0 || b[0] != detailsFormat {
 		return

@@ -7,17 +7,16 @@ import (
 	"slices"
 )
 
-// Disk is the council's durable storage: in production a key space of the node's
-// Pebble. The caller owns the keys and values that Get returns. A Disk is safe for
-// concurrent use; its owner closes it after the Council.
+// Disk is the council's durable storage. In production it is a key space in the node's Pebble database. The caller owns
+// the keys and values that Get returns. A Disk is safe for concurrent use; its owner closes it after the Council.
 type Disk interface {
 	// Get returns nil if the key does not exist.
 	Get(key []byte) ([]byte, error)
-	// Scan calls each for every key with from <= key < to, in ascending order, until
-	// each returns false. The slices are valid only during the call.
+	// Scan calls the function each for every key with from <= key < to, in ascending order, until it returns false. The
+	// slices are valid only during the call.
 	Scan(from, to []byte, each func(key, value []byte) bool) error
-	// Write first deletes the ranges [0] <= key < [1] of drop and then sets the keys
-	// [0] to the values [1] of set. It is atomic and has been synced when it returns.
+	// Write first deletes the keys r[0] <= key < r[1] for each range r in drop. Then it sets the key e[0] to the value
+	// e[1] for each e in set. The write is atomic, and has been synced when Write returns.
 	Write(drop, set [][2][]byte) error
 }
 
@@ -27,14 +26,15 @@ const (
 	diskKey    = "disk"    // the random id of the disk, unless Options.DiskID is set
 	councilKey = "council" // the council's id and those of its predecessors
 	voteKey    = "vote"    // the node's vote for a founder, as JSON
-	queueKeys  = "kept/"   // + purge id: an order that waits for a quorum
+	queueKeys  = "kept/"   // followed by a purge id: an order that waits for a quorum
 	raftKeys   = "raft/"
 	logKeys    = raftKeys + "log/"
 	stableKeys = raftKeys + "stable/"
 	metaKeys   = raftKeys + "meta/"
 	dataKeys   = raftKeys + "data/"
 	foundKey   = raftKeys + "found" // this node founded the council
-	// recoveryKey is the vote for the founder of the next council. So each lost council has a fresh ballot.
+	// recoveryKey holds the node's vote for the founder of the next council. It is deleted with the other raftKeys, so
+	// the recovery of each lost council starts without earlier votes.
 	recoveryKey = raftKeys + "vote"
 )
 
@@ -48,8 +48,8 @@ func span(prefix string) [2][]byte {
 
 func pair(key string, value []byte) [2][]byte { return [2][]byte{[]byte(key), value} }
 
-// RaftID returns the id under which a node is a member: its name and the id of its
-// disk. A node that loses its disk loses its votes, so it must become another member.
+// RaftID returns a node's member id, which consists of its name and the id of its disk. A node that loses its disk also
+// loses the record of its votes, so it must rejoin as a different member.
 func RaftID(name string, disk [16]byte) string { return name + "/" + hex.EncodeToString(disk[:]) }
 
 // raftID returns this node's raft id. It creates and stores a disk id if there is
@@ -72,8 +72,7 @@ func (o *Options) raftID() (string, error) {
 	return RaftID(o.Name, [16]byte(id)), nil
 }
 
-// membership is the council that a node belongs to. before lists the councils that
-// it succeeds, newest first.
+// membership identifies the council that a node belongs to. before lists that council's predecessors, newest first.
 type membership struct {
 	council [16]byte
 	before  [][16]byte
@@ -91,7 +90,8 @@ func (a *membership) succeeds(other [16]byte) bool {
 	return false
 }
 
-// after returns the membership of a node that comes from another one. It lists the councils that the node has left.
+// after returns the membership that a node gets when it moves from old to a. Its predecessors include the old council
+// and the predecessors of both councils.
 func (a *membership) after(old membership) membership {
 	to := membership{council: a.council}
 	for _, id := range slices.Concat([][16]byte{old.council}, a.before, old.before) {

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// election chooses the founder together with the other nodes, if the configuration names none. Only foundWhenReady
-// uses it, so it has no lock.
+// election runs this node's part in choosing the founder, if the configuration names none. Only foundWhenReady uses it,
+// so it has no lock.
 type election struct {
 	c        *Council
 	proposer proposer
 
-	since    time.Time // when this node first could have proposed
+	since    time.Time // when this node first became eligible to propose
 	next     time.Time // of the next attempt
 	attempts int
 }
@@ -23,7 +23,7 @@ func newElection(c *Council) *election {
 	return e
 }
 
-// isWon makes an attempt if it is this node's turn, and reports whether this node was chosen.
+// isWon runs a ballot if it is this node's turn, and reports whether this node was chosen as the founder.
 func (e *election) isWon() bool {
 	now := e.c.o.Now()
 	if !e.isDue(now) {
@@ -38,9 +38,10 @@ func (e *election) isWon() bool {
 	return founder == e.c.id
 }
 
-// isDue decides only how soon the nodes agree, not on whom. The default founder proposes at once. Without it, the
-// others begin in the order of their names, so that they rarely compete. A node that another has proposed must find
-// out whether it was chosen.
+// isDue reports whether this node should run a ballot now. It affects only how soon the nodes agree; they agree on one
+// founder in any case. The default founder proposes at once. If gossip does not list it, the other nodes begin in the
+// order of their names, so that they rarely compete. A node that has accepted a proposal naming itself also runs a
+// ballot at once, to find out whether it was chosen.
 func (e *election) isDue(now time.Time) bool {
 	o := &e.c.o
 	if now.Before(e.next) {
@@ -67,7 +68,7 @@ func (e *election) isDue(now time.Time) bool {
 	return now.Sub(e.since) >= wait
 }
 
-// newProposer returns this node's proposer for the ballots of one operation.
+// newProposer returns a proposer that sends its proposals as requests of the operation op.
 func (c *Council) newProposer(own *acceptor, op string) proposer {
 	send := func(p proposal) []vote { return c.propose(op, p) }
 	return proposer{id: c.id, quorum: c.o.Expect, own: own, sendToOthers: send}
@@ -107,14 +108,15 @@ func (c *Council) requestVote(id string, q *request) *vote {
 	case err != nil:
 		return nil
 	case a.err() != nil && c.o.Founder && q.Op == opPropose:
-		// The node takes no part, as those of 0.3.0. So it counts for no other proposer.
+		// The node takes no part in ballots, for example because it runs 0.3.0. No other proposer can count its vote,
+		// so the default founder may count it as agreeing.
 		return &vote{Promised: q.Proposal.Ballot}
 	}
 	return a.Vote
 }
 
-// vote responds to a proposal. A node that has a council, or whose disk fails, gives no vote. An error means that this
-// node never gives one.
+// vote responds to a proposal for the first council's founder. The response has no vote if the node already has a
+// council or its disk fails. An error means that this node never takes part in such ballots.
 func (c *Council) vote(p *proposal) (*response, error) {
 	if p == nil || !c.o.Elect {
 		return nil, errEntry

@@ -13,9 +13,9 @@ import (
 // The kinds of entries in the log. Their numbers and layouts are stored on disks and
 // sent between nodes, so a new kind needs a new number. A node skips unknown kinds.
 const (
-	entryPurges = 1 // orders under one number, all hard or all soft
-	entryTick   = 2 // the length of a lease, and optionally a term and the members without one
-	entryMerge  = 3 // merges a bucket's purge marks up to a number
+	entryPurges = 1 // orders that share one log index, all hard or all soft
+	entryTick   = 2 // the length of a lease, and optionally a term and the members that hold no lease
+	entryMerge  = 3 // merges a bucket's purge marks up to a given index
 )
 
 var errEntry = errors.New("malformed entry")
@@ -49,13 +49,13 @@ func encodeTick(lease time.Duration) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{entryTick}, uint64(lease))
 }
 
-// encodeHorizon returns the Extensions of a tick: its leader's term, and a horizon that holds for all members.
+// encodeHorizon returns the Extensions of a tick: the leader's term, and a horizon that is valid for all members.
 func encodeHorizon(term, horizon uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, term), horizon)
 }
 
-// decodeHorizon returns 0 for a tick without a horizon, and for one that was appended in another term than its
-// leader's.
+// decodeHorizon returns the horizon in a tick's Extensions. term is the term of the tick's log entry. It returns 0 if
+// the tick has no horizon, or if the horizon was computed in a different term.
 func decodeHorizon(extensions []byte, term uint64) uint64 {
 	if r := wire.NewReader(extensions); r.Uint64() == term {
 		return r.Uint64()
@@ -113,7 +113,7 @@ func checkOrders(orders []purge.Order) error {
 	return nil
 }
 
-// Bounds of one entry. Orders are batched up to these.
+// Limits for one log entry. Orders are batched up to these limits.
 const (
 	maxEntryOrders = 1000
 	maxEntryBytes  = 256 << 10
@@ -128,8 +128,8 @@ func sizeOf(o *purge.Order) int {
 	return size
 }
 
-// batches splits orders, in their order, into batches that fit into one entry each
-// and are all hard or all soft.
+// batches splits orders into batches, without reordering them. Each batch fits into one entry, and its orders are all
+// hard or all soft.
 func batches(orders []purge.Order) [][]purge.Order {
 	var cut [][]purge.Order
 	for start := 0; start < len(orders); {

@@ -13,10 +13,11 @@ import (
 	"rookery/internal/purge"
 )
 
-// ErrOldLeader means that the leader is of 0.5.0 or older, and keeps no register.
+// ErrOldLeader means that the leader runs release 0.5.0 or older, which has no register.
 var ErrOldLeader = errors.New("the leader is of an older release")
 
-// maxMerges is the number of buckets above which one merged mark covers all buckets, because each takes a log entry.
+// maxMerges limits how many buckets get a merged mark of their own at once, because each mark takes a log entry. Above
+// the limit, a single merged mark covers all buckets.
 const maxMerges = 64
 
 // ExclusiveBucket is a configured bucket with the profile exclusive, and its origin ID.
@@ -25,15 +26,16 @@ type ExclusiveBucket struct {
 	Origin uint64
 }
 
-// Register reads and changes what the council stores about exclusive buckets. Changes are repeated until their context
-// ends. Safe for concurrent use.
+// Register reads and changes the council's records about exclusive buckets. Its methods retry a change until it
+// succeeds or the context ends. It is safe for concurrent use.
 type Register struct {
 	// Council returns the node's open council.
 	Council func() (*Council, error)
 }
 
-// Claim records that this node may have writes to a bucket under way. If the node then loses its lease, the leader has
-// S3 confirm the bucket's cached responses. Claim does nothing on a node without peers, and under an older leader.
+// Claim records that this node may have writes to a bucket in progress. If the node then loses its lease, the leader
+// makes all nodes revalidate the bucket's cached responses with S3. Claim does nothing on a node without peers, or if
+// the leader's release has no register.
 func (r Register) Claim(ctx context.Context, bucket string) error {
 	s, err := r.replica()
 	if err != nil || s.o.Alone {
@@ -46,7 +48,8 @@ func (r Register) Claim(ctx context.Context, bucket string) error {
 	return err
 }
 
-// Claims returns the numbers of this node's claims, by bucket. They include those of its earlier processes.
+// Claims returns the log index of each of this node's claims, by bucket. It includes the claims that the node made
+// before a restart.
 func (r Register) Claims() map[string]uint64 {
 	s, err := r.replica()
 	if err != nil {
@@ -61,7 +64,7 @@ func (r Register) Claims() map[string]uint64 {
 	return own
 }
 
-// DropClaims drops claims that Claims has returned, unless they were made again since.
+// DropClaims drops the claims that Claims has returned. It keeps a claim that the node has renewed since then.
 func (r Register) DropClaims(ctx context.Context, claims map[string]uint64) error {
 	s, err := r.replica()
 	if err != nil {
@@ -89,8 +92,9 @@ func (r Register) HasLostWriter(bucket string) bool {
 	return false
 }
 
-// SetExclusive records which buckets are exclusive. A bucket first gets a merged mark if it was not recorded, or if its
-// value in the map is true. The node must have a lease, so that its copy of the register is current.
+// SetExclusive records which buckets are exclusive. It first commits a merged mark for each bucket that was not
+// recorded yet, or whose value in the map is true. The node must have a lease, so that its copy of the register is
+// current.
 func (r Register) SetExclusive(ctx context.Context, buckets map[ExclusiveBucket]bool) error {
 	s, err := r.replica()
 	if err != nil {
@@ -122,7 +126,8 @@ func (r Register) replica() (*replica, error) {
 	return c.present()
 }
 
-// commit has the leader commit merged marks and then edits, and waits until this node has applied them.
+// commit asks the leader to commit merged marks for the buckets in merges, and then the edits. It waits until this node
+// has applied them.
 func (r Register) commit(ctx context.Context, merges []string, edits ...edit) error {
 	s, err := r.replica()
 	if err != nil || len(edits) == 0 {
@@ -141,11 +146,11 @@ func (r Register) commit(ctx context.Context, merges []string, edits ...edit) er
 	}
 }
 
-// applyFunc is replica.apply.
+// applyFunc is the type of the method replica.apply.
 type applyFunc func(context.Context, raft.Log) (number uint64, response any, err error)
 
-// proposeEdits gives each bucket a merged mark that covers all that is cached of it, and then commits the edits, if
-// there are any. It returns the last index. Only the leader can.
+// proposeEdits commits a merged mark for each bucket in merges, which covers everything that is cached from the bucket.
+// It then commits the edits, if there are any, and returns the index of the last entry. It works only on the leader.
 func proposeEdits(ctx context.Context, apply applyFunc, merges []string, edits []byte) (number uint64, err error) {
 	if merges = slices.Compact(slices.Sorted(slices.Values(merges))); len(merges) > maxMerges {
 		merges = []string{object.Every}

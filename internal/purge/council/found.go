@@ -13,8 +13,8 @@ import (
 	"rookery/internal/lib/pause"
 )
 
-// foundWhenReady founds the council once the expected nodes are there. It stops when
-// another council invites this node first.
+// foundWhenReady founds the council once the expected nodes are running. It stops if another council invites this node
+// first.
 func (c *Council) foundWhenReady() {
 	isChosen, poll := func() bool { return true }, c.o.Heartbeat
 	if c.o.Elect {
@@ -40,8 +40,8 @@ func (c *Council) foundWhenReady() {
 	}
 }
 
-// tryFound founds the council if the expected nodes are there and this node is chosen. It reports whether
-// the node now has a council.
+// tryFound founds the council if the expected nodes are running and this node is chosen as the founder. It reports
+// whether the node now has a council.
 func (c *Council) tryFound(isChosen func() bool) bool {
 	own, _, err := c.current()
 	switch {
@@ -60,8 +60,7 @@ func (c *Council) tryFound(isChosen func() bool) bool {
 	return true
 }
 
-// mayFound reports whether the expected number of nodes is there and no listed node
-// belongs to a council.
+// mayFound reports whether the expected number of nodes is running, and no node that gossip lists belongs to a council.
 func (c *Council) mayFound() bool {
 	there := 0
 	for _, m := range c.directory() {
@@ -75,18 +74,19 @@ func (c *Council) mayFound() bool {
 	return there >= c.o.Expect
 }
 
-// Found starts a new council, with this node as its only voter, after the old one
-// has permanently lost its quorum. It returns ErrLeader if the old council has a
-// leader. Nodes of the old council join the new one unless they have a leader there;
-// they revalidate cached objects with S3 before serving them. Found waits until every
-// lease granted by the old council has ended, and fails if a leader appears meanwhile.
+// Found starts a new council, with this node as its only voter, after the old council has permanently lost its quorum.
+// It returns ErrLeader if the old council has a leader. Otherwise it waits until every lease that the old council
+// granted has ended, and fails if a leader appears meanwhile.
+//
+// The nodes of the old council join the new one, unless they still have a leader. They revalidate cached objects with
+// S3 before serving them.
 func (c *Council) Found(ctx context.Context) error {
 	own, s, err := c.current()
 	if err != nil {
 		return err
 	}
 	a := c.successorOf(own)
-	// A leader would invite this node during the pause.
+	// If one of the earlier councils still has a leader, it invites this node during the pause.
 	if s == nil && len(a.before) > 0 && pause.For(ctx, margin(c.o.Lease)) != nil {
 		return ctx.Err()
 	}
@@ -109,8 +109,8 @@ func (c *Council) Found(ctx context.Context) error {
 	return nil
 }
 
-// successorOf returns a new council that succeeds this node's. A node without one may have lost its disk, so it takes
-// the earlier councils from gossip.
+// successorOf returns a new council that succeeds this node's council. If the node has no council, it may have lost its
+// disk, so the councils that gossip lists become the predecessors.
 func (c *Council) successorOf(own membership) membership {
 	a := membership{}
 	rand.Read(a.council[:]) // never fails
@@ -122,9 +122,9 @@ func (c *Council) successorOf(own membership) membership {
 	return a.after(own)
 }
 
-// replacedVoters returns the names of the voters that gossip lists with another disk. isLost reports
-// whether the council is without a leader for good because of them. Voters that have only failed may
-// return.
+// replacedVoters returns the names of the voters that gossip lists with a different disk. isLost reports whether the
+// council has no leader, and has lost so many voters in this way that it can never elect one. Voters that are only down
+// do not count, because they may return.
 func (s *replica) replacedVoters() (names []string, isLost bool) {
 	nodes, voters := s.host.directory(), 0
 	for _, m := range s.members() {

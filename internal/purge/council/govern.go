@@ -30,8 +30,8 @@ func (s *replica) govern() {
 	}
 }
 
-// governOnce makes the next change of members, if one is due. It reports whether to
-// look for another one soon.
+// governOnce makes the next membership change, if one is due. It reports whether the caller should check for another
+// change soon.
 func (s *replica) governOnce(f *leadership) (again bool) {
 	if !f.open.Load() && s.proposeTick(s.ctx, f, raft.Log{Data: encodeTick(s.o.Lease)}).err != nil {
 		return false
@@ -69,7 +69,7 @@ var verbNames = [...]string{
 	relieve: "made the leader, because this node is slow or cannot be reached",
 }
 
-// view collects what the leader needs to plan the next change of members.
+// view collects the state that the leader needs to plan the next membership change.
 func (s *replica) view(f *leadership) *view {
 	now := s.o.Now()
 	_, largest := s.machine.leases()
@@ -103,8 +103,7 @@ func (s *replica) view(f *leadership) *view {
 	return v
 }
 
-// execute makes a planned change. raft refuses it if the configuration has changed
-// since.
+// execute carries out a planned change. raft refuses the change if its configuration is modified concurrently.
 func (s *replica) execute(next memberChange) error {
 	limit := s.o.Heartbeat
 	id := raft.ServerID(next.id)
@@ -133,8 +132,9 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	if err := s.caughtUp(string(id)); err != nil {
 		return err
 	}
-	// raft (v1.8) does not count the new voter's acknowledgement if it arrives before raft has noted the vote. If the
-	// quorum needs it, nothing is committed until there is a further entry, and the ticks for leases wait too.
+	// raft (v1.8) does not count the new voter's acknowledgement if it arrives before raft has registered the member as
+	// a voter. If the quorum needs that acknowledgement, nothing is committed until another entry is proposed, and the
+	// ticks for leases are blocked too. So propose an extra tick if the promotion takes longer than a heartbeat.
 	nudge := time.AfterFunc(s.o.Heartbeat, func() {
 		s.spawn(func() { s.raft.Apply(encodeTick(s.o.Lease), s.o.Heartbeat) })
 	})
@@ -157,8 +157,8 @@ func (s *replica) transferLeadership(begin func() raft.Future) error {
 
 var errBehind = errors.New("the member's log is behind")
 
-// caughtUp waits briefly until a member has applied as much as this node. A voter
-// that is far behind would stop commits as soon as its vote is needed.
+// caughtUp waits briefly for a member to apply as much of the log as this node has, and returns an error if it does
+// not. A voter that is far behind would stop commits as soon as the quorum needed its vote.
 func (s *replica) caughtUp(id string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
 	defer cancel()

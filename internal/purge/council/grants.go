@@ -2,11 +2,11 @@ package council
 
 import "time"
 
-// holder is one process of a member. A member that restarts keeps its raft id, and messages of
-// its earlier process may still arrive.
+// holder identifies one process of a member. The raft id is not enough, because a member keeps it across a restart, and
+// messages from its earlier process may still arrive.
 type holder struct {
 	member  string // raft id
-	process string // "" for nodes of 0.2.0, which never release a lease
+	process string // "" for nodes that run 0.2.0, which never release a lease
 }
 
 // holding is a leader's record of the lease of one process.
@@ -19,7 +19,7 @@ type holding struct {
 // grants records which members may hold a lease, during one leadership. The leadership's mu
 // guards it.
 type grants struct {
-	// inherited is a time after every request for a lease that an earlier leader granted.
+	// inherited is an upper bound on the request time of every lease that an earlier leader granted.
 	inherited time.Time
 	members   map[string]*memberGrants // by raft id
 }
@@ -47,15 +47,15 @@ func (g *grants) of(h holder) *holding {
 	return m.processes[h.process]
 }
 
-// release records that a process holds no lease, whatever it was or will be granted. Leases from earlier leaders
-// belong to that process or to ones that ended before it.
+// release records that a process holds no lease, and will not use any that it is granted later. The member then holds
+// no lease from an earlier leader either, because such a lease belonged to this process or to one that ended before it.
 func (g *grants) release(h holder) {
 	g.of(h).released = true
 	g.member(h.member).hasNoInherited = true
 }
 
-// dropEnded drops the records of a member's other processes whose leases have ended, so that
-// restarts do not add up. The record of h must exist.
+// dropEnded deletes the records of the member's other processes once their leases have ended, so that records do not
+// pile up with each restart. The record of h must exist.
 func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 	m := g.members[h.member]
 	for process, l := range m.processes {
@@ -65,8 +65,8 @@ func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 	}
 }
 
-// remaining returns how long a member may still hold a lease whose tick is already in the log.
-// The duration is valid on every node's clock.
+// remaining returns how much longer a member may hold a lease that was granted with a tick already in the log. The
+// duration includes a margin, so it is valid on every node's clock.
 func (g *grants) remaining(id string, now time.Time, largest time.Duration) time.Duration {
 	m := g.members[id]
 	var left time.Duration
@@ -88,7 +88,7 @@ func (g *grants) remaining(id string, now time.Time, largest time.Duration) time
 	return left
 }
 
-// leaseLeft returns how long a lease may still last that was requested before since.
+// leaseLeft returns how much longer a lease may last if it was requested before since. largest is the longest lease.
 func leaseLeft(since, now time.Time, largest time.Duration) time.Duration {
 	passed := max(0, now.Sub(since))
 	return max(0, margin(largest)-passed)

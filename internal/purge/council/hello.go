@@ -11,14 +11,15 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// purpose is the use of a connection between two members.
+// purpose says what a connection between two members is used for.
 type purpose byte
 
 const (
 	forRaft     purpose = 'r' // raft's own messages
 	forRequests purpose = 'a' // requests and their responses, one at a time
 
-	// forInvite is also allowed between nodes of different councils, or of none.
+	// forInvite carries invitations and proposals. It is also allowed between nodes that are in different councils or
+	// in none.
 	forInvite purpose = 'i'
 )
 
@@ -38,7 +39,7 @@ const (
 	helloTimeout  = 5 * time.Second
 )
 
-// Answers to a hello. The receiver closes the connection after any but helloYes.
+// Responses to a hello. The receiver closes the connection after every response except helloYes.
 const (
 	helloYes          = 'y'
 	helloOtherCouncil = 'c'

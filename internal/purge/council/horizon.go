@@ -9,20 +9,21 @@ import (
 	"rookery/internal/purge"
 )
 
-// A member's horizon is an index of the log. It promises this about each write that the member acknowledges without a
-// complete purge: either a purge or merged mark for it is committed, or the member began to wait for the purge after it
-// had applied that index. A leader grants no lease that could outlast such a wait. docs/dev/purge.md has the proof.
+// A member's horizon is a log index. With it, the member makes a promise about each write that it acknowledges without
+// a complete purge: either a purge or merged mark for the write is committed, or the member began to wait for the purge
+// only after it had applied that index. A leader grants no lease that could outlast such a wait. docs/dev/purge.md has
+// the proof.
 
-// shortestWait is the writerWait of the default lease, and of all shorter ones. A leader can rely on it even if it does
-// not know which leases a writer has seen.
+// shortestWait is the minimum of writerWait, which applies to the default lease and all shorter leases. Every writer
+// waits at least this long, so a leader can rely on it whichever lease lengths the writer has seen.
 const shortestWait = 13 * time.Second
 
-// writerWait returns how long a writer with this lease waits before it acknowledges a write without a complete purge.
-// It is one lease, plus the time in which a leader normally finds a lost writer.
+// writerWait returns how long a writer waits before it acknowledges a write without a complete purge. The wait is one
+// lease, plus the time that a leader normally needs to detect a lost writer.
 func writerWait(lease time.Duration) time.Duration { return max(shortestWait, lease+lease*8/5) }
 
-// uncommitted counts the purges of writes that are neither committed nor queued, by the index that this node had
-// applied when they began. Safe for concurrent use.
+// uncommitted counts the writes whose purges are neither committed nor queued yet. It groups them by the index that
+// this node had applied when the purge began. It is safe for concurrent use.
 type uncommitted struct {
 	state *purge.State
 	queue *queue
@@ -46,8 +47,8 @@ func (u *uncommitted) add() (remove func()) {
 	}
 }
 
-// horizon returns this node's horizon in a council. It is 0 while purges are queued, because these may belong to writes
-// that an earlier process has acknowledged.
+// horizon returns this node's horizon in a council. It returns 0 while purges are queued, because they may belong to
+// writes that the node acknowledged before a restart.
 func (u *uncommitted) horizon(council [16]byte) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -64,25 +65,27 @@ func (u *uncommitted) horizon(council [16]byte) uint64 {
 	return oldest
 }
 
-// tickTimes translates horizons into times on this node's clock. Every member keeps them, because it may become the
-// leader. Safe for concurrent use.
+// tickTimes records when recent ticks were proposed, so that a leader can translate a horizon into a time on its own
+// clock. Every member records them, because it may become the leader. It is safe for concurrent use.
 type tickTimes struct {
 	mu    sync.Mutex
 	ticks []timedTick
 }
 
-// timedTick says that no wait ends before a time if it began after the tick was applied.
+// timedTick records that a writer that began to wait after applying the tick at index keeps waiting at least until
+// waitsEnd.
 type timedTick struct {
 	index    uint64
 	waitsEnd time.Time
 }
 
-// lastsUntil compares by the monotonic clock and by the wall clock, because the former stops while a machine sleeps.
+// lastsUntil reports whether waitsEnd is at or after end. It checks both the monotonic clock and the wall clock,
+// because the monotonic clock stops while a machine is suspended.
 func (t timedTick) lastsUntil(end time.Time) bool {
 	return !t.waitsEnd.Before(end) && t.waitsEnd.UnixNano() >= end.UnixNano()
 }
 
-// record stores a tick that was proposed after a time.
+// record stores a tick that was proposed no earlier than the time after, and drops the ticks whose waits have ended.
 func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -90,7 +93,8 @@ func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 	t.ticks = append(t.ticks, timedTick{index, after.Add(writerWait(lease))})
 }
 
-// waitsUntil reports whether a member with this horizon is known to wait at least until end.
+// waitsUntil reports whether a member with the given horizon is certain to wait at least until end before it
+// acknowledges a write without a complete purge.
 func (t *tickTimes) waitsUntil(horizon uint64, end time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,12 +12,12 @@ import (
 	"rookery/internal/purge"
 )
 
-// inviteOthers invites the nodes that belong to no council or to one that this council succeeds, side by side. With
-// RecoverAfter it invites those of all other councils, and they decide.
+// inviteOthers concurrently invites the nodes that belong to no council, or to a predecessor of this council. With
+// RecoverAfter it also invites the nodes of all other councils, and each of them decides whether to join.
 //
-// It waits for each node's first invitation, so that nodes that start together are added in the order of their
-// ordinals, and reports whether there was one. Later invitations run in the background, so that a node that cannot be
-// reached delays nothing.
+// It waits for the first invitation of each node to finish, so that nodes that start together are added in the order of
+// their ordinals, and reports whether it waited for any. Repeated invitations run in the background, so that an
+// unreachable node delays nothing.
 func (s *replica) inviteOthers(f *leadership, v *view) (hasWaited bool) {
 	var first sync.WaitGroup
 	defer first.Wait()
@@ -63,8 +63,8 @@ func (s *replica) invite(id string) error {
 	return a.err()
 }
 
-// invited handles an invitation. A node whose council has had a leader within the last lease leaves it only with
-// RecoverAfter.
+// invited handles an invitation to join a council. If this node's council has had a leader within the last lease, the
+// node accepts only if RecoverAfter is set.
 func (c *Council) invited(before []byte) error {
 	a, err := decodeMembership(before)
 	if err != nil || a.council == ([16]byte{}) {
@@ -90,9 +90,10 @@ func (c *Council) invited(before []byte) error {
 	return c.move(own.council, a.after(own), false)
 }
 
-// prefers reports whether this node should leave its council for another one that has a leader. A successor wins. With
-// RecoverAfter, the lower id wins among unrelated councils, and any council wins against one that is lost. A node never
-// returns to a council that it has left, because it has deleted its votes there.
+// prefers reports whether this node should leave its own council for another council that has a leader. It prefers a
+// successor of its own council. With RecoverAfter, it also prefers an unrelated council if that has a lower id, or if
+// its own council is lost. A node never returns to a council that it has left, because it has deleted the record of its
+// votes there.
 func (c *Council) prefers(other, own membership) bool {
 	switch {
 	case own.succeeds(other.council):
@@ -103,8 +104,9 @@ func (c *Council) prefers(other, own membership) bool {
 	return c.o.RecoverAfter > 0 && (bytes.Compare(other.council[:], own.council[:]) < 0 || c.isStranded())
 }
 
-// yield leaves a working council for another one. It waits until the leases that this node may have helped to grant
-// have ended. Until then it announces the old council, so that no purge of the new one is complete.
+// yield leaves a working council and joins another. It first waits until the leases that this node may have helped to
+// grant have ended. Until then the node keeps announcing the old council, so that no purge of the new council can
+// complete.
 func (c *Council) yield(s *replica, to membership) {
 	defer c.isYielding.Store(false)
 	c.o.Log.Warn("two councils have met: this node leaves its own", "council", fmt.Sprintf("%x", to.council))
@@ -119,8 +121,8 @@ func (c *Council) yield(s *replica, to membership) {
 	if pause.For(c.closing, margin(largest)) != nil {
 		return
 	}
-	// The new council has missed the purges of the old one. A soft purge has S3 confirm each object, and keeps
-	// its bytes.
+	// The new council has missed the purges of the old one. A soft purge of everything makes the nodes revalidate each
+	// object with S3, and keeps the cached bytes.
 	missed := purge.Order{ID: rand.Text(), Soft: true, Scopes: []purge.Scope{{Kind: purge.All}}}
 	if err := c.queue.add([]purge.Order{missed}); err != nil {
 		c.diskFails(err)
@@ -131,8 +133,7 @@ func (c *Council) yield(s *replica, to membership) {
 	}
 }
 
-// heard reports whether a leader that this node had contact with may still have
-// leases running.
+// heard reports whether this node has a leader, or had contact with one so recently that its leases may still be valid.
 func (s *replica) heard() bool {
 	if s.leader() != "" {
 		return true

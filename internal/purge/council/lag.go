@@ -5,27 +5,30 @@ import (
 	"time"
 )
 
-// This file finds the members that delay purges, usually because of a slow disk. Each purge waits for such a member
-// while it has a lease, so the leader grants it none. The member then has S3 confirm its hits, and takes no writes.
+// This file detects the members that delay purges, usually because of a slow disk. Every purge waits for such a member
+// as long as it has a lease, so the leader stops granting it leases. The member then revalidates its hits with S3, and
+// accepts no writes.
 
 var errLagging = errors.New("the member applies the log too slowly")
 
-// purgesMatterFor is how long after a purge a lagging member gets no lease. Without purges it delays nothing.
+// purgesMatterFor is how long after the latest purge the leader refuses leases to lagging members. While there are no
+// purges, a lagging member delays nothing.
 const purgesMatterFor = 10 * time.Minute
 
-// lagAfter is the time for a log entry from which a member is late, apart from the round trips.
+// lagAfter is how long a member may take to apply a log entry, not counting round trips, before it counts as late.
 func (o *Options) lagAfter() time.Duration { return o.Heartbeat / 2 }
 
-// lag measures whether a member keeps up. Late entries add their time to a debt, and timely ones pay a little back. So
-// a single pause does not make a member lag, and a lagging one needs six timely entries.
+// lag measures whether a member keeps up with the log. Each late entry adds its duration to a debt, and each timely
+// entry reduces the debt a little. So a single pause does not make a member count as lagging, and a lagging member
+// needs six timely entries to recover.
 type lag struct {
 	process   string       // a restarted node starts without debt
-	tick      confirmation // the tick that is being measured, and its commit; zero if there is none
+	tick      confirmation // the tick that is being measured, and when it was committed; zero if there is none
 	debt      time.Duration
 	isLagging bool
 }
 
-// record counts an entry.
+// record updates the debt with the time that the member took for one entry.
 func (l *lag) record(took time.Duration, o *Options) {
 	step := o.lagAfter()
 	if took > step {
@@ -36,13 +39,13 @@ func (l *lag) record(took time.Duration, o *Options) {
 	l.isLagging = l.debt > 5*step || l.isLagging && l.debt > 0
 }
 
-// measured returns how long the member has taken so far for the tick. Distance alone makes no member late: an entry and
-// the notice of its commit take up to three round trips.
+// measured returns how long the member has taken so far to confirm the tick. It subtracts three round trips, the most
+// that an entry and its commit notice need, so that network distance alone does not make a member late.
 func (m *contact) measured(now time.Time) time.Duration {
 	return now.Sub(m.lag.tick.at) - 3*m.roundTrip
 }
 
-// endMeasurement counts the tick that is being measured, if there is one.
+// endMeasurement adds the result of the running measurement, if there is one, to the member's lag.
 func (m *contact) endMeasurement(now time.Time, o *Options) {
 	if m.lag.tick.number != 0 {
 		m.lag.record(m.measured(now), o)
@@ -51,7 +54,7 @@ func (m *contact) endMeasurement(now time.Time, o *Options) {
 }
 
 // measure starts to measure how long a member takes to confirm a tick that was just committed for its lease request.
-// So a member that is down or cut off collects no debt.
+// Only such ticks are measured, so a member that is down or cut off builds up no debt.
 func (c *contacts) measure(id string, tick uint64, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,8 +67,9 @@ func (c *contacts) measure(id string, tick uint64, o *Options) {
 	}
 }
 
-// recordRequest counts an earlier tick as late if a process asks for a lease again without having confirmed it. It also
-// takes the process's own word that it lags.
+// recordRequest records a lease request. If the process has still not confirmed the tick of an earlier request after
+// lagAfter, that tick counts as late. If the process reports that it lags, the leader marks it as lagging without a
+// measurement.
 func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,8 +85,8 @@ func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	}
 }
 
-// lagging returns the members that get no lease. There are none if the leader or most of the responding members lag,
-// because the fault is then elsewhere.
+// lagging returns the members to which the leader refuses leases. It returns none if the leader itself or most of the
+// responding members lag, because the fault is then not in individual members.
 func (s *replica) lagging(f *leadership) map[string]bool {
 	c, o := &f.contacts, s.o
 	if hasSlowDisk, _ := s.ownLag.state(); hasSlowDisk || c.now().Sub(s.machine.lastPurge()) > purgesMatterFor {
@@ -90,7 +94,7 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lagging, responding, now := map[string]bool{}, 1, c.now() // the leader
+	lagging, responding, now := map[string]bool{}, 1, c.now() // responding starts at 1, for the leader
 	for id, m := range c.byID {
 		// A member whose disk fails no longer responds to raft, but still asks for leases.
 		if id == s.id || min(now.Sub(m.responded), now.Sub(m.asked)) > o.ReplaceAfter {
@@ -106,7 +110,8 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	return lagging
 }
 
-// fasterVoters returns the voters that store entries four times as fast as a write of the leader.
+// fasterVoters returns the voters that stored their latest entries in less than a quarter of write, which is the
+// duration of the leader's own last write.
 func (c *contacts) fasterVoters(voters []string, write time.Duration, o *Options) (faster []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,9 +14,8 @@ import (
 // that were granted in it.
 type leadership struct {
 	id string // random
-	// open is set once this node has applied an entry of its own term, and so all
-	// entries that earlier leaders committed. Only then is the longest lease that they
-	// may have granted certain.
+	// open is set once this node has applied an entry of its own term, and with it all entries that earlier leaders
+	// committed. Only then can it be sure of the longest lease that those leaders may have granted.
 	open atomic.Bool
 
 	term  uint64
@@ -25,7 +24,7 @@ type leadership struct {
 	end   context.CancelFunc
 
 	contacts contacts
-	invited  map[string]time.Time // when each node of no or another council was last invited; only govern uses it
+	invited  map[string]time.Time // when each node outside this council was last invited; only govern uses it
 	writers  writers
 
 	mu       sync.Mutex // guards all below
@@ -35,8 +34,8 @@ type leadership struct {
 	late     map[string]time.Time // when a member last failed to become a voter
 }
 
-// watchLeadership stores raft's changes of leadership. raft blocks until each is
-// received, so none is missed.
+// watchLeadership updates s.leadership whenever this node gains or loses the leadership. raft blocks until each
+// notification is received, so none is missed.
 func (s *replica) watchLeadership(notify <-chan bool) {
 	for {
 		select {
@@ -58,8 +57,9 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 	}
 }
 
-// newLeadership returns the record of a leadership that has just begun. Its term may be a later one, but then not one
-// in which this node leads: raft first waits until the end of this leadership is received.
+// newLeadership returns the record of a leadership that has just begun. The term that it reads may already be later
+// than the term that this node won. That is safe, because this node cannot be the leader in that later term: raft would
+// first wait for watchLeadership to receive the end of this leadership.
 func (s *replica) newLeadership() *leadership {
 	f := &leadership{
 		id: rand.Text(), term: s.raft.CurrentTerm(), began: s.o.Now(),
@@ -68,24 +68,26 @@ func (s *replica) newLeadership() *leadership {
 		writers:  writers{horizons: map[string]uint64{}},
 		removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
 	}
-	for _, m := range s.members() { // so that a series of elections does not put off the replacement of a voter
+	// Count each member's silence from the last tick, so that repeated elections do not keep postponing the replacement
+	// of a silent voter.
+	for _, m := range s.members() {
 		f.contacts.of(string(m.ID)).responded = f.grants.inherited
 	}
 	f.ctx, f.end = context.WithCancel(s.ctx)
 	return f
 }
 
-// leaseLeft returns how long a member may still hold a lease whose tick is already in the log.
+// leaseLeft returns how much longer a member may hold a lease that was granted with a tick already in the log.
 func (f *leadership) leaseLeft(id string, now time.Time, largest time.Duration) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.grants.remaining(id, now, largest)
 }
 
-// beginRequest records a member's lease request, and returns a function that ends it.
-// It fails if the node is no member or is being removed. It must be called before the
-// tick is proposed: a purge that is committed between the tick and the grant has to
-// wait for this member, and the member must not be removed meanwhile.
+// beginRequest records that a member's lease request is in progress, and returns a function to call when the request
+// ends. It fails if the node is not a member or is being removed. It must be called before the tick is proposed: a
+// purge that is committed between the tick and the grant has to wait for this member, and the member must not be
+// removed meanwhile.
 func (f *leadership) beginRequest(h holder, s *replica) (answered func(), err error) {
 	_, largest := s.machine.leases()
 	f.mu.Lock()
@@ -115,8 +117,8 @@ func (f *leadership) grant(h holder, s *replica) bool {
 	return true
 }
 
-// beginRemoval stops leases for a member that is to be removed. It returns false if
-// the member may still hold one.
+// beginRemoval stops granting leases to a member that is about to be removed. It does nothing and returns false if the
+// member may still hold a lease.
 func (f *leadership) beginRemoval(id string, now time.Time, largest time.Duration) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -133,7 +135,7 @@ func (f *leadership) endRemoval(id string) {
 	delete(f.removing, id)
 }
 
-// recordVoteAttempt records whether a member could become a voter.
+// recordVoteAttempt records whether an attempt to promote a member to voter succeeded.
 func (f *leadership) recordVoteAttempt(id string, err error, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

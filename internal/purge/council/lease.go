@@ -28,14 +28,15 @@ func (s *replica) handleLease(ctx context.Context, from string, q *request) (*re
 	return &response{Number: got.number, Lease: got.lease, Next: got.next}, err
 }
 
-// grant gives a process of a member a lease. Only the leader can.
+// grant grants a lease to one process of a member. It returns errNotLeader unless this node is the leader.
 func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	f := s.leadership.Load()
 	if f == nil {
 		return tick{}, errNotLeader
 	}
 	if s.lagging(f)[h.member] {
-		// By the time of the tick, most other members may have turned out to lag too.
+		// Wait for a tick before refusing. By then most other members may have turned out to lag too, and this member
+		// then gets its lease.
 		if got := s.measuredTick(ctx, f, h); got.err != nil || s.lagging(f)[h.member] {
 			return tick{}, cmp.Or(got.err, errLagging)
 		}
@@ -52,7 +53,7 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	case !f.grant(h, s):
 		return tick{}, errNotLeader
 	}
-	// All members ask at the same moment, so that one tick serves them.
+	// Schedule all members' next requests for the same moment, so that one tick serves them all.
 	every := renewEvery(got.lease)
 	got.next = every - s.o.Now().Sub(f.began)%every
 	return got, nil
@@ -93,9 +94,9 @@ func (s *replica) retryAfter(err error) time.Duration {
 	return s.o.renewEvery() / 4
 }
 
-// renewLease requests a lease from the leader. The lease runs from before the request
-// was sent, and starts once this node has applied the log up to the leader's tick.
-// It returns the time until the next request.
+// renewLease requests a lease from the leader, and returns the time until the next request is due. The lease's duration
+// counts from just before the request was sent. The lease becomes valid once this node has applied the log up to the
+// leader's tick.
 func (s *replica) renewLease() (wait time.Duration, err error) {
 	// Give up on an unresponsive leader while the current lease still runs.
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Lease/2)

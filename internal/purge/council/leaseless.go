@@ -11,10 +11,10 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// This file passes on to later leaders which members hold no lease. Without it, the first purges after each election
-// would wait for all members that have left. docs/dev/purge.md has the proof.
+// This file lets a leader tell later leaders which members hold no lease. Otherwise the first purges after each
+// election would wait for all members that have left. docs/dev/purge.md has the proof.
 
-// memberSum stands for a raft id in a tick.
+// memberSum is a hash of a raft id. Ticks list members by this hash.
 type memberSum uint64
 
 func sumOfMember(id string) memberSum {
@@ -22,9 +22,11 @@ func sumOfMember(id string) memberSum {
 	return memberSum(binary.LittleEndian.Uint64(sum[:]))
 }
 
-// appendLeaseless appends to a tick the members that hold no lease with that tick or an earlier one, and never will.
-// Older releases ignore these bytes. Only the goroutine that proposes the ticks for leases may call it, after it has
-// taken their requests: no tick with a lower index can then be granted later.
+// appendLeaseless appends to a tick the leader's term and the list of members without a lease. A listed member holds no
+// lease from this tick or an earlier one, and will never get one from them. Older releases ignore these bytes.
+//
+// Only the goroutine that proposes the ticks for leases may call it, and only after it has taken the waiting requests.
+// That ensures that no lease is granted later with an earlier tick.
 func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest time.Duration) []byte {
 	tick = binary.LittleEndian.AppendUint64(tick, f.term)
 	for _, m := range members {
@@ -35,8 +37,8 @@ func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest
 	return tick
 }
 
-// readLeaseless reads what appendLeaseless wrote. The list is void if the tick was appended in another term than that
-// of its leadership.
+// readLeaseless reads the list that appendLeaseless wrote. term is the term of the tick's log entry. It returns nil if
+// the list was made in a different term.
 func readLeaseless(r *wire.Reader, term uint64) (all []memberSum) {
 	if r.Uint64() != term {
 		return nil
@@ -47,7 +49,8 @@ func readLeaseless(r *wire.Reader, term uint64) (all []memberSum) {
 	return all
 }
 
-// inheritLeaseless takes the list of the tick before one of this leadership. It covers all ticks of earlier leaders.
+// inheritLeaseless records that the listed members hold no lease from an earlier leader. The list comes from the tick
+// just before one of this leader's own ticks, and so covers all ticks of earlier leaders.
 func (f *leadership) inheritLeaseless(leaseless []memberSum, members []raft.Server) {
 	if len(leaseless) == 0 {
 		return

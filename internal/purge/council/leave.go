@@ -74,7 +74,7 @@ func (c *Council) Forget(ctx context.Context, name string) error {
 	return nil
 }
 
-// forget removes the members with a node name. Only the leader can.
+// forget removes all members with the given node name. It returns errNotLeader unless this node is the leader.
 func (s *replica) forget(ctx context.Context, name string) error {
 	f, err := s.leads()
 	if err != nil {
@@ -99,7 +99,7 @@ func (s *replica) forget(ctx context.Context, name string) error {
 	return nil
 }
 
-// removeGone waits until a member can hold no lease and removes it.
+// removeGone waits until a member can no longer hold a lease, and then removes it.
 func (s *replica) removeGone(ctx context.Context, f *leadership, id string) error {
 	for {
 		_, largest := s.machine.leases()

@@ -21,20 +21,21 @@ type logs struct {
 	silence func(bool)          // called with true when raft starts to wait for the disk, and with false after it
 	ticked  func()              // called before a tick is stored
 	stored  func(time.Duration) // called with the time that a write of entries took
-	// deferred may take new entries and their keys and values, to write them in the background; nil for never.
+	// deferred may take over the write of new entries and do it in the background. It returns true if it does. If
+	// deferred is nil, all writes are synchronous.
 	deferred  atomic.Pointer[func(entries []*raft.Log, set [][2][]byte) bool]
 	closing   <-chan struct{}
 	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
 	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk
 	abortOnce sync.Once
-	long      chan struct{} // receives a value when the log has grown by enough; room for one
+	long      chan struct{} // signals that grown has reached enough; buffered for one value
 	enough    int64         // growth in bytes that triggers a compaction
 
 	mu          sync.Mutex // guards all below
 	first, last uint64     // 0: the log is empty
-	edge        uint64     // no write, not even a failed one, went beyond this index
+	edge        uint64     // the highest index that any write, even a failed one, may have stored
 	grown       int64      // bytes written since the last compaction
-	voteTerm    []byte     // written to the disk together with the candidate
+	voteTerm    []byte     // the term of a vote, kept until Set writes it together with the candidate
 }
 
 var errNotFound = errors.New("not found") // raft compares this text
@@ -120,9 +121,9 @@ func encodeLog(e *raft.Log) []byte {
 // StoreLog implements raft.LogStore.
 func (l *logs) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 
-// StoreLogs implements raft.LogStore. The same write deletes every old entry from the
-// first new index on, so a replaced tail is never half gone. That includes entries of
-// a write that failed, because they may have reached the disk.
+// StoreLogs implements raft.LogStore. In the same atomic write it deletes all old entries from the first new index on,
+// so that a replaced tail is never left half deleted. It also deletes the entries of an earlier failed write, because
+// they may have reached the disk.
 func (l *logs) StoreLogs(entries []*raft.Log) error {
 	if slices.ContainsFunc(entries, isTick) {
 		l.ticked()
@@ -162,7 +163,8 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// writeEntries does the write of StoreLogs. Entries that replace others are never deferred.
+// writeEntries writes the entries for StoreLogs, in the background if possible. Entries that replace others are always
+// written synchronously.
 func (l *logs) writeEntries(entries []*raft.Log, drop, set [][2][]byte) error {
 	if tryDefer := l.deferred.Load(); tryDefer != nil && len(drop) == 0 && (*tryDefer)(entries, set) {
 		return nil
@@ -170,9 +172,9 @@ func (l *logs) writeEntries(entries []*raft.Log, drop, set [][2][]byte) error {
 	return l.watchSlow(func() error { return l.disk.Write(drop, set) })
 }
 
-// DeleteRange implements raft.LogStore. It keeps a tail until StoreLogs replaces it:
-// raft deletes a tail only to write another, and if that write failed after the
-// deletion, raft would have a wrong last index until it restarts.
+// DeleteRange implements raft.LogStore. It ignores a request to delete the tail of the log, and leaves that to
+// StoreLogs. raft deletes a tail only in order to write a new one. If that write failed after the deletion, raft would
+// have a wrong last index until it restarts.
 func (l *logs) DeleteRange(from, to uint64) error {
 	l.mu.Lock()
 	first, last := l.first, l.last
@@ -255,9 +257,9 @@ func (l *logs) GetUint64(key []byte) (uint64, error) {
 	return binary.LittleEndian.Uint64(value), nil
 }
 
-// watchSlow runs a disk operation of raft's main goroutine. If it takes longer than
-// slowAfter, the node stops its raft traffic until it ends: a disk may hang, and raft's
-// heartbeats would go on and keep the node leader.
+// watchSlow runs a disk operation for raft's main goroutine. If the operation takes longer than slowAfter, the node
+// stops its raft traffic until the operation ends. Otherwise raft would keep sending heartbeats, and a node with a
+// hanging disk would remain the leader.
 func (l *logs) watchSlow(do func() error) error {
 	if l.slowAfter == 0 {
 		return do()
@@ -270,10 +272,9 @@ func (l *logs) watchSlow(do func() error) error {
 	return err
 }
 
-// persist repeats do until it succeeds. The node is silent meanwhile, because raft's
-// heartbeats go on and would keep a blocked leader in office for ever. If the council
-// closes first, persist ends raft's goroutine: returning an error would make raft
-// panic, and returning success would be wrong.
+// persist repeats do until it succeeds. Meanwhile the node stops its raft traffic, because raft's heartbeats would
+// otherwise keep a blocked leader in office for ever. If the council closes first, persist ends raft's goroutine:
+// returning an error would make raft panic, and returning success would be wrong.
 func (l *logs) persist(do func() error) {
 	err := l.watchSlow(do)
 	if err == nil {

@@ -29,22 +29,22 @@ type machine struct {
 	lease    time.Duration // of the newest tick
 	largest  time.Duration // of all ticks
 	purgedAt time.Time     // when the newest purge was applied
-	// leaseless is the list of the newest tick. A snapshot does not have it.
+	// leaseless lists the members without a lease, as of the newest tick. Snapshots do not include it.
 	leaseless []memberSum
-	// horizon is the highest one in a tick. A snapshot does not have it either.
+	// horizon is the highest horizon of any tick. Snapshots do not include it.
 	horizon uint64
 }
 
-// appliedTick is the result of a tick.
+// appliedTick is the result of applying a tick.
 type appliedTick struct {
 	lease           time.Duration
-	leaselessBefore []memberSum // of the previous tick
+	leaselessBefore []memberSum // the members that the previous tick listed as without a lease
 }
 
 // outcome is the result of one order in an entry.
 type outcome struct {
-	Number   uint64 // log index of the first order with this id
-	Conflict bool   `json:",omitempty"` // the first order had other content
+	Number   uint64 // log index of the first order with the same id
+	Conflict bool   `json:",omitempty"` // that first order had different content
 }
 
 // Apply implements raft.FSM. It returns []outcome for an entry of orders, and an
@@ -83,8 +83,8 @@ func (m *machine) Apply(l *raft.Log) any {
 	return nil
 }
 
-// purges applies the orders of one entry that have new ids, all under the entry's
-// index, and adds them to the step. The caller holds mu.
+// purges applies an entry's orders, except those whose ids were used before, and adds them to step. All of them get the
+// entry's index. The caller holds mu.
 func (m *machine) purges(l *raft.Log, step *purge.Step) any {
 	orders, err := decodeOrders(l.Data[1:])
 	if err != nil {
@@ -114,8 +114,8 @@ func (m *machine) purges(l *raft.Log, step *purge.Step) any {
 	return outcomes
 }
 
-// StoreConfiguration implements raft.ConfigurationStore. A configuration change uses
-// up a log index, which the state must pass.
+// StoreConfiguration implements raft.ConfigurationStore. A configuration change takes up a log index, so the purge
+// state must advance past that index.
 func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,28 +124,28 @@ func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.endStep(step)
 }
 
-// beginStep returns the step from the state's present index to an entry. The caller holds mu.
+// beginStep returns a step that leads from the state's current index to the given index. The caller holds mu.
 func (m *machine) beginStep(number uint64) *purge.Step {
 	now := m.state.Note()
 	return &purge.Step{Council: now.Council, After: now.Applied, Number: number}
 }
 
-// endStep reports a step that the state has taken. The caller holds mu.
+// endStep passes a completed step to Options.Observe. The caller holds mu.
 func (m *machine) endStep(step *purge.Step) {
 	if m.observe != nil {
 		m.observe(step)
 	}
 }
 
-// retire detaches the machine from the node's state, which the next replica uses. A
-// raft that hangs on a failed disk may still apply entries later.
+// retire detaches the machine from the node's purge state, which the next replica will use. This is needed because a
+// raft instance that hangs on a failed disk may still apply entries later.
 func (m *machine) retire() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.state, m.observe = purge.NewState(), nil
 }
 
-// leases returns the current length of a lease and the longest since the council began.
+// leases returns the current lease length, and the longest lease length since the council was founded.
 func (m *machine) leases() (now, largest time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -166,21 +166,21 @@ func (m *machine) facts() register {
 	return m.register
 }
 
-// commonHorizon returns a horizon that holds for all members.
+// commonHorizon returns a horizon that is valid for all members.
 func (m *machine) commonHorizon() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.horizon
 }
 
-// isLeaseless reports whether the newest tick lists a member as without a lease.
+// isLeaseless reports whether the newest tick lists the member as holding no lease.
 func (m *machine) isLeaseless(member string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Contains(m.leaseless, sumOfMember(member))
 }
 
-// find returns the recent purge with an id.
+// find returns the recent purge with the given id.
 func (m *machine) find(id string) (recentPurge, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

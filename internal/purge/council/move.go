@@ -2,9 +2,9 @@ package council
 
 import "errors"
 
-// move takes the node from the council from to another one. It fails if the node
-// has left from since the caller decided. It is the only way to change councils,
-// and a node never returns to an earlier one.
+// move takes the node out of the council with the id from, and into the council of to. It fails if the node no longer
+// belongs to the first council. move is the only way to change councils, and a node never returns to a council that it
+// has left.
 func (c *Council) move(from [16]byte, to membership, found bool) error {
 	c.moving <- struct{}{}
 	defer func() { <-c.moving }()
@@ -20,7 +20,8 @@ func (c *Council) move(from [16]byte, to membership, found bool) error {
 	return c.startReplica(to)
 }
 
-// stopReplica stops this node's replica, if it still belongs to the council from. The caller holds moving.
+// stopReplica stops this node's replica, provided that the node's council still has the id from. The caller holds
+// moving.
 func (c *Council) stopReplica(from [16]byte) (own membership, err error) {
 	c.mu.Lock()
 	old, own := c.replica, c.own

@@ -9,9 +9,9 @@ import (
 // notices tells followers of a commit at once. raft itself sends the commit index only with the
 // next entry or after its CommitTimeout, and every purge waits until all members have applied it.
 //
-// A notice is an AppendEntries request without entries, as raft sends after that timeout. It
-// refers to the last entry that the follower has acknowledged and commits nothing beyond it, so
-// it may be lost, late or overtaken (Raft paper, figure 2).
+// A notice is an AppendEntries request without entries, like the request that raft sends after that timeout. It refers
+// to the last entry that the follower has acknowledged and commits nothing beyond it, so it does no harm if a notice is
+// lost, delayed or reordered (Raft paper, figure 2).
 type notices struct {
 	raft    *raft.Raft
 	network *raft.NetworkTransport
@@ -25,13 +25,13 @@ type notices struct {
 
 // follower is the state of one member's log, as it was acknowledged in one term.
 type follower struct {
-	// In notice, PrevLogEntry is the last entry that the member has acknowledged, and
-	// LeaderCommitIndex the highest commit index that was sent to it.
+	// notice is the template for the member's next notice. Its PrevLogEntry is the last entry that the member has
+	// acknowledged, and its LeaderCommitIndex is the highest commit index that was sent to the member.
 	notice raft.AppendEntriesRequest
 	busy   bool // a notice is under way
 }
 
-// acknowledged records a request of raft that a member has accepted.
+// acknowledged records that a member has accepted one of raft's AppendEntries requests.
 func (n *notices) acknowledged(id raft.ServerID, q *raft.AppendEntriesRequest) {
 	notice := *q
 	if len(q.Entries) > 0 {
@@ -79,7 +79,8 @@ func (n *notices) start(id raft.ServerID, f *follower) {
 	}
 	f.busy = true
 	n.sending.Go(func() {
-		_ = n.network.AppendEntries(id, raft.ServerAddress(id), q, new(raft.AppendEntriesResponse)) // raft repeats it
+		// raft resends it later
+		_ = n.network.AppendEntries(id, raft.ServerAddress(id), q, new(raft.AppendEntriesResponse))
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		f.busy = false
@@ -90,7 +91,7 @@ func (n *notices) start(id raft.ServerID, f *follower) {
 // next returns the notice that is due for a follower, or nil. The caller holds mu.
 func (n *notices) next(f *follower) *raft.AppendEntriesRequest {
 	commit := min(n.raft.CommitIndex(), f.notice.PrevLogEntry)
-	// The term is read second: a commit index of a later term may refer to other entries.
+	// Read the term after the commit index, because a commit index from a later term may refer to different entries.
 	if n.closed || commit <= f.notice.LeaderCommitIndex || n.raft.CurrentTerm() != f.notice.Term {
 		return nil
 	}
@@ -99,7 +100,7 @@ func (n *notices) next(f *follower) *raft.AppendEntriesRequest {
 	return &q
 }
 
-// close waits for the notices under way. raft's network must be closed.
+// close waits for the notices that are being sent. The caller must close raft's network first.
 func (n *notices) close() {
 	n.mu.Lock()
 	n.closed = true

@@ -22,11 +22,12 @@ type Member struct {
 	Draining    bool     // it is leaving or has left
 	Failed      bool     // gossip gets no response from it
 	NoVote      bool     // it must not become a voter
-	// IgnoresHorizons is set for a node of 0.6.0 or older. As the leader, it would grant leases regardless of horizons.
+	// IgnoresHorizons is set for a node that runs release 0.6.0 or older. As the leader, such a node would grant leases
+	// without regard to horizons.
 	IgnoresHorizons bool
 }
 
-// isPresent reports whether the node runs, and stays.
+// isPresent reports whether the node is running and is not draining.
 func (m Member) isPresent() bool { return m.RaftID != "" && !m.Failed && !m.Draining }
 
 // Options configure a Council. Fields are required unless a default is given.
@@ -43,12 +44,13 @@ type Options struct {
 	// has a council.
 	Founder bool
 	Expect  int // default 1
-	// Elect makes the nodes choose the founder, with a quorum of Expect. While the Directory lists DefaultFounder, only
-	// that node, on which Founder is set, proposes itself.
+	// Elect makes the nodes choose the founder by a ballot, with a quorum of Expect nodes. DefaultFounder is the name
+	// of the node that has Founder set. While the Directory lists that node, no other node proposes itself.
 	Elect          bool
 	DefaultFounder string
 
-	// NoVote keeps this node from founding a council. The Directory must say the same, which keeps the vote from it.
+	// NoVote keeps this node from founding a council. The node's entry in the Directory must have NoVote set too, so
+	// that the leader does not make it a voter.
 	NoVote bool
 
 	// Alone is set on a node without peers. It opens and accepts no connections.
@@ -59,11 +61,12 @@ type Options struct {
 	Lease time.Duration
 	// ForgetAfter is how long a member must be gone before it is removed. Default 1 h.
 	ForgetAfter time.Duration
-	// ReplaceAfter is how long a voter must not have responded to the leader before another member replaces it.
-	// Default 10 s.
+	// ReplaceAfter is how long a voter may fail to respond to the leader before another member replaces it. Default 10
+	// s.
 	ReplaceAfter time.Duration
-	// RecoverAfter is how long Expect nodes that may vote must have had no leader, and have missed most voters, before
-	// they found a new council. It also makes two councils merge. Default: never.
+	// RecoverAfter enables the replacement of a lost council. The nodes found a new council once Expect nodes that may
+	// vote have had no leader for this long, and gossip lists no quorum of the voters. Setting it also makes two
+	// councils merge. Default: never.
 	RecoverAfter time.Duration
 	// Heartbeat is how long voters go without a heartbeat before they elect another
 	// leader. Default 1 s.
@@ -84,18 +87,18 @@ type Options struct {
 	// KeepEntries is how many entries are kept for members that are slightly behind.
 	// Default 4096 and 2048.
 	SnapshotEvery, KeepEntries uint64
-	// SnapshotBytes compacts the log by size, since one entry may name a thousand keys.
-	// Default 16 MiB.
+	// SnapshotBytes is the growth in bytes after which the log is compacted. A limit on entries is not enough, because
+	// one entry may name a thousand keys. Default 16 MiB.
 	SnapshotBytes int64
 
 	// MaxMarks is the number of purge marks above which the leader merges the oldest. Hard marks of single
 	// objects do not count. Default 200,000.
 	MaxMarks int
 
-	// Observe is called after each step of the State, in their order. After a restart it gets earlier steps again. It
-	// must not block. Default: nothing.
+	// Observe is called after each step of the State, in order. After a restart it receives earlier steps again. It
+	// must not block. Default: none.
 	Observe func(*purge.Step)
-	// HasEvents reports whether the details of a bucket's purges belong in the log. Default: none do.
+	// HasEvents reports whether the log should carry the details of a bucket's purges. Default: false for all buckets.
 	HasEvents func(bucket string) bool
 
 	Now     func() time.Time // default time.Now
@@ -150,6 +153,6 @@ func (o *Options) renewEvery() time.Duration { return renewEvery(o.Lease) }
 // so that many members cost few log entries.
 func (o *Options) tickDelay() time.Duration { return o.Lease / 50 }
 
-// margin returns how long d may last by another node's clock, which may run up to ten
-// percent slower or faster.
+// margin returns d plus ten percent, to allow for another node's clock, which may run up to ten percent slower or
+// faster.
 func margin(d time.Duration) time.Duration { return d + d/10 }

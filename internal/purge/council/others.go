@@ -8,8 +8,8 @@ import (
 
 var errTwoCouncils = errors.New("nodes of another council are running")
 
-// inOtherCouncils returns the sorted names of the nodes that have not failed and announce another council than own. No
-// purge reaches them, so none is complete while there are any.
+// inOtherCouncils returns the sorted names of the running nodes that announce a council other than own. Purges do not
+// reach these nodes, so no purge is complete while there are any.
 func (c *Council) inOtherCouncils(own [16]byte) (names []string) {
 	for _, m := range c.directory() {
 		if own != [16]byte{} && m.Council != [16]byte{} && m.Council != own && !m.Failed && m.Name != c.o.Name {
@@ -20,7 +20,8 @@ func (c *Council) inOtherCouncils(own [16]byte) (names []string) {
 	return names
 }
 
-// withOtherCouncils makes reports wait for the nodes of other councils. Reports may be nil.
+// withOtherCouncils marks the reports as incomplete if nodes of other councils are running, and lists those nodes as
+// pending. It skips nil reports.
 func (c *Council) withOtherCouncils(reports ...*Report) {
 	own, _, _ := c.current()
 	others := c.inOtherCouncils(own.council)

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// ownLag is what a node knows of its own lag. It tells each new leader, which would otherwise grant it leases until it
-// has measured the same. It is safe for concurrent use.
+// ownLag is a node's record of its own lag. The node reports the lag to each new leader, which would otherwise grant it
+// leases until it has measured the lag itself. It is safe for concurrent use.
 type ownLag struct {
 	mu         sync.Mutex
 	disk       lag
 	lastWrite  time.Duration
-	slowWrites int    // in a row
-	refusedBy  string // the leader that has refused the last answered request, or ""
+	slowWrites int    // the number of consecutive slow writes
+	refusedBy  string // the leader that refused the latest lease request that got a response, or ""
 }
 
-// recordWrite counts the time that the node's disk took for some entries.
+// recordWrite records how long the node's disk took to write log entries.
 func (l *ownLag) recordWrite(took time.Duration, o *Options) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -25,8 +25,9 @@ func (l *ownLag) recordWrite(took time.Duration, o *Options) {
 	}
 }
 
-// slowWrite returns how long the last write took if the disk is too slow for a leader, and otherwise 0. A leader's disk
-// delays each purge several times, so ten writes in a row of a tenth of a heartbeat are enough.
+// slowWrite returns the duration of the last write if the disk is too slow for a leader, and otherwise 0. A leader's
+// disk delays each purge several times, so the limit is strict: ten consecutive writes that each take a tenth of a
+// heartbeat are too slow.
 func (l *ownLag) slowWrite() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,7 +37,7 @@ func (l *ownLag) slowWrite() time.Duration {
 	return 0
 }
 
-// setRefusedBy records which leader has refused a lease; "" after a grant.
+// setRefusedBy records which leader has refused this node a lease. Pass "" after a lease was granted.
 func (l *ownLag) setRefusedBy(leader string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -16,15 +16,15 @@ type view struct {
 	council    [16]byte
 	members    []raft.Server
 	nodes      map[string]Member        // the Directory, by name
-	gone       map[string]time.Duration // how long gossip has missed a member
+	gone       map[string]time.Duration // how long each member has been missing from gossip
 	silent     map[string]silence
 	lagging    map[string]bool          // the members that get no lease
 	faster     []string                 // the voters that should take over from a slow leader
 	late       map[string]time.Duration // how long ago a member failed to become a voter
-	stopLeases func(id string) bool     // stops leases for a member; false if it may hold one
+	stopLeases func(id string) bool     // stops granting leases to a member; false if it may still hold one
 	largest    time.Duration            // the longest lease
 	o          *Options
-	votersIn   map[string]int // by zone; set by plan
+	votersIn   map[string]int // the number of voters in each zone; set by plan
 }
 
 // verb is a kind of change to the members.
@@ -60,8 +60,8 @@ func (v *view) plan() memberChange {
 	return memberChange{}
 }
 
-// slowLeader relieves a leader whose disk delays every commit, if the faster voters are a quorum without it. Otherwise
-// the election would take long, and gain nothing.
+// slowLeader transfers the leadership to a faster voter if the leader's disk delays every commit. It does so only if
+// the faster voters form a quorum without the leader. Otherwise the election would take long and gain nothing.
 func (v *view) slowLeader() memberChange {
 	if i := slices.IndexFunc(v.faster, func(id string) bool { return !v.spent(id) }); i >= 0 &&
 		2*len(v.faster) > len(v.voters()) {
@@ -70,8 +70,8 @@ func (v *view) slowLeader() memberChange {
 	return memberChange{}
 }
 
-// unreachableLeader relieves a leader that most members respond to, but send no lease requests. Raft does not notice
-// if only the leader's own port is blocked, because the leader opens all of raft's connections.
+// unreachableLeader transfers the leadership if most members respond to raft but their lease requests do not arrive.
+// Raft does not notice when only the leader's own port is blocked, because the leader opens all of raft's connections.
 func (v *view) unreachableLeader() memberChange {
 	var responding, cutOff []string
 	for id, silence := range v.silent {
@@ -89,8 +89,8 @@ func (v *view) unreachableLeader() memberChange {
 	return memberChange{relieve, slices.MinFunc(voters, byOrdinal)}
 }
 
-// newcomers adds a node of this council that is not a member yet. That includes a
-// known name with a new disk. Nodes that may vote come first.
+// newcomers adds a node that has joined this council but is not a member yet. That includes a former member that has
+// returned with a new disk. Nodes that may vote are added first.
 func (v *view) newcomers() memberChange {
 	var voting, others []string
 	for name, n := range v.nodes {
@@ -111,8 +111,8 @@ func (v *view) newcomers() memberChange {
 	return memberChange{}
 }
 
-// lostDisks removes a member whose node has returned with another disk. It demotes the
-// member at once, and removes it when it can hold no lease.
+// lostDisks removes a member whose node has returned with another disk. It demotes the member at once, and removes it
+// once the member can no longer hold a lease.
 func (v *view) lostDisks() memberChange {
 	for _, m := range v.members {
 		id := string(m.ID)
@@ -165,8 +165,8 @@ func byOrdinal(a, b string) int {
 	return cmp.Or(cmp.Compare(ordinal(a), ordinal(b)), strings.Compare(a, b))
 }
 
-// ordinal returns the number at the end of a name, as StatefulSet pods have it. Names
-// without one sort last.
+// ordinal returns the number at the end of a name, such as that of a StatefulSet pod. For a name without a number it
+// returns a large value, so that the name sorts last.
 func ordinal(name string) int {
 	n, err := strconv.Atoi(name[len(strings.TrimRight(name, "0123456789")):])
 	if err != nil {

@@ -27,12 +27,13 @@ type idle struct {
 }
 
 const (
-	// maxIdle bounds the idle connections to one member. Each concurrent write needs one. A handshake costs more than
-	// all the rest of a write.
+	// maxIdle limits the idle connections to one member. It is high because each concurrent write needs a connection,
+	// and a handshake costs more than all the rest of a write.
 	maxIdle = 128
-	// maxDoubtful is how many of them stay after a failed request. If they are stuck, each costs a request its timeout.
+	// maxDoubtful is how many idle connections to a member are kept after a request to it has failed. They may be stuck
+	// too, and each stuck connection makes one request time out.
 	maxDoubtful = 4
-	// idleFor is how long one may stay idle, so that connections to removed members are closed.
+	// idleFor is how long a connection may stay idle. The limit closes the connections to removed members.
 	idleFor = time.Minute
 )
 
@@ -129,8 +130,8 @@ func (p *pool) close() {
 	p.idle = nil
 }
 
-// call sends a request to a member and returns its response. Every request may be
-// repeated, so call tries again when a pooled connection turns out to be dead.
+// call sends a request to a member and returns its response. Every request is safe to repeat, so call tries again if a
+// pooled connection turns out to be dead.
 func (s *replica) call(ctx context.Context, id string, q *request) (*response, error) {
 	for {
 		conn, used, err := s.pool.get(ctx, id, hello{purpose: forRequests, council: s.own.council})

@@ -12,12 +12,12 @@ import (
 	"rookery/internal/purge"
 )
 
-// Purge commits an order and waits, at most for wait, until no node serves the purged
-// objects any more. That includes waiting for the next leader while a quorum is running.
-// The report says how far it got. If there is no quorum, the report's Number is 0: the
-// order is then stored on this node's disk and committed once there is a quorum, also
-// after a restart. Repeating an order with the same id and content has no further
-// effect. An order is not lost when ctx ends: it is stored as well.
+// Purge commits an order and waits until no node serves the purged objects any more, but no longer than wait. While a
+// quorum is running, it also waits for the election of a leader. The report shows the purge's progress.
+//
+// If there is no quorum, the report's Number is 0. The order is then stored on this node's disk, and committed once
+// there is a quorum, even after a restart. The order is also stored if ctx ends before it is committed. Repeating an
+// order with the same id and content has no further effect.
 func (c *Council) Purge(ctx context.Context, o purge.Order, wait time.Duration) (*Report, error) {
 	reports, err := c.PurgeMany(ctx, []purge.Order{o}, wait)
 	if err != nil {
@@ -26,9 +26,8 @@ func (c *Council) Purge(ctx context.Context, o purge.Order, wait time.Duration) 
 	return reports[0], nil
 }
 
-// PurgeMany is Purge for many orders, which share log entries. If an id belongs to
-// another order, its report is nil and the error is ErrConflict; the other reports are
-// valid.
+// PurgeMany purges several orders as Purge does, and batches them into shared log entries. If an order's id was already
+// used for a different order, its report is nil and the error is ErrConflict; the other reports are valid.
 func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*Report, error) {
 	if err := checkOrders(orders); err != nil {
 		return nil, err
@@ -43,7 +42,8 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 	return reports, err
 }
 
-// submit commits or queues orders. It returns reports together with an error only for ErrConflict.
+// submit commits the orders, or queues them if there is no quorum. With ErrConflict it still returns the reports; with
+// any other error it returns none.
 func (c *Council) submit(
 	ctx context.Context, s *replica, orders []purge.Order, asked time.Time, wait time.Duration,
 ) ([]*Report, error) {
@@ -66,7 +66,8 @@ func (c *Council) submit(
 	return reports, conflict
 }
 
-// awaitReports renews the reports of committed orders when they are complete, or when wait has passed since asked.
+// awaitReports waits until the committed orders are complete, or until wait has passed since the time asked. It updates
+// their reports in place.
 func (c *Council) awaitReports(ctx context.Context, reports []*Report, asked time.Time, wait time.Duration) {
 	for i, r := range reports {
 		if r != nil && r.Number > 0 {
@@ -125,9 +126,9 @@ func (s *replica) commitQueued() {
 	}
 }
 
-// trackCommitted tracks queued purges that are committed now. If another purge has used
-// an id meanwhile, the queued one is returned under a new id: its client was told that
-// it will be done.
+// trackCommitted starts to track the queued purges that have just been committed. If another purge has used an id in
+// the meantime, it returns the queued purge under a new id, to be queued again, because the purge's client was promised
+// that it would be carried out.
 func (s *replica) trackCommitted(batch []purge.Order, a *response) (again []purge.Order) {
 	for i, o := range a.Outcomes {
 		if !o.Conflict {

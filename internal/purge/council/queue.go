@@ -12,8 +12,8 @@ import (
 // queue holds the purges that wait for a quorum, on the disk and in memory.
 type queue struct {
 	disk Disk
-	// waiting is the number of ids, for /health and the metrics. They must not wait for mu, which is held during
-	// writes.
+	// waiting is the number of queued purges, for /health and the metrics. It is atomic so that these need not wait for
+	// mu, which is held during disk writes.
 	waiting atomic.Int64
 
 	mu     sync.Mutex
@@ -22,10 +22,10 @@ type queue struct {
 	bytes  int      // size of the orders
 }
 
-// maxQueued bounds how many purges wait. Further ones are refused.
+// maxQueued limits the number of queued purges. Further purges are refused.
 const maxQueued = 100_000
 
-// maxQueuedBytes bounds their size in memory.
+// maxQueuedBytes limits the memory of the queued purges.
 const maxQueuedBytes = 64 << 20
 
 func openQueue(d Disk) (*queue, error) {
@@ -98,7 +98,7 @@ func (k *queue) add(orders []purge.Order) error {
 	return nil
 }
 
-// remove deletes committed orders and adds the ones in again.
+// remove deletes the committed orders from the queue, and queues the orders in again in the same write.
 func (k *queue) remove(orders, again []purge.Order) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -24,7 +24,7 @@ type recentPurge struct {
 	scopes []purge.Scope // nil if dropped to save memory or restored from a snapshot
 }
 
-// add records an order, and returns the first one with the same id.
+// add records an order unless its id is already recorded. It returns the first order that had this id.
 func (k *recentPurges) add(o *purge.Order, number uint64) recentPurge {
 	if first, ok := k.byID[o.ID]; ok {
 		return first
@@ -34,7 +34,7 @@ func (k *recentPurges) add(o *purge.Order, number uint64) recentPurge {
 	return first
 }
 
-// put adds an order with a new id, and drops the oldest beyond the bounds.
+// put adds an order with a new id. It drops the oldest scopes and ids if they exceed their limits.
 func (k *recentPurges) put(id string, o recentPurge) {
 	if k.byID == nil {
 		k.byID = make(map[string]recentPurge)

@@ -7,18 +7,18 @@ import (
 	"rookery/internal/lib/pause"
 )
 
-// This file replaces a council whose voters are gone, if RecoverAfter is set. No node can tell them from voters behind
-// a partition, so there may be two councils afterwards. invitation.go merges these.
+// This file replaces a council whose voters are gone, if RecoverAfter is set. A node cannot distinguish voters that are
+// gone from voters behind a network partition, so two councils may exist afterwards. invitation.go merges them.
 
-// lostAfter is how long a node must have had no leader, while most voters are missing, until it reports the quorum as
+// lostAfter is how long a node must be without a leader, while most voters are missing, before it reports the quorum as
 // lost.
 const lostAfter = time.Minute
 
-// recovery chooses the founder of the next council together with the other nodes. Only watchForLoss uses it.
+// recovery runs this node's part in choosing the founder of the next council. Only watchForLoss uses it.
 type recovery struct {
 	c        *Council
 	proposer proposer
-	next     time.Time // of the next attempt; zero until this node is stranded
+	next     time.Time // time of the next attempt; zero until isDue schedules one
 
 	chosen   string // the raft id of another node that the last attempt has chosen
 	chosenAt time.Time
@@ -42,7 +42,8 @@ func (c *Council) watchForLoss() {
 	}
 }
 
-// hasMissedQuorumFor reports whether this node has had no leader for so long, and gossip lists too few of its voters.
+// hasMissedQuorumFor reports whether this node has had no leader for at least d, and gossip lists too few voters to
+// elect one.
 func (c *Council) hasMissedQuorumFor(d time.Duration) bool {
 	own, s, err := c.current()
 	switch {
@@ -54,12 +55,12 @@ func (c *Council) hasMissedQuorumFor(d time.Duration) bool {
 	return !s.heard() && !s.quorumIsUp()
 }
 
-// isStranded reports whether this node gives its council up.
+// isStranded reports whether this node treats its council as lost, because it has had no quorum for RecoverAfter.
 func (c *Council) isStranded() bool {
 	return c.o.RecoverAfter > 0 && c.hasMissedQuorumFor(c.o.RecoverAfter)
 }
 
-// step makes an attempt if it is this node's turn, and founds the council if this node is chosen.
+// step runs a ballot if it is this node's turn, and founds the council if this node is chosen.
 func (r *recovery) step() {
 	c := r.c
 	own, _, err := c.current()
@@ -87,8 +88,9 @@ func (r *recovery) step() {
 	}
 }
 
-// isDue lets the nodes try in the order of their names, so that they rarely compete. A node without a council cannot
-// tell whether the voters are there, so it leaves the attempts to running nodes that have one.
+// isDue reports whether it is this node's turn to run a ballot. The nodes take turns in the order of their names, so
+// that they rarely compete. A node without a council cannot check whether the voters are running, so it runs no ballot
+// while any running node has a council.
 func (r *recovery) isDue(own membership) bool {
 	const mostTurns = 8
 	c, turns := r.c, 0
@@ -108,7 +110,8 @@ func (r *recovery) isDue(own membership) bool {
 	return !c.o.Now().Before(r.next)
 }
 
-// voteForRecovery responds to a proposal. Only a node that may vote, and has given its council up, gives a vote.
+// voteForRecovery responds to a proposal for the next council's founder. The response has a vote only if this node may
+// vote and treats its council as lost.
 func (c *Council) voteForRecovery(p *proposal) (*response, error) {
 	switch {
 	case p == nil:

@@ -8,25 +8,27 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// fact is an entry of the register. With a member it is a claim: that member may have writes to the bucket under way.
-// Without one it says that the bucket has had a merged mark since it became exclusive.
+// fact is an entry of the register. If member is set, the fact is a claim: that member may have writes to the bucket in
+// progress. Otherwise the fact records that the bucket has had a merged mark since it became exclusive.
 type fact struct {
 	member string // raft id
 	bucket string
 	origin uint64 // the origin ID; 0 in a claim
 }
 
-// register has the facts about exclusive buckets, each with the index of the entry that has last set it. It is a part
-// of the state machine.
+// register maps each fact about exclusive buckets to the index of the log entry that last set it. It is a part of the
+// state machine.
 //
-// Nodes of 0.5.0 must pass over it. So its edits are the Extensions of entries without data, and a snapshot has it in
-// place of its oldest purge id.
+// Nodes that run 0.5.0 must be able to ignore the register. So its edits travel in the Extensions of entries without
+// data, and a snapshot stores it disguised as the oldest purge id.
 type register map[fact]uint64
 
-// registerID begins the register in a snapshot. No purge id begins so, because ids are UTF-8.
+// registerID is the prefix that marks the register among a snapshot's purge ids. No real id begins with this byte,
+// because ids are UTF-8.
 const registerID = "\xff"
 
-// edit sets a fact, or drops it unless it was set after an index. So a drop that arrives late has no effect.
+// edit sets or drops a fact. A drop has no effect if the fact was set after the index dropUpTo, so a delayed drop
+// cannot remove a newer fact.
 type edit struct {
 	fact
 	dropUpTo uint64 // 0 sets the fact
@@ -37,7 +39,8 @@ func appendFact(b []byte, f fact, number uint64) []byte {
 	return binary.AppendUvarint(binary.LittleEndian.AppendUint64(b, f.origin), number)
 }
 
-// readFacts calls each for the facts that appendFact has written, up to the first malformed one.
+// readFacts decodes the facts that appendFact has written, and passes them to the function each. It stops at the first
+// malformed fact.
 func readFacts(b []byte, each func(f fact, number uint64)) {
 	for r := wire.NewReader(b); !r.Done(); {
 		f, number := fact{member: r.Text(), bucket: r.Text(), origin: r.Uint64()}, r.Uvarint()
@@ -55,7 +58,8 @@ func encodeEdits(edits ...edit) (b []byte) {
 	return b
 }
 
-// with returns a new register with the edits of the entry at an index. Readers keep the old one without a lock.
+// with returns a copy of the register with the edits of the log entry at index applied. It does not change r, so
+// readers can keep using r without a lock.
 func (r register) with(edits []byte, index uint64) register {
 	next := register{}
 	maps.Copy(next, r)
@@ -81,7 +85,7 @@ func (r register) hasClaims(member string, buckets []string) bool {
 	return !slices.ContainsFunc(buckets, func(b string) bool { return r[fact{member: member, bucket: b}] == 0 })
 }
 
-// before returns the ids for a snapshot: the register, unless it is empty, and then those of purges.
+// before returns the purge ids for a snapshot: ids, preceded by the encoded register unless the register is empty.
 func (r register) before(ids []string) []string {
 	if len(r) == 0 {
 		return ids

@@ -20,7 +20,7 @@ type ownLease struct {
 	released bool
 }
 
-// extend is purge.State.Grant, unless the lease is released.
+// extend calls purge.State.Grant, unless the lease has been released.
 func (l *ownLease) extend(council [16]byte, sent time.Time, length time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,9 +54,9 @@ func (l *ownLease) isReleased() bool {
 	return l.released
 }
 
-// Release gives up this node's lease for good and then tells the leader, so that purges do not
-// wait for the node after it has stopped. It takes a heartbeat at most. If it fails, or under a
-// leader of 0.2.0, purges wait as for a node that has failed.
+// Release gives up this node's lease for good and then tells the leader, so that purges do not wait for the node after
+// it has stopped. It takes at most one heartbeat. If it fails, or if the leader runs 0.2.0, purges wait for this node
+// as they would for a failed node.
 //
 // No other Council may be opened on the same disk before Release has returned.
 func (c *Council) Release(ctx context.Context) error {
@@ -77,9 +77,9 @@ func (c *Council) Release(ctx context.Context) error {
 	return nil
 }
 
-// reportRelease tells the leader that this process holds no lease. The message names the
-// leadership, to prove that the process still ran after the election. So a later process of
-// this member cannot have a lease from an earlier leader.
+// reportRelease tells the leader that this process holds no lease. The message includes the id of the current
+// leadership, which proves that the process was still running after the election. So no later process of this member
+// can have a lease from an earlier leader.
 func (s *replica) reportRelease(ctx context.Context) error {
 	st, err := s.fetchStanding(ctx)
 	if err != nil || st.Leadership == "" {
@@ -89,8 +89,8 @@ func (s *replica) reportRelease(ctx context.Context) error {
 	return err
 }
 
-// recordRelease records that a process holds no lease, and waits for a tick that says so to later leaders. It returns
-// errNotLeader if the message was meant for another leadership.
+// recordRelease records that a process holds no lease, and waits for the next tick, which passes this on to later
+// leaders. It returns errNotLeader if the message was meant for another leadership.
 func (s *replica) recordRelease(ctx context.Context, h holder, leadership string) error {
 	f := s.leadership.Load()
 	if f == nil || f.id != leadership {

@@ -40,7 +40,7 @@ type replica struct {
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
 	campaigns  campaigns
 	ownLag     ownLag
-	elected    chan struct{} // receives a value when leadership changes; room for one
+	elected    chan struct{} // signals a change of leadership; buffered for one value
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -51,7 +51,7 @@ type replica struct {
 	watch   sync.WaitGroup
 }
 
-// replicaHost is what a replica calls in the Council.
+// replicaHost has the methods of the Council that a replica calls.
 type replicaHost interface {
 	directory() []Member
 	connect(ctx context.Context, id string, h hello) (net.Conn, error)
@@ -120,8 +120,8 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config.LocalID = raft.ServerID(id)
 	config.HeartbeatTimeout, config.ElectionTimeout = o.Heartbeat+electionSlack, o.Heartbeat+electionSlack
 	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late responses from a busy machine
-	// After this time an idle leader sends a request to each member, which costs CPU time on both. Notices
-	// tell the members of commits, so the request matters only if one was lost.
+	// An idle leader sends each member a request after CommitTimeout, which costs CPU time on both sides. The timeout
+	// can be long, because notices tell the members of commits, and the request matters only if a notice was lost.
 	config.CommitTimeout = o.Heartbeat / 2
 	config.ShutdownOnRemove = false // a node that was removed in error is added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
@@ -146,8 +146,8 @@ func (s *replica) soleVoter() bool {
 	return voters == 1 && s.votes()
 }
 
-// campaignNow makes a sole voter start its election without waiting for the timeout.
-// raft checks the timeout at once when its configuration shortens it.
+// campaignNow makes a sole voter start its election without waiting for the timeout. It shortens the timeout slightly,
+// because raft starts an election at once when a new configuration does that.
 func (s *replica) campaignNow() {
 	shorter := s.raft.ReloadableConfig()
 	shorter.HeartbeatTimeout -= electionSlack
@@ -157,8 +157,8 @@ func (s *replica) campaignNow() {
 	}
 }
 
-// bootstrap writes the first log entry of a council that this node has founded, unless
-// it exists.
+// bootstrap writes the first log entry of a council that this node has founded. It does nothing if the node already has
+// a log or a snapshot.
 func (s *replica) bootstrap(config *raft.Config, log *logs, snaps *snapshots, t raft.Transport) error {
 	found, err := log.disk.Get([]byte(foundKey))
 	if err != nil || found == nil || log.last > 0 {
@@ -204,7 +204,7 @@ func (s *replica) close() {
 	}()
 	select {
 	case <-ended:
-	case <-s.logs.aborted: // raft's other goroutines may wait for it for ever
+	case <-s.logs.aborted: // raft's other goroutines may wait for the aborted one for ever
 	}
 	close(s.down)
 	s.watch.Wait()

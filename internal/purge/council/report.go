@@ -43,20 +43,22 @@ func (r *Report) Pending() []string {
 // Status is the state of the council as seen by this node.
 type Status struct {
 	ID      [16]byte // zero if the node has no council
-	Leader  string   // node name; "" if there is none or this node has no contact
+	Leader  string   // node name; "" if there is no leader, or this node has no contact with it
 	Term    uint64
 	Voters  []string // names, sorted
 	Members []string // voters and non-voters, sorted
 	Applied uint64   // index that this node has applied
 	Commit  uint64   // highest committed index that this node has seen
 	Lease   time.Duration
-	// Replaced are the voters whose nodes have returned with another disk, and so without their vote; sorted.
+	// Replaced lists, in sorted order, the voters whose nodes have returned with another disk, and so can no longer
+	// vote.
 	Replaced []string
-	// QuorumLost is set if there is no leader, and too few voters are left to elect one. Only Found helps then.
+	// QuorumLost is set if there is no leader, and too few voters are left to elect one. Only Council.Found can then
+	// restore a working council.
 	QuorumLost bool
-	// Lagging is set while the leader grants this node no lease, because it applies the log too slowly.
+	// Lagging is set while the leader refuses this node a lease, because the node applies the log too slowly.
 	Lagging bool
-	// Waiting is how many purges this node stores until there is a quorum.
+	// Waiting is the number of purges that this node has queued until there is a quorum.
 	Waiting int
 }
 

@@ -39,7 +39,8 @@ func (c *Council) ServeConn(conn net.Conn, peer string) {
 	}
 }
 
-// respond sends the response to a request, or its responses until the connection fails.
+// respond handles the request b and sends the response. If the request asks for repeated responses, it keeps sending
+// them until the connection fails.
 func (c *Council) respond(conn net.Conn, h hello, b []byte) error {
 	q := new(request)
 	if err := json.Unmarshal(b, q); err != nil {
@@ -153,8 +154,7 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 	return nil, fmt.Errorf("%w: unknown operation %q", errEntry, q.Op)
 }
 
-// applied answers once this node has applied an index. After q.Wait it answers with the
-// index that it has reached.
+// applied responds with this node's applied index, as soon as the node has applied q.Number or q.Wait has passed.
 func (s *replica) applied(ctx context.Context, q *request) (*response, error) {
 	waiting, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()

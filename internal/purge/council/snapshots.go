@@ -19,7 +19,7 @@ type snapshots struct {
 	failing func(error)
 }
 
-// snapshotPart is the largest value on the disk; a snapshot is split into parts.
+// snapshotPart is the size of the parts into which a snapshot is split. Each part is one value on the disk.
 const snapshotPart = 1 << 20
 
 // maxSnapshot bounds the size of a snapshot that a node accepts.

@@ -8,30 +8,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// standing is what a node needs to track a purge: the members, and how long each of them may
-// hold a lease without having applied it. It is valid for purges up to Applied.
+// standing is the information that a node needs to track a purge: the members, and how long each of them may still hold
+// a lease without having applied the purge. It is valid for the purges up to the index Applied.
 type standing struct {
 	Members []string // raft ids
-	// Waits is the remaining wait for each member, from when the standing is received. A leader
-	// of 0.2.0 sends none.
+	// Waits is the longest time that a purge has to wait for each member, counted from when the standing is received. A
+	// leader that runs 0.2.0 does not send it.
 	Waits map[string]time.Duration `json:",omitempty"`
-	// Leaseless are the members without a wait. Nodes of 0.2.0 read only this.
+	// Leaseless lists the members whose wait is 0. Nodes that run 0.2.0 read this field instead of Waits.
 	Leaseless []string
-	Largest   time.Duration // the longest lease that may run
-	Applied   uint64        // by the leader
-	// Leader is a raft id, and Leadership the id of its leadership. A leader of 0.2.0 sends neither.
+	Largest   time.Duration // the length of the longest lease that may still be valid
+	Applied   uint64        // the leader's applied index
+	// Leader is the leader's raft id, and Leadership is the id of its period as leader. A leader that runs 0.2.0 sends
+	// neither.
 	Leader, Leadership string `json:",omitempty"`
-	// Confirmed has each member's highest confirmation, in the order of Members. A leader of 0.4.0 collects none.
+	// Confirmed holds each member's highest confirmation, in the order of Members. A leader that runs 0.4.0 does not
+	// send it.
 	Confirmed []confirmed `json:",omitempty"`
 }
 
-// confirmed is a confirmation in a standing.
+// confirmed is the wire form of a confirmation: the index that a member has applied, and how long ago it said so.
 type confirmed struct {
 	Number uint64 `json:"n,omitempty"`
 	Ago    int64  `json:"ms,omitempty"` // milliseconds
 }
 
-// wait returns how long a purge waits for a member that does not report it.
+// wait returns how long a purge must wait for a member that does not confirm the purge.
 func (st *standing) wait(id string) time.Duration {
 	if wait, ok := st.Waits[id]; ok {
 		return wait
@@ -42,7 +44,7 @@ func (st *standing) wait(id string) time.Duration {
 	return margin(st.Largest)
 }
 
-// standing returns the standing in a leadership, or errNotLeader if that has ended.
+// standing returns the current standing as leader. It returns errNotLeader if the leadership f has ended.
 func (s *replica) standing(f *leadership) (*standing, error) {
 	st := &standing{
 		Applied: s.o.State.Note().Applied, Leader: s.id, Leadership: f.id, Waits: make(map[string]time.Duration),
@@ -67,9 +69,9 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	return st, nil
 }
 
-// ownStanding returns the standing without asking a leader. It is sufficient for purges
-// that this node has applied: every node that might have served the purged objects was
-// a member then, and the length of every lease granted before is in the log.
+// ownStanding builds a standing from this node's own state, without asking a leader. It is sufficient for a purge that
+// this node has applied: every node that might have served the purged objects was a member at that index, and the log
+// up to it has the length of every earlier lease.
 func (s *replica) ownStanding() *standing {
 	_, largest := s.machine.leases()
 	st := &standing{Largest: largest}

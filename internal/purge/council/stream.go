@@ -23,7 +23,7 @@ type stream struct {
 
 	mu    sync.Mutex
 	open  map[*streamConn]struct{} // nil once closed
-	quiet int                      // number of open silence calls; no connections while above 0
+	quiet int                      // how many callers have turned silence on; no connections while above 0
 }
 
 func newStream(id string, dial func(context.Context, string) (net.Conn, error)) *stream {
@@ -141,9 +141,9 @@ type address string
 func (a address) Network() string { return "council" }
 func (a address) String() string  { return string(a) }
 
-// caller is raft's transport with a shorter retry delay. raft doubles its delay after
-// every failed call, up to ten seconds, and a returning member gets no lease until the
-// leader calls it. caller also passes responses on to the notices and the contacts.
+// caller is raft's transport with a shorter retry delay. raft doubles its own delay after every failed call, up to ten
+// seconds, which is too long because a returning member gets no lease until the leader calls it. caller also reports
+// the members' responses to notices and contacts.
 type caller struct {
 	*raft.NetworkTransport
 	s *replica
@@ -173,8 +173,8 @@ func (c caller) AppendEntries(
 	}
 }
 
-// delayHeartbeat spaces out the heartbeats of a member without a vote, which starts no election if one is late. raft
-// sends up to ten a second, and they are most of the work of an idle leader with many members.
+// delayHeartbeat delays a heartbeat to a non-voter, which is safe because a non-voter starts no election. raft sends
+// each member up to ten heartbeats a second, and they are most of the work of an idle leader with many members.
 func (s *replica) delayHeartbeat(id string) {
 	f := s.leadership.Load()
 	if f == nil || !slices.Contains(s.members(), raft.Server{
@@ -185,7 +185,7 @@ func (s *replica) delayHeartbeat(id string) {
 	_ = pause.For(f.ctx, s.o.Heartbeat/4) // raft notices the end of the leadership itself
 }
 
-// leadsIn reports whether this node is still the leader in a term, and id a member.
+// leadsIn reports whether this node is still the leader in the given term, and id is still a member.
 func (s *replica) leadsIn(term uint64, id string) bool {
 	return s.leadership.Load() != nil && s.raft.CurrentTerm() == term && memberOf(s.members(), id)
 }

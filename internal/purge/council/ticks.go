@@ -13,9 +13,9 @@ import (
 // ticks proposes ticks: log entries whose commit proves that this node was still the
 // leader after a lease request arrived. One tick serves all waiting requests.
 type ticks struct {
-	delay   time.Duration // before a tick is proposed, so that it serves more requests
+	delay   time.Duration // the wait before a tick is proposed, so that it serves more requests
 	propose func(context.Context) tick
-	kick    chan struct{} // room for one
+	kick    chan struct{} // wakes run; buffered for one value
 
 	mu      sync.Mutex
 	waiting []chan tick
@@ -65,7 +65,7 @@ func (t *ticks) run(ctx context.Context) {
 		waiting := t.waiting
 		t.waiting = nil
 		t.mu.Unlock()
-		if len(waiting) == 0 { // the last tick has served the request that kicked
+		if len(waiting) == 0 { // the previous tick already served the request that sent the kick
 			continue
 		}
 		got := t.propose(ctx)
@@ -81,7 +81,7 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	if f == nil {
 		return tick{err: errNotLeader}
 	}
-	if !f.open.Load() { // the claims and the longest lease are certain only afterwards
+	if !f.open.Load() { // the claims and the longest lease are certain only after the leader's first tick
 		first := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
 		if first.err != nil || len(s.machine.facts().claims()) == 0 {
 			return first
@@ -100,7 +100,7 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	return s.proposeTick(ctx, f, entry)
 }
 
-// proposeTick proposes a tick and waits until it is applied on this node, which opens the leadership.
+// proposeTick proposes a tick and waits until this node has applied it. It then marks the leadership as open.
 func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log) tick {
 	before := s.o.Now()
 	number, response, err := s.apply(ctx, entry)
@@ -115,8 +115,8 @@ func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log
 	return tick{number: number, lease: applied.lease}
 }
 
-// recordTick records that a tick has reached this node's log, or may have: in a snapshot, or
-// before the replica started.
+// recordTick sets lastTick to the current time. It is called when a tick reaches this node's log, and whenever one may
+// have arrived unnoticed: in a snapshot, or before the replica started.
 func (s *replica) recordTick() {
 	now := s.o.Now()
 	s.lastTick.Store(&now)

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/purge"
 )
 
-// tracker tracks purges until no node can serve the purged objects any more. It asks the leader, which collects
-// the members' confirmations. If that fails, or under a leader of 0.4.0, it polls each member itself.
+// tracker tracks purges until no node can serve the purged objects any more. It asks the leader, which collects the
+// members' confirmations. If that fails, or if the leader runs 0.4.0, the tracker polls each member itself.
 type tracker struct {
 	o       *Options
 	id      string // this node's raft id
@@ -23,10 +23,10 @@ type tracker struct {
 	bytes        int      // size of the orders in byID
 	pending      map[logPosition]*trackedIndex
 	polled       map[string]bool // raft ids with a running poll
-	isCollecting bool            // a goroutine asks the leader
+	isCollecting bool            // a goroutine is asking the leader for confirmations
 }
 
-// trackerHost is what a tracker needs of the Council.
+// trackerHost has the methods of the Council that a tracker calls.
 type trackerHost interface {
 	// present returns the replica through which members are polled. It changes when the node moves to another council.
 	present() (*replica, error)
@@ -41,7 +41,7 @@ const maxTracked = 10_000
 type logPosition struct {
 	council [16]byte
 	number  uint64
-	watched bool // tracked for AwaitComplete, apart from the purges and their metrics
+	watched bool // tracked for AwaitComplete, separately from purges, and not counted in the metrics
 }
 
 // trackedOrder is one purge. Purges in one log entry share the trackedIndex.
@@ -63,13 +63,13 @@ type trackedIndex struct {
 // share is the progress of a log entry on one member.
 type share struct {
 	Progress
-	end time.Time // from then on the member has no lease unless it has applied the entry
+	end time.Time // after this time the member has no lease, unless it has applied the entry
 }
 
-// isAwaited reports whether the entry cannot be complete because of this member.
+// isAwaited reports whether the entry still has to wait for this member.
 func (s *share) isAwaited() bool { return !s.Applied && !s.Excused }
 
-// committed describes a commit to the node that proposed it.
+// committed describes a committed entry: its index, the leader's standing, and when the purge was requested.
 type committed struct {
 	number   uint64
 	standing *standing
@@ -164,7 +164,8 @@ func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64, at t
 	share.Excused = false
 }
 
-// settle completes an entry if it can, and stops tracking it once all members have applied it. The caller holds mu.
+// settle marks an entry as complete if no member is awaited any more, and stops tracking the entry once all members
+// have applied it. The caller holds mu.
 func (f *tracker) settle(p *trackedIndex) {
 	f.updateComplete(p)
 	for _, share := range p.shares {
@@ -224,7 +225,7 @@ func (f *tracker) report(id string) *Report {
 	return nil
 }
 
-// wait returns when a tracked purge is complete, or after longest.
+// wait waits until a tracked purge is complete, but no longer than longest, and returns the updated report.
 func (f *tracker) wait(ctx context.Context, r *Report, longest time.Duration) *Report {
 	f.mu.Lock()
 	o := f.byID[r.ID]
@@ -260,7 +261,8 @@ func (f *tracker) await(ctx context.Context, p *trackedIndex) bool {
 	}
 }
 
-// nextEnd returns when the next wait for a member ends. The caller holds the tracker's mu.
+// nextEnd returns the earliest time at which the wait for one of the awaited members ends. The caller holds the
+// tracker's mu.
 func (p *trackedIndex) nextEnd() time.Time {
 	next := p.end
 	for _, share := range p.shares {

@@ -15,7 +15,8 @@ func (f *tracker) collect() {
 		if number == 0 {
 			return
 		}
-		if err == nil && number == last { // the leader does not wait for a member that it has removed meanwhile
+		// avoid a busy loop: the leader does not wait for a member that it has removed
+		if err == nil && number == last {
 			err = pause.For(f.closing, f.o.Heartbeat/100)
 		}
 		last = number
@@ -29,8 +30,8 @@ func (f *tracker) collect() {
 	}
 }
 
-// nextToCollect stops tracking the complete entries, and returns the lowest index of the others. If there is none it
-// returns 0, and the caller must stop. s is nil while the node has no council.
+// nextToCollect stops tracking the complete entries, and returns the lowest index of the remaining entries. If none
+// remain it returns 0, and the caller must stop. s is nil while the node has no council.
 func (f *tracker) nextToCollect(s *replica) (lowest uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -45,7 +46,8 @@ func (f *tracker) nextToCollect(s *replica) (lowest uint64) {
 	return lowest
 }
 
-// collectOnce gives the leader only a short time to wait, because a member may release its lease meanwhile.
+// collectOnce asks the leader once for the confirmations of an index. It lets the leader wait only briefly, because a
+// member may release its lease meanwhile, which a new standing would show.
 func (f *tracker) collectOnce(s *replica, number uint64) error {
 	ctx, cancel := context.WithTimeout(s.ctx, f.o.Heartbeat)
 	defer cancel()
@@ -70,7 +72,8 @@ func (f *tracker) pollInstead() {
 	}
 }
 
-// recordStanding records the confirmations of a newer standing, and the waits that end sooner in it.
+// recordStanding updates the tracked entries from a newer standing. It records the confirmations, and shortens each
+// wait that ends sooner according to st.
 func (f *tracker) recordStanding(s *replica, st *standing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -36,8 +36,8 @@ func (f *tracker) poll(id string) {
 	}
 }
 
-// next returns the lowest tracked index that a member has not applied. If there is none
-// it returns nil, and the caller must stop polling.
+// next returns the tracked entry with the lowest index that a member has not applied. If there is none it returns nil,
+// and the caller must stop polling.
 func (f *tracker) next(id string, s *replica) *trackedIndex {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -18,8 +18,8 @@ func (v *view) voters() (ids []string) {
 	return ids
 }
 
-// candidates returns the members that could become voters now. A member that has just failed to become one, because
-// its log is behind or its disk fails, has to wait.
+// candidates returns the members that could be promoted to voter now. It leaves out a member whose promotion has
+// recently failed, because its log was behind or its disk was failing.
 func (v *view) candidates() (ids []string) {
 	for _, m := range v.members {
 		id := string(m.ID)
@@ -32,13 +32,14 @@ func (v *view) candidates() (ids []string) {
 	return ids
 }
 
-// resigns reports whether a member gives up its vote even if no other one can take it.
+// resigns reports whether a member is draining or must not vote. Such a member gives up its vote even if no other
+// member can take it.
 func (v *view) resigns(id string) bool {
 	n := v.nodes[nameOf(id)]
 	return n.RaftID == id && (n.Draining || n.NoVote)
 }
 
-// leaves reports whether a voter no longer counts for the number of voters.
+// leaves reports whether a voter is going away, and so does not count towards the target number of voters.
 func (v *view) leaves(id string) bool {
 	return v.resigns(id) || v.superseded(id) || v.gone[id] > v.o.ForgetAfter
 }
@@ -54,14 +55,14 @@ func (v *view) isInDoubt(id string) bool {
 	return v.spent(id) || v.silent[id].isUnproven || v.silent[id].lasts > v.o.Heartbeat
 }
 
-// votersWithout counts the voters, except those for which a function is true.
+// votersWithout returns the number of voters for which except returns false.
 func (v *view) votersWithout(except func(id string) bool) int {
 	return len(slices.DeleteFunc(v.voters(), except))
 }
 
-// targetVoters returns how many voters there should be: one, three or five. A failed voter keeps the number from
-// falling, but only healthy members raise it. Otherwise failed members would be part of the quorum's basis, and one
-// more failure could end it.
+// targetVoters returns how many voters there should be: one, three or five. A failed voter still counts, so that a
+// failure does not lower the target, but only healthy members can raise it. Otherwise the quorum would grow to depend
+// on failed members, and one more failure could lose it.
 func (v *view) targetVoters() int {
 	candidates := len(v.candidates())
 	healthy, staying := v.votersWithout(v.isInDoubt)+candidates, v.votersWithout(v.leaves)+candidates
@@ -74,8 +75,8 @@ func (v *view) targetVoters() int {
 	return 1
 }
 
-// firstVoters is more while fewer than three voters are healthy. That comes before adding further members, which takes
-// long in a large cluster.
+// firstVoters promotes a member if fewer than three voters are healthy. plan tries this before it adds further members,
+// because adding all of them takes long in a large cluster.
 func (v *view) firstVoters() memberChange {
 	if v.votersWithout(v.spent) >= 3 {
 		return memberChange{}
@@ -83,14 +84,14 @@ func (v *view) firstVoters() memberChange {
 	return v.more()
 }
 
-// more promotes a member if too few voters are healthy. The voter that it replaces is demoted before the next one is
-// promoted.
+// more promotes a member if too few voters are healthy. It promotes one member at a time: the voter that the member
+// replaces must be demoted before the next promotion.
 func (v *view) more() memberChange {
 	next, target := v.candidates(), v.targetVoters()
 	if len(next) == 0 || v.votersWithout(v.spent) >= target || len(v.voters()) > target {
 		return memberChange{}
 	}
-	// Retry lagging members first, so that the number of voters does not stay even.
+	// Prefer members whose promotion failed earlier, so that the number of voters does not stay even.
 	return memberChange{promote, slices.MinFunc(next, func(a, b string) int {
 		return cmp.Or(cmp.Compare(v.late[b], v.late[a]), v.byCrowd(a, b))
 	})}
@@ -115,8 +116,8 @@ func (v *view) fewer() memberChange {
 	return memberChange{demote, last}
 }
 
-// unfitness ranks the reasons to demote a voter. Among equal ones, that of the zone with the most voters goes first,
-// and then the highest ordinal.
+// unfitness returns how urgently a voter should be demoted; a higher value is more urgent. Among voters with equal
+// values, fewer demotes the one in the zone with the most voters, and then the one with the highest ordinal.
 func (v *view) unfitness(id string) int {
 	switch {
 	case v.leaves(id) && v.isSilent(id), v.superseded(id):

@@ -18,8 +18,8 @@ const (
 	opComplete = "complete" // to the leader: answer when an index is complete
 	opForget   = "forget"   // to the leader: remove a member that is gone for good
 	opRegister = "register" // to the leader: commit merged marks, and edits of the register
-	opInvite   = "invite"   // to a node of no council or an earlier one: join this council
-	opPropose  = "propose"  // to a node of no council: vote for a founder
+	opInvite   = "invite"   // to a node without a council, or in an earlier council: join this council
+	opPropose  = "propose"  // to a node without a council: vote for a founder
 	opRecover  = "recover"  // to a node whose council is lost: vote for the founder of the next one
 )
 
@@ -27,22 +27,24 @@ const (
 // may not be, so they are encoded in Entries.
 type request struct {
 	Op      string
-	Entries [][]byte      `json:",omitempty"` // of orders, for opPurge
-	Details [][]byte      `json:",omitempty"` // of each of the Entries; a leader of 0.2.0 drops them
+	Entries [][]byte      `json:",omitempty"` // for opPurge: the encoded orders
+	Details [][]byte      `json:",omitempty"` // the details of each of the Entries; a leader that runs 0.2.0 drops them
 	Number  uint64        `json:",omitempty"` // for opApplied, opCollect and opComplete
 	Wait    time.Duration `json:",omitempty"`
 	Repeat  bool          `json:",omitempty"` // for opApplied: keep responding whenever the index rises, or after Wait
 	Name    string        `json:",omitempty"` // for opForget
-	Before  []byte        `json:",omitempty"` // for opInvite: the council and the ones it succeeds
+	Before  []byte        `json:",omitempty"` // for opInvite: the ids of the council and its predecessors
 
-	Process    string `json:",omitempty"` // for opLease and opRelease: the sender's process
-	Lags       bool   `json:",omitempty"` // for opLease: the sender's disk is slow, or an earlier leader has refused it
+	Process string `json:",omitempty"` // for opLease and opRelease: the sender's process
+	// for opLease: the sender's disk is slow, or an earlier leader refused it a lease
+	Lags       bool   `json:",omitempty"`
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
-	// Horizon is the sender's, for opLease. Nodes of 0.6.0 send none, and acknowledge no write without its purge.
+	// Horizon is the sender's horizon, for opLease. Nodes that run 0.6.0 do not send it; they never acknowledge a write
+	// before its purge is complete.
 	Horizon *uint64 `json:",omitempty"`
 	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
 
-	Merges []string `json:",omitempty"` // for opRegister: configured buckets
+	Merges []string `json:",omitempty"` // for opRegister: the configured buckets that get a merged mark
 	Edits  []byte   `json:",omitempty"` // for opRegister
 
 	Proposal *proposal `json:",omitempty"` // for opPropose and opRecover
@@ -55,7 +57,7 @@ type response struct {
 	Vote     *vote         `json:",omitempty"` // for opPropose and opRecover
 	Number   uint64        `json:",omitempty"`
 	Lease    time.Duration `json:",omitempty"`
-	Next     time.Duration `json:",omitempty"` // for opLease: when to ask again; a leader of 0.4.0 sends none
+	Next     time.Duration `json:",omitempty"` // for opLease: when to ask again; not sent by a 0.4.0 leader
 	Repeats  bool          `json:",omitempty"` // for opApplied: further responses follow
 	Outcomes []outcome     `json:",omitempty"`
 	Standing *standing     `json:",omitempty"`
@@ -122,7 +124,7 @@ func readResponse(conn net.Conn) (*response, error) {
 	return a, err
 }
 
-// Bounds of messages from other members.
+// Size limits for messages from other members.
 const (
 	maxRequestBytes  = 16 << 20
 	maxResponseBytes = 4 << 20

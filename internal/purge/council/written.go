@@ -11,9 +11,10 @@ import (
 	"rookery/internal/purge"
 )
 
-// PurgeWritten is Council.PurgeMany for a write that S3 has done, after Claim has succeeded for the buckets. isCovered
-// reports that no node with a lease serves the buckets' former state, even if the reports are not complete. Waiting for
-// that takes 14.3 s, or almost three leases if that is longer, and may exceed wait.
+// PurgeWritten purges the objects of a write that S3 has completed, as Council.PurgeMany does. Claim must have
+// succeeded for the buckets before the write. isCovered is true if no node with a lease can serve the buckets' state
+// from before the write, which may hold even if the reports are not complete. Reaching that state without complete
+// reports takes 14.3 s, or almost three leases if that is longer, so the call may take longer than wait.
 func (r Register) PurgeWritten(
 	ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
 ) (reports []*Report, isCovered bool, err error) {
@@ -28,8 +29,8 @@ func (r Register) PurgeWritten(
 	if err != nil {
 		return nil, false, err
 	}
-	// The order matters: the purge holds back the horizon before the wait begins, and a node with a lease has applied
-	// any drop of its claims.
+	// The order of these steps matters. The purge must hold back this node's horizon before the wait begins. The lease
+	// is checked before the claims, because a node with a lease has applied any drop of its claims.
 	remove := c.uncommitted.add()
 	canCover := c.o.State.Leased(c.o.Now()) && s.machine.facts().hasClaims(s.id, buckets) && c.leadersObeyHorizons(s)
 	_, largest := s.machine.leases()
@@ -49,8 +50,9 @@ func (r Register) PurgeWritten(
 	return reports, canCover && c.pauseUntil(ctx, began.Add(covering)) == nil && c.leadersObeyHorizons(s), nil
 }
 
-// leadersObeyHorizons reports whether every node that may grant leases obeys this node's horizon, as far as gossip
-// shows. A second council has none of its claims, and a leader of 0.6.0 ignores horizons.
+// leadersObeyHorizons reports whether, according to gossip, every node that may grant leases respects this node's
+// horizon. The leader of a second council does not, because it has none of this node's claims, and neither does a
+// leader that runs 0.6.0.
 func (c *Council) leadersObeyHorizons(s *replica) bool {
 	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
 		return false
@@ -67,7 +69,7 @@ func (c *Council) leadersObeyHorizons(s *replica) bool {
 	})
 }
 
-// pauseUntil waits until a time of this node's clock. It fails if ctx ends or the Council closes before.
+// pauseUntil waits until this node's clock reaches end. It returns an error if ctx ends or the Council closes first.
 func (c *Council) pauseUntil(ctx context.Context, end time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -8,7 +8,7 @@ import (
 // Voters are spread over the zones, so that the loss of one zone leaves a quorum. Nodes without a zone count
 // as one zone.
 
-// countVoters returns how many voters each zone has, without those that should be replaced.
+// countVoters returns the number of voters in each zone, not counting the voters that should be replaced.
 func (v *view) countVoters() map[string]int {
 	count := make(map[string]int)
 	for _, id := range v.voters() {
@@ -21,8 +21,8 @@ func (v *view) countVoters() map[string]int {
 
 func (v *view) zone(id string) string { return v.nodes[nameOf(id)].Zone }
 
-// apart promotes a member of a zone that has at least two voters less than another zone. Afterwards there is
-// a voter too many, and fewer demotes one of the other zone.
+// apart spreads the voters over the zones. It promotes a member whose zone has at least two voters fewer than another
+// zone. There is then one voter too many, so the method fewer demotes a voter of the crowded zone.
 func (v *view) apart() memberChange {
 	most := 0
 	for _, voters := range v.votersIn {
@@ -35,8 +35,7 @@ func (v *view) apart() memberChange {
 	return memberChange{promote, slices.MinFunc(next, v.byCrowd)}
 }
 
-// byCrowd compares members: those with fewer voters in their zone come first, then those with the lower
-// number.
+// byCrowd orders members by the number of voters in their zone, lowest first, and then by their ordinal.
 func (v *view) byCrowd(a, b string) int {
 	return cmp.Or(cmp.Compare(v.votersIn[v.zone(a)], v.votersIn[v.zone(b)]), byOrdinal(a, b))
 }
