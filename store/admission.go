@@ -6,8 +6,9 @@ import (
 	"rookery/internal/object"
 )
 
-// admissionFilter admits objects above the average size to a nearly full hot set only when they are offered a second
-// time, because each would displace several small objects, and most are read only once.
+// admissionFilter decides which objects enter a nearly full hot set. It admits an object of more than the average size
+// only when the object is offered a second time, because a large object displaces several small ones, and most are read
+// only once.
 type admissionFilter struct {
 	mu       sync.Mutex
 	rejected rejectedSet // large objects that were not admitted

@@ -33,7 +33,7 @@ type backlog struct {
 
 // writeQueue holds the jobs that one goroutine of the backlog runs.
 type writeQueue struct {
-	wake  chan struct{} // has a value if jobs or isClosed may have changed
+	wake  chan struct{} // signalled when jobs or isClosed may have changed
 	began atomic.Int64  // when the running job began, on pace's clock; 0 if there is none
 
 	mu       sync.Mutex

@@ -31,8 +31,8 @@ func (s *Store) storedLength(key object.Key, hash object.Hash, v object.Version,
 	return 0, false
 }
 
-// PutChunk stores one whole chunk of an object of size bytes. The caller may reuse data after
-// PutChunk returns. The error is ErrFull, or describes an invalid argument.
+// PutChunk stores one whole chunk of an object of size bytes. The caller may reuse data after PutChunk returns. It
+// returns ErrFull if the chunk cannot be stored, and another error if an argument is invalid.
 func (s *Store) PutChunk(
 	key object.Key, v object.Version, size, chunk int64, purgeIndex object.PurgeIndex, data []byte,
 ) error {
@@ -42,7 +42,7 @@ func (s *Store) PutChunk(
 	return s.PutBlocks(key, v, size, chunk*object.ChunkBytes, purgeIndex, data)
 }
 
-// Blocks are whole blocks of one chunk, which begin at Offset in an object of Size bytes.
+// Blocks holds whole blocks of one chunk. Data begins at Offset in an object of Size bytes.
 type Blocks struct {
 	Key          object.Key
 	Version      object.Version

@@ -18,7 +18,8 @@ type database struct {
 	// outage is when the index last failed or was reopened, in Unix nanoseconds, or 0 if it never was.
 	outage atomic.Int64
 	disk   disk
-	// stripes are held while an index entry is compared and changed.
+	// stripes are the locks of the index entries. A caller holds an entry's stripe while it compares and changes the
+	// entry.
 	stripes [64]ioLock
 }
 

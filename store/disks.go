@@ -60,7 +60,7 @@ func CheckDisks(opt Options) []error {
 		return nil
 	}
 	opt.completeHooks()
-	promised := make(map[uint64]int64) // by device
+	promised := make(map[uint64]int64) // sum of the capacities, by device
 	if home, err := fileSystemOf(opt.FS, opt.Dir); err == nil {
 		promised[home.device] = opt.Capacity
 	}
@@ -88,7 +88,7 @@ func CheckDisks(opt Options) []error {
 type fileSystem struct {
 	device uint64
 	bytes  int64
-	inode  uint64 // of the directory; 0 if it does not exist yet
+	inode  uint64 // the directory's inode; 0 if the directory does not exist yet
 }
 
 // fileSystemOf returns the file system that contains dir. If dir does not exist, it uses the nearest ancestor that

@@ -77,8 +77,9 @@
 //
 // # Why segments
 //
-// The objects' bytes are not in Pebble, which wrote them twenty times slower and exceeded the capacity
-// (docs/dev/benchmarks.md, "Settled questions"). docs/dev/formats.md has the layout of records and index entries.
+// The objects' bytes are not stored in Pebble, because Pebble wrote them twenty times more slowly and exceeded the
+// capacity (docs/dev/benchmarks.md, "Settled questions"). docs/dev/formats.md has the layout of records and index
+// entries.
 //
 // # Eviction
 //

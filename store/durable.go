@@ -36,15 +36,15 @@ var (
 // The data counts against the store's capacity, and segments are evicted to make room for it. The
 // data itself is never evicted, so it must be small compared with the capacity.
 //
-// A Durable is safe for concurrent use. Callers may change the keys and values that it returns, and
-// may reuse those that they pass to it.
+// A Durable is safe for concurrent use. Callers may modify the keys and values that it returns, and may reuse the
+// slices that they pass to it.
 type Durable struct {
 	db        *database
 	space     *space
 	reclaimer *reclaimer
-	closed    <-chan struct{} // closed with the store
+	closed    <-chan struct{} // closed when the store is closed
 	now       func() time.Time
-	durations *metrics.PrometheusHistogram // of writes
+	durations *metrics.PrometheusHistogram // how long writes take
 
 	prefix []byte
 	id     [16]byte

@@ -20,7 +20,7 @@ type engine interface {
 	newIterator(from, to []byte) (iterator, error)
 }
 
-// batch is a *pebble.Batch.
+// batch has the methods of *pebble.Batch that the index uses.
 type batch interface {
 	Set(key, value []byte, _ *pebble.WriteOptions) error
 	Delete(key []byte, _ *pebble.WriteOptions) error
@@ -30,7 +30,7 @@ type batch interface {
 	Close() error
 }
 
-// iterator is a *pebble.Iterator.
+// iterator has the methods of *pebble.Iterator that the index uses.
 type iterator interface {
 	First() bool
 	SeekGE(key []byte) bool

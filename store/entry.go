@@ -144,10 +144,10 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 	return e, nil
 }
 
-// tail is the position in the segments up to which all records have been indexed. It is written
-// with each entry. A killed process loses the entries that Pebble had buffered, and the tail with
-// them. At the next start, the store indexes the records after the tail again. The tail also
-// records the highest segment id that was ever used.
+// tail is the position in the segments up to which all records have been indexed. It is written in the same batch as
+// each entry. So if a killed process loses the entries that Pebble had buffered, it also loses their tail updates, and
+// the next start indexes the records after the tail again. The tail also records the highest segment id that was ever
+// used.
 type tail struct {
 	segment uint64
 	end     uint32

@@ -26,7 +26,7 @@ func (t *segments) evict(seg *segment) error {
 		// If this fails, the file is not truncated, and its space stays in use until the readers close it.
 		writable, _ = seg.volume.dir.fs.OpenReadWrite(seg.path, vfs.WriteCategoryUnspecified)
 	}
-	seg.refs.Add(1) // so that the space counts until both descriptors are closed
+	seg.refs.Add(1) // keeps the space counted until both descriptors are closed
 	defer t.release(seg)
 	if writable != nil {
 		defer writable.Close()

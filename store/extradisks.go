@@ -25,7 +25,7 @@ type extraDisk struct {
 // Open, Close and the maintenance loop call it, and never at the same time.
 type extraDisks struct {
 	all       []*extraDisk
-	fs        vfs.FS // without a guard
+	fs        vfs.FS // the plain file system, without a guard
 	db        *database
 	segments  *segments
 	space     *space
@@ -217,8 +217,8 @@ func tryFile(fs vfs.FS, path string, bytes int) error {
 // limitFor is how long the store keeps its data on a disk from growing after the file system was full.
 const limitFor = time.Minute
 
-// limit keeps a disk at its present size while its file system is full, or while the index is about to outgrow the
-// home disk. New segments then replace old ones.
+// limit stops the store's data on a disk from growing while the file system is full, or while the index is about to
+// outgrow the home disk. New segments on that disk then replace old ones.
 func (e *extraDisks) limit(d *extraDisk, fault error) {
 	switch {
 	case isOutOfSpace(fault):

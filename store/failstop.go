@@ -14,12 +14,12 @@ import (
 )
 
 // failStopFS is the fail-stop file system that Pebble uses. Pebble treats a failed write as fatal: it calls its
-// logger's Fatalf, or panics while it holds its locks. So this file system hides failures from Pebble. It
-// stops at the first failed write. From then on it discards everything that Pebble writes, and
-// reports success. The files on the disk are then as a power cut at that moment would have left
-// them. Pebble can recover from that state, and the database can be closed normally.
+// logger's Fatalf, or panics while it holds its locks. So this file system hides failures from Pebble. It stops at the
+// first failed write. From then on it discards everything that Pebble writes, and reports success. The files on the
+// disk are then in the same state as after a power cut at that moment. Pebble can recover from that state, and the
+// database can be closed normally.
 //
-// The file system also counts the exact size of Pebble's files, in used.
+// The file system also tracks the exact total size of Pebble's files in the field used.
 type failStopFS struct {
 	vfs.FS
 	used    atomic.Int64
@@ -244,7 +244,8 @@ func (f *failStopFS) Stat(name string) (vfs.FileInfo, error) {
 	return info, f.countFault(err)
 }
 
-// Lock does nothing once the file system has stopped, because it would create a file. The store has its own lock.
+// Lock does nothing once the file system has stopped, because locking would create a file. That is safe, because the
+// store locks its directory itself.
 func (f *failStopFS) Lock(name string) (io.Closer, error) {
 	if f.stopped.Load() {
 		return io.NopCloser(nil), nil

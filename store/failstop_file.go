@@ -78,9 +78,8 @@ func (f *failStopFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, f.fs.countFault(err)
 }
 
-// Stat hides a failure if this handle created the file. Pebble calls Stat on each log that it has
-// just created, and a failure would end the process. The failure stops the file system instead, which
-// reports it to the index.
+// Stat hides a failure if this handle created the file. Pebble calls Stat on each log that it has just created, and an
+// error would end the process. Instead, Stat stops the file system, which marks the index as failed.
 func (f *failStopFile) Stat() (vfs.FileInfo, error) {
 	info, err := f.File.Stat()
 	if err == nil || f.created == "" {

@@ -75,8 +75,8 @@ func (r *verifier) beginState(seg *segment, current stamp, settle time.Duration)
 	return state
 }
 
-// settledState returns the last observed state of the file if it has settled, otherwise nil. Call it before
-// the blocks are read.
+// settledState returns the last observed state of the file, or nil if that state has not settled yet. Call it before
+// reading the blocks that are to be marked as verified.
 func (g *segment) settledState() *fileState {
 	if state := g.state.Load(); state != nil && state.settled.Load() {
 		return state

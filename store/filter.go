@@ -99,7 +99,7 @@ const (
 type bloom struct {
 	words    []atomic.Uint64
 	keys     atomic.Int64 // how often a key was added, including repetitions
-	sizedFor int64        // keys
+	sizedFor int64        // the number of keys above which the filter is rebuilt
 }
 
 func newBloom(keys, maxBytes int64) *bloom {
@@ -182,7 +182,7 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 	keys = next.keys.Load()
 	ix.filter.counted.Store(keys)
 	next.sizedFor = max(2*keys, minKeys)
-	if room := ix.filter.room(); keys <= room { // so that a full filter is noticed early
+	if room := ix.filter.room(); keys <= room { // rebuild sooner, so that IndexLoad soon shows a full filter
 		next.sizedFor = min(next.sizedFor, max(room+room/2, minKeys))
 	}
 	ix.filter.end(next)

@@ -46,7 +46,7 @@ type guard struct {
 	mu           sync.Mutex // guards the fields below, and changes of state
 	fault        error      // the latest error, or the reason why the disk was given up
 	faultAt      time.Time
-	failingSince time.Time // the first error since the last successful probe; zero if there is none
+	failingSince time.Time // time of the first error since the last successful probe, or zero
 }
 
 func newGuard(opt *Options, d Disk) *guard {

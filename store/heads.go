@@ -135,8 +135,8 @@ func (c *heads) changes(entryKey []byte) uint64 {
 	return shard.changes.Load()
 }
 
-// put caches the head of a large object, unless the head is too large. since is the result of
-// changes from before the lookup. If the index entry may have changed after that, put does nothing.
+// put caches the head of a large object, unless the head is too large. since is the value that the method changes
+// returned before the lookup. put does nothing if the index entry may have changed in the meantime.
 func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	if h.size <= HotMax || h.bytes() > headBytesMax {
 		return

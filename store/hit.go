@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Hit is the info of an object with some or all of its bytes, which were read from the disk and verified. A
-// copy of Info stays valid after Release.
+// Hit holds an object's info and some or all of its bytes, which were read from the disk and verified. A copy of Info
+// stays valid after Release.
 type Hit struct {
 	Info   object.Info       // as Store.Info returns it
 	Note   object.PurgeIndex // the purge index that the bytes were stored with

@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// HotMax is the size in bytes of the largest small object. The hot set accepts larger bodies only with
-// Options.HotObjectBytes.
+// HotMax is the size in bytes up to which an object counts as small. The hot set accepts larger bodies only if
+// Options.HotObjectBytes allows them.
 const HotMax = 256 << 10
 
 // HotObject is an entry of the hot set: either a whole object with its body, or only the info of an object of any size.
@@ -15,8 +15,8 @@ const HotMax = 256 << 10
 type HotObject struct {
 	Info object.Info
 	Body []byte // nil without a body, and for an empty object
-	// Alive is the purge index of the last check that found the object not purged. Readers update
-	// it.
+	// Alive is the purge index at which a reader last checked the object and found that it was not purged. Readers
+	// update it.
 	Alive atomic.Pointer[object.PurgeIndex]
 	// Prepared belongs to the gateway, which caches the object's header lines in it.
 	Prepared object.Prepared
@@ -27,7 +27,7 @@ type HotObject struct {
 	// counted is how many bytes the entry adds to hotSet.used, without a large body. Otter's lock for the key guards
 	// it.
 	counted int64
-	large   *largeBody // accounts for the rest of the weight; nil if there is none
+	large   *largeBody // accounts for the memory of a large body; nil if there is none
 
 	// The following fields are used only for a memory-only key.
 

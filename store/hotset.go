@@ -189,7 +189,7 @@ func hotWeight(key object.Key, info *object.Info, body int) int64 {
 // drop removes the key's object. The records of a memory-only key stay.
 func (h *hotSet) drop(key object.Key) {
 	if h.tiers.isOffDisk(key) {
-		_ = h.change(key, func(o *HotObject) error { // after an error there is no entry at all
+		_ = h.change(key, func(o *HotObject) error { // after an error the whole entry is gone
 			o.Info, o.Body, o.isHidden = object.Info{}, nil, true
 			return nil
 		})

@@ -33,7 +33,7 @@ type index struct {
 	fs   *failStopFS
 	log  *slog.Logger
 	disk [16]byte // the database's random id, see Store.DiskID
-	// isReadOnly says that the database was opened by openToRead.
+	// isReadOnly is true if openToRead opened the database.
 	isReadOnly bool
 
 	heads     *heads
@@ -41,7 +41,7 @@ type index struct {
 	filter    filter
 	preloaded sync.Once
 
-	mu     sync.RWMutex // held for reading by each use of db, for writing by close
+	mu     sync.RWMutex // each use of db holds the read lock, and close holds the write lock
 	closed bool
 
 	isDirty    atomic.Bool // entries have changed since the last call of sync
@@ -151,9 +151,8 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { ix.failIfCorrupt(info.Details) },
 		},
 	}
-	// The default scheduler leaves a goroutine running if Open fails (Pebble v2.1.7). This
-	// scheduler has no goroutine. It would only be needed if the concurrency changed, and here the
-	// concurrency is always 1.
+	// Pebble's default scheduler leaves a goroutine running if Open fails (Pebble v2.1.7), so use one without a
+	// goroutine. That goroutine is needed only if the concurrency changes, and here it is always 1.
 	opts.CompactionConcurrencyRange = func() (int, int) { return 1, 1 }
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	for i := range opts.TargetFileSizes {

@@ -25,8 +25,8 @@ type inserter struct {
 	prewarmed prewarmedKeys
 }
 
-// put appends a record and updates the index entry to point to it. It reclaims old segments if
-// there is no room. The error is ErrFull, or says that the record is too large.
+// put appends a record and updates the index entry to point to it. It evicts old segments if there is no room. It
+// returns ErrFull if the disk accepts no data, and another error if the record is too large.
 func (n *inserter) put(r *newRecord) error {
 	h := &r.h
 	if len(h.key) > maxKeyBytes || h.recordBytes() > n.segmentBytes {

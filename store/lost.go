@@ -9,8 +9,9 @@ import (
 // sectorBytes is the unit in which a disk writes.
 const sectorBytes = 512
 
-// wasLost reports whether a power cut explains why a record is bad. Segments are not synced, so the index may have
-// reached the disk before a record. The file then ends early, or has zeros in place of some of the record's sectors.
+// wasLost reports whether a bad record was probably lost in a power cut. Segments are not synced, so an index entry may
+// reach the disk before its record. After a power cut the file then ends early, or some of the record's sectors contain
+// only zeros.
 func (g *segment) wasLost(at location) bool {
 	if !g.isInherited {
 		return false

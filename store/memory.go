@@ -29,7 +29,7 @@ type memoryRecords struct {
 
 // memoryRun is a chunk or block run in memory.
 type memoryRun struct {
-	number     uint32 // as header.chunk
+	number     uint32 // the chunk number, as in header.chunk
 	purgeIndex object.PurgeIndex
 	data       []byte
 	isShared   bool // data is a part of the entry's buffer

@@ -11,7 +11,7 @@ type newRecord struct {
 	h       header
 	hash    object.Hash // of the key
 	payload []byte
-	info    infoEntry // for the index, if the record is an info; its location is not set
+	info    infoEntry // an info's index entry, without its location; unused for a chunk
 }
 
 // newInfoRecord returns the record of an info. It shares no memory with its arguments.

@@ -82,7 +82,7 @@ type Options struct {
 	Log     *slog.Logger     // nil discards all messages
 	Metrics *metrics.Set     // nil means a private set
 
-	// Closing Stop ends Open's wait for another process to close the store. nil means that Open
+	// Stop may be closed to make Open stop waiting for another process that has the store open. nil means that Open
 	// waits for the full time.
 	Stop <-chan struct{}
 

@@ -28,7 +28,8 @@ type pace struct {
 	isSimulated bool // the clock is simulated, so processor time cannot be compared with it
 
 	mu sync.Mutex
-	// lag grows by the time that writes take beyond timePerMiB, and shrinks by the time between them.
+	// lag is how far the disks have fallen behind. It grows when writes take longer than timePerMiB, and shrinks during
+	// the idle time between writes.
 	lag     time.Duration
 	writing int // the number of writes in progress
 }

@@ -38,7 +38,8 @@ func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	part.SetLen(len(p))
 	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1,
 		uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
-	if failed == unix.EOPNOTSUPP && len(p) > 0 && inPageCache(fd, off, int64(len(p))) { // as on tmpfs
+	// tmpfs, for one, lacks RWF_NOWAIT
+	if failed == unix.EOPNOTSUPP && len(p) > 0 && inPageCache(fd, off, int64(len(p))) {
 		read, err := unix.Pread(int(fd), p, off)
 		return err == nil && read == len(p)
 	}
@@ -76,7 +77,7 @@ func sleepThread(d time.Duration) {
 	_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil) // a signal only shortens it
 }
 
-// inCore does the work of inPageCache with mincore. from is the start of a page.
+// inCore implements inPageCache with mincore, for kernels without cachestat. from must be the start of a page.
 func inCore(fd int, from, pages int64) bool {
 	mapped, err := unix.Mmap(fd, from, int(pages)*os.Getpagesize(), unix.PROT_READ, unix.MAP_SHARED)
 	if err != nil {

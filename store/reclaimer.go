@@ -26,7 +26,7 @@ type reclaimer struct {
 	log        *slog.Logger
 
 	budget reinsertBudget
-	// wanted wakes the goroutine; nil if there is none.
+	// wanted wakes the reclaimer's goroutine. It is nil without Options.Background.
 	wanted chan struct{}
 
 	mu      ioLock // held while a segment is reclaimed, and by whilePaused

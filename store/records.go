@@ -144,7 +144,7 @@ func (w *recordWalk) inMemory() bool {
 			continue
 		}
 		r.Chunk, r.Note = 0, c.Note()
-		_ = c.Close() // an error is reported when the segment is removed
+		_ = c.Close() // closing errors are reported when the segment is removed
 		if !w.yield(r) {
 			return false
 		}

@@ -34,10 +34,10 @@ type recovery struct {
 	failedFirst, failedLast time.Time
 }
 
-// openIndex opens the index and makes it consistent with the segments. If the index is corrupt, it
-// deletes the index and all segments. Otherwise it restores the entries that were lost with the end
-// of the index's log. Open calls it, and so does the maintenance loop after a failure, while the store is in
-// use. After an error the index is at most open for reading, and openIndex may be called again.
+// openIndex opens the index and makes it consistent with the segments. If the index is corrupt, it deletes the index
+// and all segments. Otherwise it restores the entries that were lost from the end of Pebble's log. Open calls it, and
+// so does the maintenance loop after a failure, while the store is in use. After an error the index is either closed or
+// read-only, and openIndex may be called again.
 func (r *recovery) openIndex() error {
 	return r.reclaimer.whilePaused(func() error {
 		err := r.replaceIndex()

@@ -3,7 +3,7 @@ package store
 import "github.com/zeebo/xxh3"
 
 const (
-	// Each filter has one bit for each rejectedBytesPerBit of the capacity.
+	// Each of the two Bloom filters has one bit for every rejectedBytesPerBit bytes of the capacity.
 	rejectedBytesPerBit = 4 << 10
 	leastRejectedWords  = 1 << 10
 	// At most 1/rejectedFill of a filter's bits are set.
@@ -68,6 +68,6 @@ func (a *average) add(n int64) {
 	}
 }
 
-// exceeded reports whether n exceeds the average by more than 1/64. The margin keeps objects of one size
-// from counting as large when only their names or headers are longer.
+// exceeded reports whether n exceeds the average by more than 1/64. Without the margin, some objects with equal bodies
+// would count as large only because their names or headers are longer.
 func (a *average) exceeded(n int64) bool { return n*a.count > a.bytes+a.bytes/64 }

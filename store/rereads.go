@@ -20,7 +20,7 @@ const (
 // some reads are forgotten. It is safe for concurrent use.
 type rereads struct {
 	cells []atomic.Uint64 // a part of a key's hash in the high half, and the clock at its last read in the low half
-	clock atomic.Uint32   // weight of all reads so far; it wraps around
+	clock atomic.Uint32   // total weight of all reads so far, in rereadUnits; it wraps around
 	soon  uint32          // in rereadUnits
 }
 

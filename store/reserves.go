@@ -29,7 +29,7 @@ type reserves struct {
 	counted  *reservePlan // the plan for which the tallies were counted
 	tallies  map[*segment]*tally
 	versions newestVersions
-	passes   uint64 // number of counts so far
+	passes   uint64 // how many times a whole segment has been counted
 }
 
 // tally is the result of counting a segment.

@@ -27,8 +27,8 @@ type retired struct {
 	at location
 }
 
-// retireAll copies the records of a victim that were read, or that a window or a reserve keeps. The copies and their
-// index entries are durable when it returns, so a crash cannot lose them together with their originals.
+// retireAll copies the victim's records that were read, and the records that a window or a reserve protects. The copies
+// and their index entries are durable when it returns, so a crash cannot lose both a copy and its original.
 func (r *reclaimer) retireAll(ix *index, v *victim) {
 	most := min(r.budget.bytes.Load(), v.use.MostCopied())
 	t := &retirement{reclaimer: r, ix: ix, victim: v, quota: v.quota(most), room: v.bytes / 2}

@@ -22,7 +22,7 @@ type runner struct {
 	slots chan struct{} // limits the concurrent operations, and so the threads that the disk can block
 	late  func(error)   // gets the result of each abandoned operation; may be nil
 
-	overdue atomic.Int64 // the abandoned operations that have not ended
+	overdue atomic.Int64 // the number of abandoned operations that are still running
 
 	mu           sync.Mutex // guards changes of overdue, and hangingSince
 	hangingSince time.Time  // valid while overdue is positive
@@ -84,7 +84,7 @@ func (r *runner) hasHungFor(d time.Duration) bool {
 	return r.overdue.Load() > 0 && r.now().Sub(r.hangingSince) >= d
 }
 
-// pieceBytes is the most that one operation of a runner reads or writes.
+// pieceBytes is the largest number of bytes that one operation of a runner reads or writes.
 const pieceBytes = 256 << 10
 
 // pieces is the pool of buffers for the operations of a runner. An abandoned operation must not use its caller's

@@ -24,7 +24,7 @@ type segment struct {
 	path   string
 	file   vfs.File
 	volume *volume
-	bytes  int64 // how much it counts against the capacity
+	bytes  int64 // the bytes that the segment counts against the capacity
 	// isInherited is true if an earlier process wrote the segment. modified is then the file's modification time.
 	isInherited bool
 	modified    time.Time

@@ -58,7 +58,7 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	if v == nil {
 		return errNoRoom
 	}
-	mayUseSpareRoom := to == &w.kept // the stream of the reserves
+	mayUseSpareRoom := to == &w.kept // only the stream for reserves may use it
 	if w.space.room() == 0 && !mayUseSpareRoom {
 		return errNoRoom
 	}

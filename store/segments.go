@@ -245,8 +245,8 @@ func (t *segments) unlink(seg *segment) error {
 	return nil
 }
 
-// discardEmpty removes a segment whose first write failed. Otherwise a failing disk would replace
-// cached objects with empty files.
+// discardEmpty removes a segment whose first write failed. Otherwise, on a failing disk, the store would keep evicting
+// cached objects to make room for empty files.
 func (t *segments) discardEmpty(seg *segment) error {
 	if seg.size.Load() > 0 {
 		return nil

@@ -11,8 +11,8 @@ import (
 // page cache. So the kernel sends verified bytes and does not read the disk. If there are no such blocks, Length is 0,
 // and the caller uses ReadAt, which verifies the bytes. The file stays open until Close.
 //
-// If the kernel dropped a page and read it from the disk again without ReadAt, the page cannot be
-// distinguished from one that stayed in the cache. The time limit verifiedFor bounds this risk.
+// Span cannot detect that the kernel has dropped a page and read it from the disk again, other than through ReadAt. The
+// time limit verifiedFor bounds the risk of sending such a page unverified.
 func (c *Chunk) Span(off, max int64) object.Span {
 	if !c.hasSpans() || off < 0 {
 		return object.Span{}
@@ -84,8 +84,8 @@ func (c *Chunk) IsIntact(span object.Span) bool {
 	return true
 }
 
-// hasSpans reports whether the kernel may send the chunk. Copying a chunk that is smaller than a block
-// costs no more than sending it from its file.
+// hasSpans reports whether the kernel may send the chunk directly from its file. Chunks smaller than a block do not
+// qualify, because copying them costs no more.
 func (c *Chunk) hasSpans() bool {
 	return c.seg != nil && c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
 }
@@ -114,8 +114,8 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	return object.Span{FD: fd, Offset: c.start + off, Length: n}, c.sums[4*first:][:4*blocks]
 }
 
-// recordVerified records that the blocks of [from, to) were verified. state is the file's settled state
-// before they were read, or nil.
+// recordVerified marks the blocks of [from, to) as verified. state is the result of settledState from before the blocks
+// were read. If it is nil, nothing is marked.
 func (c *Chunk) recordVerified(state *fileState, from, to int64) {
 	if state == nil || !c.hasSpans() {
 		return

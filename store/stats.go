@@ -19,10 +19,10 @@ type Stats struct {
 	HotCapacity int64
 	HotBytes    int64
 	HotEntries  int
-	// HotObjectBytes is the size of the largest body that the hot set takes.
+	// HotObjectBytes is the size of the largest body that the hot set accepts.
 	HotObjectBytes int64
 
-	// Since the store was opened:
+	// The following counts are totals since the store was opened.
 	EvictedRecords  uint64
 	ReclaimedBytes  uint64
 	ReinsertedBytes uint64

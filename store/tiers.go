@@ -44,7 +44,7 @@ func (t *tiers) isOffDisk(key object.Key) bool { return t.of.Load().get(key).NoD
 // isOffMemory reports whether the key must not be in the hot set.
 func (t *tiers) isOffMemory(key object.Key) bool { return t.of.Load().get(key).NoMemory }
 
-// tiersOf is the argument of UseTiers.
+// tiersOf is the type of the function that is passed to UseTiers.
 type tiersOf func(object.Key) object.Tiers
 
 func (f *tiersOf) get(key object.Key) object.Tiers {

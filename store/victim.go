@@ -17,7 +17,7 @@ type victim struct {
 	wanted [sizeClasses]int64
 }
 
-// sizeClasses has four classes for each power of two, up to the largest record.
+// sizeClasses is the number of size classes: four for each power of two, up to the largest record.
 const sizeClasses = 4 * 22
 
 // sizeClass returns the size class of a record. An eviction copies the smallest classes first, because a copied record

@@ -14,9 +14,9 @@ const (
 	denseBytes = 32 << 10
 )
 
-// walk calls fn for each record of a segment from offset on. It stops when fn returns an error, or
-// at the first bytes that are not a record of this segment: there the written data ends, or a crash
-// interrupted a write. The header is only valid during the call of fn.
+// walk calls fn for each record of a segment, starting at offset. It stops when fn returns an error. It also stops at
+// the first bytes that are not a record of this segment, because the written data ends there or a crash interrupted a
+// write. The header is valid only during the call of fn.
 func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) error {
 	buf := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(buf)

@@ -16,7 +16,7 @@ type Window struct {
 	set         *windows
 	of          windowKey
 	opened      int64 // when it was opened, on the request clock
-	from, bytes int64 // whole chunks; guarded by set.mu
+	from, bytes int64 // the covered range, in whole chunks; guarded by set.mu
 }
 
 type windowKey struct {

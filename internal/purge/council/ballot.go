@@ -71,7 +71,7 @@ func (a *acceptor) receive(p proposal) (v vote, err error) {
 // proposer runs one node's ballots. It is not safe for concurrent use.
 type proposer struct {
 	id     string
-	quorum int // this node included
+	quorum int // how many votes a ballot needs, including this node's
 	own    *acceptor
 	// sendToOthers sends a proposal to the other nodes, and returns at most one vote from each node that responds.
 	sendToOthers func(proposal) []vote

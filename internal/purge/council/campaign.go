@@ -47,7 +47,7 @@ func (c caller) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse,
 ) error {
 	if patience := c.s.campaigns.patience(); patience > 0 {
-		// raft counts a granted vote as a contact.
+		// raft updates LastContact when this node grants a vote.
 		if err := pause.For(c.s.ctx, patience-time.Since(c.s.raft.LastContact())); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
 	q := &request{Op: opPurge, Entries: [][]byte{encodeOrders(batch)}}
-	if hold := s.o.Heartbeat / 20; wait > 2*hold { // the response then usually has all confirmations
+	if hold := s.o.Heartbeat / 20; wait > 2*hold { // a short hold usually lets the response carry all confirmations
 		q.Wait = hold
 	}
 	if details := encodeDetails(batch, s.o.HasEvents); details != nil {

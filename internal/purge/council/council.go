@@ -65,7 +65,7 @@ func Open(o Options) (*Council, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
-	o.State.Join([16]byte{}) // discards purge marks of an earlier disk: the state must not be ahead of the log
+	o.State.Join([16]byte{}) // discards an earlier disk's purge marks, which would be ahead of the log
 	c := &Council{
 		o: o, id: id, process: rand.Text(), own: own,
 		acceptor: acceptor{disk: o.Disk, key: voteKey}, recoverer: acceptor{disk: o.Disk, key: recoveryKey},
@@ -197,7 +197,7 @@ func nameOf(id string) string {
 	return id
 }
 
-// resolve returns the name and the peer address of the node with a raft id.
+// resolve returns the name and the peer address of the node with the given raft id.
 func (c *Council) resolve(id string) (node, address string, err error) {
 	name := nameOf(id)
 	for _, m := range c.directory() {
@@ -222,7 +222,7 @@ func (c *Council) directory() []Member {
 	return c.o.Directory()
 }
 
-// connect opens a connection to the member with a raft id.
+// connect opens a connection to the member with the given raft id.
 func (c *Council) connect(ctx context.Context, id string, h hello) (net.Conn, error) {
 	if c.o.Alone {
 		return nil, errors.New("this node has no peers")

@@ -41,7 +41,7 @@ func (l *logs) growth() int64 {
 	return l.grown
 }
 
-// shortened subtracts the bytes that a compaction has removed from the log's growth.
+// shortened subtracts the growth that triggered a successful compaction.
 func (l *logs) shortened(by int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

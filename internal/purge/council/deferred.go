@@ -19,7 +19,7 @@ const maxDeferredBytes = 4 << 20
 // waiting.
 type deferringDisk struct {
 	Disk
-	added   chan struct{} // wakes run; room for one
+	added   chan struct{} // wakes run; buffered for one value
 	writing chan struct{} // a lock, held while the waiting entries are written
 
 	mu        sync.Mutex

@@ -22,7 +22,8 @@ func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b 
 		for j, scope := range orders[i].Scopes {
 			d := orders[i].DetailsOf(j)
 			if d != (purge.Details{}) && d.Cause != purge.Quiet && !hasEvents(scope.Bucket) {
-				// Keep the origin: on another node, this bucket name may have events and refer to other objects.
+				// Keep only the origin. Another node may have events for this bucket name, but use it for other
+				// objects.
 				d = purge.Details{Origin: d.Origin}
 			}
 			if d != (purge.Details{}) {

@@ -125,8 +125,8 @@ func decodeMembership(b []byte) (a membership, err error) {
 	return a, nil
 }
 
-// saveMembership moves the node to another council. The same write deletes the old
-// council's log and this node's votes in it. found marks this node as the founder.
+// saveMembership stores the node's membership in a new council. The same write deletes the old council's log and this
+// node's votes in that council. If found is set, it marks this node as the founder.
 func saveMembership(d Disk, a membership, found bool) error {
 	set := [][2][]byte{pair(councilKey, a.encode())}
 	if found {

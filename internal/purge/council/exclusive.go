@@ -20,7 +20,7 @@ var ErrOldLeader = errors.New("the leader is of an older release")
 // the limit, a single merged mark covers all buckets.
 const maxMerges = 64
 
-// ExclusiveBucket is a configured bucket with the profile exclusive, and its origin ID.
+// ExclusiveBucket identifies a configured bucket that has the "exclusive" profile, by its name and its origin ID.
 type ExclusiveBucket struct {
 	Name   string
 	Origin uint64

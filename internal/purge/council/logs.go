@@ -18,7 +18,7 @@ import (
 type logs struct {
 	disk    Disk
 	failing func(error)         // called with every disk error
-	silence func(bool)          // called with true when raft starts to wait for the disk, and with false after it
+	silence func(bool)          // called with true when raft starts to wait for the disk, and with false afterwards
 	ticked  func()              // called before a tick is stored
 	stored  func(time.Duration) // called with the time that a write of entries took
 	// deferred may take over the write of new entries and do it in the background. It returns true if it does. If
@@ -196,15 +196,14 @@ func (l *logs) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// raft's keys for the two halves of a vote.
+// The keys under which raft stores the term and the candidate of a vote.
 const (
 	keyVoteTerm      = "LastVoteTerm"
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// Set implements raft.StableStore. It writes a vote's candidate and term together.
-// With only the term on the disk, the node would have a record of a vote that it
-// never cast.
+// Set implements raft.StableStore. It writes a vote's candidate and term in one write. If only the new term reached the
+// disk, it would be paired with the old candidate, and record a vote that the node never cast.
 func (l *logs) Set(key, value []byte) error {
 	set := [][2][]byte{pair(stableKeys+string(key), value)}
 	l.mu.Lock()

@@ -26,8 +26,8 @@ type machine struct {
 	observe  func(*purge.Step) // nil for none
 	recent   recentPurges
 	register register
-	lease    time.Duration // of the newest tick
-	largest  time.Duration // of all ticks
+	lease    time.Duration // the lease length in the newest tick
+	largest  time.Duration // the longest lease length in any tick
 	purgedAt time.Time     // when the newest purge was applied
 	// leaseless lists the members without a lease, as of the newest tick. Snapshots do not include it.
 	leaseless []memberSum

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// notices tells followers of a commit at once. raft itself sends the commit index only with the
-// next entry or after its CommitTimeout, and every purge waits until all members have applied it.
+// notices tells followers about a commit at once, because every purge waits until all members have applied it. raft
+// itself would send the commit index only with the next entry, or after its CommitTimeout.
 //
 // A notice is an AppendEntries request without entries, like the request that raft sends after that timeout. It refers
 // to the last entry that the follower has acknowledged and commits nothing beyond it, so it does no harm if a notice is

@@ -39,9 +39,8 @@ type Options struct {
 	// Default: a random id stored on the disk.
 	DiskID [16]byte
 
-	// Founder is set on the one node that may found the council. It does so, as the only
-	// voter, when the Directory lists Expect nodes, itself included, and none of them
-	// has a council.
+	// Founder is set on the one node that may found the council. That node founds it once the Directory lists Expect
+	// nodes, including itself, and none of them has a council. It starts as the only voter.
 	Founder bool
 	Expect  int // default 1
 	// Elect makes the nodes choose the founder by a ballot, with a quorum of Expect nodes. DefaultFounder is the name
@@ -144,7 +143,7 @@ func fallback[T comparable](value, otherwise T) T {
 	return value
 }
 
-// renewEvery is the time between lease requests: five during one lease.
+// renewEvery returns the time between lease requests. A node renews its lease five times per lease length.
 func renewEvery(lease time.Duration) time.Duration { return lease / 5 }
 
 func (o *Options) renewEvery() time.Duration { return renewEvery(o.Lease) }

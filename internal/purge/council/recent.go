@@ -2,8 +2,8 @@ package council
 
 import "rookery/internal/purge"
 
-// maxRecent bounds how many purge ids are kept. Every node must use the same value,
-// because each decides by itself whether an id is a repetition.
+// maxRecent bounds how many purge ids are kept. Every node must use the same value, because each node decides
+// independently whether a purge repeats an earlier id.
 const maxRecent = 10_000
 
 // maxOrderBytes bounds the size of the scopes kept with the recent purges.

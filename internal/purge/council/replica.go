@@ -147,7 +147,7 @@ func (s *replica) soleVoter() bool {
 }
 
 // campaignNow makes a sole voter start its election without waiting for the timeout. It shortens the timeout slightly,
-// because raft starts an election at once when a new configuration does that.
+// because raft checks a shortened timeout at once.
 func (s *replica) campaignNow() {
 	shorter := s.raft.ReloadableConfig()
 	shorter.HeartbeatTimeout -= electionSlack

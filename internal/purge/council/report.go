@@ -23,7 +23,8 @@ type Report struct {
 type Progress struct {
 	Name    string
 	Applied bool
-	// Excused is set if the node has not applied the purge but can hold no lease.
+	// Excused is set if the node has not applied the purge, but its lease has certainly ended, so the purge need not
+	// wait for it.
 	Excused bool
 	// Took is the time from the purge request until the node reported it as applied.
 	Took time.Duration

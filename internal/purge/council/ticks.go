@@ -24,7 +24,7 @@ type ticks struct {
 type tick struct {
 	number uint64
 	lease  time.Duration
-	next   time.Duration // until the member should ask again
+	next   time.Duration // how long the member should wait before its next request
 	err    error
 }
 

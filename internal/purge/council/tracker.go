@@ -54,7 +54,7 @@ type trackedOrder struct {
 type trackedIndex struct {
 	at       logPosition
 	asked    time.Time
-	end      time.Time         // every lease granted before the purge has ended by then
+	end      time.Time         // when every lease granted before the purge has ended
 	shares   map[string]*share // by raft id
 	complete bool
 	done     chan struct{} // closed when it is complete

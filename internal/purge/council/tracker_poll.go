@@ -84,7 +84,7 @@ func (f *tracker) pollOnce(s *replica, id string, p *trackedIndex) error {
 	return nil
 }
 
-// awaits reports whether a tracked purge is incomplete because of a member.
+// awaits reports whether any tracked purge is still waiting for the given member.
 func (f *tracker) awaits(id string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -47,7 +47,7 @@ func (v *view) leaves(id string) bool {
 // isSilent reports whether a member has not responded to raft for too long.
 func (v *view) isSilent(id string) bool { return v.silent[id].lasts > v.o.ReplaceAfter }
 
-// spent reports whether a voter should be replaced.
+// spent reports whether a voter should be replaced, because it is leaving, silent or lagging.
 func (v *view) spent(id string) bool { return v.leaves(id) || v.isSilent(id) || v.lagging[id] }
 
 // isInDoubt reports whether a member should be replaced, or may have just failed.

@@ -23,8 +23,8 @@ const (
 	opRecover  = "recover"  // to a node whose council is lost: vote for the founder of the next one
 )
 
-// request is sent as JSON. Node names and purge ids are UTF-8; bucket and object names
-// may not be, so they are encoded in Entries.
+// request is a message to another node, sent as JSON. Node names and purge ids are valid UTF-8. Bucket and object names
+// may not be, so they are encoded as bytes in Entries.
 type request struct {
 	Op      string
 	Entries [][]byte      `json:",omitempty"` // for opPurge: the encoded orders
