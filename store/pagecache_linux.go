@@ -38,7 +38,7 @@ func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	part.SetLen(len(p))
 	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1,
 		uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
-	// tmpfs, for one, lacks RWF_NOWAIT
+	// Some file systems, such as tmpfs, do not support RWF_NOWAIT.
 	if failed == unix.EOPNOTSUPP && len(p) > 0 && inPageCache(fd, off, int64(len(p))) {
 		read, err := unix.Pread(int(fd), p, off)
 		return err == nil && read == len(p)

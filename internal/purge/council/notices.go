@@ -79,7 +79,7 @@ func (n *notices) start(id raft.ServerID, f *follower) {
 	}
 	f.busy = true
 	n.sending.Go(func() {
-		// raft resends it later
+		// An error is harmless, because raft also sends the commit index itself.
 		_ = n.network.AppendEntries(id, raft.ServerAddress(id), q, new(raft.AppendEntriesResponse))
 		n.mu.Lock()
 		defer n.mu.Unlock()

@@ -36,7 +36,7 @@ type request struct {
 	Before  []byte        `json:",omitempty"` // for opInvite: the ids of the council and its predecessors
 
 	Process string `json:",omitempty"` // for opLease and opRelease: the sender's process
-	// for opLease: the sender's disk is slow, or an earlier leader refused it a lease
+	// Lags is set, for opLease, if the sender's disk is slow or an earlier leader has refused it a lease.
 	Lags       bool   `json:",omitempty"`
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
 	// Horizon is the sender's horizon, for opLease. Nodes that run 0.6.0 do not send it; they never acknowledge a write
