@@ -15,22 +15,26 @@ import (
 )
 
 const (
-	// provedFor is how long the result of a probe allows an address, and unprovedFor how long it refuses one.
+	// provedFor is how long a probe's result is cached if it allows the address, and unprovedFor how long if it refuses
+	// the address.
 	provedFor, unprovedFor = time.Minute, 5 * time.Second
-	// maxAddresses is how many results are kept, because clients choose the port and the case of a host.
+	// maxAddresses limits the cached results. Clients could otherwise create any number of them, by varying the port
+	// and the letter case of the host.
 	maxAddresses = 10_000
-	// probeWait limits a probe with its wait for admission.
+	// probeWait is the timeout of a probe, including its wait for admission.
 	probeWait = time.Minute
 	// warnEvery is the least time between two warnings about addresses.
 	warnEvery = time.Minute
 )
 
-// addresses caches the results of probes of the addresses that clients sign for. Safe for concurrent use.
+// addresses caches the results of address probes. An address is the host and bucket that a client has signed a request
+// for. Safe for concurrent use.
 type addresses struct {
-	// results has nil for an address that S3 reads as the node does. Only buckets with auth.s3 need it.
+	// results returns the cache, in which nil means that S3 and the node resolve an address to the same bucket. The
+	// cache is created on first use, because only buckets with auth.s3 need it.
 	results func() *cache.Loading[object.Address, *object.AddressError]
 	log     *slog.Logger // may be nil
-	warned  atomic.Int64 // when, in nanoseconds
+	warned  atomic.Int64 // time of the last warning, in Unix nanoseconds
 }
 
 func newAddresses(o *Options) *addresses {
@@ -39,8 +43,9 @@ func newAddresses(o *Options) *addresses {
 	})}
 }
 
-// CheckAddress returns nil if the first replica finds the same bucket in an address as the node. Unless that is known,
-// it uses a recent result of s3client.Client.ProbeAddress, and returns its errors.
+// CheckAddress returns nil if the first replica resolves an address to the same bucket as the node does. Unless the
+// client already knows that it does, CheckAddress uses a recent result of s3client.Client.ProbeAddress, and returns
+// that method's errors.
 func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error) {
 	m := o.replicas[0]
 	if m.client.KnowsAddress(a) {
@@ -49,7 +54,8 @@ func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error)
 	results := o.addresses.results()
 	unproved, isCached := results.Get(a, m.now())
 	if !isCached {
-		a.Bucket, a.Host = strings.Clone(a.Bucket), strings.Clone(a.Host) // a request's buffer is reused
+		// Copy, because the request's buffer is reused.
+		a.Bucket, a.Host = strings.Clone(a.Bucket), strings.Clone(a.Host)
 		unproved, err = results.Load(ctx, a, m.now(), o.addresses.loader(m, a))
 	}
 	if unproved != nil {
@@ -58,7 +64,7 @@ func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error)
 	return err
 }
 
-// loader returns the function that probes an address, with the protection of a read.
+// loader returns the function that probes an address. The probe must be admitted like a read.
 func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.AddressError] {
 	return func(ctx context.Context) (result cache.Entry[*object.AddressError], _ error) {
 		ctx, cancel := context.WithTimeout(ctx, probeWait)
@@ -79,7 +85,8 @@ func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.Ad
 	}
 }
 
-// warn logs a refusal now and then, because the response to a HEAD has no message.
+// warn logs a refused address, at most once in warnEvery. A client that has sent a HEAD gets no error message, so only
+// the log shows the cause.
 func (s *addresses) warn(a object.Address, err error, now time.Time) {
 	last := s.warned.Load()
 	isDue := now.Sub(time.Unix(0, last)) >= warnEvery

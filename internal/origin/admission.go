@@ -14,16 +14,17 @@ import (
 // admission is a request that a replica has admitted.
 type admission struct {
 	*replica
-	// ctx is for the request. With a spare slot it also ends when another request needs that.
+	// ctx is the request's context. If the request uses a spare slot, ctx is canceled when another request needs the
+	// slot.
 	ctx      context.Context
 	name     string // the request's key, or a list's prefix
 	class    congestion.Class
 	pass     pass
-	slot     slot                    // of the bucket, or of the node's Bodies
+	slot     slot                    // from the bucket's limit, or from the node's Bodies
 	took     atomic.Int64            // the time to S3's response, without the wait for the rate limit
 	withdraw func()                  // ends the offer of a spare slot
-	cancel   context.CancelCauseFunc // of ctx; nil without a spare slot
-	stall    *time.Timer             // nil unless the request was sent beside spare ones
+	cancel   context.CancelCauseFunc // cancels ctx; nil without a spare slot
+	stall    *time.Timer             // nil unless spare requests were running when this request was sent
 }
 
 // admit waits until the request may be sent, or refuses it. The limit bounds the requests in progress, and the breaker
@@ -57,7 +58,7 @@ func (m *replica) admit(ctx context.Context, name string, class congestion.Class
 
 func nothing() {}
 
-// timed counts the time of one attempt. A hedged request has two, which may end at the same moment.
+// timed records the duration of one attempt. A hedged request has two attempts, which may call it concurrently.
 func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	if a.took.Store(int64(a.now().Sub(start))); a.class < congestion.List {
 		a.timeHeader(ctx, start, err)
@@ -66,8 +67,8 @@ func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	}
 }
 
-// answered tells the controller how S3 has responded. It finds nothing if another replica can take the request, because
-// the breaker must then open soon.
+// answered reports S3's response to the congestion controller, and returns the controller's finding. Unless this is the
+// bucket's only replica, it returns an empty finding, so that failures open the breaker soon and requests fail over.
 func (a *admission) answered(err error) congestion.Finding {
 	if found := a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())); a.isOnlyOne {
 		return found
@@ -75,7 +76,7 @@ func (a *admission) answered(err error) congestion.Finding {
 	return congestion.Finding{}
 }
 
-// moveToBodies exchanges the bucket's slot for one of the node's Bodies, if there is one.
+// moveToBodies exchanges the bucket's slot for a slot of the node's Bodies, if one is available.
 func (a *admission) moveToBodies() {
 	if s, ok := a.bodies.take(object.PriorityOf(a.ctx).Kind()); ok {
 		a.withdraw()
@@ -84,7 +85,8 @@ func (a *admission) moveToBodies() {
 	}
 }
 
-// explain returns the error for the caller. It differs if the request had to give its slot back.
+// explain returns the error for the caller. If the request was canceled to free its spare slot, it replaces the
+// cancellation with an error that says so.
 func (a *admission) explain(err error) error {
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(a.ctx), object.ErrNoSpare) {
 		return noSpare()
@@ -92,13 +94,13 @@ func (a *admission) explain(err error) error {
 	return err
 }
 
-// settle tells the breaker the request's result.
+// settle reports the request's result to the breaker.
 func (a *admission) settle(err error) {
 	switch {
 	case err == nil:
 		a.pardons.Store(0)
 	case errors.Is(err, object.ErrSlowList):
-		a.measure() // a probe shows whether S3 has failed
+		a.measure() // let a probe decide whether S3 has failed
 		err = errNoSignal
 	case rulesOf(object.PriorityOf(a.ctx).Kind()).isOptional && signalOf(a.ctx, err) >= bad:
 		err = errNoSignal
@@ -108,7 +110,7 @@ func (a *admission) settle(err error) {
 	a.breaker.settle(a.ctx, a.pass, err)
 }
 
-// end ends a request that has no open body, and returns the error for the caller.
+// end reports the result of a request without an open body, releases its slot, and returns the error for the caller.
 func (a *admission) end(err error) error {
 	found := a.answered(err)
 	if found.IsOfLoad {

@@ -8,12 +8,12 @@ import (
 	"rookery/internal/object"
 )
 
-// Bodies limits the long bodies that a node reads from all its origins. A GET moves here when its headers have arrived,
-// so that downloads do not use up the slots of their bucket. If there is no room, it keeps the bucket's slot. Safe for
-// concurrent use.
+// Bodies limits how many long response bodies a node reads at once, from all its origins. When the headers of a GET
+// have arrived, the GET exchanges its bucket's slot for a slot in Bodies, so that downloads do not use up the slots of
+// their bucket. If Bodies is full, the GET keeps the bucket's slot. Safe for concurrent use.
 type Bodies struct{ limit *limit }
 
-// NewBodies returns a limit of so many bodies.
+// NewBodies returns a Bodies that has the given number of slots.
 func NewBodies(most int) *Bodies { return &Bodies{newLimit(most, time.Now, limitCounters{})} }
 
 // Show adds the gauges of the limit to a set of metrics. Call it at most once.
@@ -22,7 +22,8 @@ func (b *Bodies) Show(set *metrics.Set) {
 	set.NewGauge("rookery_origin_body_places_used", func() float64 { _, n, _ := b.limit.load(); return float64(n) })
 }
 
-// take returns a slot that is free, or that the body which has paused longest is giving up. b may be nil.
+// take returns a free slot. If there is none, it reclaims the slot of the body that has been paused longest. b may be
+// nil.
 func (b *Bodies) take(kind object.RequestKind) (slot, bool) {
 	if b == nil {
 		return slot{}, false

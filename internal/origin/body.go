@@ -8,16 +8,16 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// trialBytes is how much of a body proves that an origin returns more than headers.
+// trialBytes is how many bytes of a body must arrive to show that an origin can send bodies, and not only headers.
 const trialBytes = 64 << 10
 
-// watched is a body that tells the breaker its result once, and gives its slot back when it is closed.
+// watched is a response body that reports its result to the breaker once, and releases its slot when it is closed.
 type watched struct {
 	io.ReadCloser
 	admission *admission
 	cancel    func() // ends the request
 	came      int64
-	paused    bool // S3 may have closed the connection because it was idle
+	paused    bool // the reader has paused, so S3 may have closed the connection as idle
 	settling  sync.Once
 	closing   sync.Once
 }
@@ -47,9 +47,9 @@ func (w *watched) Read(p []byte) (int, error) {
 	return n, a.explain(err)
 }
 
-// isFailure reports whether the end of the body counts against the origin. A connection that has worked and then
-// breaks does not, unless another replica could send the rest: a balancer that restarts breaks all of them at once, and
-// the GETs that resume the bodies show whether the origin works.
+// isFailure reports whether the error that ended the body counts as a failure of the origin. A connection that breaks
+// after it has worked counts only if another replica could send the rest. The reason is that a load balancer breaks all
+// its connections at once when it restarts. The GETs that resume the bodies then show whether the origin works.
 func (w *watched) isFailure(err error) bool {
 	if w.paused || errors.Is(err, io.EOF) {
 		return false
@@ -69,7 +69,7 @@ func (w *watched) Close() error {
 	return err
 }
 
-// releasing is a body that releases something when it is closed.
+// releasing is a response body that calls leave when it is closed.
 type releasing struct {
 	io.ReadCloser
 	leave func()

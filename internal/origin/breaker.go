@@ -18,7 +18,7 @@ type Breaker struct {
 	FailureThreshold int           // how many different keys must fail in a row to open it; 0 means 5
 	SuccessThreshold int           // how many successes close it again; 0 means 2
 	Timeout          time.Duration // how long it stays open; 0 means 60 s
-	HalfOpenRequests int           // concurrent trial requests after that; 0 means 3
+	HalfOpenRequests int           // how many trial requests may run at once while it is half open; 0 means 3
 }
 
 func (b *Breaker) complete() {
@@ -37,22 +37,22 @@ const (
 	open
 )
 
-// breaker is a circuit breaker. It opens after failures for several keys in a row, lets a few trial
-// requests through after a while, and closes when these succeed. Failures are a 5xx, a timeout, and
-// a truncated body. A 4xx or 501 is a valid answer, and a request whose caller has left does not
-// count. A key that fails repeatedly counts once, and so does a prefix that S3 throttles; probes
-// then find out whether the origin itself has failed. Safe for concurrent use.
+// breaker is a circuit breaker. It opens after failures for several keys in a row, lets a few trial requests through
+// after a while, and closes when these succeed. Failures are a 5xx, a timeout, and a truncated body. A 4xx or 501 is a
+// valid response, and a request whose caller has left does not count. A key that fails repeatedly counts once, and so
+// does a prefix that S3 throttles; probes then find out whether the origin itself has failed. Safe for concurrent use.
 type breaker struct {
 	policy Breaker
 	now    func() time.Time
 	count  breakerCounters
 
-	// doubt holds an element while the prober has something to check.
+	// doubt wakes the prober. It holds an element while a check is pending.
 	doubt chan struct{}
 
 	mu    sync.Mutex
 	state state
-	// opens ends when the breaker opens, by end. Both are replaced when it closes.
+	// opens is a context that the breaker cancels, by calling end, when it opens. Both fields are replaced when the
+	// breaker closes.
 	opens context.Context
 	end   context.CancelFunc
 	term  int // increases with each change of state; results of requests from an earlier term are ignored
@@ -64,18 +64,18 @@ type breaker struct {
 	retrying bool // a request for a key in failed is under way
 	probes   int  // failed probes
 	until    time.Time
-	// Wrong probes require more successful ones: closedAt is when the breaker last closed, relapses
-	// how often in a row it opened again soon after, and well how many probes in a row have
-	// succeeded since.
+	// If the breaker opens again soon after probes have closed it, it requires more successful probes the next time.
+	// closedAt is when it last closed, relapses is how often in a row it has reopened soon, and well is how many probes
+	// in a row have succeeded since it opened.
 	closedAt       time.Time
 	relapses, well int
 }
 
 const (
-	// relapseWithin is how soon after closing the breaker must open again to show that the probes
-	// were wrong. Probes are HEADs, and an S3 may hang only in GETs.
+	// relapseWithin is the time after closing within which a new opening shows that the probes were misleading. That
+	// can happen because probes are HEADs, and an S3 may hang only in GETs.
 	relapseWithin = time.Minute
-	// maxRelapses limits the successful probes that are required: 2^6 of them, which take a minute.
+	// maxRelapses caps the number of successful probes that the breaker requires at 2^6, which take about a minute.
 	maxRelapses = 6
 )
 
@@ -89,12 +89,12 @@ func newBreaker(p Breaker, now func() time.Time, c breakerCounters) *breaker {
 	return b
 }
 
-// pass allows one request.
+// pass is the breaker's permission to send one request.
 type pass struct {
 	term int
 	name string // the request's key, or a list's prefix
-	// again says that the breaker is half open and the key has failed before. The request does not
-	// count as a trial, and another failure is ignored.
+	// again says that the breaker is half open and the key has already failed. Such a request does not use a trial
+	// slot, and its failure is ignored.
 	again bool
 }
 
@@ -122,7 +122,8 @@ func (b *breaker) admitAnyway(name string) pass {
 	return p
 }
 
-// tryPass returns a pass, or how long the caller should wait. The pass then belongs to no term.
+// tryPass returns a pass if the request may be sent. Otherwise it returns how long the caller should wait, and a pass
+// whose result settle will ignore.
 func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -207,7 +208,8 @@ func (b *breaker) current() state {
 	return b.state
 }
 
-// Opening returns a context that ends when the breaker opens; never if it is not closed now.
+// Opening returns a context that is canceled when the breaker opens. If the breaker is not closed now, the context is
+// never canceled.
 func (b *breaker) Opening() context.Context {
 	b.mu.Lock()
 	defer b.mu.Unlock()

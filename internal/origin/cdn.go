@@ -12,8 +12,8 @@ import (
 // probe can close the breaker sooner.
 const cdnTimeout = 2 * time.Second
 
-// cdn protects the GETs of Protection.IsForCDN. It shares the first replica's client, and appears in the metrics as
-// the replica "cdn".
+// cdn protects the GETs that Protection.IsForCDN selects. It shares the first replica's client, and appears in the
+// metrics as the replica "cdn".
 type cdn struct {
 	*replica
 	takes func(object.Fetch) bool

@@ -6,8 +6,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Check asks S3 about the bucket at each replica, in the order of their priority. The requests count as probes. Once
-// ctx has ended, the results mean nothing.
+// Check checks the bucket's settings at each replica, in order of priority. The requests count as probes. If ctx has
+// ended, the results are not valid.
 func (o *Origin) Check(ctx context.Context) []s3client.Checked {
 	all := make([]s3client.Checked, len(o.replicas))
 	for i, m := range o.replicas {
@@ -24,16 +24,17 @@ func (o *Origin) CheckReads(ctx context.Context) (all []s3client.Checked) {
 	return all
 }
 
-// Watch checks each replica in the background, for Faults and the log: at once, whenever an answer suggests a
-// fault, and again while there is a fault. Call it at most once, before Close. A check holds
-// an element of slots, so that a node with many buckets does not send all checks at the same time.
+// Watch checks each replica in the background, and reports the results through Faults and the log. It checks at once,
+// whenever a response suggests a fault, and repeatedly while a fault lasts. slots is a semaphore for the checks, so
+// that a node with many buckets does not run them all at the same time. Call Watch at most once, before Close.
 func (o *Origin) Watch(slots chan struct{}) {
 	for _, m := range o.replicas {
 		o.probers.Go(func() { m.client.Watch(o.probing, slots, o.probeEvery) })
 	}
 }
 
-// Faults returns the faults that the replicas have now. Without Watch, these are only refusals of the node's signature.
+// Faults returns the current faults of the replicas. Unless Watch is running, it only finds that S3 refuses the node's
+// signature.
 func (o *Origin) Faults() (all []s3client.Fault) {
 	for _, m := range o.replicas {
 		if f := m.client.Fault(); f != nil {

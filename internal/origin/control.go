@@ -15,19 +15,19 @@ import (
 
 // This file connects a limit to its congestion.Controller.
 
-// prefixOf returns a key's name up to its last slash. S3 does not say which prefixes it counts
-// requests for. If they are longer than this, each of their parts is refused separately.
+// prefixOf returns a key's name up to its last slash. This is a guess, because S3 does not say which prefixes it
+// throttles. If one of S3's prefixes covers several such prefixes, each of them is refused and slowed down separately.
 func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 
-// slowedDown reports whether S3 asks to slow down. Any 503 counts, since the answer to a HEAD has no code.
+// slowedDown reports whether S3 asks to slow down. Any 503 counts, since the response to a HEAD has no code.
 func slowedDown(err error) bool {
 	var refused *object.OriginError
 	return errors.As(err, &refused) && !refused.Unsent && !errors.Is(err, s3client.ErrNoAddress) &&
 		(refused.Status == http.StatusServiceUnavailable || refused.Status == http.StatusTooManyRequests)
 }
 
-// outcomeOf returns what the end of a request says about the load on S3. The timeout of a write or a list says nothing,
-// because their time depends on their size.
+// outcomeOf returns what a request's result shows about the load on S3. The timeout of a write or a list shows nothing,
+// because the duration of those requests depends on their size.
 func outcomeOf(ctx context.Context, class congestion.Class, err error) congestion.Outcome {
 	signal := signalOf(ctx, err)
 	failed, _ := errors.AsType[*object.OriginError](err)
@@ -42,7 +42,7 @@ func outcomeOf(ctx context.Context, class congestion.Class, err error) congestio
 	return congestion.Unknown
 }
 
-// crowdedError is a refusal that the node's optional work may have caused.
+// crowdedError wraps a refusal by S3 that the node's own optional requests may have caused.
 type crowdedError struct {
 	error
 	repeatAfter time.Duration
@@ -50,8 +50,8 @@ type crowdedError struct {
 
 func (e *crowdedError) Unwrap() error { return e.error }
 
-// besideOptional calls send, and once more after a crowdedError. So optional work costs a client none of its attempts,
-// and none of the budget for retries.
+// besideOptional calls send, and calls it once more after a crowdedError. A refusal that optional work has caused thus
+// uses up neither a client's attempts nor the retry budget.
 func besideOptional[T any](
 	ctx context.Context, m *replica, send func(context.Context, *replica) (T, error),
 ) (T, error) {
@@ -81,7 +81,7 @@ func (s slot) report(outcome congestion.Outcome, took time.Duration) congestion.
 	return found
 }
 
-// isQueued is congestion.Controller.IsQueued.
+// isQueued calls congestion.Controller.IsQueued for the slot's request.
 func (s slot) isQueued() bool {
 	l := s.limit
 	l.mu.Lock()
@@ -89,7 +89,7 @@ func (s slot) isQueued() bool {
 	return l.control.IsQueued(s.ticket, l.now())
 }
 
-// onStall calls stop if the request stalls, as congestion.Controller.Stall defines that.
+// onStall calls stop if congestion.Controller.Stall finds that the request has stalled.
 func (s slot) onStall(stop func()) *time.Timer {
 	l := s.limit
 	l.mu.Lock()
@@ -104,14 +104,14 @@ func (s slot) onStall(stop func()) *time.Timer {
 	})
 }
 
-// want lets the controller's window grow for requests that wait in another queue.
+// want tells the controller that requests are waiting in another queue, so that its window may grow.
 func (l *limit) want() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.control.Want(l.now())
 }
 
-// forgetFailures is congestion.Controller.ForgetFailures.
+// forgetFailures calls congestion.Controller.ForgetFailures, and admits the waiting requests that then fit.
 func (l *limit) forgetFailures() {
 	if l == nil {
 		return
@@ -131,7 +131,8 @@ func (l *limit) requestOf(n need) congestion.Request {
 	}
 }
 
-// controlAllows asks the controller. If that spaces the requests, a timer admits the next one.
+// controlAllows reports whether the controller allows the request now. If the controller is pacing requests, it starts
+// a timer that admits the next one.
 func (l *limit) controlAllows(n need) bool {
 	if l.control == nil {
 		return true
@@ -148,7 +149,8 @@ func (l *limit) controlAllows(n need) bool {
 	return ok
 }
 
-// isFull reports whether no waiting read fits, whatever its prefix. The first has the highest kind.
+// isFull reports whether no waiting read can be admitted, whatever its prefix. It checks only the first waiter, which
+// has the highest priority.
 func (l *limit) isFull() bool {
 	return l.used >= l.slots() || !l.controlAllows(anyRead(l.waiting[0].kind))
 }

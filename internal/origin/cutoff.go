@@ -8,19 +8,20 @@ import (
 	"time"
 )
 
-// cutOffFor is how long a connection that has timed out counts. Requests and probes try again sooner.
+// cutOffFor is how long a replica counts as unreachable after a connection attempt has timed out. Requests and probes
+// try to connect again before that time is over.
 const cutOffFor = 10 * time.Second
 
 type dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// cutOff notices that packets do not reach a replica. The breaker learns that much later, because each request keeps
-// trying to connect until its timeout. Safe for concurrent use.
+// cutOff detects that packets do not reach a replica. The breaker would detect that much later, because each request
+// keeps trying to connect until its timeout. Safe for concurrent use.
 type cutOff struct {
 	now      func() time.Time
-	timedOut atomic.Pointer[time.Time] // nil if a connection has opened since
+	timedOut atomic.Pointer[time.Time] // time of the last dial timeout; nil if a connection has opened since
 }
 
-// watch returns a dial function whose results count.
+// watch wraps a dial function, and records its timeouts and successes.
 func (c *cutOff) watch(plain dial) dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := plain(ctx, network, address)

@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-// LongDelay is the time until S3's response from which a node's path to S3 may be at fault. A store on another
+// LongDelay is the response time above which the network path from a node to S3 may be faulty. Even a store on another
 // continent responds sooner.
 const LongDelay = 500 * time.Millisecond
 
 const (
-	// Each late response raises the score of a replica, up to maxDelayScore, and each prompt one lowers it. The replica
-	// is delayed from delayedScore on.
+	// Each late response raises the score of a replica, up to maxDelayScore, and each prompt response lowers it. The
+	// replica counts as delayed while its score is at least delayedScore.
 	delayedScore, maxDelayScore = 3, 4
-	// delayedFor is how long the last late response counts.
+	// delayedFor is how long a replica can count as delayed after its last late response.
 	delayedFor = 30 * time.Second
 )
 
-// delays notices that most responses of a replica take longer than LongDelay. Safe for concurrent use.
+// delays detects that most responses of a replica take longer than LongDelay. Safe for concurrent use.
 type delays struct {
 	mu     sync.Mutex
 	score  int
 	lateAt time.Time
 }
 
-// count counts a request, unless it has failed.
+// count updates the score with a request's duration. It ignores failed requests.
 func (d *delays) count(start, end time.Time, signal healthSignal) {
 	if signal != good {
 		return
@@ -51,8 +51,9 @@ func (o *Origin) IsDelayed() bool {
 	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.delays.areLong(m.now()) })
 }
 
-// TimeProbe returns how long S3 takes to respond to a probe, which is the same request on all nodes. It probes the
-// first replica that works or, if reads may choose, the fastest. The result does not count for the breakers.
+// TimeProbe returns how long S3 takes to respond to a probe. All nodes send the same probe, so their times are
+// comparable. It returns the time of the first working replica or, if ChoosesReplicas is true, of the fastest. The
+// result does not affect the breakers.
 func (o *Origin) TimeProbe(ctx context.Context) (took time.Duration, hasResponded bool) {
 	for _, m := range o.replicas {
 		start := m.now()

@@ -1,41 +1,42 @@
-// Package origin is a bucket's S3 as a node uses it: one or more replicas, each protected from overload.
-// Origin.Get (read.go) chooses a replica (plan.go, route.go), which admits the request (admission.go),
-// sends it, and observes the answer (replica.go).
+// Package origin sends a node's requests to the S3 servers of a bucket. A bucket has one or more replicas, and the
+// package protects each of them from overload. Origin.Get (read.go) chooses a replica (plan.go, route.go), which admits
+// the request (admission.go), sends it, and records the result (replica.go).
 //
-// The package owns the choice between replicas, failover, and each replica's breaker, limits, rate,
-// hedging and probes. It neither builds requests nor parses answers: each replica has an
-// s3client.Client for that.
+// The package owns the choice between replicas, failover, and each replica's circuit breaker, concurrency limits, rate
+// limit, hedging and probes. It neither builds requests nor parses responses: each replica has an s3client.Client for
+// that.
 //
 // # Protection
 //
 // Each request passes these protections of its replica, in this order:
 //
-//   - The limit bounds the requests in progress by a pool of slots (limit.go, budget.go), and by the controller of
-//     package congestion, which finds out how many S3 takes (control.go). Further requests wait (queue.go), and take
-//     the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or until it
-//     gets one of the node's Bodies instead (bodies.go). Lists may have half of the slots.
+//   - The limit bounds the requests in progress. It has a pool of slots (limit.go, budget.go), and a controller from
+//     package congestion, which finds out how many concurrent requests S3 can handle (control.go). Further requests
+//     wait in a queue (queue.go), and can reclaim the slots of parallel parts and of GETs whose readers have paused
+//     (offers.go). A GET keeps its slot until its body is closed, or until it moves to a slot of the node's Bodies
+//     (bodies.go). Lists may use half of the slots.
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
-//     do not count, because clients can cause them. Neither do failures of optional work, nor those that the controller
-//     explains by the load.
+//     do not count, because clients can cause them. Failures of optional work do not count either, nor do failures that
+//     the controller attributes to the load.
 //   - If they are configured, the hedge sends a second request when the first is late (hedge.go), and the rate limit
 //     bounds the requests per second (rate.go).
 //
-// A request's context says what it is for (object.Priority). One table has the rules for each kind (kinds.go), and the
-// limit and the rate limit use the same queue. The rest of a body that has begun goes first and is
-// never refused; parts and read-ahead never wait.
+// A request's context carries its kind (object.Priority). One table has the rules for each kind (kinds.go), and the
+// limit and the rate limit share the code of the queue. A request for the rest of a body that has begun goes first and
+// is never refused. Parallel parts and read-ahead never wait.
 //
-// A refusal is a 503 with object.OriginError.Unsent, and is not retried. Hits never pass the protections, and
-// stale-if-error treats a refusal like a failure of S3. Package flight decides about retries, above this package, so
-// each attempt may use another replica.
+// When a protection refuses a request, the error is a 503 with object.OriginError.Unsent, which is not retried. Cache
+// hits never reach the protections, and stale-if-error treats a refusal like a failure of S3. Package flight decides
+// about retries, above this package, so each attempt may use another replica.
 //
-// The breaker is not failsafe-go's, which does not give back the permit of a trial whose caller has left. Three such
-// callers would keep it half open for ever.
+// The package does not use the breaker of failsafe-go, which does not release the permit of a trial request whose
+// caller has canceled it. Three such callers would keep that breaker half open for ever.
 //
 // # Failover
 //
-// Replicas are tried within one request, before any byte has arrived, and those with closed breakers first. If another
-// replica works, a replica may take 2 s at most to answer. Then the next is tried, and the silent one's breaker opens.
-// A timeout in a body opens it too, and the next replica sends the rest. After a failure a replica is probed every
-// second, and two successful probes close its breaker (probe.go). Infos and refusals from any replica but the first are
-// marked, and nodes use them for 30 s at most.
+// A request tries the replicas in turn until one responds, starting with those whose breakers are closed. While another
+// replica is healthy, a replica has at most 2 s to respond. After that its breaker opens, and the request goes to the
+// next replica. A timeout in a body also opens the breaker, and the next replica sends the rest. After a failure a
+// replica is probed every second, and two successful probes close its breaker (probe.go). Metadata and error responses
+// from any replica but the first are marked, and nodes use them for 30 s at most.
 package origin

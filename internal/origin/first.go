@@ -13,7 +13,8 @@ import (
 
 // The requests in this file go to the first replica alone, because it is authoritative.
 
-// Write is s3client.Client.Write at the first replica. Writes have pools of their own, and share the controller.
+// Write calls s3client.Client.Write on the first replica. Writes have their own pools of slots, but share the
+// congestion controller with reads.
 func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	m := o.replicas[0]
 	if w.Method != http.MethodGet || w.Key.Name != "" {
@@ -56,7 +57,7 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 	return written, nil
 }
 
-// bodyWithSlot is a response that keeps the slot of its connection until it is closed.
+// bodyWithSlot is a response body that holds its request's slot until it is closed.
 type bodyWithSlot struct {
 	io.ReadCloser
 	leave func()
@@ -83,7 +84,7 @@ func (m *replica) writeInTurn(ctx context.Context, w *object.Write) (*object.Wri
 	return written, err
 }
 
-// Permit is s3client.Client.Permit at the first replica, with the protection of a read.
+// Permit calls s3client.Client.Permit on the first replica. The request must be admitted like a read.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
 	a, err := m.admitAlone(ctx, w.Key.Name, congestion.Head)
@@ -102,7 +103,8 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	return permission, nil
 }
 
-// admitAlone admits a read that no other replica can answer. The caller settles and leaves the admission.
+// admitAlone admits a read that cannot fail over to another replica. The caller must call settle and leave on the
+// admission.
 func (m *replica) admitAlone(ctx context.Context, name string, class congestion.Class) (*admission, error) {
 	if err := m.rateLimit.wait(ctx); err != nil {
 		return nil, err
@@ -110,22 +112,22 @@ func (m *replica) admitAlone(ctx context.Context, name string, class congestion.
 	return m.admit(ctx, name, class)
 }
 
-// CORS is s3client.Client.CORS at the first replica.
+// CORS calls s3client.Client.CORS on the first replica.
 func (o *Origin) CORS(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field {
 	return o.replicas[0].client.CORS(ctx, q, key)
 }
 
-// OwnedBy is s3client.Client.OwnedBy at the first replica.
+// OwnedBy calls s3client.Client.OwnedBy on the first replica.
 func (o *Origin) OwnedBy(ctx context.Context, bucket, account string) (bool, error) {
 	return o.replicas[0].client.OwnedBy(ctx, bucket, account)
 }
 
-// Has is s3client.Client.Has at the first replica.
+// Has calls s3client.Client.Has on the first replica.
 func (o *Origin) Has(ctx context.Context, bucket string) error {
 	return o.replicas[0].client.Has(ctx, bucket)
 }
 
-// Buckets is s3client.Client.Buckets at the first replica.
+// Buckets calls s3client.Client.Buckets on the first replica.
 func (o *Origin) Buckets(ctx context.Context) ([]string, error) {
 	return o.replicas[0].client.Buckets(ctx)
 }

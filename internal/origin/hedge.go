@@ -10,20 +10,21 @@ import (
 
 // Hedge configures a second request when the first takes longer than usual. The zero value is off.
 type Hedge struct {
-	// Quantile of the recent times to headers after which the second request is sent, between 0 and 1.
+	// Quantile sets the delay before the second request, as a quantile of the recent times until a response header. It
+	// is between 0 and 1.
 	Quantile float64
-	// MaxExtra limits the second requests to this share of all; 0 means 0.05.
+	// MaxExtra limits the second requests to this fraction of all requests; 0 means 0.05.
 	MaxExtra float64
 }
 
 const (
-	hedgeSamples    = 128 // recent times that are kept
-	hedgeMinSamples = 20  // no hedging with fewer times
+	hedgeSamples    = 128 // number of recent response times that are kept
+	hedgeMinSamples = 20  // no hedging with fewer samples
 	hedgeMaxCredit  = 5   // how many unused second requests can be saved up
 )
 
-// hedge sends a second request if the header of the first is late, and uses the first answer. The
-// other request is cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
+// hedge sends a second request if the header of the first is late, and uses the first response. The other request is
+// cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
 type hedge struct {
 	policy Hedge
 	slots  *limit // second requests are only sent if there is a free slot; nil: no limit
@@ -49,8 +50,8 @@ type lap[T any] struct {
 	second bool
 }
 
-// race calls send, and calls it again if the first call takes too long. It returns the first useful
-// answer. Its context remains valid until the caller cancels it.
+// race calls send, and calls it again if the first call takes too long. It returns the first useful result. The context
+// of the winning call stays valid until the caller calls the returned cancel function.
 func race[T any](
 	ctx context.Context, h *hedge, send func(context.Context) (T, error), drop func(T),
 ) (T, context.CancelFunc, error) {
@@ -86,7 +87,7 @@ func race[T any](
 		h.took(start, l.err)
 		return l.answer, cancelFirst, l.err
 	}
-	defer extra.leave() // the winner goes on in the slot of the first request
+	defer extra.leave() // the winner continues in the first request's slot
 	second, cancelSecond := context.WithCancel(ctx)
 	h.losers.Go(func() {
 		answer, err := send(second)
@@ -102,7 +103,8 @@ func race[T any](
 	return won.answer, cancelFirst, won.err
 }
 
-// decide returns the first useful result of the two. It cleans up the other, which the caller cancels.
+// decide returns the first useful result of the two requests, and passes the loser's response to drop. The caller
+// cancels the losing request.
 func decide[T any](ctx context.Context, h *hedge, laps <-chan lap[T], drop func(T)) lap[T] {
 	won := <-laps
 	if signalOf(ctx, won.err) != good && ctx.Err() == nil {
@@ -124,8 +126,8 @@ func decide[T any](ctx context.Context, h *hedge, laps <-chan lap[T], drop func(
 	return won
 }
 
-// begin counts a request, and returns the delay after which it is late. known is false while there
-// are too few times.
+// begin counts a request, and returns the delay after which to hedge it. known is false while there are too few
+// samples.
 func (h *hedge) begin() (delay time.Duration, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -4,22 +4,24 @@ import "rookery/internal/object"
 
 // rules say how the protections treat one kind of request. No other place distinguishes the kinds.
 type rules struct {
-	// isOptional: no client waits for the request. It yields when S3 shows strain, and its failure opens no breaker.
+	// isOptional means that no client waits for the request. The request is held back while S3 shows signs of overload,
+	// and its failure does not count for the breaker.
 	isOptional bool
-	// onlySpare: the request never waits, and gives its slot back to a request that does.
+	// onlySpare means that the request only uses a spare slot: it never waits for one, and gives its slot up when
+	// another request has to wait.
 	onlySpare bool
-	// usesReserve: the request may have the fifth of the slots that the other kinds leave free.
+	// usesReserve means that the request may use the reserve, a fifth of the slots that other kinds must leave free.
 	usesReserve bool
-	// displacesSpare: the request takes the slot of one with onlySpare, instead of waiting for its end.
+	// displacesSpare means that the request may cancel an onlySpare request and take its slot, instead of waiting.
 	displacesSpare bool
-	// isNeverRefused: the request waits however long the queue is, and passes an open breaker unless another replica is
-	// healthy. Such requests are few: each belongs to a body that has begun, and is retried after growing pauses.
+	// isNeverRefused means that the request waits however long the queue is, and passes an open breaker unless another
+	// replica is healthy. Such requests are few: each continues a body that has begun, and is retried with backoff.
 	isNeverRefused bool
 }
 
 func rulesOf(kind object.RequestKind) rules {
 	switch kind {
-	case object.KindResume: // the slot that it has lost may have been one of the reserve
+	case object.KindResume: // the interrupted GET may have had a reserved slot
 		return rules{displacesSpare: true, isNeverRefused: true, usesReserve: true}
 	case object.KindRest:
 		return rules{displacesSpare: true, isNeverRefused: true}

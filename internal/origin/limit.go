@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// waitersPerSlot limits the queue.
+	// waitersPerSlot limits the length of the queue, relative to the number of slots.
 	waitersPerSlot = 20
-	// reserveDivisor is the share of the slots that is kept for first requests: a fifth.
+	// reserveDivisor sets the share of the slots that is reserved for the first request of a read: one fifth.
 	reserveDivisor = 5
 )
 
-// limit bounds the concurrent requests to an origin by a pool of slots. Further requests wait by kind and then in order
-// of arrival (see enter). The limit of a replica's reads also obeys its controller (see control.go). A nil limit allows
-// everything. Safe for concurrent use.
+// limit bounds the concurrent requests to an origin with a pool of slots. Further requests wait in a queue, ordered by
+// kind and then by arrival (see enter). The limit for a replica's reads also has a congestion controller (see
+// control.go). A nil limit allows everything. Safe for concurrent use.
 type limit struct {
 	max        int
-	base       int     // the slots that need no budget
-	budget     *Budget // has the slots beyond base; nil if there are none
-	halfOf     *limit  // if set, the limit has half of that one's slots
+	base       int     // slots that are not borrowed from budget
+	budget     *Budget // lends the slots beyond base; nil if there are none
+	halfOf     *limit  // if set, this limit has half as many slots as halfOf
 	maxWaiting int
 	patience   time.Duration // how long a request may wait
 	now        func() time.Time
@@ -30,9 +30,9 @@ type limit struct {
 
 	mu            sync.Mutex
 	control       *congestion.Controller // nil for none
-	pacing        *time.Timer            // set while a request waits for its time
+	pacing        *time.Timer            // set while a request waits because the controller paces requests
 	used          int
-	unreserved    int       // how many of the used slots have requests that may not use the reserve
+	unreserved    int       // used slots whose requests may not use the reserve
 	waiting       []*waiter // in the order in which they get slots
 	waitingWrites int
 	offers        []*offer // in the order in which they are reclaimed
@@ -42,29 +42,31 @@ func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
 	return &limit{base: slots, max: slots, maxWaiting: waitersPerSlot * slots, now: now, count: c, patience: maxWait}
 }
 
-// half returns a limit for long requests, which pass it before l. It has half of the slots of l.
+// half returns a limit with half as many slots as l. Long requests enter it before they enter l, so that they cannot
+// occupy all of l.
 func (l *limit) half(patience time.Duration) *limit {
 	return &limit{halfOf: l, maxWaiting: l.maxWaiting, patience: patience, now: l.now, count: l.count}
 }
 
-// need describes a request to a limit. Only a controller looks at its prefix and class.
+// need describes a request for a slot. Only the congestion controller uses its prefix and class.
 type need struct {
 	kind   object.RequestKind
 	prefix string
 	class  congestion.Class
 }
 
-// anyRead is a read of no prefix.
+// anyRead returns the need of a GET that belongs to no particular prefix.
 func anyRead(kind object.RequestKind) need { return need{kind, congestion.AnyPrefix, congestion.Get} }
 
-// isWrite reports whether the request passes only the controller, because writes have pools of their own.
+// isWrite reports whether the request is a write. Writes have their own pools, so this limit only applies its
+// controller to them.
 func (n need) isWrite() bool { return n.class == congestion.Write }
 
-// slot is one request's share of a limit. The zero slot is that of a nil limit.
+// slot is one request's share of a limit. A nil limit returns the zero slot.
 type slot struct {
 	limit        *limit
-	isInPool     bool               // it counts in limit.used
-	isUnreserved bool               // it counts in limit.unreserved
+	isInPool     bool               // the slot counts in limit.used
+	isUnreserved bool               // the slot counts in limit.unreserved
 	ticket       *congestion.Ticket // nil without a controller
 }
 
@@ -91,7 +93,7 @@ func (l *limit) try() (slot, bool) {
 	return l.take(n), true
 }
 
-// hasSpare reports whether a request that is ahead of its reader would get a slot.
+// hasSpare reports whether a read-ahead request would get a slot now.
 func (l *limit) hasSpare() bool {
 	if l == nil {
 		return true
@@ -122,7 +124,7 @@ func (l *limit) load() (slots, used, waiting int) {
 // fits reports whether a request may be sent now.
 func (l *limit) fits(n need) bool { return (n.isWrite() || l.fitsPool(n.kind)) && l.controlAllows(n) }
 
-// fitsPool reports whether there is a slot for a kind of request.
+// fitsPool reports whether the pool has a slot for a request of the given kind.
 func (l *limit) fitsPool(kind object.RequestKind) bool {
 	switch r := rulesOf(kind); {
 	case r.onlySpare:
@@ -179,8 +181,8 @@ func (l *limit) slots() int {
 	return l.max
 }
 
-// open returns how many of the pool's slots may be in use now. Requests that have their response no longer count for
-// the controller.
+// open returns how many of the pool's slots may be in use now, given the controller's window. A request whose response
+// has arrived still holds a slot, but no longer counts in the window.
 func (l *limit) open() int {
 	if l.control == nil {
 		return l.slots()
@@ -188,7 +190,7 @@ func (l *limit) open() int {
 	return min(l.slots(), max(1, l.used+l.control.Free(l.now())))
 }
 
-// slotsBesideReserve returns how many of the pool's slots are not kept for first requests.
+// slotsBesideReserve returns the number of slots outside the reserve.
 func (l *limit) slotsBesideReserve() int {
 	slots := l.slots()
 	return slots - slots/reserveDivisor

@@ -6,20 +6,21 @@ import (
 	"rookery/internal/object"
 )
 
-// This file takes slots back from GETs that can do without them, for requests that wait.
+// This file reclaims slots from GETs that can do without them, and gives the slots to waiting requests.
 
 // offer is a GET that gives up its slot if another request needs it.
 type offer struct {
 	slot slot
-	// spare is the priority of a GET that has got a spare slot. Its offer ends when a reader waits for it. nil for a
-	// GET whose reader has paused.
+	// spare is the priority of a GET that uses a spare slot. Such a slot can no longer be reclaimed once a reader waits
+	// for the GET. spare is nil for a GET whose reader has paused.
 	spare *object.Priority
 	// giveUp makes the GET end soon. It is called with the limit's mutex held.
 	giveUp func()
 }
 
-// offer lists a GET until withdraw is called. Spare slots are reclaimed first, the latest first because its bytes are
-// needed last. Then follows the GET that has paused longest.
+// offer lets other requests reclaim the slot of a GET, until withdraw is called. Spare slots are reclaimed first,
+// beginning with the newest GET because its bytes are needed last. Paused GETs follow, beginning with the one that has
+// been paused longest.
 func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	l := s.limit
 	if l == nil {
@@ -44,7 +45,8 @@ func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	}
 }
 
-// helps reports whether a kind of request may take an offered slot, and could use it. The caller holds mu.
+// helps reports whether a request of the given kind may reclaim the offered slot, and could then use it. The caller
+// holds mu.
 func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	r := rulesOf(kind)
 	if r.onlySpare {
@@ -59,8 +61,8 @@ func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
 }
 
-// lacksSlot reports whether a request waits for the pool. A GET that ends would not help one that waits for the
-// controller. The caller holds mu.
+// lacksSlot reports whether a request waits because the pool is full. Reclaiming a slot would not help a request that
+// waits for the controller. The caller holds mu.
 func (l *limit) lacksSlot(w *waiter) bool { return !w.isWrite() && !l.fitsPool(w.kind) }
 
 // reclaimFor asks a GET to give up its slot if a waiting request needs one. The caller holds mu.
@@ -70,7 +72,8 @@ func (l *limit) reclaimFor(w *waiter) {
 	}
 }
 
-// reclaim asks a GET to give up its slot for a kind of request, and reports whether there was one. The caller holds mu.
+// reclaim asks a GET to give up its slot for a request of the given kind, and reports whether it has found such a GET.
+// The caller holds mu.
 func (l *limit) reclaim(kind object.RequestKind) bool {
 	i := slices.IndexFunc(l.offers, func(o *offer) bool { return l.helps(o, kind) })
 	if i < 0 {
@@ -81,7 +84,7 @@ func (l *limit) reclaim(kind object.RequestKind) bool {
 	return true
 }
 
-// paused returns how many slots have GETs whose readers have paused. The caller holds mu.
+// paused returns how many slots are held by GETs whose readers have paused. The caller holds mu.
 func (l *limit) paused() (n int) {
 	for _, o := range l.offers {
 		if o.spare == nil {

@@ -12,28 +12,28 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Protection configures the protection of a bucket's S3s. Each replica has its own breaker, slots, rate limit
-// and hedge.
+// Protection configures how a bucket's replicas are protected from overload. Each replica has its own breaker, slots,
+// rate limit and hedge.
 type Protection struct {
 	Breaker           Breaker
-	MaxRequests       int     // at once; 0 is no limit
-	Bodies            *Bodies // the node's; nil: long bodies count in MaxRequests
-	Growth            *Growth // the node's; nil: MaxRequests is fixed, and bounds all writes together
+	MaxRequests       int     // concurrent requests; 0 is no limit
+	Bodies            *Bodies // shared by the node; if nil, long bodies count in MaxRequests
+	Growth            *Growth // shared by the node; nil: MaxRequests is fixed, and limits all writes together
 	RequestsPerSecond int     // 0 is no limit
 	Hedge             Hedge
 	Routing           Routing
-	// IsForCDN selects the GETs that go to another server than the first replica's other requests; nil for none. They
-	// have their own breaker and limits, so that the two servers fail apart.
+	// IsForCDN selects the GETs that the first replica sends to a CDN instead of its usual server. It may be nil. These
+	// GETs have their own breaker and limits, so that a failure of one server does not block the other.
 	IsForCDN func(object.Fetch) bool
 
-	probeEvery time.Duration // 0 means the constant
+	probeEvery time.Duration // 0 means the constant probeEvery
 }
 
 // Options select a replica and how to access it.
 type Options = s3client.Options
 
-// Origin is a bucket's S3 from the node's view: one or more replicas, each with its protection.
-// Safe for concurrent use.
+// Origin sends a node's requests to the replicas of one bucket, and protects each replica from overload. Safe for
+// concurrent use.
 type Origin struct {
 	replicas  []*replica // by priority
 	router    *router
@@ -98,7 +98,7 @@ func (o *Origin) IsReachable() bool {
 	})
 }
 
-// ChoosesReplicas reports whether another replica than the first may send bytes although the first one works.
+// ChoosesReplicas reports whether reads may go to other replicas even while the first replica is healthy.
 func (o *Origin) ChoosesReplicas() bool { return o.router.chooses }
 
 // Refused returns S3's error code if a replica refuses the node's credentials; otherwise "".
@@ -111,11 +111,11 @@ func (o *Origin) Refused() string {
 	return ""
 }
 
-// Renew is s3client.Client.Renew at the replica with that index.
+// Renew calls s3client.Client.Renew on the replica with the given index.
 func (o *Origin) Renew(index int, c s3client.Credentials) { o.replicas[index].client.Renew(c) }
 
-// Show adds the origin's gauges to the metrics. If it replaces another origin of the same bucket,
-// call Hide on that one first.
+// Show adds the origin's gauges to the metrics. If the origin replaces another origin of the same bucket, call Hide on
+// the old origin first.
 func (o *Origin) Show() {
 	for _, m := range o.protected() {
 		m.gauges.show()

@@ -13,11 +13,11 @@ import (
 // plan is the order in which replicas get a request.
 type plan struct {
 	order   []int // indices of the replicas
-	healthy int   // how many of them are healthy; these are the first ones
-	// pinned: the request names a version, so that any replica may send its bytes. A replica other than the
-	// first may refuse only because its replication lags, so the request then goes to the others too.
+	healthy int   // number of healthy replicas, which come first in order
+	// pinned means that the request names a version, so that any replica may send the bytes. If a replica other than
+	// the first refuses the request, its replication may just be lagging, so the other replicas are tried too.
 	pinned bool
-	// explores: the replica that gets the request first is being measured.
+	// explores means that the replica at the front was chosen in order to measure its speed.
 	explores bool
 }
 
@@ -43,8 +43,8 @@ func (o *Origin) forBytes() plan {
 	return p
 }
 
-// forMetadata returns the plan for everything else. The first replica answers as long as it is
-// healthy, because the others may lag behind.
+// forMetadata returns the plan for all requests that forBytes does not cover. They go to the first replica as long as
+// it is healthy, because the others may lag behind.
 func (o *Origin) forMetadata() plan {
 	p := o.byPriority()
 	if p.order[0] != 0 {
@@ -55,8 +55,8 @@ func (o *Origin) forMetadata() plan {
 	return p
 }
 
-// besidesFirst returns the replica that sends a whole object while the first one confirms its version; nil if the
-// first one should send it.
+// besidesFirst returns the replica that should send a whole object while the first replica confirms the version. It
+// returns nil if the first replica should send the object itself.
 func (o *Origin) besidesFirst(f *object.Fetch) *replica {
 	if !o.router.chooses || !f.IsWhole() || f.IfNoneMatch != "" {
 		return nil
@@ -72,23 +72,22 @@ func (o *Origin) besidesFirst(f *object.Fetch) *replica {
 	return o.replicas[from]
 }
 
-// isAnswer reports whether S3 has refused the request or has another version. It may have ended for
-// other reasons: S3 has failed, the request was not sent, or its reader has left.
+// isAnswer reports whether err is a definite response from S3, such as a refusal or a version mismatch. It is false if
+// S3 has failed, the request was not sent, or the caller has canceled it.
 func isAnswer(ctx context.Context, err error) bool {
 	var refused *object.OriginError
 	unsent := errors.As(err, &refused) && refused.Unsent
 	return !unsent && !worthFailover(ctx, err) && ctx.Err() == nil
 }
 
-// worthFailover reports whether another replica may have an answer after this error. A request that
-// this node's own limit refused is not sent elsewhere: that would not reduce the load, and the
-// other replica may lag behind.
+// worthFailover reports whether another replica might succeed after this error. It is false if this node's own limit
+// has refused the request: failover would not reduce the load, and the other replica may lag behind.
 func worthFailover(ctx context.Context, err error) bool {
 	return signalOf(ctx, err) >= bad || errors.Is(err, errOpen) || errors.Is(err, s3client.ErrCredentials)
 }
 
-// capRetryAfter shortens Retry-After to the time in which probes may find a replica healthy again,
-// which can be before the breaker's time is over.
+// capRetryAfter shortens the Retry-After of an open breaker to the time that two probes take. Probes can close the
+// breaker before its timeout is over.
 func (o *Origin) capRetryAfter(err error) error {
 	var refused *object.OriginError
 	if errors.Is(err, errOpen) && errors.As(err, &refused) {
@@ -97,9 +96,8 @@ func (o *Origin) capRetryAfter(err error) error {
 	return err
 }
 
-// behind marks errors and 304s of replicas other than the first, because these may lag behind. If
-// such a replica does not have a pinned version, it may not have received it yet, so that is no
-// 404.
+// behind marks the errors and 304s of any replica but the first, because that replica may lag behind. If such a replica
+// returns 404 for a pinned version, it may not have received the version yet, so behind returns a 503 instead.
 func (o *Origin) behind(by int, err error, pinned bool) error {
 	var refused *object.OriginError
 	var same *object.NotModified

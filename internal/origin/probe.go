@@ -11,9 +11,8 @@ import (
 // probeEvery is the interval of probes for a replica that has failed.
 const probeEvery = time.Second
 
-// probe sends probes to a replica from its first failure until a request or a probe succeeds. It
-// stops when ctx ends. A single key that fails repeatedly causes one probe for each request, at
-// most one a second.
+// probe runs until ctx ends. After a replica has failed, it probes the replica until a request or a probe succeeds. If
+// a single key fails repeatedly, each failed request causes one probe, at most once a second.
 func (o *Origin) probe(ctx context.Context, m *replica, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -36,12 +35,13 @@ func (o *Origin) probe(ctx context.Context, m *replica, every time.Duration) {
 	}
 }
 
-// needsProbe reports whether a failure is still unexplained, or the replica is to be measured.
+// needsProbe reports whether the replica has failed since its last success, refuses the node's credentials, or needs a
+// new measurement.
 func (m *replica) needsProbe() bool {
 	return m.breaker.doubted() || m.client.Refused() != "" || m.unmeasured.Load()
 }
 
-// measure lets the prober measure the replica within a second.
+// measure schedules a probe that measures the replica's speed within a second.
 func (m *replica) measure() {
 	if !m.unmeasured.Swap(true) {
 		m.breaker.requestProbe()
@@ -61,12 +61,12 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 		func(other *replica) bool { return other != m && !other.breaker.doubted() })
 	signal := signalOf(ctx, err)
 	if m.breaker.current() != closed {
-		m.speed.forget() // what was measured during the failure
+		m.speed.forget() // discard the measurements from the outage
 	}
 	m.timeHeader(ctx, start, err)
 	m.breaker.probed(signal, another)
 	if m.breaker.current() != closed {
-		m.slots.forgetFailures() // its 503s were those of a failure, not of too many requests
+		m.slots.forgetFailures() // the 503s came from an outage, not from overload
 		return true
 	}
 	return signal != good
@@ -78,11 +78,12 @@ func (o *Origin) Responds(ctx context.Context) bool {
 	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.respondsToProbe(ctx) })
 }
 
-// maxPardons limits how often in a row a probe keeps the breaker closed. An S3 may fail all requests but probes.
+// maxPardons limits how many times in a row a successful probe can keep the breaker closed. The limit is needed because
+// an S3 may respond to probes and fail all other requests.
 const maxPardons = 20
 
-// checkByProbe is called for the failure that would open the breaker, and returns the result to count in its place. If
-// S3 responds to a probe, only some objects are broken, and the others must stay readable.
+// checkByProbe sends a probe before a failure opens the breaker, and returns the result that the breaker should count
+// instead of that failure. If the probe succeeds, only some objects are broken, and the others must stay readable.
 func (m *replica) checkByProbe(ctx context.Context, failure error) error {
 	if m.pardons.Load() >= maxPardons {
 		return failure

@@ -15,9 +15,11 @@ import (
 const (
 	// maxWait is how long a request may wait for a slot.
 	maxWait = 10 * time.Second
-	// maxLongWait replaces it for lists and copies in a pool that grows. Those before them may take as long.
+	// maxLongWait replaces maxWait for lists and copies if the pool can grow, because the requests ahead of them may
+	// take that long.
 	maxLongWait = 10 * time.Minute
-	// recheckEvery is how often a waiting request looks for slots that have reopened with time.
+	// recheckEvery is how often a waiting request looks for a slot. Slots can become available through the passage of
+	// time alone.
 	recheckEvery = time.Second
 )
 
@@ -31,7 +33,8 @@ type waiter struct {
 // enter waits for a slot, and returns an error if it gets none. The context's object.Priority gives the request's kind.
 func (l *limit) enter(ctx context.Context) (slot, error) { return l.enterFor(ctx, "", congestion.Get) }
 
-// enterFor is enter for a limit with a controller. name is the request's key, or a list's prefix.
+// enterFor waits for a slot like enter, and also passes the request's prefix and class to the controller. name is the
+// request's key, or a list's prefix.
 func (l *limit) enterFor(ctx context.Context, name string, class congestion.Class) (slot, error) {
 	if l == nil {
 		return slot{}, nil
@@ -51,11 +54,14 @@ func (l *limit) enterFor(ctx context.Context, name string, class congestion.Clas
 	return s, err
 }
 
-// join returns a slot, or the request's place in the queue, or an error.
+// join returns a slot if one is free. Otherwise it queues the request and returns its waiter, or refuses it with an
+// error.
 func (l *limit) join(n need) (slot, *waiter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.admit() // slots reopen over time. Afterwards no waiting request fits, so a new one overtakes none that does
+	// Slots become available over time. Admit the waiting requests first, so that the new request cannot overtake one
+	// that fits.
+	l.admit()
 	switch r := rulesOf(n.kind); {
 	case l.fits(n):
 		return l.take(n), nil, nil
@@ -76,7 +82,7 @@ func (l *limit) join(n need) (slot, *waiter, error) {
 	return slot{}, w, nil
 }
 
-// await waits in the queue. A request whose kind changes joins it again.
+// await waits until a queued request gets a slot. If the request's kind changes, it is queued again under the new kind.
 func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority) (s slot, err error) {
 	began, tick := time.Now(), time.NewTicker(recheckEvery)
 	defer tick.Stop()
@@ -129,7 +135,7 @@ func (l *limit) giveUp(w *waiter) {
 
 // admit gives free slots to waiting requests. The caller holds mu.
 func (l *limit) admit() {
-	var blocked *need // most of a long queue is alike
+	var blocked *need // the last need that did not fit; most waiters in a long queue have the same need
 	for i := 0; i < len(l.waiting); {
 		w := l.waiting[i]
 		if blocked != nil && w.need == *blocked {

@@ -17,7 +17,8 @@ import (
 // maxWait. A nil rateLimit allows everything. Safe for concurrent use.
 type rateLimit struct {
 	limiter *rate.Limiter
-	// turn has one slot, for the request that gets the next token. The others wait in its queue, so by their kind.
+	// turn has a single slot, held by the request that gets the next token. The other requests wait in its queue, which
+	// orders them by kind.
 	turn  *limit
 	count limitCounters
 }

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Head is s3client.Client.Head at the first replica. If that is down, another one answers, and the info is
-// marked.
+// Head calls s3client.Client.Head on the first replica. If that replica is down, it uses another, and sets
+// Info.Replica.
 func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	info, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Info, error) {
 		return m.Head(ctx, key, ifNoneMatch)
@@ -21,7 +21,7 @@ func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (
 	return info, nil
 }
 
-// Query is s3client.Client.Query at the same replica as for Head.
+// Query calls s3client.Client.Query. It chooses the replica as Head does.
 func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
 	document, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Document, error) {
 		return m.Query(ctx, q)
@@ -33,9 +33,9 @@ func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 	return document, nil
 }
 
-// Get is s3client.Client.Get. With IfMatch, the best source of bytes answers. Otherwise the answer says which
-// version is current, which only the first replica knows. If another one is a better source of
-// bytes, both are asked at the same time: see getConfirmed.
+// Get calls s3client.Client.Get on one of the replicas. With IfMatch, it uses the replica that the routing prefers.
+// Without IfMatch, the response also determines the current version, for which only the first replica is authoritative.
+// If the routing then prefers another replica, Get sends requests to both at once: see getConfirmed.
 func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
 	if o.cdn != nil && o.cdn.takes(f) {
 		return o.cdn.Get(ctx, f)
@@ -65,8 +65,9 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 	return fetched, nil
 }
 
-// try calls one for each replica until one answers. So far no bytes have reached the reader. by is
-// the index of the replica that gave the answer or the error.
+// try sends a request to each replica of the plan in turn, until a replica gives a definite response. Failover is safe
+// here, because the reader has not received any bytes yet. by is the index of the replica whose result or error is
+// returned.
 func try[T any](
 	ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error),
 ) (answer T, by int, err error) {
@@ -91,7 +92,7 @@ func try[T any](
 	return answer, t.by, o.capRetryAfter(t.err)
 }
 
-// tries is the state of a request while replicas fail.
+// tries is the state of a request during failover.
 type tries struct {
 	plan
 	by      int // the replica whose error is err
@@ -99,14 +100,14 @@ type tries struct {
 	lacking []*replica // replicas that lack the version
 }
 
-// failed records a replica's error. It reports whether the next one may have an answer.
+// failed records a replica's error, and reports whether the next replica should be tried.
 func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 	lacks := t.pinned && i > 0 && isAnswer(ctx, err)
 	if lacks {
 		t.lacking = append(t.lacking, m)
 	}
 	next := len(t.order) > 1 && (lacks || worthFailover(ctx, err))
-	// The first replica's own error counts most, and the breaker's least.
+	// Prefer the error of the first replica. An open breaker's error is the least informative.
 	isOfFirstReplica := i == 0 && !errors.Is(err, errOpen)
 	countsMore := t.err == nil || errors.Is(t.err, errOpen) || isOfFirstReplica
 	if countsMore || !next || lacks {
@@ -115,7 +116,7 @@ func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 	return next
 }
 
-// answered records which replicas lack a version that another one has.
+// answered records that m has responded, and counts a lag for each replica that lacked the version.
 func (t *tries) answered(m *replica) {
 	if t.pinned {
 		m.lag.ended()
@@ -125,10 +126,10 @@ func (t *tries) answered(m *replica) {
 	}
 }
 
-// getConfirmed gets a whole object from another replica than the first one, while the first one
-// answers a HEAD. The bytes are used if their ETag is the one in that answer, which is as good as
-// If-Match, and saves the wait for the ETag. So the read takes as long as the slower of the two
-// requests. done is false if the replica did not send these bytes; then the first one must.
+// getConfirmed reads a whole object from a replica other than the first, and sends a HEAD to the first replica at the
+// same time. It uses the bytes if both responses have the same ETag. That is as safe as If-Match, but the read only
+// takes as long as the slower of the two requests. done is false if the other replica has not sent the current version;
+// the caller must then read from the first replica.
 func (o *Origin) getConfirmed(
 	ctx context.Context, f object.Fetch, from *replica,
 ) (fetched *object.Fetched, done bool, err error) {
@@ -140,7 +141,7 @@ func (o *Origin) getConfirmed(
 	case first.err != nil && !worthFailover(ctx, first.err): // there is no such object, or the reader has left
 		discard(fetched, cancel)
 		return nil, true, first.err
-	case err == nil && first.err != nil: // the first one is down
+	case err == nil && first.err != nil: // the first replica is down
 		o.replicas[0].count.failovers.Inc()
 		fetched.Info.Replica = true
 	case err == nil && isSame(first.info, fetched.Info):
@@ -158,13 +159,14 @@ func (o *Origin) getConfirmed(
 	return fetched, true, nil
 }
 
-// headed is the answer to a HEAD.
+// headed is the response to a HEAD.
 type headed struct {
 	info *object.Info
 	err  error
 }
 
-// headFirst sends a HEAD to the first replica. If there is no such object, it calls none.
+// headFirst sends a HEAD to the first replica in the background. If the HEAD fails and failover would not help, as for
+// a missing object, it calls none().
 func (o *Origin) headFirst(ctx context.Context, key object.Key, none func()) <-chan headed {
 	answer := make(chan headed, 1)
 	go func() {
@@ -177,7 +179,7 @@ func (o *Origin) headFirst(ctx context.Context, key object.Key, none func()) <-c
 	return answer
 }
 
-// isSame reports whether two infos are of the same bytes.
+// isSame reports whether two infos describe the same bytes.
 func isSame(a, b *object.Info) bool { return a.Strong() && a.ETag == b.ETag && a.Size == b.Size }
 
 // discard ends a GET whose bytes are not used. fetched may be nil.

@@ -17,18 +17,18 @@ type source interface {
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
 }
 
-// replica is one of the S3s that hold a bucket's objects, with its protection. A request is
-// admitted (see admit), then sent, and perhaps sent again if its answer is late (see hedge).
+// replica is one of the S3 servers that hold a bucket's objects, together with its limits and breaker. It admits a
+// request (see admit), sends it, and may send it again if the response is late (see hedge).
 type replica struct {
 	name      string
 	client    *s3client.Client
-	s3        source  // client, except in tests
-	slots     *limit  // for reads, and with the controller that writes pass too; nil: no limit
+	s3        source  // the same as client, except in tests
+	slots     *limit  // limits reads, and has the controller that writes also pass; nil: no limit
 	bodies    *Bodies // nil: a GET keeps its slot until its body is closed
 	uploads   *limit  // for writes, so that slow ones do not delay reads; nil: no limit
 	bodiless  *limit  // for writes without a body; the same as uploads unless the limits grow
-	lists     *limit  // lists pass it before their other limit; nil: no limit
-	copies    *limit  // copies pass it before bodiless; nil: no limit
+	lists     *limit  // lists enter it before their regular limit; nil: no limit
+	copies    *limit  // copies enter it before bodiless; nil: no limit
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
@@ -38,16 +38,16 @@ type replica struct {
 	now       func() time.Time
 	// anyIsHealthy reports whether one of the bucket's replicas has a closed breaker.
 	anyIsHealthy func() bool
-	isOnlyOne    bool         // an open breaker fails all misses of the bucket
+	isOnlyOne    bool         // the bucket has no other replica, so an open breaker fails all its misses
 	isChecking   atomic.Bool  // checkByProbe is running
-	pardons      atomic.Int32 // by checkByProbe, since the last request that succeeded
+	pardons      atomic.Int32 // failures that checkByProbe has excused since the last successful request
 
-	// The choice between replicas (see router):
+	// The router uses the following fields to choose between replicas.
 
 	near, isTimed  bool
 	weight, credit int // credit is guarded by router.mu
 	speed          speed
-	unmeasured     atomic.Bool // a probe is to measure it
+	unmeasured     atomic.Bool // the replica needs a probe to measure its speed
 	lag            lag
 
 	count  replicaCounters
@@ -59,9 +59,9 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 		return nil, err
 	}
 	if protection.MaxRequests > 0 && options.MaxConns > 0 {
-		// The limit bounds the requests. Each may need a second request to interpret its answer,
-		// which must not wait for a connection that is held by a request in the same situation. A
-		// probe needs one more. Writes have as many connections as there are requests.
+		// The limit bounds the requests, so connections must not run out first. A read may need a second request to
+		// interpret its response, and would deadlock if all connections were held by such reads. So allow two
+		// connections for each read slot, one for each write slot, and one for a probe.
 		options.MaxConns = 3*max(options.MaxConns, protection.MaxRequests) + 1
 		if protection.Bodies != nil {
 			options.MaxConns += protection.Bodies.limit.max
@@ -82,7 +82,7 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 
 // protect returns a replica without a name and a client.
 func protect(s3 source, protection Protection, now func() time.Time, label s3client.Labels) *replica {
-	// The counters exist even if limits or hedging are off, so that their metrics do.
+	// Create the counters even if limits or hedging are off, so that the metrics always exist.
 	limits, hedges := newLimitCounters(label), newHedgeCounters(label)
 	m := &replica{
 		s3: s3, now: now, bodies: protection.Bodies, isTimed: protection.Routing == ByLatency,
@@ -102,7 +102,7 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 	return m
 }
 
-// anyUploads is more than a node accepts. The gateway bounds them.
+// anyUploads is a ceiling that is never reached, because the gateway accepts fewer concurrent uploads.
 const anyUploads = 1 << 24
 
 func (m *replica) setLimits(p *Protection, c limitCounters) {
@@ -120,7 +120,7 @@ func (m *replica) setLimits(p *Protection, c limitCounters) {
 
 func (m *replica) isHealthy() bool { return m.breaker.current() == closed }
 
-// Head is s3client.Client.Head.
+// Head calls s3client.Client.Head once the request is admitted.
 func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	a, err := m.admit(ctx, key.Name, congestion.Head)
 	if err != nil {
@@ -131,8 +131,8 @@ func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) 
 	})
 }
 
-// Query is s3client.Client.Query. It is never hedged: the time of a list depends on its size, and says
-// nothing about other requests.
+// Query calls s3client.Client.Query once the request is admitted. It never hedges, because the duration of a list
+// depends on its size and cannot be compared with other requests.
 func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, error) {
 	if q.IsList() {
 		s, err := m.lists.enter(ctx)
@@ -148,14 +148,14 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 	return roundTrip(a, nil, func(ctx context.Context) (*object.Document, error) { return m.s3.Query(ctx, q) })
 }
 
-// roundTrip sends a request whose answer is complete when send returns.
+// roundTrip sends a request whose response is complete when send returns.
 func roundTrip[T any](a *admission, h *hedge, send func(context.Context) (T, error)) (T, error) {
 	answer, cancel, err := race(a.ctx, h, attempts(a, send), func(T) {})
 	cancel()
 	return answer, a.end(err)
 }
 
-// attempts returns send with a wait for the rate limit before it, and a measurement of its time.
+// attempts wraps send, so that each call waits for the rate limit and has its duration recorded.
 func attempts[T any](a *admission, send func(context.Context) (T, error)) func(context.Context) (T, error) {
 	return func(ctx context.Context) (answer T, err error) {
 		if err := a.rateLimit.wait(ctx); err != nil {
@@ -168,7 +168,7 @@ func attempts[T any](a *admission, send func(context.Context) (T, error)) func(c
 	}
 }
 
-// Get is s3client.Client.Get.
+// Get calls s3client.Client.Get once the request is admitted.
 func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
 	a, err := m.admit(ctx, f.Key.Name, congestion.Get)
 	if err != nil {
@@ -191,8 +191,8 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return fetched, nil
 }
 
-// timeHeader counts the time until S3's answer, for the choice between replicas, and for the comparison with other
-// nodes.
+// timeHeader records the time until S3's response header. The router uses these times to choose between replicas, and
+// IsDelayed uses them for the comparison with other nodes.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
 	now, signal := m.now(), signalOf(ctx, err)
 	if m.delays.count(start, now, signal); m.isTimed && signal == good {
@@ -200,7 +200,7 @@ func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
 	}
 }
 
-// lacked counts a version that the first replica has and this one does not.
+// lacked records that this replica lacks a version that the first replica has.
 func (m *replica) lacked() {
 	m.count.lacking.Inc()
 	m.lag.found(m.now())

@@ -1,8 +1,7 @@
 package origin
 
-// HasRoom reports whether S3 has room for requests that can wait. That is so if the replicas in use have at least half
-// of their slots and of their rate free, and S3 shows no strain. Without a working
-// replica there is no room.
+// HasRoom reports whether S3 has capacity for background requests. It is true if the replicas in use have at least half
+// of their slots and of their rate limit free, and S3 shows no signs of overload. It is false if no replica is healthy.
 func (o *Origin) HasRoom() bool {
 	if o.cdn != nil && !o.cdn.hasRoom() {
 		return false
@@ -33,7 +32,7 @@ func (m *replica) hasRoom() bool {
 	return m.slots == nil || m.slots.isHalfFree()
 }
 
-// isHalfFree reports whether S3 shows no strain, and at least half of the open slots are free.
+// isHalfFree reports whether S3 shows no signs of overload, and at least half of the open slots are free.
 func (l *limit) isHalfFree() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

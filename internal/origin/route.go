@@ -8,26 +8,28 @@ import (
 	"time"
 )
 
-// Routing decides which replica sends the bytes of objects. Replicas that fail come last in any
-// case, and those that are near (Options.Near) first.
+// Routing decides which replica sends the bytes of objects. With every Routing, near replicas (Options.Near) come
+// first, and failing replicas come last.
 type Routing uint8
 
 // The values of Routing.
 const (
 	ByPriority Routing = iota // in the order of their priority
-	ByLatency                 // the one that needs the least time for a body
-	ByWeight                  // each of them, in the proportion of Options.Weight
+	ByLatency                 // the replica that is expected to deliver a body fastest
+	ByWeight                  // all replicas, in proportion to Options.Weight
 )
 
 const (
-	// keepUntil is how much of the present replica's time another one must need to replace it.
+	// keepUntil prevents flapping: another replica replaces the current one only if it needs less than this fraction of
+	// the current replica's time.
 	keepUntil = 0.8
-	// measureEvery is how old the estimates of a replica may become while there are reads.
+	// measureEvery is the age at which a replica's speed estimates are refreshed, as long as there are reads.
 	measureEvery = 5 * time.Second
-	// exploring is the largest share of reads that go to another replica to measure it.
+	// exploring is the largest fraction of reads that are sent to a slower replica in order to measure it.
 	exploring = 0.05
-	// maxLags is how many reads in a row may find another version at a replica than at the first
-	// one. Then it gets none for lagFor. Some S3s give each copy of an object an ETag of its own.
+	// maxLags is how many reads in a row may find that a replica's version differs from the first replica's. The
+	// replica then gets no reads for lagFor. Some S3s give each copy of an object its own ETag, so their versions
+	// always differ.
 	maxLags = 3
 	lagFor  = time.Minute
 )
@@ -42,7 +44,7 @@ type router struct {
 	mu      sync.Mutex
 	current int     // ByLatency: the replica in use
 	credit  float64 // how many reads may be used to measure another replica
-	length  average // of bodies, in bytes
+	length  average // average length of bodies, in bytes
 }
 
 func newRouter(by Routing, replicas []*replica, now func() time.Time) *router {
@@ -66,8 +68,9 @@ const (
 	lagGroup
 )
 
-// order sorts healthy replicas, which are given by priority: the best source of bytes first. With
-// read it also counts a read. That may go to another replica, which explores reports.
+// order sorts the indices of the healthy replicas, which the caller passes in order of priority, so that the best
+// source of bytes comes first. If read is true, it also counts a read, and may move another replica to the front in
+// order to measure it. explores reports whether it has done so.
 func (r *router) order(healthy []int, read bool) (explores bool) {
 	if !r.chooses || len(healthy) < 2 {
 		return false
@@ -111,8 +114,8 @@ func (r *router) rank(i int, now time.Time) rank {
 	return is
 }
 
-// choose moves the replica for the next read to the front: the one that the routing selects, or one that has
-// not been read from for a while, which explores reports. The caller holds mu.
+// choose moves the replica for the next read to the front. Usually the routing selects it. explores is true if choose
+// has instead picked a replica that has not been read from for a while. The caller holds mu.
 func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	same := slices.IndexFunc(ranks, func(o rank) bool { return o.group != ranks[0].group })
 	if same < 0 {
@@ -132,8 +135,8 @@ func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	return r.routing == ByLatency && chosen > 0
 }
 
-// explore returns the index of the replica that gets the next read: 0 except for at most one read
-// in twenty. The caller holds mu.
+// explore returns the index in ranks of the replica for the next read. The index is 0, except that up to one read in
+// twenty goes to a replica whose measurement is old. The caller holds mu.
 func (r *router) explore(ranks []rank, now time.Time) int {
 	r.credit = min(1, r.credit+exploring)
 	if r.credit < 1 {
@@ -176,8 +179,9 @@ func (r *router) count(length int64) {
 	r.length.add(float64(length), r.now())
 }
 
-// isFaster reports whether a whole object is faster from replica i, while the first one answers a
-// HEAD, than from the first one alone. With other rules than the latency, i sends it in any case.
+// isFaster reports whether reading a whole object from replica i, with a parallel HEAD to the first replica, is faster
+// than reading it from the first replica alone. It is always true if replica i is near, or if the routing is not
+// ByLatency.
 func (r *router) isFaster(i int) bool {
 	if r.routing != ByLatency || r.replicas[i].near {
 		return true

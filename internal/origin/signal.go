@@ -17,7 +17,7 @@ const (
 	silent healthSignal = iota // no information about the origin
 	good
 	bad
-	hung // bad, and while another replica is healthy the next requests must not wait as long
+	hung // a timeout while another replica is healthy; it opens the breaker at once
 )
 
 // signalOf returns what the outcome of a request says about the origin's health.
@@ -33,13 +33,13 @@ func signalOf(ctx context.Context, err error) healthSignal {
 			return silent
 		}
 		if refused.Status < 500 || refused.Status == http.StatusNotImplemented {
-			return good // a 501 too: clients can request operations that S3 does not have
+			return good // includes 501, because clients can request operations that S3 does not support
 		}
 		return failure(ctx, refused.Status == http.StatusGatewayTimeout)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return failure(ctx, errors.Is(err, s3client.ErrSilent))
 	}
-	return good // another version, not modified, or an inconsistent answer: the origin works
+	return good // another version, not modified, or an inconsistent response: the origin works
 }
 
 func failure(ctx context.Context, timedOut bool) healthSignal {
@@ -49,7 +49,7 @@ func failure(ctx context.Context, timedOut bool) healthSignal {
 	return bad
 }
 
-// culprit returns what a failure counts for: the key or, if S3 asks to slow down, its prefix.
+// culprit returns the name under which the breaker counts a failure: the key, or its prefix if S3 asks to slow down.
 func culprit(name string, err error) string {
 	if slowedDown(err) {
 		return prefixOf(name)

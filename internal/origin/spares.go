@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// spares are a replica's running GETs that began without a reader: parallel parts and read-ahead. Their bodies may hold
-// all the places of a small store. Safe for concurrent use.
+// spares tracks a replica's running GETs that began without a reader: parallel parts and read-ahead. Their bodies can
+// occupy all the workers of a small store. Safe for concurrent use.
 type spares struct {
 	mu      sync.Mutex
 	running map[*admission]bool

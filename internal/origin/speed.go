@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// averageOver is the time over which speeds are averaged while there are many values.
+	// averageOver is the time constant of the moving averages, as long as samples are frequent.
 	averageOver = 2 * time.Second
-	// maxWeight is the weight of a value that comes long after the one before it.
+	// maxWeight caps the weight of a new sample, however long ago the previous sample was.
 	maxWeight = 0.7
-	// measuredBytes is how much of a body is measured at once, and leastMeasured how much a
-	// shorter one needs: the first bytes arrive together with the header.
+	// measuredBytes is how many bytes of a body make one sample of the speed. A sample of less than leastMeasured is
+	// ignored, because the first bytes arrive together with the header.
 	measuredBytes = 1 << 20
 	leastMeasured = 32 << 10
 )
 
-// speed estimates how long a replica takes for a body: the time until the header, and the time for
-// each further byte. Both are moving averages of real reads, the first one of probes too. Safe for
+// speed estimates how long a replica takes to deliver a body. It keeps moving averages of the time until the header and
+// of the time for each byte. Both come from real reads, and the time until the header also from probes. Safe for
 // concurrent use.
 type speed struct {
 	mu      sync.Mutex
@@ -29,10 +29,10 @@ type speed struct {
 	readAt  time.Time
 }
 
-// average is a moving average. The longer ago the last value is, the more the next one counts.
+// average is a moving average over time. The older the previous sample is, the more weight a new sample gets.
 type average struct {
 	value float64
-	at    time.Time // of the last value; zero: there was none
+	at    time.Time // time of the last sample; zero if there is none
 }
 
 func (a *average) add(value float64, now time.Time) {
@@ -68,8 +68,8 @@ func (s *speed) forget() {
 	s.header, s.perByte = average{}, average{}
 }
 
-// expected returns the seconds until the header, and until the end of a body of some bytes. Both are
-// infinite if nothing is known.
+// expected returns the estimated seconds until the header, and until the end of a body of the given length. Both are
+// infinite if there are no samples.
 func (s *speed) expected(bytes float64) (header, body float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +100,7 @@ func (t *timed) Read(p []byte) (int, error) {
 	t.waited += t.m.now().Sub(start)
 	t.bytes += int64(n)
 	switch {
-	case err != nil && !errors.Is(err, io.EOF): // the breaker counts failures
+	case err != nil && !errors.Is(err, io.EOF): // discard the sample; the breaker counts failures
 		t.bytes, t.waited = 0, 0
 	case t.bytes >= measuredBytes:
 		t.report()

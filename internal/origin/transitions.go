@@ -60,9 +60,8 @@ func (b *breaker) become(s state) {
 	}
 }
 
-// proven counts a trial as successful once enough of its body has arrived. A slow reader may take
-// hours for the rest, and other trials wait for its slot. It returns false if the request was no
-// trial.
+// proven counts a trial request as successful once enough of its body has arrived. It does not wait for the end,
+// because a slow reader could block other trials for hours. It returns false if the request was not a trial.
 func (b *breaker) proven(p pass) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -78,11 +77,13 @@ func (b *breaker) proven(p pass) bool {
 	return true
 }
 
-// probed counts the result of a probe. While the breaker is closed, a failed probe counts like
-// another key; if another replica can serve the readers, it opens the breaker at once after any other
-// failure. Otherwise a probe counts as a trial, even before the breaker's time is over. If
-// probes were wrong lately, twice as many must succeed each time, as long as another replica can
-// serve the readers.
+// probed counts the result of a probe. another says whether another replica can serve the readers.
+//
+// While the breaker is closed, a failed probe counts like the failure of one more key. If another is true and something
+// has already failed, it opens the breaker at once.
+//
+// While the breaker is not closed, a probe counts as a trial, even before the breaker's timeout is over. If another is
+// true, each recent relapse doubles the number of probes that must succeed first.
 func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

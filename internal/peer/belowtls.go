@@ -10,10 +10,9 @@ import (
 // recordHeaderBytes is the length of a TLS record's header: type, version and length (RFC 8446 §5.1).
 const recordHeaderBytes = 5
 
-// recordReader is the connection below the TLS of a client that accepts bytes outside of it.
-// It returns the bytes of one TLS record at a time, and keeps any further bytes that it
-// has received, because they may be outside of TLS. Only one goroutine may read at a
-// time.
+// recordReader sits between TLS and the socket on a client that accepts body bytes outside of TLS. It gives TLS only
+// one record at a time, and buffers any further bytes that it has received, because they may not belong to TLS. Only
+// one goroutine may read at a time.
 type recordReader struct {
 	net.Conn
 	header [recordHeaderBytes]byte // of the current record
@@ -22,12 +21,13 @@ type recordReader struct {
 
 	kept     *smallBuffer // nil if nothing is kept
 	from, to int          // range of the unread bytes in kept
-	off      bool         // all bytes are in TLS: pass them on as they come
-	// sparing makes Read leave bytes outside of TLS in the socket, from which they are spliced.
+	off      bool         // the connection carries only TLS, so record boundaries are ignored
+	// sparing stops Read from reading ahead, so that bytes outside of TLS stay in the socket and can be spliced.
 	sparing bool
 }
 
-// headerRecordBytes is the length of a TLS record with only a frame's header, the content type and the tag.
+// headerRecordBytes is the length of a TLS record that carries only a frame's header, including the record's content
+// type and tag.
 const headerRecordBytes = recordHeaderBytes + headerBytes + 1 + 16
 
 var keptBuffers = sync.Pool{New: func() any { return new(smallBuffer) }}
@@ -54,12 +54,12 @@ func (r *recordReader) Read(p []byte) (int, error) {
 	if own < n {
 		r.kept = keptBuffers.Get().(*smallBuffer)
 		r.from, r.to = 0, copy(r.kept[:], p[own:n])
-		return own, nil // the next read returns the error again
+		return own, nil // the next read returns any error again
 	}
 	return n, err
 }
 
-// passAll passes all bytes on as they come, until end is called. Both must happen between two records.
+// passAll makes Read ignore record boundaries until end is called. Both calls must happen between two records.
 func (r *recordReader) passAll() (end func()) {
 	was := r.off
 	r.off = true
@@ -84,8 +84,8 @@ func (r *recordReader) took(n int) {
 	}
 }
 
-// ofRecord returns how many of the next bytes belong to the current record, or to the
-// next one if the current one has ended, and counts them as read.
+// ofRecord returns how many leading bytes of p belong to the current TLS record, and counts them as read. If the
+// previous record is complete, p begins a new record.
 func (r *recordReader) ofRecord(p []byte) int {
 	if r.seen == recordHeaderBytes && r.left == 0 {
 		r.seen = 0

@@ -6,27 +6,26 @@ import (
 	"rookery/internal/object"
 )
 
-// Blocks let an owner send stored bytes without reading them: the kernel sends them from its page
-// cache, and the client verifies them with the CRCs of the owner's store. Blocks are larger than
-// the pieces of other frames, so a slow reader needs a larger buffer for them.
+// Frames of blocks let an owner send stored bytes without reading them: the kernel sends them from its page cache, and
+// the client verifies them with the CRCs from the owner's store. Blocks are larger than the pieces of other frames, so
+// a slow reader needs a larger buffer for them.
 
-// blockBody is a body that can return the position of whole blocks of object.BlockBytes
-// in a file.
+// blockBody is a body that can locate its next bytes in a file, as whole blocks of object.BlockBytes.
 type blockBody interface {
 	// Blocks returns the position of the next bytes, at most max, and the CRC32C (Castagnoli,
 	// little endian) of each block. The bytes begin and end at block boundaries of the object
 	// and are no more than a chunk. They may not have been verified since they were written.
 	// The file stays open until the next call of Skip, Read or Close.
 	Blocks(max int64) (object.Span, []byte)
-	// Skip advances the body by n bytes of the last Blocks, which have been sent.
+	// Skip advances the body after n bytes of the span from Blocks have been sent.
 	Skip(n int64)
 }
 
-// distrustTime is how long the client accepts no blocks after one was wrong. Owners then
+// distrustTime is how long the client refuses frames of blocks after it has received a corrupt block. Owners then
 // verify the bytes themselves, and so detect the damage when the object is read again.
 const distrustTime = time.Minute
 
-// acceptBlocks decides whether a response may contain blocks, and counts its reader.
+// acceptBlocks decides whether a response may contain blocks. If so, it counts the response in blockReaders.
 func (c *Client) acceptBlocks(b *body) bool {
 	if b.conn.clear == nil || c.opts.Now().UnixNano() < c.blocksAgain.Load() {
 		return false
@@ -47,7 +46,7 @@ func (c *Client) refuseBlocks(b *body) {
 	}
 }
 
-// distrustBlocks records that a block was wrong.
+// distrustBlocks stops accepting blocks for distrustTime. It is called after a block has failed verification.
 func (c *Client) distrustBlocks() {
 	c.blocksAgain.Store(c.opts.Now().Add(distrustTime).UnixNano())
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// drainBytes is how much of an abandoned response is read to keep the connection. If it
-	// does not arrive within drainTime, the connection is closed.
+	// drainBytes is how much of an abandoned response the client reads and discards in order to reuse the connection.
+	// If those bytes do not arrive within drainTime, it closes the connection.
 	drainBytes = 128 << 10
 	drainTime  = 250 * time.Millisecond
 )
@@ -31,17 +31,18 @@ type body struct {
 	stop   func() bool     // stops watching ctx; nil until the watch begins
 	closed bool
 	left   int64 // bytes not yet received
-	length int64 // of the body; 0 if the response has none
+	length int64 // length of the body; 0 if the response has none
 	key    object.Key
 	data   data // the current data frame
 	blocks bool // counted in the client's blockReaders
 
 	pauses readerPauses
 	meter  *meter // nil unless the body is measured
-	// unchecked: the body may have unchecked frames. splices: Span passes them on.
+	// unchecked says that the body may have unchecked frames. splices says that Span may splice them.
 	unchecked, splices bool
 	piped              piped
-	// mayResend is set until the head arrives, if the request is sent again when the connection is stuck.
+	// mayResend says that the request may be sent again if the connection is stuck. It is cleared when the head
+	// arrives.
 	mayResend bool
 
 	buf     []byte // nil if no bytes are pending
@@ -57,7 +58,7 @@ func (c *Client) start(ctx context.Context, conn *conn) *body {
 	}
 }
 
-// Read returns verified bytes. It returns io.EOF only after all of them.
+// Read returns only verified bytes. It returns io.EOF only after the whole body.
 func (b *body) Read(p []byte) (int, error) {
 	if b.piped.pipe != nil {
 		return b.readPiped(p)
@@ -98,11 +99,12 @@ func (b *body) Close() error {
 	return nil
 }
 
-// receive reads the next bytes of the body: as many whole pieces of a data frame as fit into
-// p, and returns their number, or one piece into b.pending. The rest of the frame stays in the
-// connection until it is read. After the last data frame, receive also reads the end frame. So
-// a body that failed at its end is never taken for complete, and the connection is free before
-// the last bytes are read. An error is also stored in b.err.
+// receive reads the next bytes of the body. If at least one piece of the data frame fits into p, it reads as many whole
+// pieces as fit, and returns the number of bytes. Otherwise it reads one piece into b.pending, and returns 0. The rest
+// of the frame stays in the connection. An error is also stored in b.err.
+//
+// After the last data frame, receive also reads the end frame. That way a body that fails at its end is never mistaken
+// for complete, and the connection is free before the caller gets the last bytes.
 func (b *body) receive(p []byte, deadline time.Time) (int, error) {
 	if err := b.nextFrame(deadline); err != nil {
 		return 0, b.fail(err)
@@ -138,9 +140,8 @@ func (b *body) count(n int) {
 	b.client.counters.countBytes(int64(n), b.data.kind)
 }
 
-// nextFrame waits for the next data frame, unless one is being read, or for the end frame. It
-// returns nil after an end frame if the body is complete, and otherwise the owner's error. After
-// either the connection can be reused.
+// nextFrame waits for the next data frame or the end frame, unless a data frame is still being read. After an end frame
+// it returns nil if the body is complete, and the owner's error otherwise. In both cases the connection can be reused.
 func (b *body) nextFrame(deadline time.Time) error {
 	b.pauses.end(b.client.opts.Now)
 	if b.data.left > 0 {
@@ -149,7 +150,7 @@ func (b *body) nextFrame(deadline time.Time) error {
 	}
 	b.meter.beginGap()
 	t, length, err := b.header(deadline)
-	_ = b.meter.endWait(0) // only a wait that brings bytes ends the body
+	_ = b.meter.endWait(0) // endWait returns no error for a wait without bytes
 	if err != nil {
 		return noEOF(err)
 	}
@@ -207,7 +208,7 @@ func (b *body) open(p []byte) error {
 	return b.conn.sealer.open(p, first, spare[:])
 }
 
-// fail makes every further Read return the same error, which it returns.
+// fail ends the exchange with an error. It returns the error that every further Read will return.
 func (b *body) fail(err error) error {
 	if b.conn != nil {
 		if !b.closed && b.pauses.shouldResume() && errors.Is(err, os.ErrDeadlineExceeded) {
@@ -248,7 +249,7 @@ func (b *body) finish(whole bool) {
 	}
 }
 
-// room returns a buffer for a piece that the reader does not take at once.
+// room leases a buffer for bytes that the reader cannot take at once.
 func (b *body) room(bytes int) []byte {
 	b.release()
 	if bytes > smallBufferBytes {

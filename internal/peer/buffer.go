@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// usualHeadBytes is the largest head frame that is sent together with the first bytes.
+	// usualHeadBytes is the size of the largest head frame that is sent together with the first bytes of the body.
 	usualHeadBytes = 4 << 10
-	// bufferBytes holds any frame, or a usual head, a full data frame and an end frame, so
-	// that a small response is sent in one write.
+	// bufferBytes is large enough for any frame. It also holds a usual head, a full data frame and an end frame
+	// together, so that a small response is sent in one write.
 	bufferBytes = usualHeadBytes + headerBytes + frameTags + maxDataBytes + maxEndBytes
-	// bulkBufferBytes is the same with a full sealed frame.
+	// bulkBufferBytes is large enough for a usual head, a full sealed frame and an end frame.
 	bulkBufferBytes = usualHeadBytes + headerBytes + frameTags + maxBulkBytes + maxEndBytes
-	// smallBufferBytes holds the frames of one TLS record, or one piece.
+	// smallBufferBytes is large enough for the frames of one TLS record, or for one piece.
 	smallBufferBytes = recordBytes
 )
 
@@ -26,9 +26,9 @@ type (
 	smallBuffer [smallBufferBytes]byte
 )
 
-// buffers are pools of frame buffers. Large buffers hold any frame. Answers get small
-// ones when more large ones would exceed the configured memory. A connection holds a
-// buffer only while it needs it. buffers is safe for concurrent use.
+// buffers holds the pools of frame buffers. Large buffers hold any frame. Responses get small buffers when more large
+// ones would exceed the configured memory. A connection holds a buffer only while it needs it. buffers is safe for
+// concurrent use.
 type buffers struct {
 	maxBytes     int64 // for large buffers; 0: no bound
 	used         atomic.Int64
@@ -50,7 +50,7 @@ func newBuffers(maxBytes int64, role string, set *metrics.Set) *buffers {
 // areShort reports whether another large buffer would exceed a limit. 0 is no limit.
 func (b *buffers) areShort(limit int64) bool { return limit > 0 && b.used.Load()+bufferBytes > limit }
 
-// get returns a large buffer for a short time.
+// get returns a large buffer for brief use, regardless of the memory limit. Return it with put.
 func (b *buffers) get() *buffer {
 	b.used.Add(bufferBytes)
 	return b.large.Get().(*buffer)
@@ -61,8 +61,7 @@ func (b *buffers) put(buf *buffer) {
 	b.large.Put(buf)
 }
 
-// lease returns a buffer for the duration of a response: a small one if there are too many
-// large ones.
+// lease returns a buffer for the duration of a response. The buffer is small if a large one would exceed maxBytes.
 func (b *buffers) lease() []byte {
 	if used := b.used.Add(bufferBytes); b.maxBytes == 0 || used <= b.maxBytes {
 		return b.large.Get().(*buffer)[:]
@@ -71,8 +70,8 @@ func (b *buffers) lease() []byte {
 	return b.leaseSmall()
 }
 
-// enlarge moves the bytes of a leased large buffer into a bulk buffer. It returns p itself if the buffers would
-// need more than half of the memory.
+// enlarge moves the bytes of a leased large buffer into a bulk buffer. It returns p unchanged if the buffers in use
+// would then exceed half of maxBytes.
 func (b *buffers) enlarge(p []byte) []byte {
 	if cap(p) != bufferBytes {
 		return p
@@ -91,7 +90,7 @@ func (b *buffers) leaseSmall() []byte {
 	return b.small.Get().(*smallBuffer)[:]
 }
 
-// giveBack ends a lease.
+// giveBack returns a leased buffer to its pool.
 func (b *buffers) giveBack(p []byte) {
 	p = p[:cap(p)]
 	b.used.Add(-int64(len(p)))

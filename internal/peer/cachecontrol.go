@@ -41,7 +41,7 @@ func appendCacheControl(dst []byte, w *object.CacheControl) []byte {
 	return dst
 }
 
-// cacheControl decodes the directives of appendCacheControl.
+// cacheControl decodes the directives that appendCacheControl has encoded.
 func (f *fields) cacheControl() *object.CacheControl {
 	flags := f.Byte()
 	seconds := func() time.Duration { return time.Duration(f.u32()) * time.Second }

@@ -12,7 +12,7 @@ import (
 	"rookery/internal/object"
 )
 
-// connect opens a connection to node and exchanges hellos. dials is the argument of dial.
+// connect opens a connection to node and exchanges hellos. dials is the number of attempts to connect (see dial).
 func (c *Client) connect(ctx context.Context, node string, dials int) (*conn, error) {
 	if err := c.refusals.recall(node); err != nil {
 		return nil, err

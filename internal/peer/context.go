@@ -8,18 +8,19 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// responseContext is the context of one response. It ends when the client disconnects, when the server closes, and
-// after the response. To detect a disconnect, another goroutine must read from the connection. Hits never wait, so that
-// goroutine starts with the first call of Done. Safe for concurrent use.
+// responseContext is the context of one response. It ends when the client disconnects, when the server closes, or when
+// the response is complete. Detecting a disconnect needs another goroutine that reads from the connection. That
+// goroutine starts only with the first call of Done, so cache hits, which never wait, do not pay for it. Safe for
+// concurrent use.
 type responseContext struct {
 	session *session
 	client  payer
 
 	mu     sync.Mutex
 	state  responseState
-	waited context.Context // nil until Done is called
+	waited context.Context // the real context, created by the first call of Done
 	cancel context.CancelFunc
-	next   chan *request // gets the next request, or nil after an error; nil if no goroutine reads it
+	next   chan *request // receives the next request, or nil after an error; nil if watch has not been started
 }
 
 type responseState uint8
@@ -51,7 +52,8 @@ func (c *responseContext) Done() <-chan struct{} {
 	return c.waited.Done()
 }
 
-// watch reads the next request. It ends the session if the client disconnects or does not wait for the response.
+// watch reads the next request in the background. It ends the session if the client disconnects, or sends a request
+// before the current response has ended.
 func (c *responseContext) watch() {
 	s := c.session
 	r := new(request)
@@ -81,7 +83,8 @@ func (c *responseContext) Err() error {
 	return c.session.ctx.Err()
 }
 
-// Value looks into the context that Done created, so that contexts derived from this one need no goroutine.
+// Value delegates to the context that Done has created, so that package context can link derived contexts to it without
+// a goroutine.
 func (c *responseContext) Value(key any) any {
 	if key == trace.ClientKey && c.client.isClient {
 		return &c.client.name
@@ -94,8 +97,8 @@ func (c *responseContext) Value(key any) any {
 	return c.waited.Value(key)
 }
 
-// ending is called before the last frames are sent. It reports whether a goroutine reads from the connection. If none
-// does, none will be started.
+// ending is called before the last frames are sent. It reports whether the watch goroutine is running. After this call,
+// Done no longer starts that goroutine.
 func (c *responseContext) ending() (watched bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,7 +106,7 @@ func (c *responseContext) ending() (watched bool) {
 	return c.next != nil
 }
 
-// close ends the context. If it returns a channel, the caller must receive the next request from that.
+// close ends the context. If it returns a channel, the caller must receive the next request from that channel.
 func (c *responseContext) close() <-chan *request {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,22 +11,20 @@ import (
 	"time"
 )
 
-// councilALPN selects the council's protocol on the peer port by ALPN (RFC 7301). It is
-// separate from the read protocol because nodes whose rings or read protocols differ must
-// still agree on purges.
+// councilALPN selects the council's protocol on the peer port by ALPN (RFC 7301). It is separate from the read protocol
+// because nodes whose rings or read protocols differ must still agree on purges.
 //
-// A connection begins with the length of the caller's name in two bytes and the name, because
-// a certificate may name several nodes. The council defines the rest.
+// A connection begins with the caller's name, prefixed by its length in two bytes. The name is needed because a
+// certificate may name several nodes. The council defines the rest.
 const councilALPN = "rookery-council/1"
 
 var errNotServed = errors.New("this node does not serve the protocol")
 
-// httpALPN selects HTTP/1.1 on the peer port, for requests of one node to another that are neither
-// reads nor the council's. A connection begins as one of the council's does. Nodes of releases
-// without it refuse the handshake.
+// httpALPN selects HTTP/1.1 on the peer port, for all traffic between nodes other than reads and the council. A
+// connection begins with the caller's name, as with councilALPN. Older releases refuse the handshake.
 const httpALPN = "rookery-http/1"
 
-// Dial opens a connection as net.Dialer.DialContext does. nil stands for that method.
+// Dial opens a connection as net.Dialer.DialContext does. A nil Dial uses a default net.Dialer.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // DialCouncil opens a connection for the council to the node whose peer listener is at
@@ -131,8 +129,8 @@ func (s *session) handOver(serve func(net.Conn, string)) error {
 	return nil
 }
 
-// watch closes a connection that was handed over when the server drains or this node no longer trusts
-// the other side's certificate.
+// watch closes a handed-over connection when the server drains, or when this node no longer trusts the other side's
+// certificate.
 func (s *session) watch(over <-chan struct{}) {
 	for {
 		_, newer := s.server.opts.Identity.watch()

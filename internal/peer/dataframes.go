@@ -8,18 +8,18 @@ import (
 
 // This file chooses the frames in which an owner sends a body.
 
-// minClearBytes is the smallest piece that is sent outside of TLS. Encrypting fewer bytes
-// costs less than another read by the client.
+// minClearBytes is the smallest piece that is sent outside of TLS. For fewer bytes, encrypting them costs less than the
+// additional read that the client would need.
 const minClearBytes = 16 << 10
 
-// fileBody is a body of which the kernel may send parts.
+// fileBody is a body whose bytes the kernel can send directly from a file.
 type fileBody interface {
 	blockBody
 	object.SpanReader
 }
 
-// chooseFrames decides how the bytes of a result are sent. The kernel sends a file unencrypted, so it does so only in a
-// session that is in clear, whatever the request asks for.
+// chooseFrames decides how the bytes of a result are sent. The kernel can only send a file unencrypted, so that is done
+// only if the session allows unencrypted bodies, whatever the request asks for.
 func (w *reply) chooseFrames(a *object.Result, r *request) {
 	s := w.session
 	w.pos = a.Offset
@@ -29,7 +29,7 @@ func (w *reply) chooseFrames(a *object.Result, r *request) {
 	}
 }
 
-// sizeOf returns the size of the object that answers a request.
+// sizeOf returns the size of the requested object, from the request's pin or else from info.
 func sizeOf(info *object.Info, req *object.ReadRequest) int64 {
 	if req.Pin != nil {
 		return req.Pin.Size
@@ -37,9 +37,8 @@ func sizeOf(info *object.Info, req *object.ReadRequest) int64 {
 	return info.Size
 }
 
-// next appends a frame with the next bytes of the body, and returns their number. Those are
-// a piece of a file, or the bytes of one Read, so that bytes are sent as soon as they
-// arrive at the owner.
+// next appends a frame with the next bytes of the body, and returns their number. The frame has either a piece of a
+// file or the result of a single Read, so that the owner sends bytes as soon as it has them.
 func (w *reply) next(body io.Reader, left int64) (int64, error) {
 	w.begin()
 	if w.file != nil {
@@ -82,7 +81,8 @@ func (w *reply) appendSpan(left int64) {
 	}
 }
 
-// appendBulk appends a frame without CRCs, whose bytes are outside of TLS. tags is the room that it needs before them.
+// appendBulk appends a frame without CRCs, whose bytes are sent outside of TLS. tags is the number of bytes to reserve
+// for authentication tags before the data.
 func (w *reply) appendBulk(body io.Reader, left int64, t frameType, tags int) (int64, error) {
 	if left > maxDataBytes && w.session.link.socket != nil {
 		w.out = w.session.server.buffers.enlarge(w.out)
@@ -119,8 +119,8 @@ func (w *reply) appendChecked(body io.Reader, left int64) (int64, error) {
 	return n, nil
 }
 
-// readAt reads at most so many bytes of the body into out at an index, and extends out to their end. It leaves room
-// for an end frame.
+// readAt reads bytes of the body into w.out at index at, and extends w.out to include them. The argument most limits
+// their number. readAt leaves room for an end frame.
 func (w *reply) readAt(body io.Reader, at int, most int64) (int64, error) {
 	room := min(cap(w.out)-at-maxEndBytes, int(most))
 	n, err := io.ReadAtLeast(body, w.out[at:at+room], 1)

@@ -12,9 +12,9 @@ import (
 	"rookery/internal/object"
 )
 
-// A link that a herd has saturated drops some packets, and the successor of a skipped owner would fetch its bytes from
-// S3 again. So a node is dialed longDials times for a range of at least longRange bytes, and for a
-// report in a tree.
+// A link that many concurrent readers have saturated drops some packets, including connection attempts. Giving up on an
+// owner is costly, because its successor would fetch the bytes from S3 again. So the client dials up to longDials times
+// for a range of at least longRange bytes, and for a report in a tree.
 const longDials, longRange = 3, 2 << 20
 
 // dialsFor returns how often a node is dialed for a request before it counts as silent. A probe gets one attempt.
@@ -26,8 +26,9 @@ func dialsFor(req *object.ReadRequest, isProbe bool) int {
 	return 1
 }
 
-// dial opens a TCP connection. Each attempt has ConnectTimeout. If the node has shown a sign of life during the last of
-// them, dial tries again, for as long as a connection may be silent.
+// dial opens a TCP connection, and repeats an attempt that exceeds ConnectTimeout. It goes beyond the given number of
+// attempts if the node has shown a sign of life during the last one. It starts no attempt after maxSilences times
+// FirstByte.
 func (c *Client) dial(ctx context.Context, node, addr string, attempts int) (net.Conn, error) {
 	for first := time.Now(); ; attempts-- {
 		began := c.opts.Now()
@@ -42,12 +43,11 @@ func (c *Client) dial(ctx context.Context, node, addr string, attempts int) (net
 	}
 }
 
-// dialTCP opens a TCP connection, and gives up after timeout if the other side's kernel
-// has not answered. It asks the kernel, because with thousands of runnable goroutines the
-// dialing one may run long after the connection was established, and a timeout of package
-// net would then close it.
+// dialTCP opens a TCP connection, and gives up if it is not established within timeout. When the timeout expires, it
+// asks the kernel whether the socket is connected. Package net's own timeout could close an established connection,
+// because with thousands of runnable goroutines the dialing one may be scheduled late.
 func dialTCP(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
-	// The deadline is removed because net would apply it slightly before ctx is done.
+	// Remove the deadline, because package net would apply it slightly before ctx is done.
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, func() { cancel(ctx.Err()) })()

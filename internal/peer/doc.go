@@ -1,6 +1,6 @@
 // Package peer transfers objects between nodes. It owns the connections with their mutual
 // TLS, the protocol, and its client and server. Package node decides which node to ask, where
-// a response comes from, and what to do when a node does not answer.
+// a response comes from, and what to do when a node does not respond.
 //
 // A connection carries one request or one batch at a time, so TCP provides the backpressure. It is reused
 // after a complete response. It begins with a hello in each direction:
@@ -14,10 +14,10 @@
 //	server: head{error} | head{result} [data{crcs, bytes}... end{error or ok}]
 //
 // While the owner waits for S3, before the head or between two frames, it sends wait{} frames
-// as keep-alives. The client can so distinguish a slow S3 from a dead owner.
+// as keep-alives. These let the client distinguish a slow S3 from a dead owner.
 //
 // Everything is sent in TLS, except for the bytes of large bodies. These follow their frame's header
-// on the same connection, in one of three ways that the hellos decide (dataframes.go):
+// on the same connection, in one of three ways, which the hellos negotiate (dataframes.go):
 //
 //   - encrypted in place, with keys from TLS (sealed; seal.go)
 //   - unencrypted with CRCs, from memory (clear) or sent by the kernel from the owner's files (blocks)
@@ -33,10 +33,10 @@
 // # Small responses
 //
 // A response that fits into one TLS record costs one write and one read on each side, and one goroutine does all the
-// work. Nothing that only a late response needs is started in advance: the owner's watch for a disconnect (context.go),
-// its timer for keep-alives (keepalive.go), and the client's watch of its context (whole.go).
+// work. Three things start only when a response is late: the owner's watch for a disconnect (context.go), the owner's
+// keep-alives (keepalive.go), and the client's watch of its context (whole.go).
 //
-// A busy client sends the requests that it has for a node at the same moment as a batch (batch.go, hits.go):
+// A busy client combines simultaneous requests for the same node into a batch (batch.go, hits.go):
 //
 //	client: batch{request...}
 //	server: hit{head, bytes} | hit{} for each request
@@ -45,10 +45,11 @@
 //
 //   - A client waits for an owner that sends keep-alives, because another owner would only ask S3 again.
 //   - A sign of life on any connection proves that a node is alive. A timeout on another connection then means that the
-//     nodes are busy, and the read waits, at any byte of a frame (wait.go, silence.go).
+//     nodes are busy, so the read keeps waiting, even in the middle of a frame (wait.go, silence.go).
 //   - A node that is silent for ClientOptions.FirstByte, or accepts no connection, gets one request a second until it
-//     answers. The other requests fail at once, and go to its successor (liveness.go).
-//   - A node that is far slower than its peers gets no requests for a while, and its bodies end (speed.go).
+//     responds. The other requests fail at once, and go to its successor (liveness.go).
+//   - A node that is far slower than its peers gets no requests for a while, and the bodies that it is sending are
+//     interrupted (speed.go).
 //   - A request whose pooled connection is stuck is sent once more, on a new connection (silence.go).
 //   - At most eight connections to a node are opened at the same time (pool.go).
 package peer

@@ -24,30 +24,34 @@ const (
 	failedBucket   failure = 7
 	failedRange    failure = 8
 	failedTime     failure = 9
-	// failedBefore is failedOrigin for a cached error, with the time until it expires.
+	// failedBefore marks a cached *object.OriginError. It is followed by the time until the error expires, and then by
+	// the same fields as failedOrigin.
 	failedBefore failure = 10
-	// failedMarked is a delete marker's time and version, followed by failedOrigin or failedBefore.
-	// It is sent only to nodes whose hello says that they support it.
+	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore. It is
+	// sent only to nodes whose hello says that they support it.
 	failedMarked failure = 11
-	// These answer only requests for variants, which older nodes do not send.
+	// These two occur only in responses to requests for variants, which older nodes do not send.
 	failedDerive       failure = 12 // followed by an *object.DeriveError
 	failedCannotDerive failure = 13
 	// failedChanged only follows unchecked frames.
 	failedChanged failure = 14
-	// These are only for nodes that support trees. failedReferred is no error: it is an object.Referral, followed by
-	// the head of a result. failedIndexed is a purge index, followed by the cached error that has it.
+	// These two are sent only to nodes that support trees. failedReferred is not an error: it is followed by an
+	// object.Referral and the head of a result. failedIndexed is followed by a purge index and the cached error to
+	// which the index belongs.
 	failedReferred failure = 15
 	failedIndexed  failure = 16
 )
 
-// errFileChanged ends a body of which the client may have passed on wrong bytes, so no other node may continue it.
+// errFileChanged ends a body after the client may have forwarded wrong bytes of it. No other node may continue such a
+// body.
 var errFileChanged = errors.New("a file of the owner's cache was changed while its bytes were sent")
 
 // errTimeUp means that the owner had no response when the client's time limit ended. The
 // client may receive it just before its own timer fires.
 var errTimeUp = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 
-// wireErrors are the errors that the client returns as the server had them.
+// wireErrors lists the sentinel errors that cross the wire, so that the client returns the same error as the server
+// had.
 var wireErrors = [...]struct {
 	number failure
 	err    error
@@ -102,8 +106,7 @@ func appendFailure(dst []byte, err error) []byte {
 	return append(dst, byte(failedInternal))
 }
 
-// appendMarker encodes the delete marker of an error, if it has one. The error must
-// follow.
+// appendMarker encodes the delete marker of an error, if it has one. The caller must append the error next.
 func appendMarker(dst []byte, err error) []byte {
 	origin, ok := errors.AsType[*object.OriginError](err)
 	if !ok || !origin.DeleteMarker {
@@ -123,7 +126,7 @@ func (f *fields) continuesWith(kind failure) bool {
 	return len(rest) > 0 && failure(rest[0]) == kind
 }
 
-// marked decodes a delete marker of appendMarker and the error after it.
+// marked decodes a delete marker that appendMarker has encoded, and the error after it.
 func (f *fields) marked() error {
 	made, version := f.i64(), f.str(maxMarkerBytes)
 	if !f.continuesWith(failedOrigin) && !f.continuesWith(failedBefore) {
@@ -140,7 +143,7 @@ func (f *fields) marked() error {
 	return err
 }
 
-// failure decodes an error of appendFailure; nil means success.
+// failure decodes an error that appendFailure has encoded; nil means success.
 func (f *fields) failure() error {
 	switch number := failure(f.Byte()); {
 	case f.Failed():
@@ -213,7 +216,7 @@ func kindOf(err error) string {
 			return t.kind
 		}
 	}
-	silent := errors.Is(err, object.ErrUnreachable) // a timeout in it is the node's, not the caller's
+	silent := errors.Is(err, object.ErrUnreachable) // may wrap a timeout, but not the caller's
 	if !silent && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
 		return "canceled"
 	}

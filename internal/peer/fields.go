@@ -50,7 +50,7 @@ func (f *fields) purgeIndex() object.PurgeIndex {
 	return object.PurgeIndex{}
 }
 
-// bytes reads a field that follows its length. A field longer than limit is invalid.
+// bytes reads a length-prefixed field. A field longer than limit is invalid.
 func (f *fields) bytes(limit int) []byte {
 	n := f.u16()
 	if int(n) > limit {
@@ -61,8 +61,8 @@ func (f *fields) bytes(limit int) []byte {
 
 func (f *fields) str(limit int) string { return string(f.bytes(limit)) }
 
-// appendBytes encodes a field for fields.bytes. The caller has checked that it is within
-// its limit, which is never above 65,535.
+// appendBytes encodes a length-prefixed field, which fields.bytes decodes. The caller must check the field's length
+// against its limit, which is never above 65,535.
 func appendBytes[T string | []byte](dst []byte, field T) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(field)))
 	return append(dst, field...)

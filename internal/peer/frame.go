@@ -28,26 +28,27 @@ const (
 	frameHead    frameType = 4
 	frameData    frameType = 5
 	frameEnd     frameType = 6
-	frameWait    frameType = 7 // keep-alive of an owner that waits, for S3 for example
-	frameClear   frameType = 8 // frameData with the bytes after the CRCs outside of TLS
-	frameBlocks  frameType = 9 // frameClear with whole blocks of a stored chunk
-	// frameSealed has the tags of its pieces, and then their encrypted bytes outside of TLS.
+	frameWait    frameType = 7 // keep-alive, sent while the owner waits, for example for S3
+	frameClear   frameType = 8 // like frameData, but the data after the CRCs is outside of TLS
+	frameBlocks  frameType = 9 // like frameClear, but with whole blocks of a stored chunk
+	// frameSealed carries the authentication tags of its pieces, followed by the encrypted pieces outside of TLS.
 	frameSealed frameType = 10
 	// frameUnchecked has bytes outside of TLS without CRCs.
 	frameUnchecked frameType = 11
-	// frameBatch has several requests. Each gets a frameHit, which has a head and all bytes, or is empty.
+	// frameBatch carries several requests. The response to each is a frameHit, which either has a head and the whole
+	// body, or is empty.
 	frameBatch frameType = 12
 	frameHit   frameType = 13
 )
 
 // The largest payload of each type, in bytes.
 const (
-	headerBytes     = 5 // length of the payload, type
+	headerBytes     = 5 // four bytes for the payload's length, and one for the type
 	maxDataBytes    = object.BlockBytes
 	maxBulkBytes    = 256 << 10
 	pieceBytes      = 16 << 10                                  // the bytes that one CRC32C or tag covers
 	sumsBytes       = 4 * maxDataBytes / pieceBytes             // room for all CRCs, before the data
-	blockSums       = 4 * object.ChunkBytes / object.BlockBytes // the same for a frame of blocks
+	blockSums       = 4 * object.ChunkBytes / object.BlockBytes // room for all CRCs in a frame of blocks
 	maxHelloBytes   = 2 << 10
 	maxRequestBytes = 16 << 10
 	maxHeadBytes    = object.MaxInfoBytes + 1<<10
@@ -59,7 +60,7 @@ var (
 	errCRC   = errors.New("data frame has a wrong CRC32C")
 )
 
-// castagnoli is the store's polynomial too. amd64 and arm64 have instructions for it.
+// castagnoli is the CRC32C table. The store uses the same polynomial, and amd64 and arm64 have instructions for it.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func maxPayload(t frameType) int {
@@ -98,8 +99,8 @@ func parseHeader(h *[headerBytes]byte) (t frameType, length int, err error) {
 	return t, int(n), nil
 }
 
-// beginFrame appends the header of a frame. The caller then appends the payload and calls
-// endFrame with the length that dst had before, which fills in the payload's length.
+// beginFrame appends the header of a frame. The caller then appends the payload, and calls endFrame to fill in the
+// payload's length. endFrame needs the length that dst had before beginFrame.
 func beginFrame(dst []byte, t frameType) []byte { return append(dst, 0, 0, 0, 0, byte(t)) }
 
 func endFrame(dst []byte, start int) []byte {
@@ -127,7 +128,7 @@ func sealData(dst []byte, start int, t frameType) {
 	endFrame(dst, start)
 }
 
-// appendBlocks appends a frame of blocks without its bytes.
+// appendBlocks appends the header and the CRCs of a frame of blocks. The caller sends the data separately.
 func appendBlocks(dst, sums []byte, length int64) []byte {
 	dst = append(appendHeader(dst, frameBlocks, blockSums+length), sums...)
 	return append(dst, make([]byte, blockSums-len(sums))...)

@@ -17,7 +17,7 @@ import (
 type frameConn struct {
 	net.Conn          // TLS
 	raw      net.Conn // below TLS; closing it unblocks reads and writes at once
-	// clear reads objects' bytes that are sent unencrypted; nil if none may be.
+	// clear reads body bytes that are sent unencrypted. It is nil if the connection does not allow them.
 	clear func(p []byte) (int, error)
 	// These fields are only set for a client.
 	records *recordReader // below TLS
@@ -35,8 +35,8 @@ type data struct {
 	left  int // bytes that are still to be read
 }
 
-// fitting returns how many bytes in whole pieces fit into room. The last piece may be
-// shorter.
+// fitting returns how many bytes of the frame fit into room without splitting a piece. The frame's last piece may be
+// short.
 func (d *data) fitting(room int) int {
 	if d.left <= room || d.each == 0 {
 		return min(d.left, room)
@@ -57,8 +57,7 @@ func (w *frameConn) readHeader() (frameType, int, error) {
 	return parseHeader(&w.header)
 }
 
-// readPayload reads a payload into buf. t is the type in the frame's header; it fails
-// unless that is want.
+// readPayload reads a payload into buf. It fails if t, the type in the frame's header, differs from want.
 func (w *frameConn) readPayload(want, t frameType, length int, buf []byte) ([]byte, error) {
 	if err := t.mustBe(want); err != nil {
 		return nil, err
@@ -79,8 +78,8 @@ func (w *frameConn) readFrame(want frameType, buf []byte) ([]byte, error) {
 	return w.readPayload(want, t, length, buf)
 }
 
-// beginData begins a data frame, which must have at most most bytes of data. It returns the room for the frame's CRCs
-// or tags, which the caller reads next.
+// beginData prepares d for a data frame. It fails if the length of the data exceeds the argument most. It returns the
+// buffer into which the caller must next read the frame's CRCs or tags.
 func (w *frameConn) beginData(d *data, t frameType, length int, most int64) (sums []byte, err error) {
 	d.kind, d.each, d.piece = t, 0, 0
 	switch t {

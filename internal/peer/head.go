@@ -22,8 +22,8 @@ type head struct {
 	offset    int64
 	length    int64
 	referral  object.Referral
-	// info has only the version and the purge index in a response to a pinned request. The client has the
-	// rest already, so a chunk is sent without the object's headers.
+	// info has only the version and the purge index if the request was pinned. The client already has the rest, so a
+	// chunk is sent without the object's headers.
 	info object.Info
 	full bool // info is complete
 	waits
@@ -53,7 +53,7 @@ func forwardFlags(status int) byte {
 	return 3 << headForward
 }
 
-// appendHead encodes the head of a successful response. full includes the whole info. w is nil unless
+// appendHead encodes the head of a successful response. If full is true, it includes the whole info. w is nil unless
 // the request was timed.
 func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, error) {
 	var flags byte
@@ -85,7 +85,7 @@ func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, erro
 	return a.Info.Note.Append(append(dst, a.Info.Version[:]...)), nil
 }
 
-// decodeHead decodes the head of the response to a request, which may have been timed. The result shares
+// decodeHead decodes the head of a response. timed says whether the request has asked for the waits. The result shares
 // no memory with b.
 func decodeHead(b []byte, timed bool) (head, error) {
 	f := fieldsOf(b)
@@ -126,10 +126,9 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	return h, nil
 }
 
-// fits reports whether the head matches the request: it has the pinned version, starts at
-// the first requested byte, and is not too long. It may be empty only if the first
-// requested byte belongs to another node's extent, in which case the key's owner returns
-// just the info.
+// fits reports whether the head matches the request: it has the pinned version, starts at the first requested byte, and
+// is not too long. A head may also announce no bytes if the first requested byte belongs to another node's extent. The
+// key's owner then returns just the info.
 func (h *head) fits(req *object.ReadRequest) bool {
 	size := h.info.Size
 	if req.Pin != nil {
@@ -147,7 +146,8 @@ func (h *head) fits(req *object.ReadRequest) bool {
 	return h.hasBytesOf(req, size)
 }
 
-// hasBytesOf is the part of fits for the bytes of an object of that size, or for their referral.
+// hasBytesOf reports whether the head's range, or its referral, matches the requested range of an object of the given
+// size.
 func (h *head) hasBytesOf(req *object.ReadRequest, size int64) bool {
 	from, to, err := req.Range.Resolve(size)
 	if h.referral.Node != "" {
@@ -159,7 +159,7 @@ func (h *head) hasBytesOf(req *object.ReadRequest, size int64) bool {
 	return err == nil && h.offset == from && h.length <= to-from && (h.length > 0 || mayBeNone)
 }
 
-// fill sets a to the result for the head, without a body.
+// fill sets a to the result that the head describes, without a body.
 func (h *head) fill(a *object.Result, req *object.ReadRequest) {
 	info := h.info
 	if req.Pin != nil {

@@ -7,29 +7,28 @@ import (
 	"rookery/internal/object"
 )
 
-// hello is the first message of each side. Its layout never changes: later protocols
-// append fields, and decodeHello ignores unknown ones. So nodes of any version can tell
-// each other why they refuse.
+// hello is the first message of each side. Its layout never changes: later protocols append fields, and decodeHello
+// ignores unknown fields. Nodes of any version can therefore tell each other why they refuse a connection.
 type hello struct {
 	protocol, minProtocol uint16
 	council               [16]byte // zero: the node has no council
 	name                  string
 	want                  string // the node that the client wants to reach
 	fingerprint           string // of the ring's fixed parameters
-	clear                 bool   // the node wants objects' bytes unencrypted, which both must want
+	clear                 bool   // the node wants unencrypted bodies; used only if both nodes set it
 	markers               bool   // the node supports failedMarked
-	observed              bool   // the node supports observed
+	observed              bool   // the node supports tracing options (type observed)
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
 	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
 	variants              bool   // the node supports keys with a Variant, their errors, and NoReadAhead
 	redis                 bool   // the node supports object.SourceRedis
 	progress              bool   // the node supports object.ReadRequest.Consumed and Confirm
 	sealed                bool   // the node supports frameSealed
-	unchecked             bool   // the node wants frameUnchecked, which both must want
+	unchecked             bool   // the node wants frameUnchecked; used only if both nodes set it
 	trees                 bool   // the node supports object.TreeRequest, failedReferred and failedIndexed
 	batches               bool   // the node answers frameBatch
 	reports               bool   // the node supports object.TreeReport
-	clients               bool   // the node supports payer
+	clients               bool   // the node supports charging a read to a client (type payer)
 }
 
 const (
@@ -102,8 +101,7 @@ func decodeWelcome(b []byte) (reason, hello, error) {
 	return why, h, err
 }
 
-// reason is why a node refuses to read from, or to answer, another. The numbers are sent
-// on the wire.
+// reason says why a node refuses to read from another node, or to serve it. The numbers are sent on the wire.
 type reason uint8
 
 const (
@@ -111,7 +109,7 @@ const (
 	refusedMalformed
 	refusedProtocol
 	refusedName        // the certificate does not contain the name in the hello
-	refusedWrongNode   // the client expected another node, which had this address before
+	refusedWrongNode   // the client expected another node, which used to have this address
 	refusedStranger    // the client is not a member of the cluster
 	refusedFingerprint // the rings differ
 	refusedCertificate // the certificate is not trusted; never sent, because the handshake fails before the hello
@@ -131,8 +129,8 @@ func (r reason) String() string {
 	return "unknown"
 }
 
-// checkHello returns whether a node with the hello self may exchange objects with the
-// node that sent other. Both sides call it.
+// checkHello compares this node's hello with the other node's. It returns accepted if the two may exchange objects, and
+// otherwise the reason for the refusal. Both sides call it.
 func checkHello(self, other *hello) reason {
 	switch {
 	case min(self.protocol, other.protocol) < max(self.minProtocol, other.minProtocol):
@@ -145,7 +143,7 @@ func checkHello(self, other *hello) reason {
 	return accepted
 }
 
-// none is the council of a node without one.
+// none is the council ID of a node that has no council.
 var none [16]byte
 
 func orNone(council func() [16]byte) func() [16]byte {
@@ -155,8 +153,7 @@ func orNone(council func() [16]byte) func() [16]byte {
 	return council
 }
 
-// refusal is the error for a node that was reached but refused, or is refused by, this
-// one.
+// refusal is the error for a node that was reached, but where one of the two nodes has refused the other.
 type refusal struct{ why reason }
 
 func (r *refusal) Error() string { return "refused: " + r.why.String() }

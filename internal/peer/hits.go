@@ -11,15 +11,15 @@ import (
 // This file has the frames of a batch, and the server's side of it. batch.go has the client's.
 
 const (
-	// maxBatch limits the requests of a batch, and so the time for which its first hit waits for its last.
+	// maxBatch limits the requests in a batch. That also limits how long the first hit is delayed by the others.
 	maxBatch = 32
-	// maxHitBytes is the length of the longest body in a batch. Longer ones are cheaper outside of TLS.
+	// maxHitBytes is the length of the longest body in a batch. Longer bodies are cheaper to send outside of TLS.
 	maxHitBytes      = 32 << 10
 	maxHitFrameBytes = lengthBytes + usualHeadBytes + maxHitBytes
-	lengthBytes      = 2 // before each request of a batch, and before the head of a hit
+	lengthBytes      = 2 // length prefix of each request in a batch, and of a hit's head
 )
 
-// withLength fills in the length of the bytes that follow the lengthBytes at start.
+// withLength fills in the length prefix at index start with the number of bytes that follow the prefix.
 func withLength(dst []byte, start int) []byte {
 	binary.LittleEndian.PutUint16(dst[start:], uint16(len(dst)-start-lengthBytes))
 	return dst
@@ -47,8 +47,8 @@ func decodeBatch(b []byte) (request, error) {
 	return batch, nil
 }
 
-// appendHit appends the frame for a request of a batch. It is empty if res is nil or does not fit. dst must have room
-// for the longest one.
+// appendHit appends the response frame for one request of a batch. The frame is empty if res is nil or too large. dst
+// must have capacity for maxHitLength(res) more bytes.
 func appendHit(dst []byte, res *object.Result) (_ []byte, isHit bool) {
 	start := len(dst)
 	empty := endFrame(beginFrame(dst, frameHit), start)
@@ -68,7 +68,7 @@ func appendHit(dst []byte, res *object.Result) (_ []byte, isHit bool) {
 	return endFrame(dst[:len(dst)+int(res.Length)], start), true
 }
 
-// decodeHit decodes the payload of a hit that is not empty, and checks it against its request. body is a part of b.
+// decodeHit decodes the payload of a non-empty frameHit, and checks it against its request. body points into b.
 func decodeHit(b []byte, req *object.ReadRequest) (h head, body []byte, err error) {
 	f := fieldsOf(b)
 	h, err = decodeHead(f.Next(uint64(f.u16())), false)
@@ -89,7 +89,7 @@ func (s *session) respondToBatch(batch []*object.ReadRequest) bool {
 	for _, req := range batch {
 		req.Asker = s.peer
 		res := s.server.opts.Hit(req, maxHitBytes)
-		if len(out)+maxHitLength(res) > maxDataBytes { // so the TLS records fit into another buffer
+		if len(out)+maxHitLength(res) > maxDataBytes { // leave room for TLS overhead in send's buffer
 			if s.send(parcel{frames: out}) != nil {
 				closeBody(res)
 				return false

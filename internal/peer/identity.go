@@ -40,7 +40,7 @@ type Identity struct {
 	newer       chan struct{} // closed when credentials is replaced
 }
 
-// credentials are the content of an Identity at one time. They are immutable.
+// credentials is an immutable snapshot of an Identity's certificate and trusted CAs.
 type credentials struct {
 	cert     tls.Certificate
 	roots    *x509.CertPool
@@ -49,15 +49,13 @@ type credentials struct {
 	refuse   func(chain []*x509.Certificate) error
 }
 
-// DeriveIdentity creates a node's identity from the cluster's gossip keys. From each key
-// it derives, with HKDF-SHA256 (RFC 5869), the Ed25519 key of a CA that is the same on
-// every node. The first key's CA signs a certificate for node with a new key; the CAs of
-// all keys are trusted. For label see NewIdentity. now is the clock with which TLS checks
-// certificates and tickets.
+// DeriveIdentity creates a node's identity from the cluster's gossip keys. From each gossip key it derives the Ed25519
+// key of a CA with HKDF-SHA256 (RFC 5869), so every node gets the same CAs. The CA of the first key signs a certificate
+// for node, with a new private key. The CAs of all keys are trusted. For label see NewIdentity. now is the clock with
+// which TLS checks certificates and tickets.
 //
-// The certificates do not expire (RFC 5280 §4.1.2.5). Expiry would not add security,
-// because anyone with the gossip key can sign new ones, and a cluster must not stop on a
-// date. To exclude a node, change the key.
+// The certificates do not expire (RFC 5280 §4.1.2.5). Expiry would not add security, because anyone with the gossip key
+// can sign new certificates, and it would make the cluster stop on a fixed date. To exclude a node, change the key.
 func DeriveIdentity(gossipKeys [][]byte, label, node string, now func() time.Time) (*Identity, error) {
 	if len(gossipKeys) == 0 {
 		return nil, errors.New("peer identity: no gossip key")
@@ -84,12 +82,12 @@ func DeriveIdentity(gossipKeys [][]byte, label, node string, now func() time.Tim
 	return NewIdentity(own, roots, label, node, now)
 }
 
-// NewIdentity creates an identity from an operator's own PKI. The certificate must have
-// its Leaf, be valid now, be signed by one of the roots for both servers and clients, and
-// have exactly node among its DNS names.
+// NewIdentity creates an identity from an operator's own PKI. The certificate must have its Leaf set, and be valid now.
+// One of the roots must have signed it for both server and client use, and one of its DNS names must equal node
+// exactly.
 //
-// Nodes of clusters with different labels refuse each other even if the same CA has
-// signed both, because the label is part of their protocols' ALPN names.
+// Nodes of clusters with different labels refuse each other even if the same CA has signed both, because the label is
+// part of their protocols' ALPN names.
 func NewIdentity(
 	cert tls.Certificate, roots *x509.CertPool, label, node string, now func() time.Time,
 ) (*Identity, error) {
@@ -119,13 +117,12 @@ func NewIdentity(
 	return id, nil
 }
 
-// Refuse adds a check for the chains of other nodes that the roots trust. It must be called before the identity is
-// used or adopted.
+// Refuse installs an additional check for the certificate chains of other nodes, which runs after the roots have
+// verified them. It must be called before the identity is used or adopted.
 func (id *Identity) Refuse(check func(chain []*x509.Certificate) error) { id.latest().refuse = check }
 
-// Adopt replaces the certificate and the roots by those of other, an identity of the same
-// node. New connections use only these. Open connections continue if the new roots trust
-// the other side.
+// Adopt replaces the certificate and the roots with those of other, which must be an identity of the same node. New
+// connections use only the new credentials. Open connections continue if the new roots trust the other side.
 func (id *Identity) Adopt(other *Identity) {
 	next := other.latest()
 	id.mu.Lock()
@@ -174,8 +171,8 @@ func (id *Identity) readTLS(p *credentials, node string) *tls.Config {
 	return c
 }
 
-// client returns the configuration for a connection with a protocol. Only reads resume sessions, because
-// other connections are few.
+// client returns the TLS configuration for a connection to node with the given ALPN protocol. It has no session cache:
+// only reads open enough connections to need one.
 func (id *Identity) client(p *credentials, node, protocol string) *tls.Config {
 	c := id.base(p, protocol)
 	c.RootCAs = p.roots

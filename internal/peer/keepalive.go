@@ -2,12 +2,13 @@ package peer
 
 import "time"
 
-// keepalive is the state of a session's keep-alive frames. Most responses end long before the first one is due, so they
-// leave the timer alone: it stops itself when it finds no response in progress. session.writing guards the fields.
+// keepalive is the state of a session's keep-alive frames. Most responses end long before the first frame is due, so
+// they do not stop or reset the timer. Instead, the timer stops when it fires while no response is in progress.
+// session.writing guards the fields.
 type keepalive struct {
 	timer *time.Timer
 	armed bool      // the timer will call sendKeepalive
-	due   time.Time // of the first frame; zero if no response is in progress
+	due   time.Time // when the first frame is due; zero if no response is in progress
 }
 
 // startKeepalive sends keep-alive frames from now on, until stopKeepalive, however long
@@ -32,14 +33,14 @@ func (s *session) stopKeepalive() {
 
 func (s *session) written() { <-s.writing }
 
-// sendKeepalive sends a keep-alive frame if one is due, unless other frames are being written, which
-// serve the same purpose.
+// sendKeepalive sends a keep-alive frame if one is due. It sends none while other frames are being written, because
+// those serve the same purpose.
 func (s *session) sendKeepalive() {
 	k, interval := &s.keepalive, s.server.opts.keepalive
 	select {
 	case s.writing <- struct{}{}:
 	default:
-		s.writing <- struct{}{} // a write lasts as long as its reader pauses, and needs no timer meanwhile
+		s.writing <- struct{}{} // wait for the write without a timer; it blocks while the client pauses
 		s.written()
 		k.timer.Reset(interval)
 		return

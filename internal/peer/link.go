@@ -15,11 +15,11 @@ import (
 // message's TLS record fits into a small buffer.
 const maxHeldBytes = smallBufferBytes - 64
 
-// link is the socket below TLS. It makes an exchange of short messages cost one write and one read.
+// link is the socket below TLS. It makes an exchange of short messages cost only one write and one read system call.
 //
-// A Read of package net begins with a system call, which finds nothing if the other side has only just got
-// the message that it must reply to. So a link holds such a message back until the next Read. That registers with the
-// runtime's poller, writes the message, and waits before it reads. The reply cannot have come earlier.
+// A Read of package net always begins with a read system call. Right after a request has been sent, that call is
+// wasted, because the reply cannot have arrived yet. So a link holds the outgoing message back until the next Read.
+// That Read registers with the runtime's poller, writes the message, and then waits for the reply before it reads.
 //
 // One goroutine may read while another one writes, unless a message is held.
 type link struct {
@@ -27,17 +27,17 @@ type link struct {
 	socket  syscall.RawConn // nil if the connection has none; the link then holds nothing back
 	buffers *buffers
 	stall   time.Duration // limits the write of a held message
-	// slow, unless it is nil, is told when a Read has reached the deadline or the send buffer is full. It must
-	// set a new read deadline, and slow to nil. The Read then continues.
+	// If slow is not nil, its watch method is called when a Read reaches the deadline or the send buffer is full. That
+	// method must set a new read deadline, and set slow to nil. The Read then continues.
 	slow interface{ watch() }
 
 	held      []byte    // nil if nothing is held
 	heldSent  int       // bytes of held that have been written
 	readUntil time.Time // the read deadline, if extendRead has set it
-	gaps      uint32    // at the last call of hasNewGaps
+	gaps      uint32    // the value of sockets.Gaps at the last call of hasNewGaps
 
-	// The Read in progress.
-	onReady func(fd uintptr) bool // l.transfer
+	// These fields are the state of the Read in progress.
+	onReady func(fd uintptr) bool // the method value l.transfer, allocated once
 	into    []byte
 	got     int
 	failed  error
@@ -49,8 +49,8 @@ func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
 	return l
 }
 
-// hold makes the link keep the next message, of that length, for the next Read or flush. It returns false if the
-// message will be written at once instead.
+// hold makes the link buffer the next message until the next Read or flush. length is the message's length. hold
+// returns false if the message will be written at once instead.
 func (l *link) hold(length int) bool {
 	if l.socket == nil || length > maxHeldBytes {
 		return false
@@ -67,7 +67,7 @@ func (l *link) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes what is still held. If that fails it closes the connection, so the next Read fails too.
+// flush writes the rest of a held message. If that fails it closes the connection, so that the next Read fails too.
 func (l *link) flush() {
 	if l.held == nil {
 		return
@@ -109,8 +109,8 @@ func (l *link) Read(p []byte) (int, error) {
 	}
 }
 
-// transfer is called by the runtime's poller, first at once and then whenever bytes have arrived, until it
-// returns true.
+// transfer writes the held message, or else reads from the socket. The runtime's poller calls it once immediately, and
+// then whenever bytes arrive, until it returns true.
 func (l *link) transfer(fd uintptr) bool {
 	if l.held != nil {
 		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // flush gets the error again
@@ -151,7 +151,7 @@ func (l *link) hasUnread() (yes bool) {
 	return yes
 }
 
-// hasNewGaps reports whether packets were lost on their way here since the last call.
+// hasNewGaps reports whether incoming packets have been lost since the last call.
 func (l *link) hasNewGaps() bool {
 	before := l.gaps
 	if l.socket != nil {
@@ -166,8 +166,8 @@ func (l *link) SetReadDeadline(t time.Time) error {
 	return l.Conn.SetReadDeadline(t)
 }
 
-// extendRead moves the read deadline to at least need. It sets one that is later by slack, so that most calls
-// change no timer.
+// extendRead makes sure that the read deadline is not before need. When it has to move the deadline, it adds slack, so
+// that most calls do not touch the timer.
 func (l *link) extendRead(need time.Time, slack time.Duration) {
 	if l.readUntil.Before(need) {
 		l.readUntil = need.Add(slack)

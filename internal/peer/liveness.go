@@ -19,10 +19,9 @@ const silenceMemory = time.Second
 // errSilent is returned for a node that was recently found to be silent.
 var errSilent = fmt.Errorf("%w: the node was silent a moment ago", object.ErrUnreachable)
 
-// liveness records each node's last sign of life, and which nodes are silent. Only frames
-// that prove that the node runs now are signs of life: a welcome, a head, or another frame
-// that did not arrive at once. Other data may have been in the socket for long. liveness
-// is safe for concurrent use.
+// liveness records each node's last sign of life, and which nodes are silent. A sign of life is a frame that proves
+// that the node is running now: a welcome, a head, or any other frame that the client had to wait for. A frame that was
+// available at once may have been in the socket for a long time. liveness is safe for concurrent use.
 type liveness struct {
 	now func() time.Time
 	log *slog.Logger

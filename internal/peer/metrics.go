@@ -11,7 +11,7 @@ type counters struct {
 	requests  *metrics.Counter
 	bytes     *metrics.Counter
 	clear     *metrics.Counter            // bytes sent outside of TLS; also counted in bytes
-	unchecked *metrics.Counter            // those of clear without CRCs
+	unchecked *metrics.Counter            // the part of clear that was sent without CRCs
 	errors    map[string]*metrics.Counter // by kind
 	refused   [reasons]*metrics.Counter
 }

@@ -7,11 +7,11 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// observed is how a request is measured: it may belong to a trace, and the client may want to know
-// how long the response waited for S3. It is the last part of a request, and left out if it is zero.
+// observed holds a request's tracing options: the trace that it belongs to, and whether the client wants to know how
+// long the response has waited for S3. It is the last part of a request, and is omitted if it is zero.
 type observed struct {
 	remote trace.Remote
-	timed  bool // the head has waits
+	timed  bool // the head must include the waits
 }
 
 const (
@@ -19,11 +19,11 @@ const (
 	maxTraceStateBytes  = 512 // W3C Trace Context §3.3.1.5
 )
 
-// observedBy returns what the read of ctx needs.
+// observedBy returns the tracing options for a read with ctx.
 func observedBy(ctx context.Context) observed {
 	o := observed{remote: trace.RemoteOf(ctx), timed: trace.TimesOf(ctx) != nil}
 	if len(o.remote.State) > maxTraceStateBytes {
-		o.remote.State = "" // a part of it would be wrong
+		o.remote.State = "" // drop it, because a truncated state would be invalid
 	}
 	return o
 }
@@ -53,8 +53,8 @@ func (f *fields) observed() (o observed) {
 	return o
 }
 
-// waits are how long the owner's response waited for S3, and how much of that it waited for a slot in the
-// limit of requests to S3.
+// waits reports how long the owner's response has waited for S3. slot is the part of that time that it waited for a
+// slot in the limit of requests to S3.
 type waits struct{ s3, slot time.Duration }
 
 func waitsOf(t *trace.Times) waits { return waits{t.Of(trace.S3), t.Of(trace.Slot)} }
@@ -67,7 +67,8 @@ func (f *fields) waits() waits {
 	return waits{time.Duration(f.size()), time.Duration(f.size())}
 }
 
-// addTo adds the waits to those of the read, which count as waits for the owner otherwise.
+// addTo adds the owner's waits to the times of a read. It subtracts them from the wait for the peer, which would
+// otherwise include them.
 func (w waits) addTo(t *trace.Times) {
 	t.Add(trace.Peer, -w.s3)
 	t.Add(trace.S3, w.s3)

@@ -6,10 +6,11 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// maxClientBytes is more than the longest name that has a row in the bill.
+// maxClientBytes limits a client's name in a request. It exceeds the longest name that gets its own row in the bill.
 const maxClientBytes = 512
 
-// payer is the client to whom the owner charges a read's requests to S3. The zero payer is a node's own work.
+// payer is the client to whom the owner charges the S3 requests of a read. The zero payer means that a node reads for
+// itself.
 type payer struct {
 	name     trace.Named
 	isClient bool

@@ -2,21 +2,22 @@ package peer
 
 import "context"
 
-// This file measures the round trips to nodes that respond late to many requests at once. The responses do not show
-// whether such a node is busy or far away. The time to open a TCP connection does, because the kernel accepts it.
+// This file measures the round-trip time to nodes that respond late to many concurrent requests. The responses do not
+// show whether such a node is busy or far away. The time to open a TCP connection does show it, because the kernel
+// accepts the connection however busy the node is.
 
 // maxPings limits the pings that wait to be sent.
 const maxPings = 16
 
-// askForPing has the round trip to a node measured soon. It does not block.
+// askForPing schedules a measurement of the round-trip time to a node. It does not block.
 func (c *Client) askForPing(node string) {
 	select {
 	case c.pings <- node:
-	default: // the node's next late response asks again
+	default: // the queue is full; the node's next late response schedules another ping
 	}
 }
 
-// sendPings sends the pings of askForPing until ctx ends.
+// sendPings sends the pings that askForPing has scheduled, until ctx ends.
 func (c *Client) sendPings(ctx context.Context) {
 	for {
 		select {
@@ -28,7 +29,8 @@ func (c *Client) sendPings(ctx context.Context) {
 	}
 }
 
-// ping opens a connection to a node and closes it. An attempt that fails counts with its time too.
+// ping opens a connection to a node, records how long that took, and closes it. It also records the duration of a
+// failed attempt.
 func (c *Client) ping(ctx context.Context, node string) {
 	addr, ok := c.opts.Resolve(node)
 	if !ok {

@@ -8,21 +8,22 @@ import (
 
 const (
 	pipeBytes = 256 << 10
-	// maxPipes limits the open files, of which a pipe needs two.
+	// maxPipes limits the pipes, because each needs two file descriptors.
 	maxPipes = 32
 )
 
-// pipePool is a bounded pool of empty pipes. Those in use count as buffers. It is safe for concurrent use.
+// pipePool is a bounded pool of empty pipes. Pipes in use count as buffer memory. It is safe for concurrent use.
 type pipePool struct {
 	buffers *buffers
 
 	mu   sync.Mutex
 	idle []*sockets.Pipe
-	most int // 0 after close
+	most int // limit on open pipes; 0 after close
 	open int
 }
 
-// newPipePool returns a pool that uses at most half of the memory for buffers; 0 for no such bound.
+// newPipePool returns a pool whose pipes use at most half of bufferBytes. If bufferBytes is 0, only maxPipes limits
+// them.
 func newPipePool(b *buffers, bufferBytes int64) *pipePool {
 	p := &pipePool{buffers: b, most: maxPipes}
 	if bufferBytes > 0 {
@@ -48,7 +49,7 @@ func (p *pipePool) get() (pipe *sockets.Pipe) {
 	return pipe
 }
 
-// put takes a pipe back. It closes one that still has bytes.
+// put returns a pipe to the pool, or closes it if it still holds bytes.
 func (p *pipePool) put(pipe *sockets.Pipe, isEmpty bool) {
 	p.buffers.used.Add(-pipeBytes)
 	p.mu.Lock()

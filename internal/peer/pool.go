@@ -13,14 +13,14 @@ type conn struct {
 	frameConn
 	link        *link // below TLS
 	node        string
-	observed    bool         // the node supports observed
+	observed    bool         // the node supports tracing options (type observed)
 	maxSize     bool         // the node supports object.ReadRequest.MaxSize
 	partial     bool         // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
 	variants    bool         // the node supports keys with a Variant
 	progress    bool         // the node supports object.ReadRequest.Consumed and Confirm
 	trees       bool         // the node supports object.TreeRequest
 	reports     bool         // the node supports object.TreeReport
-	clients     bool         // the node supports payer
+	clients     bool         // the node supports charging a read to a client (type payer)
 	batches     bool         // the node answers frameBatch
 	unchecked   bool         // both nodes want frames without CRCs outside of TLS
 	council     [16]byte     // this node's council at the time of the hello
@@ -36,8 +36,8 @@ type conn struct {
 type pool struct {
 	maxIdle int           // for each node
 	maxAge  time.Duration // how long a connection may be idle
-	// fits reports whether a connection may still be used. It may not if the council has
-	// changed or the CA is no longer trusted. fits must not block; calls are serialized.
+	// fits reports whether a connection may still be used. It is false if the council has changed or the CA is no
+	// longer trusted. fits must not block; calls are serialized.
 	fits func(*conn) bool
 
 	mu     sync.Mutex
@@ -56,8 +56,8 @@ type queue struct {
 	waiting []chan grant // oldest first; each has room for one
 }
 
-// grant is what a waiting request gets: a connection, an error, or neither. With neither
-// it must dial itself and then call dialed.
+// grant is the outcome of a wait for a connection: a connection, an error, or neither. With neither, the request must
+// dial itself and then call dialed.
 type grant struct {
 	conn *conn
 	err  error
@@ -130,9 +130,9 @@ func (p *pool) getIdle(node string) *conn {
 	return c
 }
 
-// takeIdle removes the idle connection that was used last. If that one may no longer be
-// used, takeIdle removes all idle ones and returns them as stale, for the caller to
-// close. The caller holds mu.
+// takeIdle removes and returns the most recently used idle connection. If that connection may no longer be used,
+// takeIdle instead removes all idle connections to the node and returns them as stale, for the caller to close. The
+// caller holds mu.
 func (p *pool) takeIdle(node string, fresh bool) (c *conn, stale []*conn) {
 	idle := p.idle[node]
 	if len(idle) == 0 || fresh {
@@ -150,8 +150,8 @@ func (p *pool) takeIdle(node string, fresh bool) (c *conn, stale []*conn) {
 	return nil, idle
 }
 
-// leaveQueue removes a waiting request from the queue. If it has got a grant meanwhile,
-// leaveQueue passes that on.
+// leaveQueue removes a waiting request from the queue. If the request has received a grant in the meantime, leaveQueue
+// passes the grant on.
 func (p *pool) leaveQueue(node string, mine chan grant) {
 	p.mu.Lock()
 	q := p.queues[node]
@@ -180,7 +180,7 @@ func (q *queue) serve(t grant) bool {
 	return true
 }
 
-// dialed ends a dial that get has asked for, and lets the next waiting request dial.
+// dialed reports the end of a dial that get has allowed, and lets the next waiting request dial.
 func (p *pool) dialed(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

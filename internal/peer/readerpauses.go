@@ -9,19 +9,20 @@ import (
 const (
 	// shortestPause is the least time between two reads that counts as a pause.
 	shortestPause = 100 * time.Millisecond
-	// backoffFrom is the sum of pauses from which the sender's backoff may be longer than resumeAfter.
+	// backoffFrom is the total pause time from which the sender's TCP backoff may exceed resumeAfter.
 	backoffFrom = time.Second
 	// maxBackoff is the longest time that TCP waits before it sends a packet again.
 	maxBackoff = 2 * time.Minute
-	// resumeAfter is the silence after which a body whose reader has paused is continued on another connection.
+	// resumeAfter is how long a connection may be silent after its reader has paused. The body then continues on
+	// another connection.
 	resumeAfter = 2 * keepaliveInterval
 )
 
-// readerPauses records how long the reader of a body has not read.
+// readerPauses records how long the reader of a body has paused.
 //
-// A full receive buffer may drop the last packets that TCP has asked for. The sender repeats them at intervals that
-// double, and cannot be told when there is room again. So after a pause the connection may be silent for as long
-// again, which says nothing about its node.
+// While a reader pauses, the full receive buffer may drop the last packets. The sender retransmits them with
+// exponential backoff, and is not notified when there is room again. So after a pause the connection may stay silent
+// for as long as the pause lasted, even though the node is healthy.
 type readerPauses struct {
 	isResumable bool      // the rest of the body can be requested again
 	since       time.Time // the end of the last read; zero during a read
@@ -42,7 +43,7 @@ func (p *readerPauses) end(now func() time.Time) {
 // shouldResume reports whether the body should continue on another connection if this one is silent.
 func (p *readerPauses) shouldResume() bool { return p.isResumable && p.total >= backoffFrom }
 
-// patience returns how long the connection may be silent. usual is the time without pauses.
+// patience returns how long the connection may be silent. usual is the limit if the reader has not paused.
 func (p *readerPauses) patience(usual time.Duration) time.Duration {
 	switch {
 	case p.total < backoffFrom:
@@ -53,8 +54,8 @@ func (p *readerPauses) patience(usual time.Duration) time.Duration {
 	return usual + p.total
 }
 
-// isResumable reports whether the rest of a body can be requested again. That of a variant cannot, because the node
-// may make it again with other bytes.
+// isResumable reports whether the rest of a body can be requested again. That is not possible for a variant, because
+// the node may generate different bytes the second time.
 func (h *head) isResumable(req *object.ReadRequest) bool {
 	if h.outcome == object.Bypass || req.Key.Variant != "" {
 		return false

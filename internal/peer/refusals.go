@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// refusalMemory is how long a client sends no requests to a node after a refusal: long
-// enough to save handshakes, short enough to notice an upgrade.
+// refusalMemory is how long a client sends no requests to a node after a refusal. It is long enough to save handshakes,
+// and short enough to notice an upgrade soon.
 const refusalMemory = 3 * time.Second
 
-// refusals records which nodes this one refuses or is refused by. It logs each node and
-// reason once.
+// refusals records the nodes that this node has refused, or that have refused it. It logs each node and reason once.
 type refusals struct {
 	now func() time.Time
 	log *slog.Logger
@@ -30,7 +29,7 @@ func newRefusals(now func() time.Time, log *slog.Logger) *refusals {
 	return &refusals{now: now, log: log, nodes: make(map[string]*refused)}
 }
 
-// recall returns the error if there was a refusal within refusalMemory, or nil.
+// recall returns the last refusal between this node and the given node, or nil if there was none within refusalMemory.
 func (r *refusals) recall(node string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +39,7 @@ func (r *refusals) recall(node string) error {
 	return nil
 }
 
-// record stores a refusal by or of a node.
+// record stores a refusal between this node and the given node, in either direction.
 func (r *refusals) record(node string, why *refusal) {
 	r.mu.Lock()
 	n := r.nodes[node]

@@ -15,7 +15,7 @@ var errBodyLong = errors.New("the body is longer than the announced length")
 // respond answers one request. It returns false if the connection must be closed.
 func (s *session) respond(own *responseContext, r *request) bool {
 	if !s.server.opts.Member(s.peer) || s.server.opts.CouncilID() != s.council || !s.trusted() {
-		return false // the client reconnects, and the new hello gets the reason
+		return false // the client reconnects, and learns the reason from the new handshake
 	}
 	if r.read == nil {
 		return s.respondToBatch(r.batch)
@@ -60,8 +60,9 @@ func (w *reply) open(r *request) bool {
 	return w.send(a, r)
 }
 
-// failBody is fail for the error of a body. If its first stored bytes were damaged and S3 has replaced them, the
-// handler has a newer version by now, so it is asked once more.
+// failBody handles an error from reading the body, usually by calling fail. There is one exception: if the first stored
+// bytes were damaged and the object has been replaced at S3, the handler has the newer version by now. failBody then
+// asks the handler once more.
 func (w *reply) failBody(err error, r *request) bool {
 	if !errors.Is(err, object.ErrGone) || w.left || w.req.Pin != nil || w.isSecond {
 		return w.fail(err)
@@ -70,8 +71,7 @@ func (w *reply) failBody(err error, r *request) bool {
 	return w.open(r)
 }
 
-// gatedBytes is the length from which a body waits at the send gate when the processors are
-// busy.
+// gatedBytes is the minimum length of a body that must wait at the send gate while the CPUs are busy.
 const gatedBytes = 256 << 10
 
 // reply writes one response. It collects frames in out, so that one write carries as many
@@ -80,7 +80,7 @@ const gatedBytes = 256 << 10
 type reply struct {
 	session  *session
 	own      *responseContext
-	ctx      context.Context // the handler's, derived from own
+	ctx      context.Context // the handler's context, derived from own
 	req      *object.ReadRequest
 	out      []byte       // nil until the first frame
 	left     bool         // a frame has been sent, so an error can no longer go into the head
@@ -92,7 +92,7 @@ type reply struct {
 	span               object.Span      // bytes of a file, sent after out
 	file               fileBody         // the body that span belongs to; nil if the kernel sends none of it
 	unchecked          bool             // the bytes are sent without CRCs
-	sent               object.SentSpans // those of unchecked frames
+	sent               object.SentSpans // the spans that were sent in unchecked frames
 	pos                int64            // position of the next byte in the object
 }
 
@@ -116,7 +116,7 @@ func (w *reply) send(a *object.Result, r *request) bool {
 		w.session.server.opts.SendGate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
-		w.own.ending() // a long head is sent at once
+		w.own.ending() // call it now, because w.head may send a long head at once
 	}
 	if sent, err := w.head(a); err != nil {
 		return w.fail(err)
@@ -151,8 +151,8 @@ func (w *reply) send(a *object.Result, r *request) bool {
 	return w.flushLast()
 }
 
-// head writes the head. One that leaves no room for data is sent at once, from its own
-// buffer. sent is false if the connection must be closed.
+// head appends the head frame to w.out. A head that would leave no room for data is sent at once, from its own buffer.
+// sent is false if the connection must be closed.
 func (w *reply) head(a *object.Result) (sent bool, err error) {
 	w.begin()
 	buf := w.session.server.buffers.get()
@@ -161,7 +161,7 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if w.times != nil {
 		waited = new(waitsOf(w.times))
 	}
-	if !w.session.partial { // the info is partial only if S3 could not complete it, and an older node would reject it
+	if !w.session.partial { // an older node would reject Partial, which only remains if S3 could not complete the info
 		a.Info.Partial = false
 	}
 	if a.Source == object.SourceRedis && !w.session.redis {
@@ -185,12 +185,13 @@ func (w *reply) end(err error) {
 	w.out = endFrame(appendFailure(beginFrame(w.out, frameEnd), err), start)
 }
 
-// fail sends an error instead of the rest of the response. Only its number is sent, unless
-// it comes from the origin; the log has the details.
+// fail sends an error instead of the rest of the response. Unless the error comes from the origin, only its number is
+// sent, and the owner's log has the details.
 func (w *reply) fail(err error) bool {
 	s := w.session
 	switch {
-	case errors.Is(err, errFileChanged) || !w.sent.AreIntact(): // after other errors, another node would continue
+	case errors.Is(err, errFileChanged) || !w.sent.AreIntact():
+		// Any other error would let the client resume the body on another node.
 		err = errFileChanged
 	case errors.Is(w.ctx.Err(), context.DeadlineExceeded):
 		err = errTimeUp
@@ -218,8 +219,8 @@ func (w *reply) fail(err error) bool {
 	return w.flushLast()
 }
 
-// isFault reports whether the owner logs an error: a failure of its own, or a response of S3. Errors that it
-// has cached were logged before.
+// isFault reports whether the owner should log an error. It logs its own failures and the 5xx responses of S3, but not
+// cached errors, which have been logged before.
 func isFault(kind string, err error) bool {
 	if origin, ok := errors.AsType[*object.OriginError](err); ok {
 		return origin.Status >= 500 && origin.Remembered == 0 && !origin.Unsent

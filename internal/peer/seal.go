@@ -10,31 +10,33 @@ import (
 	"fmt"
 )
 
-// Sealed frames carry encrypted bytes beside TLS, on its connection. crypto/tls copies each byte twice on each side,
-// and reads one record at a time. Sealed bytes are encrypted and decrypted where they are, and a whole frame is written
-// and read at once. docs/dev/security.md describes the construction.
+// Sealed frames carry encrypted bytes on the TLS connection, but outside of TLS records. That is faster, because
+// crypto/tls copies each byte twice on each side, and reads one record at a time. Sealed bytes are encrypted and
+// decrypted in place, and a whole frame is written and read at once. docs/dev/security.md describes the construction.
 
 const (
 	tagBytes = 16
 	// frameTags is the room for the tags of all pieces, before a sealed frame's bytes.
 	frameTags = tagBytes * maxBulkBytes / pieceBytes
-	// piecesPerKey makes a key encrypt 4 GiB at most. TLS 1.3 allows 90 times as much (RFC 8446 §5.5).
+	// piecesPerKey limits each key to encrypting 4 GiB. TLS 1.3 allows 90 times as much (RFC 8446 §5.5).
 	piecesPerKey = 1 << 18
 
 	sealLabel = "EXPORTER-rookery-sealed-frames"
-	// toClient is the direction of the frames, in the exporter's context. Only servers send any.
+	// toClient identifies the direction of the frames in the context of the TLS key exporter. Only servers send sealed
+	// frames.
 	toClient = 1
 )
 
 var errTag = errors.New("sealed frame has a wrong tag")
 
-// canSeal reports whether this process may use AES-GCM with nonces of its own. In FIPS mode all bytes stay in TLS.
+// canSeal reports whether this process may use AES-GCM with its own nonces. FIPS mode forbids that, so all bytes then
+// stay in TLS.
 func canSeal() bool { return !fips140.Enabled() }
 
 // sealer encrypts or decrypts the sealed pieces of one connection, in order. Only one goroutine at a time may use it.
 type sealer struct {
 	export func(label string, context []byte, length int) ([]byte, error)
-	pieces uint64 // so far; the nonce of the next one
+	pieces uint64 // number of pieces so far, which is the nonce of the next piece
 	aead   cipher.AEAD
 	nonce  [12]byte
 	// header and tags are those of the frame that is being read.
@@ -87,8 +89,8 @@ func (s *sealer) seal(frame []byte) error {
 	return nil
 }
 
-// open verifies and decrypts whole pieces in place. first is the index of the first one in its frame. spare must hold a
-// piece and its tag.
+// open verifies and decrypts whole pieces in place. first is the index of the first of these pieces within its frame.
+// spare must be large enough for a piece and its tag.
 func (s *sealer) open(data []byte, first int, spare []byte) (err error) {
 	for tags := s.tags[first*tagBytes:]; len(data) > 0; tags = tags[tagBytes:] {
 		if err := s.next(); err != nil {

@@ -41,26 +41,24 @@ type ServerOptions struct {
 	// and each request, and must not block.
 	Member  func(node string) bool
 	Handler Handler
-	// Hit returns the result for a request in a batch, if that is a hit with at most so many bytes, and Handler would
-	// give the same. Otherwise it returns nil. It must not wait for S3 or another node. nil: the server takes no
-	// batches.
+	// Hit serves a request in a batch. It returns the result that Handler would return, if that is a cache hit within
+	// the given size limit, and nil otherwise. It must not wait for S3 or another node. If Hit is nil, the server
+	// accepts no batches.
 	Hit func(req *object.ReadRequest, most int64) *object.Result
-	// Council serves a connection of the council's protocol, and closes it. node is the
-	// caller's name, checked against its certificate; the council checks whether it is a
-	// member. Council returns when the server no longer has to watch the connection, or soon
-	// after the connection was closed. Until then the server closes the connection when it
-	// shuts down. nil: such connections are closed.
+	// Council serves a connection of the council's protocol, and closes it. node is the caller's name, which the server
+	// has checked against its certificate; the council must check that it is a member. While Council runs, the server
+	// watches the connection and closes it at shutdown. Council must return when it no longer needs that, or soon after
+	// the connection is closed. If Council is nil, the server closes such connections.
 	Council func(conn net.Conn, node string)
-	// HTTP serves a connection for HTTP requests in the same way.
+	// HTTP serves a connection for HTTP requests, with the same contract as Council.
 	HTTP func(conn net.Conn, node string)
 
-	MaxConns int // further connections of nodes are closed at once; 0: 4096
-	// MaxHandshakes bounds the connections whose other side is not authenticated yet. One
-	// more closes the oldest of them, so that silent strangers cannot lock nodes out. 0:
-	// 1024.
+	MaxConns int // limit on connections from nodes; more are closed at once; 0: 4096
+	// MaxHandshakes limits the connections that are not authenticated yet. At the limit, a new connection closes the
+	// oldest of them, so that idle unauthenticated connections cannot lock nodes out. 0: 1024.
 	MaxHandshakes int
-	MaxResponses  int           // further concurrent requests get object.ErrBusy; 0: no bound
-	BufferBytes   int64         // above it, responses get small buffers; 0: no bound
+	MaxResponses  int           // limit on concurrent responses; more requests get object.ErrBusy; 0: none
+	BufferBytes   int64         // buffer memory above which responses get small buffers; 0: no limit
 	StallTimeout  time.Duration // for a handshake, and for sending a frame; 0: 30 s
 	IdleTimeout   time.Duration // how long a connection may be without a request; 0: 5 min
 	ClearBodies   bool          // as ClientOptions.ClearBodies
@@ -69,7 +67,7 @@ type ServerOptions struct {
 	// SendGate limits how many large bodies are sent at once; nil: no limit.
 	SendGate *sendgate.Gate
 
-	// Tracer continues the traces of other nodes; nil: they end there.
+	// Tracer continues the traces of other nodes. If it is nil, the server adds no spans.
 	Tracer  *trace.Tracer
 	Log     *slog.Logger // nil: none
 	Metrics *metrics.Set // not shared with another Server; nil: private
@@ -77,8 +75,8 @@ type ServerOptions struct {
 	keepalive time.Duration // tests: replaces keepaliveInterval
 }
 
-// keepaliveInterval is the time between the keep-alive frames of an owner that waits. The
-// client's FirstByte must be several times as long.
+// keepaliveInterval is the time between the keep-alive frames that an owner sends while it waits. The client's
+// FirstByte must be several times as long.
 const keepaliveInterval = 250 * time.Millisecond
 
 // Server answers requests from other nodes on one listener.

@@ -25,7 +25,7 @@ type session struct {
 	below     *sockets.Gatherer
 	link      *link   // below the gatherer
 	clear     bool    // objects' bytes are sent outside of TLS
-	unchecked bool    // and without CRCs, if a request allows it
+	unchecked bool    // they are also sent without CRCs, if a request allows it
 	sealer    *sealer // nil unless objects' bytes are sent in sealed frames
 	// partial is set if the client supports partial infos.
 	partial bool
@@ -39,11 +39,11 @@ type session struct {
 	// council is this node's council at the time of the hello.
 	council [16]byte
 
-	shaking    *list.Element // in the server's list
-	counted    bool          // in the server's nodes; guarded by its mu
-	handedOver bool          // the council or the HTTP server closes the connection
+	shaking    *list.Element // this session's element in Server.shaking
+	counted    bool          // counted in Server.nodes; guarded by Server.mu
+	handedOver bool          // the council or the HTTP server now owns the connection
 
-	writing   chan struct{} // full while frames are written
+	writing   chan struct{} // a lock that is held while frames are written
 	keepalive keepalive
 	spare     [1]byte // for the read that finds the end of a body
 
@@ -58,8 +58,7 @@ type session struct {
 // is not authenticated yet.
 const maxHandshake = 30 * time.Second
 
-// recordBytes is the largest payload of a TLS record (RFC 8446 §5.1), and so of one
-// write.
+// recordBytes is the largest payload of a TLS record (RFC 8446 §5.1). crypto/tls needs one write for each record.
 const recordBytes = 16 << 10
 
 var errFull = errors.New("too many connections from nodes")
@@ -111,7 +110,7 @@ func (s *session) serve() {
 	for ok := true; ok && s.setIdle(true); {
 		if next == nil {
 			ok = s.readRequest(&r)
-			s.link.flush() // the request may have been there before the last response
+			s.link.flush() // the response is still held if the request had already arrived
 		} else if read := <-next; read != nil {
 			r = *read
 		} else {
@@ -173,7 +172,8 @@ func (s *session) readRequest(r *request) bool {
 	return err == nil
 }
 
-// decodeRequest reads the payload of a request. Only now does the session need a buffer.
+// decodeRequest reads and decodes the payload of a request. The session takes a buffer only at this point, so that idle
+// connections hold none.
 func (s *session) decodeRequest(t frameType, length int) (request, error) {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
@@ -252,7 +252,7 @@ func (s *session) greet() error {
 	return s.frameConn.SetDeadline(time.Time{})
 }
 
-// checkClient returns whether the client may read from this node.
+// checkClient returns accepted if the client may read from this node, and otherwise the reason for the refusal.
 func (s *session) checkClient(self, other *hello) reason {
 	if !names(s.secure.ConnectionState().PeerCertificates[0], other.name) {
 		return refusedName
@@ -283,7 +283,7 @@ func (s *session) trusted() bool {
 	return id.trusts(latest, s.secure.ConnectionState(), x509.ExtKeyUsageClientAuth)
 }
 
-// parcel is the data of one send.
+// parcel holds the data for one call of send.
 type parcel struct {
 	frames             []byte
 	clearFrom, clearTo int         // range of the bytes in frames that are sent outside of TLS
@@ -291,9 +291,8 @@ type parcel struct {
 	beforeRead         bool        // the same goroutine reads the next request afterwards
 }
 
-// send writes whole frames, with one system call where TLS would need several. If it
-// fails it closes the connection at once; otherwise a keep-alive might block on it for as
-// long again.
+// send writes whole frames, with one system call where TLS would need several. If it fails, it closes the connection at
+// once, because a keep-alive frame could otherwise block for another StallTimeout.
 func (s *session) send(p parcel) (err error) {
 	s.writing <- struct{}{}
 	defer s.written()
@@ -302,7 +301,7 @@ func (s *session) send(p parcel) (err error) {
 			s.abort()
 		}
 	}()
-	// Frames are sealed only now, because one that is dropped for an error must not use up nonces.
+	// Seal frames only when they are sent, because a frame that is dropped after an error must not use up nonces.
 	if s.sealer != nil && p.clearTo > 0 {
 		if err := s.sealer.seal(p.frames[p.clearFrom-frameTags-headerBytes : p.clearTo]); err != nil {
 			return err
@@ -323,7 +322,8 @@ func (s *session) send(p parcel) (err error) {
 	return s.sendGathered(p, within)
 }
 
-// sendGathered is send for frames that fit into a large buffer, where it collects their TLS records and other bytes.
+// sendGathered sends frames that fit into a large buffer. It collects their TLS records and their bytes outside of TLS
+// in that buffer, and writes them together.
 func (s *session) sendGathered(p parcel, within time.Duration) error {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
@@ -344,7 +344,7 @@ func (s *session) sendGathered(p parcel, within time.Duration) error {
 	return err
 }
 
-// sendBulk is send for many bytes outside of TLS, which it does not copy.
+// sendBulk sends frames with a large amount of data outside of TLS, without copying that data.
 func (s *session) sendBulk(p parcel, within time.Duration) error {
 	buf := s.server.buffers.leaseSmall()
 	defer s.server.buffers.giveBack(buf)

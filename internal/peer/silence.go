@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// maxSilences bounds how long a connection may be silent while its node shows signs of
-// life on others, as a multiple of FirstByte. The node is busy then, not dead.
+// maxSilences limits how long a connection may be silent while its node shows signs of life on other connections, as a
+// multiple of FirstByte. Such a node is busy, not dead.
 const maxSilences = 5
 
-// silenceLeft returns for how much longer a connection may be silent that has been since
-// began: until FirstByte after the node's last sign of life on any connection.
+// silenceLeft returns how much longer to wait on a connection that has been silent since began. The wait ends FirstByte
+// after the node's last sign of life on any connection, and lasts at most maxSilences times FirstByte.
 func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 	until, most := c.liveness.last(node).Add(c.opts.FirstByte), began.Add(maxSilences*c.opts.FirstByte)
 	if most.Before(until) {
@@ -26,12 +26,12 @@ func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 
 var errStuck = errors.New("the connection is silent while the node answers on others")
 
-// shouldResend reports whether to send the request again because its connection is stuck. A
-// connection is stuck if it has been silent since began, and the node answered on another one
-// more than FirstByte/2 later. An earlier response may be the last one of a node that has stopped.
+// shouldResend reports whether to send the request again because its connection is stuck. A connection counts as stuck
+// if it has been silent since began, and the node has responded on another connection more than FirstByte/2 after
+// began. An earlier response proves nothing, because the node may have stopped since.
 //
-// Connections that outlast a network fault can get stuck: TCP takes the fault's duration for a
-// round-trip time, and may then hold back a response for longer than that.
+// Connections that survive a network fault can get stuck: TCP mistakes the fault's duration for a round-trip time, and
+// may then delay a response for even longer.
 func (b *body) shouldResend(began time.Time) bool {
 	c := b.client
 	return b.mayResend && c.liveness.alive(b.node, began.Add(c.opts.FirstByte/2))

@@ -32,7 +32,8 @@ func (s *session) flushWith(more []byte, span object.Span, within time.Duration)
 	return s.below.FlushBy(func(waiting []byte) error { return s.link.writeAll(waiting, more, span, within) })
 }
 
-// writeAll writes to the socket. Whenever the other side accepts no more bytes, it has the time within to continue.
+// writeAll writes two byte slices and then a span of a file to the socket. The timeout within applies to each wait for
+// the other side to accept more bytes.
 func (l *link) writeAll(waiting, more []byte, span object.Span, within time.Duration) error {
 	var failed error
 	err := l.socket.Write(func(fd uintptr) bool {
@@ -62,9 +63,9 @@ func (l *link) writeAll(waiting, more []byte, span object.Span, within time.Dura
 	return errors.Join(err, failed)
 }
 
-// sendSome sends as much as one system call does.
+// sendSome makes one system call. It sends from the first of its three sources that is not empty.
 func sendSome(fd uintptr, waiting, more []byte, span object.Span) (int, error) {
-	if len(waiting) > 0 { // in one packet with the next bytes
+	if len(waiting) > 0 { // the kernel may combine these bytes with the next in one packet
 		return sockets.WriteMore(fd, waiting)
 	}
 	if len(more) > 0 {

@@ -8,12 +8,13 @@ import (
 	"rookery/internal/peer/slowpeers"
 )
 
-// This file measures how fast other nodes send, and ends the transfers of those that are passed over.
+// This file measures how fast other nodes send, and ends transfers from nodes that are skipped for being slow.
 
-// sampleEvery is how long a body waits for its node between two samples.
+// sampleEvery is how much time a body must have spent waiting for its node before a sample is recorded.
 const sampleEvery = 250 * time.Millisecond
 
-// openMeasured calls open, unless the node is passed over, and measures the response and its body.
+// openMeasured calls open, and measures the response and its body. It returns object.ErrSlow instead if the node is
+// skipped for being slow.
 func (c *Client) openMeasured(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	if c.opts.Speeds == nil {
 		return c.open(ctx, node, req)
@@ -50,13 +51,13 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	return res, nil
 }
 
-// hasOtherSource reports whether a read can do without the node that it is sent to.
+// hasOtherSource reports whether a read could be served from another source if this request's node were skipped.
 func hasOtherSource(req *object.ReadRequest) bool {
 	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
 	return !forbidsS3 && !req.IsOnlySource
 }
 
-// isStoredHit reports whether a node needs neither S3 nor another node for the bytes of a result.
+// isStoredHit reports whether the other node has served a result from its own cache, without S3 or a third node.
 func isStoredHit(req *object.ReadRequest, res *object.Result) bool {
 	if req.Tree.Role == object.TreeChild {
 		return res.Stored
@@ -65,32 +66,35 @@ func isStoredHit(req *object.ReadRequest, res *object.Result) bool {
 	return isLocal && res.Outcome == object.Hit && req.Key.Variant == ""
 }
 
-// meter measures the waits of one body. A node sends a frame only when it has all of its bytes, so a wait within a
-// frame is always its own. A wait between frames is its own only if it has stored the body. A nil meter does nothing.
+// meter measures how long the client waits for one body. A node sends a frame only when it has all of the frame's
+// bytes, so a wait within a frame always counts against the node. A wait between frames counts only if the node has the
+// body in its cache. A nil meter does nothing.
 type meter struct {
 	opts         *ClientOptions
 	pauses       *readerPauses
 	node, bucket string
 	peer         *slowpeers.Peer
-	began        time.Time // of the request
+	began        time.Time // when the request was sent
 
 	isStored, isForCopy bool
 	mayEnd              bool // another node can continue the body
 
 	waitBegan  time.Time // zero between waits
-	concurrent int64     // at that time
+	concurrent int64     // concurrent waits for the node at waitBegan
 	received   int64
-	sample     slowpeers.Sample // since the last one was recorded
+	sample     slowpeers.Sample // the measurements since the last call of record
 }
 
-// countResponse adds to the first sample how much later than S3's the response with a stored body has come.
+// countResponse adds a late response to the first sample. It counts the time beyond slowpeers.S3Response, and only if
+// the node has the body in its cache.
 func (m *meter) countResponse(took time.Duration, concurrent int64) {
 	if late := took - slowpeers.S3Response; m.isStored && late > 0 {
 		m.sample.Late, m.sample.Share = late, late/time.Duration(concurrent)
 	}
 }
 
-// beginWait begins a wait for bytes of a frame. After long pauses of the reader, TCP causes waits of its own.
+// beginWait starts timing a wait for bytes of a frame. It does nothing after long pauses of the reader, because TCP's
+// backoff then causes waits that are not the node's fault.
 func (m *meter) beginWait() {
 	if m != nil && m.pauses.total < backoffFrom {
 		m.waitBegan, m.concurrent = m.opts.Now(), m.peer.BeginWait(slowpeers.Stream)
@@ -104,7 +108,8 @@ func (m *meter) beginGap() {
 	}
 }
 
-// endWait ends a wait that has brought so many bytes. It returns object.ErrSlow if the body should end.
+// endWait ends a wait, and records the bytes that have arrived. It returns object.ErrSlow if the node is too slow and
+// the body should continue from another source.
 func (m *meter) endWait(bytes int) error {
 	if m == nil || m.waitBegan.IsZero() {
 		return nil
@@ -123,8 +128,8 @@ func (m *meter) endWait(bytes int) error {
 	return nil
 }
 
-// record passes the bytes since the last sample to the detector. They may have waited in the socket, so they count
-// with the speed of the whole body at most.
+// record passes the current sample to the detector. The bytes may have been waiting in the socket, which would
+// overstate the speed, so record caps the sample's speed at the average of the whole body.
 func (m *meter) record() {
 	if m == nil || m.sample.Units == 0 {
 		return

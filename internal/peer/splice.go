@@ -11,25 +11,26 @@ import (
 	"rookery/internal/object"
 )
 
-// This file is the client's side of unchecked frames, whose bytes the kernel passes on from the owner's connection to
-// the reader's. The owner checks afterwards that its files still had the right bytes, and reports that in the end
-// frame. So the last byte of a body is never spliced: Read returns it, after that frame.
+// This file has the client's side of unchecked frames. The kernel splices their bytes from the owner's connection to
+// the reader's connection. The owner checks afterwards that its files were unchanged, and reports the result in the end
+// frame. So the last byte of a body is never spliced: Read returns it after the end frame has arrived.
 
-// piped is bytes of a body that have been received into a pipe.
+// piped holds the bytes of a body that have been received into a pipe.
 type piped struct {
 	pipe   *sockets.Pipe // nil if length is 0
 	length int
 }
 
-// beginSplicing lets Span pass on the bytes of a hit. The waits for other bodies are those for S3, which Read measures.
+// beginSplicing allows Span to splice the body, if the response is a hit. Other bodies may wait for S3, and go through
+// Read, which measures those waits.
 func (b *body) beginSplicing(h *head) {
 	if b.unchecked && h.outcome == object.Hit && b.conn != nil && b.conn.link.socket != nil {
 		b.splices, b.conn.records.sparing = true, true
 	}
 }
 
-// Span implements object.SpanReader. It waits for the owner, which has stored all bytes of such a body. An error is
-// left for Read.
+// Span implements object.SpanReader. It may block until the owner sends more, but never for S3, because only hits are
+// spliced. If it meets an error, the next Read returns it.
 func (b *body) Span(most int64) object.Span {
 	if b.piped.pipe == nil && b.splices && b.err == nil && len(b.pending) == 0 && b.left > 1 {
 		if err := b.receivePiped(); err != nil {
@@ -78,7 +79,7 @@ func (b *body) receivePiped() error {
 	}
 }
 
-// readPiped copies bytes that the reader has not taken from the pipe.
+// readPiped serves a Read from the bytes that are still in the pipe.
 func (b *body) readPiped(p []byte) (int, error) {
 	n, err := b.piped.pipe.Read(p)
 	b.Skip(int64(n))
@@ -92,7 +93,7 @@ func (b *body) releasePipe() {
 	}
 }
 
-// splice waits for bytes, and moves at most so many into an empty pipe.
+// splice waits for bytes on the socket, and moves them into an empty pipe. The argument most limits their number.
 func (l *link) splice(to *sockets.Pipe, most int) (n int, err error) {
 	var failed error
 	err = l.socket.Read(func(fd uintptr) bool {

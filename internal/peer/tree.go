@@ -6,9 +6,9 @@ import (
 	"rookery/internal/object"
 )
 
-// This file encodes the parts of requests and heads that need the hello's flag trees.
+// This file encodes the parts of requests and heads that are only sent if the other node's hello has the flag trees.
 
-// The byte after partTree has the role in its lowest bits, and these flags.
+// The byte after partTree has the role in its lowest three bits, and these flags in the other bits.
 const (
 	treeRole       = 1<<3 - 1
 	treeKeeps      = 1 << 3
@@ -18,7 +18,8 @@ const (
 	treeKnownBits  = 1<<7 - 1
 )
 
-// maxZoneBytes limits a zone in a request. Zones that differ only after it count as one.
+// maxZoneBytes limits the length of a zone's name in a request. Longer names are truncated, so names that differ only
+// beyond this length count as the same zone.
 const maxZoneBytes = 128
 
 func flagIf(isSet bool, flag byte) byte {
@@ -59,7 +60,7 @@ func (f *fields) tree(req *object.ReadRequest) bool {
 	return true
 }
 
-// appendReferral encodes a referral, unless it is zero. The head of the result must follow.
+// appendReferral encodes a referral, unless it is zero. The caller must append the head of the result next.
 func appendReferral(dst []byte, r object.Referral) []byte {
 	if r.Node == "" {
 		return dst
@@ -79,7 +80,8 @@ func (f *fields) referral() (r object.Referral) {
 	return r
 }
 
-// appendIndex encodes the purge index of an error, if it has one. The error must follow, with its delete marker.
+// appendIndex encodes the purge index of an error, if it has one. The caller must next append the error's delete
+// marker, if any, and the error.
 func appendIndex(dst []byte, err error) []byte {
 	if origin, ok := errors.AsType[*object.OriginError](err); ok && origin.PurgeIndex != nil && origin.Remembered > 0 {
 		return origin.PurgeIndex.Append(append(dst, byte(failedIndexed)))
@@ -87,7 +89,7 @@ func appendIndex(dst []byte, err error) []byte {
 	return dst
 }
 
-// indexed decodes a purge index of appendIndex and the error after it.
+// indexed decodes a purge index that appendIndex has encoded, and the error after it.
 func (f *fields) indexed() error {
 	index := f.purgeIndex()
 	if !f.continuesWith(failedMarked) && !f.continuesWith(failedBefore) {

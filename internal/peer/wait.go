@@ -10,11 +10,11 @@ import (
 
 // This file reads the bytes of a response's frames, and decides how long to wait for them.
 
-// freshAfter is the shortest wait after which a frame proves that its node is
-// alive. One that is read sooner may have been in the socket since before the node hung.
+// freshAfter is how long the client must have waited for a frame before the frame counts as a sign of life. A frame
+// that is read sooner may have been in the socket since before the node hung.
 const freshAfter = keepaliveInterval / 5
 
-// patience returns how long the connection may be silent if its node shows no sign of life on others.
+// patience returns how long the connection may be silent if its node shows no sign of life on other connections.
 func (b *body) patience() time.Duration { return b.pauses.patience(b.client.opts.FirstByte) }
 
 // header reads the header of the next frame that is not a keep-alive.
@@ -38,12 +38,14 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 	}
 }
 
-// awaitFrame reads the first bytes of the next header. It returns their number, and when the
-// read that got them began. Without a deadline, the node may be silent for b.patience. If it
-// shows a sign of life on another connection in that time, it is busy or packets were lost,
-// and awaitFrame waits longer. If those end too, it gives up the connection but does not mark
-// the node as silent, because it may simply have had no other request since. If the request
-// may be sent again, it returns errStuck instead of waiting on a stuck connection.
+// awaitFrame reads the first bytes of the next frame's header. It returns their number, and the time at which the
+// successful read began.
+//
+// Without a deadline, it waits for b.patience, and then marks the node as silent. If the node has shown a sign of life
+// on another connection in that time, the node is busy or packets were lost, so awaitFrame waits longer. If those signs
+// stop too, it gives up the connection. It does not mark the node as silent then, because the node may simply have had
+// no other requests. If the connection is stuck and the request may be sent again, awaitFrame returns errStuck instead
+// of waiting.
 func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	c := b.client
 	began, left := c.opts.Now(), b.patience()
@@ -53,7 +55,7 @@ func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 		switch {
 		case !deadline.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded):
 			return n, asked, err
-		case b.conn.link.hasUnread(): // this node was late, not the other
+		case b.conn.link.hasUnread(): // the bytes have arrived; this goroutine was scheduled late
 			left = b.patience()
 		case b.pauses.shouldResume():
 			return 0, asked, err
@@ -70,14 +72,15 @@ func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	}
 }
 
-// noteFrame records a sign of life if a frame is one. asked is when the wait for it began.
+// noteFrame records a sign of life if the frame proves that the node is alive. asked is when the wait for the frame
+// began.
 func (b *body) noteFrame(t frameType, asked time.Time) {
 	if c := b.client; t == frameHead || c.opts.Now().Sub(asked) >= freshAfter {
 		c.liveness.heard(b.node)
 	}
 }
 
-// payload reads the payload of a frame into buf. t is the type in the frame's header; it fails unless that is want.
+// payload reads the payload of a frame into buf. It fails if t, the type in the frame's header, differs from want.
 func (b *body) payload(want, t frameType, length int, buf []byte, deadline time.Time) ([]byte, error) {
 	if err := t.mustBe(want); err != nil {
 		return nil, err
@@ -85,7 +88,7 @@ func (b *body) payload(want, t frameType, length int, buf []byte, deadline time.
 	return buf[:length], b.fill(buf[:length], inTLS, deadline)
 }
 
-// fill reads the next bytes of a frame. The node may be silent at any byte of a frame for as long as before one.
+// fill fills p with the next bytes of a frame. The same limit on silence applies within a frame as between frames.
 func (b *body) fill(p []byte, from channel, deadline time.Time) error {
 	for len(p) > 0 {
 		n, err := b.readSome(p, from, deadline)
@@ -110,8 +113,8 @@ func (b *body) readSome(p []byte, from channel, deadline time.Time) (int, error)
 	}
 }
 
-// mayWaitLonger reports whether a read within a frame is repeated after an error, and then sets its deadline. last is
-// when the last bytes arrived.
+// mayWaitLonger reports whether a read within a frame should be retried after err. If so, it sets a new read deadline.
+// last is when the last bytes arrived.
 func (b *body) mayWaitLonger(err error, last time.Time) bool {
 	c := b.client
 	left := last.Add(b.patience()).Sub(c.opts.Now())

@@ -7,8 +7,8 @@ import (
 	"rookery/internal/object"
 )
 
-// promptTime is how long an exchange waits for its response before it watches its context; at most twice as long. To
-// watch a context costs timers and allocations, and hits come sooner.
+// promptTime is how long an exchange waits for its response before it starts to watch its context. The actual wait may
+// be up to twice as long. Watching a context costs timers and allocations, which hits avoid because they arrive sooner.
 const promptTime = 20 * time.Millisecond
 
 // startPrompt begins an exchange on conn that watches ctx only if the response is late or long.
@@ -22,7 +22,7 @@ func (c *Client) startPrompt(ctx context.Context, conn *conn) *body {
 	return b
 }
 
-// watch makes the end of the context close the connection, and starts the time that the node may be silent.
+// watch arranges for the connection to be closed when the context ends, and starts the FirstByte timeout.
 func (b *body) watch() {
 	if b.stop != nil || b.conn == nil {
 		return
@@ -32,7 +32,7 @@ func (b *body) watch() {
 	b.expect(b.client.opts.FirstByte, time.Time{})
 }
 
-// unwatch ends the watch. It returns false if the context has closed the connection.
+// unwatch undoes watch. It returns false if the context has already ended and closed the connection.
 func (b *body) unwatch() bool {
 	if b.stop != nil {
 		return b.stop()
@@ -41,8 +41,8 @@ func (b *body) unwatch() bool {
 	return true
 }
 
-// expect limits the wait for the next bytes: to the deadline, or if that is zero to d from now. Before watch is called,
-// promptTime applies instead.
+// expect sets the read deadline to deadline, or to d from now if deadline is zero. It does nothing until watch has been
+// called, because promptTime applies until then.
 func (b *body) expect(d time.Duration, deadline time.Time) {
 	if b.stop == nil {
 		return
@@ -54,9 +54,9 @@ func (b *body) expect(d time.Duration, deadline time.Time) {
 	_ = b.conn.SetReadDeadline(deadline)
 }
 
-// result returns the result for a head with a body. A body that is complete in its first frame is verified
-// and kept in memory, so the connection is free at once. Any other is read from the connection, and so is
-// the error of one that fails.
+// result returns the result for a head that has a body. If the whole body is in the first frame, result verifies it and
+// keeps it in memory, so that the connection is free at once. Otherwise the result's Body streams from the connection.
+// If reading the first frame fails, Body.Read returns the error.
 func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	b.left, b.length, b.key = h.length, h.length, req.Key
 	b.unchecked = b.conn.unchecked && req.Relayed && sizeOf(&h.info, req) > b.client.opts.UncheckedAbove
@@ -73,8 +73,8 @@ func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	return a
 }
 
-// newResult returns the result for a head, without a body. isInMemory says that its bytes have arrived. A hit with all
-// bytes of an object then uses the request's Lent.
+// newResult returns the result for a head, without a body. isInMemory says that the body has already arrived. If it
+// has, and is a hit for a whole object, the result is stored in the request's Lent.
 func (h *head) newResult(req *object.ReadRequest, isInMemory bool) (res *object.Result) {
 	if isInMemory && h.outcome == object.Hit && req.Pin == nil && h.length == h.info.Size && h.length > 0 {
 		res = req.NewAnswer()
@@ -85,7 +85,8 @@ func (h *head) newResult(req *object.ReadRequest, isInMemory bool) (res *object.
 	return res
 }
 
-// receiveWhole returns the bytes of a body that has one frame, if there is memory for them. Otherwise it returns nil.
+// receiveWhole reads and returns a body that consists of a single frame. It returns nil for other bodies, or if there
+// is no memory for the frame.
 func (b *body) receiveWhole() []byte {
 	c := b.client
 	lacksBuffer := b.length > smallBufferBytes && c.buffers.areShort(c.opts.BufferBytes)

@@ -8,20 +8,21 @@ import (
 const (
 	// longestCount is how long a write or a list counts in the windows.
 	longestCount = time.Second
-	// recentSuccess is how long a success shows that the store works, although it refuses other requests.
+	// recentSuccess is how long after a success the store counts as working, even if it refuses other requests.
 	recentSuccess = time.Second
-	// sparesPause is how long no spare request is sent after StopsSpares.
+	// sparesPause is how long spare requests are held back after a Finding with StopsSpares.
 	sparesPause = 10 * time.Second
-	// movingQueue is the longest time between two responses from a queue that moves.
+	// movingQueue is the longest gap between two responses at which the store's queue still counts as moving.
 	movingQueue = 5 * time.Second
-	// sharedLimitFor is how long a refused read shows that the store limits reads and writes together.
+	// sharedLimitFor is how long after a refused read the store is assumed to have one limit for reads and writes
+	// together.
 	sharedLimitFor = 10 * time.Second
 )
 
-// Class says which requests take about equally long.
+// Class groups requests that take about equally long.
 type Class uint8
 
-// The classes. The times of lists and writes depend on their size, so they show no overload.
+// The classes. The duration of lists and writes depends on their size, so it is not used to detect overload.
 const (
 	Head Class = iota
 	Get
@@ -29,16 +30,17 @@ const (
 	Write
 )
 
-// AnyPrefix is no prefix of a key. With it, Allows answers for the bucket alone.
+// AnyPrefix is a placeholder that differs from every real prefix. With it, Allows checks only the bucket's window.
 const AnyPrefix = "*"
 
 // Request describes a request to the store.
 type Request struct {
 	Prefix string
 	Class  Class
-	// IsOptional says that no client waits for the request, and IsSpare that it is also a part of a large object.
+	// IsOptional says that no client waits for the request. IsSpare says that such a request is for a parallel part of
+	// a large object.
 	IsOptional, IsSpare bool
-	// ReadsWait says that reads are in the queue. Writes then leave them half of the window.
+	// ReadsWait says that reads are waiting in the caller's queue. Writes may then use only half of the window.
 	ReadsWait bool
 }
 
@@ -53,16 +55,17 @@ const (
 	TimedOut
 )
 
-// Ticket stands for a request from Begin until End.
+// Ticket tracks a request from Begin until End.
 type Ticket struct {
 	request Request
 	serial  uint64
 	began   time.Time
 	before  totals
-	// reads and optional count the other requests that waited for a response when this one was sent.
+	// reads and optional are the numbers of reads and of optional requests that were awaiting a response when this
+	// request was sent.
 	reads, optional     int
 	isCounted, hasEnded bool
-	lapsing             *list.Element // of a write or a list
+	lapsing             *list.Element // entry in Controller.lapsing, for a write or a list
 }
 
 // totals count the outcomes of all requests so far.
@@ -72,45 +75,45 @@ type totals struct{ successes, timeouts uint64 }
 type Finding struct {
 	// IsOverloaded says that the window has shrunk because of the delay.
 	IsOverloaded bool
-	// IsOfLoad says that the request has failed because the store had too many, and not because it is broken.
+	// IsOfLoad says that the request has failed because the store is overloaded, and not because the store is broken.
 	IsOfLoad bool
-	// MeetsOptional says that the refused request was optional, or was sent beside optional work, which has stopped
-	// now.
+	// MeetsOptional says that the refused request was optional, or ran at the same time as optional requests. The
+	// controller now holds optional requests back.
 	MeetsOptional bool
-	// StopsSpares says that a lone request was refused again. The bodies of spare requests may fill the store, so the
-	// caller should end them.
+	// StopsSpares says that the store keeps refusing although the request was the only one for its prefix. The bodies
+	// of spare requests may be occupying the store, so the caller should cancel them.
 	StopsSpares bool
-	// RoundTrip is the time after which stopped work has left the store.
+	// RoundTrip is how long to wait until the store has finished the requests that were stopped.
 	RoundTrip time.Duration
 }
 
 // Controller has the windows of one store. It is not safe for concurrent use.
 type Controller struct {
-	// All requests pass the first lane, and writes also the second, because stores may limit writes by themselves.
+	// Every request passes c.all. Writes also pass c.writes, because a store may limit writes separately.
 	all, writes   *lane
 	readRefusedAt time.Time
 	overload      overload
-	// Optional requests may be for other objects than those of clients, so each kind has its own usual times.
+	// Optional requests may read different objects than clients do, so the usual response times are tracked separately.
 	ofClients, ofOptional lateness
 
-	serial       uint64                   // of the newest request
-	lapsing      list.List                // of *Ticket, oldest first
-	optional     int                      // requests that count
-	mostOptional float64                  // see fitOptional
-	newestTook   [Write + 1]time.Duration // of the newest success of each class
+	serial       uint64                   // serial number of the newest request
+	lapsing      list.List                // the *Tickets of writes and lists, oldest first
+	optional     int                      // optional requests that count in the windows
+	mostOptional float64                  // limit on optional requests; see fitOptional
+	newestTook   [Write + 1]time.Duration // duration of the latest success of each class
 	totals       totals
 	stallPause   time.Duration // the last pause of spare requests after a stall
 }
 
-// New returns a Controller whose window starts at one size, and grows up to a ceiling.
+// New returns a Controller whose window starts at initial, and grows up to ceiling.
 func New(initial, ceiling int) *Controller {
 	outageSize := float64(min(max(1, initial/8), 8))
 	all := newLane(float64(initial), float64(ceiling), outageSize)
 	return &Controller{all: all, writes: newLane(unlimited, unlimited, outageSize), mostOptional: all.bucket.ceiling}
 }
 
-// Allows reports whether a request may be sent now. If not, it counts as waiting. retryIn is above 0 if the request
-// waits for a time instead of for the end of another.
+// Allows reports whether a request may be sent now. If not, it records that a request is waiting. retryIn is positive
+// if the caller should ask again after that time, instead of when another request ends.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
 	if r.IsOptional && (c.isDelayRising(now) || float64(c.optional) >= c.mostOptional) {
@@ -140,7 +143,8 @@ func (c *Controller) Begin(r Request, now time.Time) *Ticket {
 	return t
 }
 
-// End counts the outcome of a request whose response took so long. Further calls for the ticket do nothing.
+// End records the outcome of a request and the time that its response took. Further calls for the same ticket do
+// nothing.
 func (c *Controller) End(t *Ticket, outcome Outcome, took time.Duration, now time.Time) (f Finding) {
 	if t.hasEnded {
 		return f
@@ -190,8 +194,9 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	return isOverloaded
 }
 
-// fitOptional halves the optional requests that have met a rising delay, and adds one for every four that were not
-// late. Otherwise they would return all at once after each pause, and fill the store's queue again.
+// fitOptional adjusts the limit on optional requests. It halves the limit while the delay is rising, and adds one for
+// every four responses that were not late. Without this limit, the optional requests would all resume at once after
+// each pause, and fill the store's queue again.
 func (c *Controller) fitOptional(t *Ticket, now time.Time) {
 	switch {
 	case !t.request.IsOptional:
@@ -227,8 +232,8 @@ func (c *Controller) refused(t *Ticket, e event) Finding {
 	return f
 }
 
-// timedOut counts a timeout, unless the delay has already caused a cut for it. A timeout tells of a time long ago, so
-// its share is taken over the request's whole life.
+// timedOut counts a timeout, unless the request was sent before the last cut for delay. A timeout reflects the load of
+// some time ago, so timedOut compares the timeouts with the successes over the request's whole lifetime.
 func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	if c.overload.precedesCut(t.serial) {
 		return true
@@ -241,7 +246,7 @@ func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	return false
 }
 
-// uncount frees a request's place in the windows.
+// uncount removes a request from the windows.
 func (c *Controller) uncount(t *Ticket) {
 	if !t.isCounted {
 		return
@@ -258,7 +263,7 @@ func (c *Controller) uncount(t *Ticket) {
 	}
 }
 
-// lapse frees the places of the writes and lists that have counted long enough.
+// lapse removes the writes and lists that are older than longestCount from the windows.
 func (c *Controller) lapse(now time.Time) {
 	for c.lapsing.Len() > 0 {
 		oldest := c.lapsing.Front().Value.(*Ticket)
@@ -269,13 +274,13 @@ func (c *Controller) lapse(now time.Time) {
 	}
 }
 
-// IsQueued reports whether a request probably waits in a queue at the store that moves: responses still come, and they
-// have waited about as long.
+// IsQueued reports whether a request is probably waiting in a moving queue at the store. That is assumed if other
+// responses still arrive, and have taken about as long as this request has waited.
 func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
 	return now.Sub(c.all.bucket.succeededAt) < movingQueue && 2*c.newestTook[t.request.Class] > now.Sub(t.began)
 }
 
-// Want says that requests wait outside of the caller's queue for the window to grow.
+// Want tells the controller that requests outside the caller's queue are waiting, so that the window may grow.
 func (c *Controller) Want(now time.Time) { c.all.bucket.want(now) }
 
 // Free returns how many more reads the bucket's window allows. It is negative while the window is shrinking.
@@ -284,12 +289,13 @@ func (c *Controller) Free(now time.Time) int {
 	return c.all.bucket.free(now)
 }
 
-// IsCalm reports whether the bucket shows no strain at this moment.
+// IsCalm reports whether the bucket shows no signs of overload now.
 func (c *Controller) IsCalm(now time.Time) bool {
 	return !c.all.bucket.isStrained(now) && !c.isDelayRising(now)
 }
 
-// ForgetFailures undoes what refusals and timeouts have caused, because they were those of an outage.
+// ForgetFailures undoes the cuts that refusals and timeouts have caused. Call it when an outage has turned out to be
+// their cause.
 func (c *Controller) ForgetFailures() {
 	c.all.forget()
 	c.writes.forget()

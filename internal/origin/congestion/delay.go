@@ -6,25 +6,28 @@ import (
 )
 
 const (
-	// slack is a difference in the delay that does not matter.
+	// slack is the largest increase in delay that is ignored.
 	slack = 10 * time.Millisecond
-	// A response is late or slow if it takes so many times as long as usual.
+	// A response is late if it takes lateFactor times as long as usual, and slow if it takes slowFactor times as long.
 	lateFactor, slowFactor = 1.25, 2
-	// So many late responses in a row are a sign of strain, and so many slow ones one of an overload.
+	// lateInARow late responses in a row indicate strain, and slowInARow slow responses in a row indicate overload.
 	lateInARow, slowInARow = 8, 5
-	// A slow store sends few responses. So fewestLate are a sign of strain too, if the last of them is slow, and they
-	// have taken sparseFor to arrive.
+	// A slow store sends few responses. So fewestLate late responses also indicate strain, if the last of them is slow
+	// and they have arrived over at least sparseFor.
 	fewestLate, sparseFor = 3, 500 * time.Millisecond
-	// That sign lasts drainFactor times as long as the last response, so that the queue can drain.
+	// After such a sparse streak, optional work pauses so that the store's queue can drain. The pause is drainFactor
+	// times the duration of the last response, and at most longestDrain.
 	drainFactor, longestDrain = 4, 10 * time.Second
 	// risingFor is how long a sign of strain lasts without further responses.
 	risingFor = time.Second
-	// firstBatch is the number of times in the first median. Later ones may already include the node's own queue.
+	// firstBatch is the number of samples in the first median. It is small, because later samples may already include
+	// queueing that the node itself has caused.
 	firstBatch = 3
-	// gentleSize is the number of requests at once whose delay shrinks no window. A store may be slow whatever the
-	// load, and the clients of a smaller window would then wait for nothing.
+	// gentleSize is the number of concurrent requests below which delay never shrinks a window. A store may be slow at
+	// any load, and a smaller window would then make clients wait for no benefit.
 	gentleSize = 50
-	// An overload leaves a window of gentleSize, or of what the store finishes in longestQueue if that is less.
+	// After an overload, the window shrinks to the number of requests that the store completes in longestQueue, or to
+	// gentleSize if that is less.
 	longestQueue = 2 * time.Second
 )
 
@@ -35,7 +38,7 @@ type medians struct {
 	hasOne bool
 }
 
-// add counts a time, and returns the median of its batch if that is complete, or else 0.
+// add adds a sample to the batch. It returns the median if the batch is now complete, and 0 otherwise.
 func (m *medians) add(took time.Duration) time.Duration {
 	m.batch[m.count] = took
 	m.count++
@@ -48,8 +51,8 @@ func (m *medians) add(took time.Duration) time.Duration {
 	return times[len(times)/2]
 }
 
-// usualTime is the lowest median of the times to a response. It rises only by requests that were sent at a light load,
-// because sending less would not have shortened their time.
+// usualTime is the baseline response time: the lowest median so far. Only requests that were sent under light load can
+// raise it, because sending fewer requests would not have made those any faster.
 type usualTime struct {
 	lowest     time.Duration // 0 until the first median
 	all, light medians
@@ -64,16 +67,17 @@ func (u *usualTime) add(took time.Duration, isLight bool) {
 	}
 }
 
-// isExceeded reports whether a time is longer than the usual one multiplied by a factor.
+// isExceeded reports whether took is longer than factor times the usual time.
 func (u *usualTime) isExceeded(took time.Duration, factor float64) bool {
 	return u.lowest > 0 && took > time.Duration(factor*float64(u.lowest))+slack
 }
 
-// streak is a series of responses that have all taken too long, and none far less than the one before.
+// streak is a series of consecutive responses that have all taken too long. A response that is much faster than the
+// previous one ends the series.
 type streak struct {
 	count       int
 	first, last time.Time
-	took        time.Duration // of the last
+	took        time.Duration // duration of the last response
 }
 
 func (s *streak) add(isTooLong bool, e event) {
@@ -87,29 +91,30 @@ func (s *streak) add(isTooLong bool, e event) {
 	s.last, s.took = e.now, e.took
 }
 
-// showsQueue reports whether the streak has so many responses, and has lasted half the time of one. A queue at the
-// store delays every request, as CoDel assumes. Slow objects among fast ones, single requests that hang, and a pause
-// that delays all at once give shorter streaks.
+// showsQueue reports whether the streak has at least the given number of responses, and has lasted at least half of a
+// response time. As CoDel assumes, a queue at the store delays every request. Other causes give shorter streaks: slow
+// objects among fast ones, single requests that hang, or a pause that delays all requests at once.
 func (s *streak) showsQueue(responses int) bool {
 	return s.count >= responses && s.last.Sub(s.first) >= max(s.took/2, shortestRound)
 }
 
-// lateness detects the short queue at the store for which optional work pauses.
+// lateness detects a short queue at the store. Optional work pauses while there is one.
 type lateness struct {
 	usual [Get + 1]usualTime
 	late  streak
 	until time.Time // the end of the pause after a sparse streak
 }
 
-// beginLike takes the usual time of other requests until l has its own. The first optional requests come in a burst,
-// and would take their own queue for the usual.
+// beginLike copies the usual time from other if l has none yet. The first optional requests come in a burst, so their
+// own queueing would otherwise become the baseline.
 func (l *lateness) beginLike(other *lateness, class Class) {
 	if l.usual[class].lowest == 0 {
 		l.usual[class].lowest = other.usual[class].lowest
 	}
 }
 
-// observe counts a success of a request that was sent beside so many optional ones.
+// observe records a successful request. optional is the number of optional requests that were in progress when it was
+// sent.
 func (l *lateness) observe(class Class, optional int, e event) {
 	usual := &l.usual[class]
 	usual.add(e.took, optional == 0)
@@ -126,15 +131,15 @@ func (l *lateness) isRising(now time.Time) bool {
 	return now.Before(l.until) || l.late.showsQueue(lateInARow) && now.Sub(l.late.last) < risingFor
 }
 
-// overload detects the long queue at the store for which the window shrinks.
+// overload detects a long queue at the store, which shrinks the window.
 type overload struct {
 	usual    [Get + 1]usualTime
 	slow     streak
-	cutAfter uint64 // the serial of the last request before the last cut
+	cutAfter uint64 // serial number of the last request before the last cut
 }
 
-// observe counts a success of a request that was sent beside so many others. If the store is overloaded, it
-// returns the new size of the window.
+// observe records a successful request. others is the number of reads that were in progress when it was sent. If the
+// store is overloaded, observe returns the new size of the window.
 func (o *overload) observe(class Class, others int, e event) (size float64, isOverloaded bool) {
 	if o.precedesCut(e.serial) {
 		return 0, false
@@ -147,7 +152,8 @@ func (o *overload) observe(class Class, others int, e event) (size float64, isOv
 	}
 	perSecond := float64(o.slow.count) / e.now.Sub(o.slow.first).Seconds()
 	o.slow, o.cutAfter = streak{}, e.newest
-	// By Little's law, the store works on this many without a queue. Fewer would leave it partly idle.
+	// By Little's law, the store can process this many requests at once without queueing. A smaller window would leave
+	// it partly idle.
 	working := min(perSecond*usual.lowest.Seconds(), float64(others)/slowFactor)
 	return max(working, min(max(smallestJudged, perSecond*longestQueue.Seconds()), gentleSize)), true
 }

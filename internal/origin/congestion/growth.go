@@ -8,36 +8,41 @@ import (
 const (
 	// A step is the share by which a window grows in one round. It doubles with each round, up to fullStep.
 	cautiousStep, fullStep = 1.0 / 32, 1.0
-	// shortestRound keeps a near store from deciding on a moment's noise.
+	// shortestRound is the minimum duration of a round, so that brief noise does not decide a round with a nearby
+	// store.
 	shortestRound = 20 * time.Millisecond
-	// judgedGrowth is the factor from which a growth has a measurable effect on the delay.
+	// judgedGrowth is the smallest factor by which a window must grow to have a measurable effect on the delay.
 	judgedGrowth = 1.25
-	// smallestJudged is the size from which a round has enough responses to show that effect.
+	// smallestJudged is the smallest window whose rounds have enough responses to measure the effect of growth.
 	smallestJudged = 8
-	// mostAddedDelay is about what a doubling may add to a long delay. A node that shares the store's queue with others
-	// lengthens it by only a small share, and they would all go on doubling.
+	// mostAddedDelay roughly caps the delay that a doubling of the window may add when the delay is already long. Each
+	// of several nodes adds only a small fraction to the store's queue, so with a relative limit alone they would all
+	// keep doubling.
 	mostAddedDelay = 100 * time.Millisecond
-	// The rest after a cut quadruples whenever growth has failed again.
+	// Growth pauses after a cut. The pause begins at shortestRest, and quadruples up to longestRest whenever growth
+	// fails again.
 	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
-	// The node cannot repeat a write that S3 has refused, so a large window probes with writes less often.
+	// restOfWrites is the pause after the growth of a large window has made a write fail. It is long, because the node
+	// cannot retry a write that S3 has refused.
 	restOfWrites = 8 * time.Second
 )
 
-// growth enlarges a window in rounds. A round has as many responses as the window has places, all to requests that were
-// sent in it.
+// growth enlarges a window in rounds. A round ends after one window's worth of responses, counting only requests that
+// were sent during the round.
 type growth struct {
 	isWanted bool // a request has waited in this round
 	step     float64
-	hasGrown bool // since the last rest
+	hasGrown bool // the window has grown since the last pause
 	restFor  time.Duration
-	// hasMetQueue says that a step has only lengthened the store's queue.
+	// hasMetQueue says that a growth step has lengthened the store's queue without raising its throughput.
 	hasMetQueue bool
 
-	from   time.Time // the beginning of the round, which may be after a rest
-	newest uint64    // the serial of the last request before the round
+	from   time.Time // when the round begins; in the future during a pause
+	newest uint64    // serial number of the last request before the round
 	times  []time.Duration
 
-	// before and delayBefore describe the last round that was judged; 0 unless the window is growing.
+	// before and delayBefore are the window size and the delay against which later rounds are compared. before is 0
+	// unless the window is growing.
 	before      float64
 	delayBefore time.Duration
 	shortest    time.Duration // the delay of the fastest round
@@ -55,14 +60,16 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	if len(g.times) < int(size) || e.now.Sub(g.from) < shortestRound {
 		return size
 	}
-	// The first half of a round has not met all of its queue yet. A queue delays even the fastest request, unlike
-	// slow objects, requests that hang and new connections.
+	// Use the second half of the round, because the queue is still building up during the first. Use the minimum,
+	// because a queue delays even the fastest request, whereas slow objects, hanging requests and new connections do
+	// not.
 	delay, isWanted := slices.Min(g.times[len(g.times)/2:]), g.isWanted
 	if g.shortest == 0 || delay < g.shortest {
 		g.shortest = delay
 	}
 	if g.onlyQueues(size, delay) {
-		// By Little's law, the store works on this many at once. That may be more than before the step.
+		// By Little's law, the store processes this many requests at once. That may be more than the window before the
+		// step.
 		size = max(g.before, size*float64(g.shortest)/float64(delay))
 		g.rest(e, fullStep)
 		g.hasMetQueue = true
@@ -81,8 +88,8 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	return size
 }
 
-// onlyQueues reports whether the delay has grown by more than half as much as the window. The additional requests then
-// mostly wait at the store, whose answers per second have hardly risen.
+// onlyQueues reports whether the delay has grown by more than half as much as the window. In that case the additional
+// requests mostly wait at the store, and its throughput has hardly risen.
 func (g *growth) onlyQueues(size float64, delay time.Duration) bool {
 	if g.before < smallestJudged || size < judgedGrowth*g.before {
 		return false
@@ -104,7 +111,7 @@ func (g *growth) rest(e event, step float64) {
 	g.from, g.step, g.hasGrown, g.before = e.now.Add(g.restFor), step, false, 0
 }
 
-// restart begins anew with full steps, without a pause.
+// restart resumes growth at once, with full steps.
 func (g *growth) restart(e event) {
 	g.beginRound(e)
 	g.step, g.before = fullStep, 0

@@ -13,11 +13,12 @@ const (
 	maxIdlePrefixes = 1000
 )
 
-// lane has the windows of a bucket and of its prefixes. A request passes both.
+// lane holds the windows of a bucket and of its prefixes. A request must fit into both the bucket's window and its
+// prefix's window.
 type lane struct {
 	bucket      *window
 	prefixes    map[string]*window
-	lastRefused *string // a prefix
+	lastRefused *string // prefix of the last refusal
 }
 
 func newLane(initial, ceiling, outageSize float64) *lane {
@@ -34,7 +35,7 @@ func (l *lane) allows(r Request, now time.Time) (ok bool, retryIn time.Duration)
 	return l.bucket.allows(r, now)
 }
 
-// add counts a request. The window of its prefix exists until leave.
+// add counts a request. The window of its prefix is kept at least until leave is called.
 func (l *lane) add(r Request, now time.Time) {
 	p := l.prefixes[r.Prefix]
 	if p == nil {
@@ -56,7 +57,8 @@ func (l *lane) succeeded(prefix string, e event) {
 	l.bucket.succeeded(e)
 }
 
-// refused counts a refusal. It counts for the bucket only if the one before was for another prefix.
+// refused counts a refusal against the prefix's window. It also counts against the bucket's window if the previous
+// refusal was for another prefix.
 func (l *lane) refused(prefix string, e event) {
 	l.prefixes[prefix].failed(e)
 	if l.lastRefused != nil && *l.lastRefused != prefix {
@@ -65,8 +67,9 @@ func (l *lane) refused(prefix string, e event) {
 	l.lastRefused = &prefix
 }
 
-// leave deletes the window of a prefix after its last request, unless it has learnt something. If too many such windows
-// remain, it keeps only those that have shrunk, or else none.
+// leave deletes the window of a prefix after its last request, unless the window has shrunk, is strained, or is holding
+// back spare requests. If too many idle windows remain, it deletes those that have not shrunk. If that is not enough,
+// it deletes all idle windows.
 func (l *lane) leave(prefix string, now time.Time) {
 	p := l.prefixes[prefix]
 	if p.tickets--; p.tickets > 0 {

@@ -3,37 +3,38 @@ package congestion
 import "time"
 
 const (
-	// Failures may be noise if there are between so many for each success. Fewer cause few cuts, and retries would not
-	// hide more from clients.
+	// Failures may be noise if their ratio to successes is between rareShare and mildShare. A lower ratio causes few
+	// cuts anyway, and retries could not hide a higher ratio from clients.
 	rareShare, mildShare = 0.025, 0.2
-	// judgedAfter is how long cuts get to end the failures.
+	// judgedAfter is how long failures must persist despite cuts before they can count as noise.
 	judgedAfter = 4 * time.Second
-	// fewFailures beyond a mild share are chance. More of them end the noise.
+	// fewFailures is how many failures beyond mildShare are put down to chance. With more, failures stop counting as
+	// noise.
 	fewFailures = 8
-	// doubtFor is how long failures do not count as noise after that. Those that other nodes cause look like noise at
-	// first.
+	// doubtFor is how long failures cannot count as noise again after they have exceeded fewFailures. Failures that the
+	// load of other nodes causes look like noise at first.
 	doubtFor = 5 * time.Minute
 )
 
 // noise detects failures that do not depend on the load, such as those of one broken object or of one machine behind a
-// store's balancer. Each cut would otherwise lead to the next one, until clients got nothing.
+// store's load balancer. Each cut would otherwise lead to the next, until clients got nothing.
 //
-// If cuts do not end a mild share of failures, the window ignores those and grows again. A real limit then shows itself
-// by a greater share.
+// If a moderate failure rate persists despite cuts, the window ignores those failures and grows again. When the window
+// reaches a real limit, the failure rate rises and failures count again.
 type noise struct {
 	series            series
-	excess            float64 // the recent failures beyond a mild share, while there is noise
+	excess            float64 // recent failures beyond mildShare, while failures count as noise
 	until, doubtUntil time.Time
 }
 
-// series describes the time since a cut.
+// series has the statistics for the time since a cut.
 type series struct {
 	began               time.Time
 	size                float64 // the largest window whose requests have succeeded
 	failures, successes float64
 }
 
-// worksAt records the size of a window that has sent a successful request.
+// worksAt records that a request has succeeded with a window of the given size.
 func (n *noise) worksAt(size float64) { n.series.size = max(n.series.size, size) }
 
 func (n *noise) succeeded() {
@@ -44,7 +45,7 @@ func (n *noise) succeeded() {
 // failedAtRest counts a failure that the last cut should have prevented, because the window has not grown since.
 func (n *noise) failedAtRest() { n.series.failures++ }
 
-// explains reports whether a failure among so many requests at once is noise.
+// explains reports whether a failure counts as noise. sent is the number of concurrent requests.
 func (n *noise) explains(sent float64, now time.Time) bool {
 	if !now.Before(n.until) {
 		return false
@@ -58,7 +59,8 @@ func (n *noise) explains(sent float64, now time.Time) bool {
 	return true
 }
 
-// judge counts a cut. If it finds noise, it returns the window's size before the latest cuts, and otherwise 0.
+// judge is called at each cut, and decides whether the failures are noise. If so, it returns the window's size from
+// before the recent cuts. Otherwise it returns 0.
 func (n *noise) judge(now time.Time) (restored float64) {
 	s := n.series
 	if now.Sub(s.began) < judgedAfter {

@@ -3,9 +3,11 @@ package congestion
 import "time"
 
 const (
-	// A request has stalled if it has waited stallFactor times as long as the last one, and at least shortestStall.
+	// A request has stalled if it has waited stallFactor times as long as the last successful request took, and at
+	// least shortestStall.
 	stallFactor, shortestStall = 4, 500 * time.Millisecond
-	// The pause of spare requests after a stall begins at shortestStallPause, and quadruples with each further one.
+	// Spare requests pause after a stall. The pause begins at shortestStallPause, and quadruples with each further
+	// stall.
 	shortestStallPause = time.Second
 )
 
@@ -14,8 +16,9 @@ func (c *Controller) StallsAfter(t *Ticket) time.Duration {
 	return max(shortestStall, stallFactor*c.newestTook[t.request.Class])
 }
 
-// Stall reports whether a request still waits, while the store responds to no other either. The bodies of spare
-// requests may then occupy all of its workers. So it pauses those, and the caller should end the running ones.
+// Stall reports whether a request is still waiting while the store has stopped responding to other requests too. The
+// bodies of spare requests may then be occupying all of the store's workers. Stall therefore pauses new spare requests,
+// and the caller should cancel the running ones.
 func (c *Controller) Stall(t *Ticket, now time.Time) bool {
 	bucket := c.all.bucket
 	if t.hasEnded || now.Sub(bucket.succeededAt) < now.Sub(t.began)/2 {

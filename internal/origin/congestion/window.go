@@ -9,28 +9,32 @@ const (
 	// Each failure adds one to a window's strain, and each success takes away toleratedShare. So the strain rises while
 	// more than one request in twenty fails. It also falls by one each second.
 	toleratedShare = 1.0 / 20
-	// A window shrinks from a strain of shrinkingStrain, which rare failures hardly ever reach. A large one also
-	// tolerates its share of a round trip's requests, because refusals arrive before the successes.
+	// A window shrinks when its strain reaches shrinkingStrain, which rare failures hardly ever cause. A large window
+	// also tolerates toleratedShare of the requests in flight, because refusals arrive sooner than successes. A cut
+	// lowers the strain to strainAfterCut.
 	shrinkingStrain, strainAfterCut = 3.5, 2
 
-	// belowLevel is the share of a level that has failed to which the window falls.
+	// belowLevel sets the size of a window after failures, as a fraction of the number of concurrent requests at which
+	// they occurred.
 	belowLevel = 0.9
-	// calmAfter is the time without a cut or a waiting request after which a window returns to its initial size.
+	// calmAfter is how long a shrunk window must go without a cut, or without a waiting request, to return to its
+	// initial size.
 	calmAfter = 30 * time.Second
 
-	// A window below smallBelow sends few requests in a round trip, so it reacts to single failures.
+	// smallBelow is the size below which a window counts as small. A small window sends few requests per round trip, so
+	// it reacts to single failures.
 	smallBelow = 16
-	// A window below one spaces its requests, by at most longestGap.
+	// A window smaller than one leaves a gap between requests. longestGap caps that gap.
 	longestGap = 250 * time.Millisecond
 
-	// Optional requests get these shares of a window, and of one that has shrunk.
+	// Optional requests may use optionalShare of a window, or shrunkOptionalShare if the window has shrunk.
 	optionalShare, shrunkOptionalShare = 0.8, 0.5
 )
 
-// event is the end of a request.
+// event describes a request that has ended.
 type event struct {
-	serial           uint64 // of the request
-	newest           uint64 // the serial of the newest request
+	serial           uint64 // serial number of the request
+	newest           uint64 // serial number of the newest request
 	took             time.Duration
 	isSpare, isWrite bool
 	now              time.Time
@@ -39,16 +43,18 @@ type event struct {
 // window bounds the requests of a bucket or a prefix that wait for a response.
 type window struct {
 	initial, ceiling, size float64
-	outageSize             float64 // the least size while all requests fail
-	// firstCut is cut.newest of the first in a series of cuts, and takesSome says that a later request has succeeded.
+	outageSize             float64 // the minimum size while all requests fail
+	// firstCut is the value of cut.newest at the first cut of a series. takesSome says that a request sent after that
+	// cut has succeeded.
 	firstCut    uint64
 	takesSome   bool
 	succeededAt time.Time
 
-	tickets  int // of a prefix: also those that no longer count
+	tickets  int // open tickets of a prefix, including those that no longer count in the window
 	awaiting int
-	writes   int // among awaiting
-	// accepted is awaiting as of the newest request, less the failures since.
+	writes   int // how many of the awaiting requests are writes
+	// accepted estimates how many concurrent requests the store has accepted: the value of awaiting when the newest
+	// request was sent, minus the failures since.
 	accepted int
 
 	strain   float64
@@ -58,24 +64,25 @@ type window struct {
 	noise    noise
 	wantedAt time.Time
 
-	// The bodies of spare requests fill a store without counting here. So two refusals of them in a row stop them all.
+	// The bodies of spare requests load the store, but do not count in the window. So all spare requests pause until
+	// sparesFrom after two of them in a row have been refused.
 	refusedSpares int
 	sparesFrom    time.Time
 
-	roundTrip time.Duration // a moving average of the successes
-	nextAt    time.Time     // for the next request of a window below one
+	roundTrip time.Duration // moving average of the durations of successful requests
+	nextAt    time.Time     // when a window smaller than one allows the next request
 }
 
-// cut is the last time that a window has shrunk.
+// cut describes the last time that a window has shrunk.
 type cut struct {
 	at     time.Time
-	newest uint64 // the requests up to this serial were sent before
-	// level is the number of requests at once that has failed, and before the window's size then; 0 if the delay was
-	// the cause.
+	newest uint64 // requests up to this serial number were sent before the cut
+	// level is the number of concurrent requests at which failures occurred, and before is the window's size at that
+	// time. Both are 0 if only delay has caused cuts.
 	level, before float64
-	// isSlight says that a small window was only a little too large. The number of requests at once says little there.
+	// isSlight says that a small window was only a little too large. level is too coarse a measure for such a window.
 	isSlight   bool
-	hasSuccess bool // a request has succeeded since
+	hasSuccess bool // a request has succeeded since the cut
 }
 
 func newWindow(initial, ceiling, outageSize float64) *window {
@@ -84,7 +91,7 @@ func newWindow(initial, ceiling, outageSize float64) *window {
 	}
 }
 
-// hasShrunk reports whether the last cut still applies, and ends it otherwise.
+// hasShrunk reports whether the last cut still applies. If the cut has expired, it reopens the window.
 func (w *window) hasShrunk(now time.Time) bool {
 	if !w.cut.at.IsZero() && min(now.Sub(w.cut.at), now.Sub(w.wantedAt)) >= calmAfter {
 		w.reopen()
@@ -92,7 +99,7 @@ func (w *window) hasShrunk(now time.Time) bool {
 	return !w.cut.at.IsZero()
 }
 
-// hasLevel reports whether failures have shown how many requests the store takes.
+// hasLevel reports whether failures have shown how many concurrent requests the store accepts.
 func (w *window) hasLevel(now time.Time) bool { return w.hasShrunk(now) && w.cut.level > 0 }
 
 func (w *window) reopen() {
@@ -110,7 +117,7 @@ func (w *window) places() int { return max(1, int(w.size)) }
 
 func (w *window) reads() int { return w.awaiting - w.writes }
 
-// used returns how many places are taken. Writes count only against a known level.
+// used returns how many requests count in the window. Writes count only after failures have shown the store's limit.
 func (w *window) used(now time.Time) int {
 	if w.hasLevel(now) {
 		return w.awaiting
@@ -118,8 +125,9 @@ func (w *window) used(now time.Time) int {
 	return w.reads()
 }
 
-// free returns how many more requests fit. At a store that queues, each write that has passed freely makes room for a
-// read. The writes would otherwise get a larger share of its time than they have straight.
+// free returns how many more requests fit in the window. If the store queues requests and writes are not limited, each
+// write in progress allows one more read. Writes would otherwise get a larger share of the store's time than they would
+// without the proxy.
 func (w *window) free(now time.Time) int {
 	if w.hasLevel(now) || !w.growth.hasMetQueue {
 		return w.places() - w.used(now)
@@ -161,7 +169,8 @@ func (w *window) hasRoomForOptional(now time.Time) bool {
 
 func (w *window) isSmall(now time.Time) bool { return w.hasLevel(now) && w.size < smallBelow }
 
-// add counts a request. A window below one lets it make up for half a gap, because timers fire late.
+// add counts a request. If the window is smaller than one, it also schedules the next request. Timers fire late, so it
+// shortens the next gap by this request's lateness, up to half of the gap.
 func (w *window) add(r Request, now time.Time) {
 	if w.awaiting++; r.Class == Write {
 		w.writes++
@@ -208,7 +217,8 @@ func (w *window) succeeded(e event) {
 	if size < w.size {
 		w.cut.at, w.cut.newest = e.now, e.newest
 	}
-	// Each request beyond a limit fails, so the window stops at the level, and passes it in small steps again.
+	// Each request beyond the store's limit fails. So stop growing at the level of the last cut, and exceed it only in
+	// small steps.
 	if level := w.cut.level; w.size >= smallBelow && w.size < level && size > level {
 		size, w.growth.step = level, cautiousStep
 	}
@@ -220,7 +230,7 @@ func (w *window) endsOutage(e event) bool {
 	return w.hasLevel(e.now) && !w.cut.hasSuccess && !w.works(e.now.Add(-e.took))
 }
 
-// smallest returns the size at which the gap between requests is the longest.
+// smallest returns the minimum size of the window, at which the gap between requests reaches longestGap.
 func (w *window) smallest() float64 {
 	if w.roundTrip == 0 {
 		return 1
@@ -228,8 +238,9 @@ func (w *window) smallest() float64 {
 	return min(1, float64(w.roundTrip)/float64(longestGap))
 }
 
-// failed counts a refusal or a timeout. Under strain, the first failure of a round trip gives the level, and each
-// further one shows that the store has accepted one request fewer.
+// failed counts a refusal or a timeout, and cuts the window if the strain is high enough. The first failure of a round
+// trip sets the cut's level. Each further failure lowers the level by one, because the store has accepted one request
+// fewer.
 func (w *window) failed(e event) {
 	sent := float64(max(1, w.accepted))
 	w.accepted--
@@ -245,7 +256,8 @@ func (w *window) failed(e event) {
 			w.sparesFrom = e.now.Add(calmAfter)
 		}
 	}
-	// A small window sends too few requests to wait for more failures when it has outgrown its level.
+	// A small window that has grown since its last cut shrinks at the first failure, because it sends too few requests
+	// to wait for more.
 	hasOutgrown := w.growth.hasGrown && w.isSmall(e.now)
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
@@ -268,13 +280,13 @@ func (w *window) failed(e event) {
 		}
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
-	if !w.takesSome { // clients would only wait longer for their errors, or for stale objects
+	if !w.takesSome { // in an outage, a tiny window would only delay the clients' errors or stale responses
 		w.size = max(w.size, min(w.outageSize, w.cut.before))
 	}
 }
 
-// rest pauses the growth after a cut. If the window has not grown, another node's growth has caused the failures. Both
-// nodes then cut, which leaves a small store partly idle, so a small window rests only half as long.
+// rest pauses the growth after a cut. If this window had not grown, the growth of another node has caused the failures.
+// Both nodes then cut, which leaves a small store partly idle, so a small window pauses only half as long.
 func (w *window) rest(e event) {
 	wasProbe, isSmall := w.growth.hasGrown, w.size < smallBelow
 	w.growth.rest(e, cautiousStep)
@@ -289,7 +301,8 @@ func (w *window) rest(e event) {
 // works reports whether a request has succeeded lately.
 func (w *window) works(now time.Time) bool { return now.Sub(w.succeededAt) < recentSuccess }
 
-// largestUseful returns a bound for the window of a prefix, which is unlimited before its first cut.
+// largestUseful returns the window's size as the basis for a cut. A prefix's window is unlimited before its first cut,
+// so an assumed size replaces it.
 func (w *window) largestUseful(sent float64) float64 {
 	const assumed = 64
 	if w.size < unlimited {
@@ -298,7 +311,8 @@ func (w *window) largestUseful(sent float64) float64 {
 	return max(sent, assumed)
 }
 
-// size returns the window's size after failures. If all requests have failed, the level shows no limit.
+// size returns the window's size after the cut. If all requests have failed, the level does not show the store's limit,
+// so the window is halved.
 func (c *cut) size() float64 {
 	switch {
 	case c.isSlight:
@@ -309,7 +323,8 @@ func (c *cut) size() float64 {
 	return c.before / 2
 }
 
-// shrinkTo cuts the window because of the delay. It may grow again at once, because the delay may have another cause.
+// shrinkTo cuts the window because of delay. The window may grow again at once, because load may not have caused the
+// delay.
 func (w *window) shrinkTo(size float64, e event) {
 	w.size, w.cut.at, w.cut.newest = min(w.size, size), e.now, e.newest
 	w.growth.restart(e)

@@ -10,16 +10,17 @@ import (
 )
 
 const (
-	// minLifetime is the least age at which a connection is retired. Each connection gets a random lifetime of up to
-	// twice as much, so that those that were opened together are not all renewed together.
+	// minLifetime is the minimum age at which a connection is retired. Each connection gets a random lifetime of up to
+	// twice this value, so that connections that were opened together are not all renewed together.
 	minLifetime = time.Minute
-	// silentAfter is the wait after which a request that ends without a response counts against the address, even if
-	// its caller has cancelled it. A node replaces a slow request long before the request's timeout.
+	// silentAfter is the wait after which a request without a response counts as a failure of the address, even if its
+	// caller has cancelled it. Cancellations must count, because a node replaces a slow request long before its
+	// timeout.
 	silentAfter = time.Second
 )
 
-// Conn is a connection of a Dialer. A nil *Conn stands for any other connection: it is never retired, and its failures
-// are not recorded. It is safe for concurrent use.
+// Conn is a connection that a Dialer has opened. A nil *Conn can be used for any other connection: it is never retired,
+// and its failures are not recorded. Conn is safe for concurrent use.
 type Conn struct {
 	*net.TCPConn
 	dialer    *Dialer
@@ -47,8 +48,9 @@ func ConnOf(conn net.Conn) *Conn {
 	return c
 }
 
-// IsRetired reports whether the connection should get no further request: it is old, it has failed, or its address has
-// failed since it was opened and the host has a better one. The caller closes it between two requests.
+// IsRetired reports whether the connection should get no further requests. That is true if it is old or has failed, or
+// if its address has failed since it was opened and the host has a better address. The caller closes a retired
+// connection between two requests.
 func (c *Conn) IsRetired() bool {
 	if c == nil {
 		return false
@@ -84,8 +86,8 @@ func (c *Conn) Begin(isReused bool) Exchange {
 	return Exchange{c, c.dialer.now(), isReused}
 }
 
-// Responded records the status of the response, and reports whether the connection has failed. A 503 is no failure of
-// the connection: S3 throttles with it, and new connections would only add to the load.
+// Responded records the status of the response, and reports whether the connection has failed. A 503 does not count as
+// a failure, because S3 uses it to throttle, and new connections would only add to the load.
 func (x Exchange) Responded(status int) (hasFailed bool) {
 	switch status {
 	case http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout:
@@ -95,8 +97,9 @@ func (x Exchange) Responded(status int) (hasFailed bool) {
 	return false
 }
 
-// Aborted records that the exchange, which ran with ctx, has ended without a response. An early end is no failure if
-// the caller has cancelled ctx, or if the connection was reused, because servers close idle connections at any time.
+// Aborted records that the exchange, which ran with ctx, has ended without a response. An end before silentAfter does
+// not count as a failure if the caller has cancelled ctx, or if the connection was reused, because servers close idle
+// connections at any time.
 func (x Exchange) Aborted(ctx context.Context) {
 	if x.conn == nil {
 		return

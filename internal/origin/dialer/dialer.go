@@ -84,8 +84,8 @@ func (d *Dialer) resolve(ctx context.Context, address string) (preferred, other 
 	return preferred, other, nil
 }
 
-// order returns the addresses in the order of their attempts. The IP families alternate, so that a broken one costs a
-// single delay (RFC 8305 §4). Within a family the order is random, with the avoided addresses last.
+// order returns the addresses in the order in which to try them. The IP families alternate, so that a broken family
+// costs only one attemptDelay (RFC 8305 §4). Within a family the order is random, with the avoided addresses last.
 func (d *Dialer) order(preferred, other []string) []string {
 	avoided := d.failures.avoided(slices.Concat(preferred, other), d.now())
 	preferred, other = d.shuffled(preferred, avoided), d.shuffled(other, avoided)

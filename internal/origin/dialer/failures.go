@@ -61,8 +61,9 @@ func (f *failures) last(address string, now time.Time) time.Time {
 	return time.Time{}
 }
 
-// avoided returns those of a host's addresses that have failed recently. If all have, it returns only the one that
-// failed last: a retry then goes to another address, and the connections after an outage are still spread.
+// avoided returns the addresses of a host that have failed recently. If all have failed, it returns only the address
+// that failed last. A retry then goes to another address, and the connections after an outage are still spread over the
+// addresses.
 func (f *failures) avoided(addresses []string, now time.Time) []string {
 	var failed []string
 	for _, old := range f.recent(now) {

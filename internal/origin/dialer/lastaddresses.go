@@ -17,7 +17,8 @@ const (
 	maxHosts = 1000
 )
 
-// lastAddresses keeps a host reachable while no name server responds. Safe for concurrent use.
+// lastAddresses caches each host's last DNS result, so that the host stays reachable while no name server responds.
+// Safe for concurrent use.
 type lastAddresses struct {
 	lookup  Lookup
 	timeout time.Duration // of a lookup
@@ -29,11 +30,12 @@ type lastAddresses struct {
 // knownHost is guarded by lastAddresses.mu.
 type knownHost struct {
 	addresses []net.IPAddr // nil after the name server has said that the host does not exist
-	// patience ends when the lookup in progress has finished or is late; nil if there is none.
+	// patience is canceled when the lookup in progress finishes or exceeds lookupPatience. It is nil if no lookup is in
+	// progress.
 	patience context.Context
 }
 
-// find is a Lookup. If the name server fails or is late, it returns the addresses that it has returned before.
+// find implements Lookup. If the name server fails or is slow, find returns the host's previous addresses.
 func (l *lastAddresses) find(ctx context.Context, host string) ([]net.IPAddr, error) {
 	if known, patience := l.renew(host); known != nil {
 		select {
@@ -76,7 +78,8 @@ func (l *lastAddresses) renew(host string) (known *knownHost, patience context.C
 	return known, known.patience
 }
 
-// update outlives the connection that it is for, so that the result of a slow name server serves the next one.
+// update looks up a host and stores the result. It continues after the dial that started it has ended, so that the
+// result of a slow name server is ready for the next dial.
 func (l *lastAddresses) update(host string, known *knownHost) {
 	ctx, cancel := context.WithTimeout(context.Background(), l.timeout)
 	defer cancel()

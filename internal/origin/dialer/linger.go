@@ -2,7 +2,7 @@ package dialer
 
 import "sync"
 
-// openWrites counts the writes on a connection that S3 has neither done nor refused.
+// openWrites counts the write requests on a connection that S3 has neither completed nor refused.
 type openWrites struct {
 	mu    sync.Mutex
 	count int // may be 2, since net/http reuses a connection before the former request has returned
@@ -16,8 +16,8 @@ type openWrites struct {
 // connection. The option is set in advance because the kernel also closes the sockets of a process that has crashed.
 func (c *Conn) BeginWrite() { c.countWrites(1) }
 
-// FinishWrite records that S3 has done or refused a write. After the last one the connection ends in the ordinary way
-// again. It must not be called for a write with an unknown result.
+// FinishWrite records that S3 has completed or refused a write. When no write is left, it restores the default linger
+// time. It must not be called for a write with an unknown result.
 func (c *Conn) FinishWrite() { c.countWrites(-1) }
 
 func (c *Conn) countWrites(change int) {

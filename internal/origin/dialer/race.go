@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// race is the attempts to open one connection. The next attempt starts when one fails, or after a delay.
+// race runs the attempts to open one connection. The next attempt starts when an attempt fails, or after a delay.
 type race struct {
 	dialer    *Dialer
 	network   string
@@ -17,7 +17,7 @@ type race struct {
 	results chan result
 }
 
-// result is the end of the attempt for addresses[index].
+// result is the outcome of the attempt for addresses[index].
 type result struct {
 	index int
 	conn  net.Conn
@@ -71,7 +71,8 @@ func (r *race) failOvertaken(winner int) {
 	}
 }
 
-// closeLosers waits for the cancelled attempts, and closes the connections that they have opened all the same.
+// closeLosers waits for the cancelled attempts, and closes any connections that they have opened despite the
+// cancellation.
 func (r *race) closeLosers() {
 	for range r.running {
 		if ended := <-r.results; ended.err == nil {

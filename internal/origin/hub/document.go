@@ -15,7 +15,8 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// maxDocumentBytes limits a JSON document of the Hub. The description of a repository lists all its files.
+// maxDocumentBytes limits the size of a JSON document from the Hub. It is large because the description of a repository
+// lists all its files.
 const maxDocumentBytes = 16 << 20
 
 // document reads a document of the API.
@@ -80,7 +81,8 @@ func (c *call) readJSON(ctx context.Context, query string) ([]byte, http.Header,
 	switch {
 	case err != nil:
 		return nil, nil, fmt.Errorf("read a document of the Hub: %w", err)
-	case len(text) > maxDocumentBytes: // a refusal is neither tried again, nor a failure of the Hub
+	case len(text) > maxDocumentBytes:
+		// Return a refusal, which is not retried and does not count as a failure of the Hub.
 		return nil, nil, &hubname.Refusal{
 			Status: http.StatusUnprocessableEntity, Message: "The Hub's document is larger than the mirror's 16 MiB.",
 		}
@@ -99,12 +101,12 @@ func (c *call) nextPage(h http.Header) (string, error) {
 	next := c.name
 	link, err := url.Parse(found[1])
 	if err != nil || link.Query().Get("cursor") == "" || next.SetQuery(link.RawQuery) != nil || next == c.name {
-		return "", broken("an invalid link to the next page") // without it, the tree would look complete
+		return "", broken("an invalid link to the next page") // ignoring the link would make the tree look complete
 	}
 	return next.Query, nil
 }
 
-// xetKey is the member of a file's entry with which clients would fetch it from the Hub's storage directly.
+// xetKey is the JSON member of a file's entry that would let clients fetch the file directly from the Hub's storage.
 const xetKey = "xetHash"
 
 // withoutXet removes xetKey from a valid document.
@@ -115,9 +117,9 @@ func withoutXet(text []byte) []byte {
 	var document any
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	_ = decoder.Decode(&document) // it is valid
+	_ = decoder.Decode(&document) // the caller has validated the JSON
 	removeXet(document)
-	text, _ = json.Marshal(document) // as is all that was decoded
+	text, _ = json.Marshal(document) // decoded JSON can always be encoded
 	return text
 }
 

@@ -12,10 +12,11 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// ofRefusal is the lifetime of a refusal. It is short, because a repository may be created or opened at any time.
+// ofRefusal is the Cache-Control of a refusal. The lifetime is short, because a repository may be created or made
+// public at any time.
 const ofRefusal = "max-age=10"
 
-// untilRefresh returns the lifetime of an object that can change. It replaces the Hub's Cache-Control.
+// untilRefresh returns the Cache-Control for an object that can change. It replaces the Hub's own Cache-Control.
 func (h *Hub) untilRefresh() string { return hubname.CacheControl(h.o.Refresh, hubname.WhileFailing) }
 
 // lifetimeOf returns the lifetime of a document.
@@ -23,17 +24,18 @@ func (h *Hub) lifetimeOf(n hubname.Name) string {
 	switch {
 	case !n.CanChange():
 		return hubname.AtCommit
-	case n.Subject.HasRevision(): // a pinned commit loads without the Hub for as long as its files last
+	case n.Subject.HasRevision():
+		// While the Hub is down, a pinned commit can be loaded for as long as its files are cached.
 		return hubname.CacheControl(h.o.Refresh, hubname.Year)
 	}
 	return h.untilRefresh()
 }
 
-// entity is an object as the Hub has it now.
+// entity is the current version of an object at the Hub.
 type entity struct {
 	header http.Header // with a strong ETag
 	size   int64
-	// open returns the bytes from..to, which are not empty. isWhole says that it returns all bytes instead.
+	// open returns the non-empty byte range [from, to). If isWhole is true, the body has the whole object instead.
 	open func(ctx context.Context, from, to int64) (body io.ReadCloser, isWhole bool, err error)
 }
 
@@ -53,20 +55,20 @@ func inMemory(body []byte, contentType, lifetime string, fields ...object.Field)
 	}}
 }
 
-// entityOf returns the empty object that stands for a refusal.
+// entityOf encodes a refusal as an empty object with header fields, so that it can be cached.
 func (h *Hub) entityOf(r *hubname.Refusal) *entity {
 	lifetime := ofRefusal
 	switch {
 	case r.MovedTo != "":
 		lifetime = h.untilRefresh()
-	case r.Code == hubname.EntryNotFound: // a commit never gets another file
+	case r.Code == hubname.EntryNotFound: // a commit is immutable
 		lifetime = hubname.AtCommit
 	}
 	return inMemory(nil, "text/plain", lifetime, r.Fields()...)
 }
 
-// respond returns the response that S3 would give for the object. The conditions are compared here, because the CDN has
-// other ETags than the Hub.
+// respond returns the response that S3 would give for the object. It evaluates If-Match and If-None-Match itself,
+// because the CDN's ETags differ from the Hub's.
 func (e *entity) respond(ctx context.Context, method string, f object.Fetch) (*http.Response, error) {
 	res := &http.Response{StatusCode: http.StatusOK, Header: e.header, ContentLength: e.size, Body: http.NoBody}
 	wanted := f.Range
@@ -79,7 +81,8 @@ func (e *entity) respond(ctx context.Context, method string, f object.Fetch) (*h
 		res.StatusCode = http.StatusPreconditionFailed
 	case f.IfNoneMatch == etag:
 		res.StatusCode = http.StatusNotModified
-	case method == http.MethodHead, e.size == 0 && f.To == 0: // a reader of any range gets the fields of a refusal
+	case method == http.MethodHead, e.size == 0 && f.To == 0:
+		// A refusal is an empty object, whose fields are returned for any range.
 		return res, nil
 	case err != nil:
 		res.StatusCode = http.StatusRequestedRangeNotSatisfiable

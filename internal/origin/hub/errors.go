@@ -19,9 +19,9 @@ const (
 	warnEvery = time.Minute
 )
 
-// errorOf returns the error for a response with an unexpected status. It is a *hubname.Refusal only if the Hub itself
-// has said what it refuses. A bare 403 or 404, or a web page, may come from a proxy or a firewall, and must not
-// replace the last commit of a branch.
+// errorOf returns the error for a response with an unexpected status. The error is a *hubname.Refusal only if the
+// response clearly comes from the Hub. A bare 403 or 404, or a web page, may come from a proxy or a firewall, and must
+// not replace the cached commit of a branch.
 func (h *Hub) errorOf(res *http.Response) error {
 	status, isOfHub := res.StatusCode, h.isHub(res.Request.URL)
 	code, message := printable(res.Header.Get("X-Error-Code")), printable(res.Header.Get("X-Error-Message"))
@@ -75,7 +75,8 @@ func retryAfter(h http.Header) int {
 	return min(max(seconds, 0), 3600)
 }
 
-// warnOfToken logs the refusal of the token. Nobody would see it otherwise, while stale commits are served.
+// warnOfToken logs that the Hub refuses the token. The problem would otherwise go unnoticed, because the node keeps
+// serving stale commits.
 func (h *Hub) warnOfToken(message string) {
 	now, last := h.o.Now().UnixNano(), h.warned.Load()
 	if (last == 0 || now-last >= int64(warnEvery)) && h.warned.CompareAndSwap(last, now) {

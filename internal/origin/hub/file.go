@@ -13,8 +13,8 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// file finds a file. Only a request for more bytes of a known version uses a remembered location, so after a purge the
-// Hub decides again.
+// file locates a file. It uses a cached location only if the request continues a known version (IfMatch), so that the
+// node asks the Hub again after a purge.
 func (c *call) file(ctx context.Context) (*entity, error) {
 	var at *location
 	var err error
@@ -32,14 +32,14 @@ func (c *call) file(ctx context.Context) (*entity, error) {
 	}}, nil
 }
 
-// locate asks the Hub for a file with a HEAD. A large file gives a redirect to the CDN, whose own Content-Length is not
-// the file's.
+// locate finds a file's location by sending a HEAD to the Hub. For a large file the Hub responds with a redirect to the
+// CDN. The Content-Length of that redirect is not the file's size.
 func (c *call) locate(ctx context.Context) (*location, error) {
 	r, err := newRequest(ctx, http.MethodHead, c.route(), "")
 	if err != nil {
 		return nil, err
 	}
-	var etag, commit string // of the first response that has them
+	var etag, commit string // from the first response that has them
 	isLinked := func(res *http.Response) bool {
 		etag, commit = cmp.Or(etag, res.Header.Get("X-Linked-Etag")), cmp.Or(commit, res.Header.Get("X-Repo-Commit"))
 		return etag != "" && res.Header.Get("X-Linked-Size") != ""
@@ -65,7 +65,8 @@ func (c *call) locate(ctx context.Context) (*location, error) {
 	return at, nil
 }
 
-// locationOf reads a 200, or a redirect with X-Linked-Size. The size is -1 if the response does not show it.
+// locationOf extracts a file's location from a 200, or from a redirect with X-Linked-Size. The size is -1 if the
+// response does not give it.
 func locationOf(res *http.Response) *location {
 	at := &location{url: res.Request.URL.String(), size: res.ContentLength, contentType: "application/octet-stream"}
 	if to, err := res.Location(); err == nil && isRedirect(res.StatusCode) {
@@ -90,7 +91,7 @@ func isEncoded(res *http.Response) bool {
 	return encoding != "" && encoding != "identity"
 }
 
-// strongETag returns an ETag with quotes and without W/. Clients name their local files by it.
+// strongETag returns an ETag with quotes and without W/. Clients use the ETag as the name of their local file.
 func strongETag(etag string) string {
 	return `"` + strings.Trim(strings.TrimPrefix(etag, "W/"), `"`) + `"`
 }
@@ -123,7 +124,8 @@ func isExpired(status int) bool {
 	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusGone
 }
 
-// getRange always sends a Range: the CDN refuses very large files without one.
+// getRange requests a range of a file. It sends Range even for a whole file, because the CDN refuses very large files
+// without that header.
 func (c *call) getRange(ctx context.Context, at *location, from, to int64) (*http.Response, error) {
 	r, err := newRequest(ctx, http.MethodGet, at.url, "")
 	if err != nil {
@@ -133,7 +135,8 @@ func (c *call) getRange(ctx context.Context, at *location, from, to int64) (*htt
 	return c.follow(r, nil)
 }
 
-// checkBytes returns an error unless a response has the requested range, or all, of a file of the location's size.
+// checkBytes returns an error unless the response has the requested range or the whole file, and the file has the size
+// that the location gives.
 func (c *call) checkBytes(res *http.Response, at *location, wanted string) error {
 	etag := cmp.Or(res.Header.Get("X-Linked-Etag"), res.Header.Get("ETag"))
 	var fits bool

@@ -1,9 +1,9 @@
-// Package hub reads the objects of a mirror from the Hugging Face Hub. It is a dialect of s3client, so the breaker, the
-// limits, the retries and the metrics of S3 apply. Package hubname has the objects' names.
+// Package hub reads the objects of a mirror from the Hugging Face Hub. It is a dialect of s3client, so it gets the same
+// breaker, limits, retries and metrics as S3. Package hubname defines the objects' names.
 //
-// The package owns the node's token. A request has it only if it goes to the endpoint, and is about the repository of
-// the object, which must be one of Options.Repos. A redirect to another repository is not followed: it becomes a
-// hubname.Refusal, so that the client asks for the new name, and the rules for that name apply.
+// The package owns the node's token. It adds the token only to requests that go to the endpoint and concern the
+// object's own repository, which must be one of Options.Repos. It does not follow a redirect to another repository, but
+// returns a hubname.Refusal. The client then asks for the new name, and the rules for that name apply.
 //
 // The Hub's behaviour is taken from the sources of its clients and from public reports.
 package hub
@@ -25,24 +25,24 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Options select the Hub, and what is read from it.
+// Options select the Hub and the repositories to read from it.
 type Options struct {
-	Endpoint string   // a URL without a last slash
+	Endpoint string   // a URL without a trailing slash
 	Token    string   // "" for none
-	Repos    []string // as for hubname.Repo.IsIn
-	// Refresh is how long an object that can change is fresh.
+	Repos    []string // patterns for hubname.Repo.IsIn
+	// Refresh is how long a mutable object, such as a branch, stays fresh.
 	Refresh time.Duration
 	// Timeout limits the search for a file's location, which several requests may share.
 	Timeout time.Duration
-	// Memos shares the locations of large files with other nodes; nil if no node runs.
+	// Memos shares the locations of large files with other nodes. It is nil if the Hub is used outside a running node.
 	Memos Memos
-	// AllowLinkLocal is as in s3client.Options.
+	// AllowLinkLocal has the same meaning as in s3client.Options.
 	AllowLinkLocal bool
 	Log            *slog.Logger
 	Now            func() time.Time
 }
 
-// remembered bounds the locations of files, and the repositories that rest.
+// remembered is the capacity of the two caches in Hub: file locations, and repositories whose refreshes are paused.
 const remembered = 4096
 
 // Hub implements s3client.Dialect. It is safe for concurrent use, and needs no closing.
@@ -50,12 +50,12 @@ type Hub struct {
 	o          Options
 	endpoint   *url.URL
 	locations  *cache.Loading[fileVersion, *location]
-	resting    *cache.Loading[hubname.Repo, int] // the status with which a repository's last refresh has just failed
+	resting    *cache.Loading[hubname.Repo, int] // paused repositories, with the status of their failed refresh
 	api, files quota
 	warned     atomic.Int64 // when the refusal of the token was last logged
 }
 
-// New sends nothing.
+// New returns a Hub. It sends no request.
 func New(o Options) (*Hub, error) {
 	endpoint, err := url.Parse(o.Endpoint)
 	if err != nil {

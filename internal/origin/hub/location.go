@@ -15,14 +15,14 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// A location is used until its signature expires, within these bounds. The lower one allows for URLs without an expiry
-// and for a wrong clock. A URL that the CDN refuses sooner is replaced then.
+// A location is cached until its signature expires, within these bounds. The lower bound allows for URLs without an
+// expiry and for a wrong clock. If the CDN refuses a URL sooner, the URL is replaced at that point.
 const (
 	minLocationTime = 10 * time.Minute
 	maxLocationTime = 24 * time.Hour
 )
 
-// Memos are short texts that all nodes of a cluster can read.
+// Memos stores short texts that all nodes of a cluster can read.
 type Memos interface {
 	Memo(ctx context.Context, key object.Key) string
 	PutMemo(ctx context.Context, key object.Key, text string) error
@@ -31,8 +31,8 @@ type Memos interface {
 // fileVersion is the key of a location.
 type fileVersion struct{ name, etag string }
 
-// location says where the bytes of a file are. Without it, each part of 8 MiB would cost a request to the Hub.
-// Immutable.
+// location says where the bytes of a file are. It is cached, because each part of 8 MiB would otherwise cost a request
+// to the Hub. Immutable.
 type location struct {
 	url               string // a secret, if it is signed
 	etag, contentType string
@@ -44,7 +44,8 @@ func (at *location) entry() cache.Entry[*location] {
 	return cache.Entry[*location]{Value: at, Until: at.expires}
 }
 
-// expiryOf returns until when a URL is used. CloudFront's signatures have Expires, and those of S3 X-Amz-Expires.
+// expiryOf returns the time until which a signed URL may be used. CloudFront's URLs give their expiry in the parameter
+// Expires, and S3's URLs in X-Amz-Expires.
 func expiryOf(signed string, now time.Time) time.Time {
 	var left time.Duration
 	if u, err := url.Parse(signed); err == nil {
@@ -54,10 +55,11 @@ func expiryOf(signed string, now time.Time) time.Time {
 			left = time.Unix(int64(date), 0).Sub(now)
 		}
 	}
-	return now.Add(min(max(left, minLocationTime), maxLocationTime)).Round(0) // other nodes compare it
+	return now.Add(min(max(left, minLocationTime), maxLocationTime)).Round(0) // wall-clock time, for other nodes
 }
 
-// remembered returns a location that lasts beyond a time. The parts of a file share one request for it.
+// remembered returns a location that expires later than beyond, from the cache if possible. Concurrent calls for the
+// parts of a file share one request to the Hub.
 func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*location, error) {
 	load := func(ctx context.Context) (cache.Entry[*location], error) {
 		ctx, cancel := context.WithTimeout(ctx, c.hub.o.Timeout)
@@ -84,14 +86,15 @@ func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*
 // locationMemo is the format of a shared location: the ETag, the size, the expiry, the content type and the URL.
 const locationMemo = "%q %d %d %q %q"
 
-// locationKey returns the key of the memo with the file's location. A purge of the file covers it.
+// locationKey returns the key of the memo with the file's location. A purge of the file also removes that memo.
 func (c *call) locationKey() object.Key {
 	key := c.fetch.Key
 	key.Version = "location"
 	return key
 }
 
-// share gives the owners of a file's further extents its location, so that a download goes on while the Hub fails.
+// share publishes a file's location for the owners of its other extents, so that a download can continue while the Hub
+// is down.
 func (c *call) share(ctx context.Context, at *location) {
 	if c.hub.o.Memos == nil || at.size <= object.ExtentBytes {
 		return

@@ -21,7 +21,7 @@ const maxRedirects = 5
 func newRequest(ctx context.Context, method, target, form string) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(form))
 	if err != nil {
-		return nil, broken("an invalid URL") // the error would show a signature
+		return nil, broken("an invalid URL") // err could reveal a signature
 	}
 	r.Header.Set("User-Agent", "rookery")
 	r.Header.Set("Accept-Encoding", "identity") // otherwise the Hub sends no length, and a weak ETag
@@ -41,8 +41,8 @@ func broken(format string, args ...any) error {
 // route returns the URL of the call's object at the Hub, without a query.
 func (c *call) route() string { return c.hub.o.Endpoint + "/" + c.name.Route() }
 
-// follow sends a request, and follows its redirects with the same method. It returns the first redirect for which
-// isLast, which may be nil, is true. The caller closes the body.
+// follow sends a request, and follows its redirects with the same method. If isLast is not nil and returns true for a
+// redirect, follow returns that redirect instead. The caller closes the body.
 func (c *call) follow(r *http.Request, isLast func(redirect *http.Response) bool) (*http.Response, error) {
 	for range maxRedirects + 1 {
 		quota := c.hub.quotaOf(r.URL)
@@ -68,7 +68,7 @@ func (c *call) follow(r *http.Request, isLast func(redirect *http.Response) bool
 		r = r.Clone(r.Context())
 		r.URL, r.Host = to, ""
 		if r.GetBody != nil {
-			r.Body, _ = r.GetBody() // of a string
+			r.Body, _ = r.GetBody() // the body is a string, so this cannot fail
 		}
 	}
 	return nil, broken("more than %d redirects", maxRedirects)
@@ -118,7 +118,7 @@ func (c *call) targetOf(res *http.Response) (*url.URL, error) {
 	if !hasSafeScheme || to.User != nil {
 		return nil, broken("a redirect without a valid target, or from HTTPS to HTTP")
 	}
-	// The transport checks the address of each connection, but with a proxy that is the proxy's.
+	// The transport checks the address of each connection, but behind a proxy it sees only the proxy's address.
 	if address, err := netip.ParseAddr(to.Hostname()); err == nil {
 		if why := netguard.Refuses(address, c.hub.o.AllowLinkLocal); why != "" {
 			return nil, broken("a redirect to %s, which is refused: %s", address, why)

@@ -13,18 +13,19 @@ import (
 	"rookery/internal/object"
 )
 
-// This file holds requests back while the Hub is slow or limits them. Otherwise each pod of a starting cluster would
-// wait for the Hub, and add to the requests that it refuses.
+// This file holds requests back while the Hub is slow or rate-limits the node. Otherwise each pod of a starting cluster
+// would wait for the Hub, and cause even more refused requests.
 
 const (
-	// refreshTime limits the wait for an object that the cache may have, so that the cache serves the stale one before
-	// the Python client gives up, after 10 s.
+	// refreshTime limits the wait for an object that may be cached. The node can then serve the stale object before the
+	// Python client gives up, which it does after 10 s.
 	refreshTime = 6 * time.Second
-	// maxRest is the longest time for which a repository rests.
+	// maxRest is the longest pause of a repository's refreshes.
 	maxRest = 10 * time.Second
 )
 
-// refresh calls find with a time limit. After a timeout or a 429 the repository rests, and such calls fail unsent.
+// refresh calls find with a time limit. After a timeout or a 429, refreshes of the repository are paused for a while:
+// they fail without sending a request.
 func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity, error)) (*entity, error) {
 	h, repo := c.hub, c.name.Repo
 	rest := min(h.o.Refresh, maxRest)
@@ -42,7 +43,7 @@ func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity,
 	found, err := find(limited)
 	switch refused, _ := errors.AsType[*object.OriginError](err); {
 	case refused != nil && refused.Status == http.StatusTooManyRequests:
-		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // too long for the node to wait
+		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // so long that the node does not retry
 		h.resting.Add(repo, cache.Entry[int]{Value: refused.Status, Until: h.o.Now().Add(rest)})
 	case err != nil && limited.Err() != nil && ctx.Err() == nil:
 		h.resting.Add(repo, cache.Entry[int]{Value: http.StatusServiceUnavailable, Until: h.o.Now().Add(rest)})
@@ -79,7 +80,7 @@ func (q *quota) check(now time.Time) error {
 	return refused
 }
 
-// observe lets the quota rest for the time that a 429 names.
+// observe marks the quota as used up after a 429, for as long as the response asks to wait.
 func (q *quota) observe(res *http.Response, now time.Time) {
 	if q != nil && res.StatusCode == http.StatusTooManyRequests {
 		q.renewed.Store(new(now.Add(time.Duration(retryAfter(res.Header)) * time.Second)))

@@ -20,14 +20,14 @@ import (
 	"rookery/internal/origin/dialer"
 )
 
-// errStale means that a kept connection has failed before the first byte of the response.
+// errStale means that a reused connection has failed before the first byte of the response.
 var errStale = errors.New("a kept connection was closed")
 
 // conn is a connection, which carries one request at a time.
 type conn struct {
 	pool      *Pool
 	to        endpoint
-	top, tcp  net.Conn        // with TLS if there is any, and below it
+	top, tcp  net.Conn        // top includes TLS, if any; tcp is the connection below it
 	socket    syscall.RawConn // nil if tcp has none
 	dialed    *dialer.Conn    // nil if tcp is from another dialer
 	limited   io.LimitedReader
@@ -46,8 +46,8 @@ func newConn(p *Pool, to endpoint, top net.Conn) *conn {
 // close ends reads and writes at once. It sends no TLS alert, which could block.
 func (c *conn) close() { _ = c.tcp.Close() }
 
-// roundTrip sends a request and reads the header of its response. After an error the connection is closed. Otherwise
-// the end of the response gives it back, with its slot in the pool.
+// roundTrip sends a request and reads the header of its response. After an error it closes the connection. Otherwise
+// the connection and its slot return to the pool when the response body ends.
 func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	ctx, isReused := r.Context(), !c.idleSince.IsZero()
 	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
@@ -78,7 +78,7 @@ func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	return res, nil
 }
 
-// send writes a request, or its head if that is not nil, and waits for the first byte of the response.
+// send writes head, or r if head is nil, and waits for the first byte of the response.
 func (c *conn) send(r *http.Request, head []byte) (err error) {
 	if head != nil {
 		_, err = c.top.Write(head)
@@ -93,7 +93,7 @@ func (c *conn) send(r *http.Request, head []byte) (err error) {
 	return err
 }
 
-// receive reads the header of the final response. Those of interim ones count against its limit.
+// receive reads the header of the final response. The headers of 1xx responses count against the same size limit.
 func (c *conn) receive(r *http.Request) (*http.Response, error) {
 	if res := readPlain(c.in, r); res != nil {
 		c.limited.N = math.MaxInt64
@@ -113,12 +113,13 @@ func (c *conn) receive(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// isDrained reports whether no buffer has bytes that follow the response. They would be taken for the next one.
+// isDrained reports whether the buffers are empty after the response. Leftover bytes would be mistaken for the next
+// response.
 func (c *conn) isDrained() bool {
 	if _, isSecure := c.top.(interface{ ConnectionState() tls.ConnectionState }); !isSecure {
 		return c.in.Buffered() == 0
 	}
-	if c.top.SetReadDeadline(time.Unix(1, 0)) != nil { // so TLS returns only what it has received
+	if c.top.SetReadDeadline(time.Unix(1, 0)) != nil { // an expired deadline makes TLS return only buffered bytes
 		return false
 	}
 	_, err := c.in.Peek(1)
@@ -138,7 +139,7 @@ func (c *conn) isQuiet() (yes bool) {
 	return yes
 }
 
-// body is the body of a response. Close may be called during a Read, and ends it.
+// body is the body of a response. Close may be called during a Read, and interrupts it.
 type body struct {
 	conn    *conn
 	from    io.Reader

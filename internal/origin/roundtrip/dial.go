@@ -17,7 +17,7 @@ func dial(ctx context.Context, t *Transport, to endpoint) (net.Conn, error) {
 	return t.DialTLSContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")))
 }
 
-// lowest returns the connection below all that wrap another one.
+// lowest returns the innermost connection, below wrappers such as TLS.
 func lowest(c net.Conn) net.Conn {
 	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
 		return lowest(wrapper.NetConn())

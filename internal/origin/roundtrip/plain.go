@@ -12,11 +12,11 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// readPlain reads the head of a usual response, with the result that http.ReadResponse would have. A usual response is
-// a 200 or a 206 of HTTP/1.1 with one Content-Length, whose head has arrived at once and has only simple lines. For any
-// other it returns nil, and reads nothing.
+// readPlain is a fast path for http.ReadResponse, and gives the same result. It handles an HTTP/1.1 200 or 206 with one
+// Content-Length, if the whole head is buffered and has only simple lines. For any other response it returns nil, and
+// consumes nothing.
 func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
-	arrived, _ := in.Peek(in.Buffered()) // buffered bytes cannot fail
+	arrived, _ := in.Peek(in.Buffered()) // peeking at buffered bytes cannot fail
 	end := bytes.Index(arrived, []byte("\r\n\r\n"))
 	if end < 0 {
 		return nil
@@ -45,8 +45,8 @@ func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
 	return res
 }
 
-// parseFields parses lines that all end with CRLF. It returns nil if one is not simple, or has a field on which
-// net/http would act.
+// parseFields parses header lines that all end with CRLF. It returns nil if a line is not a simple "name: value", or
+// has a field that net/http treats specially.
 func parseFields(lines string) http.Header {
 	count := strings.Count(lines, "\n")
 	header, values := make(http.Header, count), make([]string, count)
@@ -71,8 +71,8 @@ func parseFields(lines string) http.Header {
 	return header
 }
 
-// plainBody is a body with a length. Like net/http's, it returns io.EOF with the last bytes, so that the connection is
-// free at once.
+// plainBody is a body with a known length. Like net/http's bodies, it returns io.EOF together with the last bytes, so
+// that the connection is released at once.
 type plainBody struct {
 	in   *bufio.Reader
 	left int64
@@ -92,5 +92,5 @@ func (b *plainBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing, because the type body decides about the connection.
+// Close does nothing. The enclosing body keeps or closes the connection.
 func (b *plainBody) Close() error { return nil }

@@ -1,11 +1,12 @@
 // Package roundtrip sends HTTP/1.1 requests without a body on the caller's goroutine.
 //
 // An http.Transport has two goroutines for each connection, and passes each request and each response between them and
-// the caller. A Pool keeps the connections itself, and parses the usual responses (plain.go). It lets net/http parse
-// all others, and leaves requests through a proxy to the Transport. docs/dev/benchmarks.md has the gain.
+// the caller. A Pool avoids that: it keeps the connections itself, and parses the common responses (plain.go). It lets
+// net/http parse all other responses, and leaves requests through a proxy to the Transport. docs/dev/benchmarks.md
+// shows the gain.
 //
-// Package dialer decides when a connection is retired. The Pool, and this package's Transport for all other requests,
-// give it the result of each request, and close retired connections between requests.
+// Package dialer decides when a connection is retired. Both the Pool and this package's Transport, which sends all
+// other requests, report each request's result to the dialer, and close retired connections between requests.
 package roundtrip
 
 import (
@@ -23,20 +24,21 @@ import (
 // Pool is an http.RoundTripper for GET and HEAD. It is safe for concurrent use.
 type Pool struct {
 	transport *Transport
-	slots     chan struct{} // has an element for each request under way; nil without a limit
+	slots     chan struct{} // semaphore for the requests in progress; nil without a limit
 
 	mu      sync.Mutex
-	idle    map[endpoint][]*conn // the last one was used most recently
+	idle    map[endpoint][]*conn // most recently used last
 	sweeper *time.Timer          // nil while no connection is idle
-	// closing says that connections are not kept, from CloseIdleConnections until the next request.
+	// closing is true from CloseIdleConnections until the next request. Connections are not kept for reuse in that
+	// time.
 	closing bool
 }
 
 // endpoint is the scheme and the host of a URL.
 type endpoint struct{ scheme, host string }
 
-// New returns a Pool that has t's two dial functions, and its limits on connections, on idle time and on headers. They
-// must all be set, except for MaxConnsPerHost, which the Pool applies to all hosts together.
+// New returns a Pool that uses t's two dial functions, and t's limits on connections, idle time and header size. All of
+// these must be set, except for MaxConnsPerHost. The Pool applies MaxConnsPerHost to all hosts together.
 func New(t *Transport) *Pool {
 	p := &Pool{transport: t, idle: make(map[endpoint][]*conn)}
 	if t.MaxConnsPerHost > 0 {
@@ -45,8 +47,8 @@ func New(t *Transport) *Pool {
 	return p
 }
 
-// RoundTrip implements http.RoundTripper. Like a Transport, it repeats a request if a kept connection fails before the
-// first byte of the response. Of a request's httptrace.ClientTrace it calls only GotConn.
+// RoundTrip implements http.RoundTripper. Like a Transport, it repeats a request if a reused connection fails before
+// the first byte of the response. GotConn is the only hook of httptrace.ClientTrace that it calls.
 func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !p.takes(r) {
 		return p.transport.RoundTrip(r)
@@ -54,8 +56,9 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	return p.SendHead(r, nil)
 }
 
-// SendHead is RoundTrip for a GET or HEAD for which IsDirect is true. If head is not nil, it is sent in place of r,
-// which then only provides the context, the method, the scheme and the host. head is not used after SendHead returns.
+// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r. If head is not nil,
+// SendHead writes those bytes instead of r, and r only provides the context, the method, the scheme and the host. head
+// is not used after SendHead returns.
 func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	ctx := r.Context()
 	if err := p.enter(ctx); err != nil {
@@ -79,7 +82,8 @@ func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	}
 }
 
-// takes reports whether the Pool sends a request itself. The Transport reports the errors of invalid ones.
+// takes reports whether the Pool sends a request itself. It leaves invalid requests to the Transport, which reports the
+// error.
 func (p *Pool) takes(r *http.Request) bool {
 	isGetOrHead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if !isGetOrHead || r.Body != nil || r.Close {
@@ -105,7 +109,7 @@ func (p *Pool) IsDirect(r *http.Request) bool {
 	return proxy == nil && err == nil
 }
 
-// enter waits until another request may be under way.
+// enter waits for one of the Pool's slots.
 func (p *Pool) enter(ctx context.Context) error {
 	if p.slots == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -174,7 +178,8 @@ func (p *Pool) CloseIdleConnections() {
 	p.closeIdle(0)
 }
 
-// closeIdle closes the connections that have been idle for so long, and sets the sweeper for the next one.
+// closeIdle closes the connections that have been idle for at least age, and schedules the sweeper for the next
+// connection to reach that age.
 func (p *Pool) closeIdle(age time.Duration) {
 	var old []*conn
 	p.mu.Lock()

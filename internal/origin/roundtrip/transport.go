@@ -8,9 +8,10 @@ import (
 	"rookery/internal/origin/dialer"
 )
 
-// Transport is an http.Transport that records the results of its requests with the dialer, and drops retired
-// connections. It never closes a connection under a request with a body, so it adds no reason to repeat a write. When
-// a write is given up, the kernel sends no more of it (dialer.Conn.BeginWrite). It is safe for concurrent use.
+// Transport is an http.Transport that reports the results of its requests to the dialer, and drops retired connections.
+// It never closes a connection that a request with a body is using, so it never causes a write to be repeated. When a
+// write is abandoned, the kernel discards its unsent bytes (dialer.Conn.BeginWrite). Transport is safe for concurrent
+// use.
 type Transport struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
@@ -36,11 +37,11 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		},
 	}))
 	res, err := t.Transport.RoundTrip(r)
-	if err == nil && res.StatusCode < http.StatusInternalServerError { // a 5xx may precede the rest of the write
+	if err == nil && res.StatusCode < http.StatusInternalServerError { // S3 may send a 5xx before the write has ended
 		writing.FinishWrite()
 	}
 	switch {
-	case err != nil && isRead(r): // a write also ends when its client fails
+	case err != nil && isRead(r): // a write can also fail because of its client
 		exchange.Aborted(ctx)
 	case err == nil && exchange.Responded(res.StatusCode):
 		res.Body = failedBody{res.Body, t}
@@ -48,8 +49,9 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// retire ends the use of a connection that r has got and not written to yet. If a kept connection is closed, net/http
-// sends a read on another one. It would not repeat a write, so a write becomes the connection's last request.
+// retire takes a connection out of use after net/http has assigned it to r, and before r is written. For a read, it
+// closes a reused connection, and net/http repeats the read on another. net/http would not repeat a write, so a write
+// is sent with "Connection: close" instead.
 func retire(got httptrace.GotConnInfo, r *http.Request) {
 	switch {
 	case isRead(r) && got.Reused:
@@ -71,8 +73,8 @@ type failedBody struct {
 	transport *Transport
 }
 
-// Close closes all idle connections, because net/http cannot drop a single one. Closing only the failed connection
-// could cut a write that has taken it meanwhile.
+// Close closes all idle connections, because net/http cannot drop a single one. Closing the failed connection directly
+// could interrupt a write that has started to use it in the meantime.
 func (b failedBody) Close() error {
 	defer b.transport.CloseIdleConnections()
 	return b.ReadCloser.Close()

@@ -16,11 +16,12 @@ import (
 	"rookery/internal/object"
 )
 
-// endpointOfAWS matches the host names in front of which AWS reads a bucket, and which are no bucket's own.
+// endpointOfAWS matches the host names of AWS's S3 endpoints, without a bucket. AWS treats anything in front of such a
+// name as the bucket.
 var endpointOfAWS = regexp.MustCompile(
 	`^s3(-fips|-accelerate)?(\.dualstack)?([.-][a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com(\.cn)?$`)
 
-// KnowsAddress reports whether S3 is known to find the bucket in an address, so that it needs no probe.
+// KnowsAddress reports whether S3 is known to resolve an address to the address's bucket, so that no probe is needed.
 func (c *Client) KnowsAddress(a object.Address) bool {
 	name := hostName(a)
 	if a.IsVirtual {
@@ -31,13 +32,14 @@ func (c *Client) KnowsAddress(a object.Address) bool {
 		return true
 	}
 	_, err := netip.ParseAddr(name)
-	return err == nil // no bucket has the name of an IP address
+	return err == nil // a bucket cannot be named like an IP address
 }
 
 func hostName(a object.Address) string { return (&url.URL{Host: a.Host}).Hostname() }
 
-// ProbeAddress sends lists with the node's credentials and the address's host, to see which bucket S3 finds there. It
-// returns nil if S3 has named the address's bucket, and otherwise an *object.AddressError or an error of Head.
+// ProbeAddress finds out to which bucket S3 resolves an address, by sending list requests with the node's credentials
+// and the address's host. It returns nil if S3's response names the expected bucket. Otherwise it returns an
+// *object.AddressError, or an error as Head does.
 func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	one, err := c.forWrite(ctx, &object.Write{
 		Key: object.Key{Bucket: a.Bucket}, Signed: &object.Signed{AnyBucket: a.AnyBucket},
@@ -52,8 +54,8 @@ func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	if unproved, ok := errors.AsType[*object.AddressError](err); !ok || unproved.IsRefuted || !one.isOther {
 		return err
 	}
-	// The node cannot list the buckets that it only relays, so one of its own stands in for them.
-	names, _ := c.Buckets(ctx) // without a list, the first result stands
+	// The node may not list a bucket for which it only relays requests, so probe with one of the node's own buckets.
+	names, _ := c.Buckets(ctx) // if this fails, return the first result
 	if len(names) == 0 {
 		return err
 	}
@@ -61,8 +63,8 @@ func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	return c.named(ctx, a.Bucket).probeVirtualHost(ctx, a)
 }
 
-// probeVirtualHost is ProbeAddress for a host that begins with the bucket. A store that ignores the host lists all
-// buckets instead.
+// probeVirtualHost probes a virtual-hosted address, whose host begins with the bucket. A store that ignores the host
+// responds with a list of all buckets instead.
 func (c *Client) probeVirtualHost(ctx context.Context, a object.Address) error {
 	got, err := c.listAt(ctx, a.Host, "/")
 	switch {
@@ -83,9 +85,9 @@ func (c *Client) probeVirtualHost(ctx context.Context, a object.Address) error {
 	}
 }
 
-// probePath is ProbeAddress for a path that begins with the bucket. A store that takes the host for a bucket would take
-// the whole path for a key. Credentials that may not list the bucket can still show that it does not: the refusal may
-// name the bucket, or the root may list all buckets.
+// probePath probes a path-style address. The risk is that the store treats the host as a bucket, and the whole path as
+// a key. The probe can rule that out even if the credentials may not list the bucket: either the refusal names the
+// bucket, or a request for "/" lists all buckets.
 func (c *Client) probePath(ctx context.Context, a object.Address) error {
 	if a.Bucket != object.Every {
 		got, err := c.listAt(ctx, a.Host, "/"+a.Bucket)
@@ -115,7 +117,7 @@ func (c *Client) probePath(ctx context.Context, a object.Address) error {
 type probed struct {
 	refused *object.OriginError // nil for a 200
 	root    string              // the root element of a 200
-	// bucket is the one that a list or a refusal names, and key the object that a refusal names.
+	// bucket is the bucket that the list or the refusal names. key is the object that the refusal names.
 	bucket, key string
 }
 
@@ -125,14 +127,15 @@ func (p *probed) refuses(bucket string) bool {
 	return p.refused != nil && p.bucket == bucket && p.key == ""
 }
 
-// passingCodes are refusals that say nothing about an address or the node's rights. A client may try again after them.
+// passingCodes are the codes of transient errors, which say nothing about an address or the node's permissions. A
+// client may retry after them.
 var passingCodes = map[string]bool{
 	"RequestTimeout": true, "ExpiredToken": true, "TokenRefreshRequired": true, "RequestTimeTooSkewed": true,
 	"OperationAborted": true,
 }
 
-// listAt sends ListObjects with a random prefix to the endpoint, under another host name. The prefix keeps the list
-// empty, and tells it from an object that somebody has stored at that path.
+// listAt sends ListObjects with a random prefix to the endpoint, with the given Host header. The prefix keeps the list
+// empty, and distinguishes a real list from an object that somebody has stored at that path.
 func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error) {
 	d, ok := c.objects.(*direct)
 	if !ok {
@@ -188,7 +191,8 @@ func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Re
 	return d.http.Do(q)
 }
 
-// readProbedList reads a 200. An object or a website's page has an ETag, and counts as no document.
+// readProbedList parses the body of a 200. A response with an ETag is an object or a website's page, so it gives an
+// empty result.
 func readProbedList(res *http.Response, prefix string) (*probed, error) {
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
 	if err != nil || res.Header.Get("ETag") != "" {
@@ -198,7 +202,7 @@ func readProbedList(res *http.Response, prefix string) (*probed, error) {
 		XMLName      xml.Name
 		Name, Prefix string
 	}
-	_ = xml.Unmarshal(text, &list) // a long list of buckets is cut off, and its root element is enough
+	_ = xml.Unmarshal(text, &list) // a long list is truncated, but only its root element is needed
 	got := &probed{root: list.XMLName.Local}
 	if got.root == "ListBucketResult" && list.Prefix == prefix {
 		got.bucket = list.Name

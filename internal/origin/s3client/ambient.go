@@ -13,7 +13,7 @@ import (
 // metadataWait limits the search for an instance's role. Outside of EC2 the metadata service never answers.
 const metadataWait = 3 * time.Second
 
-// Ambient is what AWS's tools take from the environment and from the files in ~/.aws.
+// Ambient holds the settings that AWS's tools read from the environment and from the files in ~/.aws.
 type Ambient struct {
 	Region   string // us-east-1 if none is set
 	Endpoint string // "" for AWS

@@ -10,14 +10,14 @@ import (
 	"rookery/internal/object"
 )
 
-// responseChecker turns S3's responses into results or errors. It records in standing what a response says about the
-// node's credentials and the bucket. It sends nothing, and is safe for concurrent use.
+// responseChecker turns S3's responses into results or errors. It updates standing with what each response shows about
+// the node's credentials and the bucket. It sends nothing, and is safe for concurrent use.
 type responseChecker struct {
 	standing *standing
 	now      func() time.Time
 }
 
-// head turns the answer to a HEAD into an info. Its size is -1 if the answer does not contain it.
+// head turns the response to a HEAD into an info. Its size is -1 if the response does not contain it.
 func (k *responseChecker) head(res *http.Response, ifNoneMatch string, sent time.Time) (*object.Info, error) {
 	if res.StatusCode == http.StatusNotModified && ifNoneMatch != "" {
 		return nil, notModified(res.Header, sent)
@@ -31,9 +31,9 @@ func (k *responseChecker) head(res *http.Response, ifNoneMatch string, sent time
 	return newInfo(res, sent), nil
 }
 
-// get turns the answer to a GET into a Fetched without its Body. Its size is -1 if the answer
-// does not contain it, and so is the length of a whole object. The version is checked first: if it
-// differs the result is ErrGone, whatever else is wrong.
+// get turns the response to a GET into a Fetched without its Body. If the response does not give the object's size,
+// Size is -1, and so is the Length of a whole object. get checks the version first, and returns ErrGone for a mismatch
+// even if the response has other faults.
 func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	switch {
 	case res.StatusCode == http.StatusNotModified && f.IfNoneMatch != "":
@@ -54,7 +54,7 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 	return fetched(res, f, sent)
 }
 
-// fetched describes the body of an answer whose version is right.
+// fetched checks the status and the range of a response whose ETag has been checked, and describes its body.
 func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	etag := res.Header.Get("ETag")
 	switch {
@@ -73,7 +73,7 @@ func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetche
 		object.ErrBroken, res.StatusCode, res.ContentLength, describeFetch(f))
 }
 
-// checkETag returns an error if the answer is of another version than ifMatch. "" matches all.
+// checkETag returns an error if etag differs from ifMatch. An empty ifMatch matches every ETag.
 func checkETag(etag, ifMatch string) error {
 	switch {
 	case ifMatch == "" || etag == ifMatch:

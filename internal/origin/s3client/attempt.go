@@ -18,21 +18,21 @@ const (
 	attemptEnded
 )
 
-// attempt is one request for a write. It is the request's body, and records how far the request got. net/http reads it
-// on a goroutine of its own, even after RoundTrip has returned.
+// attempt is one try to send a write. It acts as the request's body, and records how much of the request was sent.
+// net/http reads it on a separate goroutine, even after RoundTrip has returned.
 type attempt struct {
 	upload  *upload
 	silence *silence
 	cancel  context.CancelCauseFunc // ends the exchange
 
-	// These are set before net/http reads:
+	// conn and reused are set before net/http calls Read.
 	conn   *lenientConn // nil before there is a connection
 	reused bool         // the connection had served another request
 
 	state     atomic.Int32
 	ended     chan struct{}
-	given     atomic.Int64 // bytes that net/http has got
-	answered  atomic.Bool  // S3 has begun an answer, which may be a "100 Continue"
+	given     atomic.Int64 // bytes that net/http has read
+	answered  atomic.Bool  // S3 has begun a response, which may be a "100 Continue"
 	continued atomic.Bool  // S3 has sent a "100 Continue"
 }
 
@@ -40,7 +40,7 @@ func newAttempt(body *upload, x *exchange) *attempt {
 	return &attempt{upload: body, silence: &x.silence, cancel: x.cancel, ended: make(chan struct{})}
 }
 
-// observe returns the context for the request.
+// observe returns a context whose httptrace hooks record the attempt's progress.
 func (a *attempt) observe(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              a.gotConn,
@@ -49,8 +49,8 @@ func (a *attempt) observe(ctx context.Context) context.Context {
 	})
 }
 
-// gotConn is called once for a request with content, since net/http cannot repeat that. It follows the waits for
-// a slot, the credentials and the connection, so it is the last moment at which a write can be withheld.
+// gotConn runs after the waits for a slot, for the credentials and for the connection, so it is the last chance to
+// withhold a write. For a request with content it runs only once, because net/http cannot repeat such a request.
 func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	if err := a.upload.w.CheckBegin(); err != nil {
 		a.cancel(err)
@@ -65,7 +65,8 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	}
 }
 
-// Read measures S3's silence between its calls: the time in which the client sends nothing does not count.
+// Read passes the client's body to net/http. The silence timer runs only between calls, so that the wait for the client
+// does not count against S3.
 func (a *attempt) Read(p []byte) (int, error) {
 	if a.state.Load() == attemptUnread && a.answered.Load() && !a.continued.Load() {
 		a.awaitEnd()
@@ -76,15 +77,16 @@ func (a *attempt) Read(p []byte) (int, error) {
 	a.silence.disarm()
 	n, err := a.upload.readAt(p, a.given.Load())
 	a.silence.arm()
-	if a.conn != nil && a.conn.isClosed() { // S3 cannot get these bytes, so they do not rule out a repeat
+	if a.conn != nil && a.conn.isClosed() { // S3 cannot receive these bytes, so do not count them as sent
 		return 0, errAttemptEnded
 	}
 	a.given.Add(int64(n))
 	return n, err
 }
 
-// awaitEnd saves the body for a repeat. net/http sends it even after S3 has answered the header alone, unless S3
-// closes the connection. The wait has a limit, because S3 may need the body to finish its answer.
+// awaitEnd delays the first read until the attempt has ended, so that the body stays unread for a retry. net/http would
+// send the body even after S3 has responded to the header alone, unless S3 closes the connection. The wait is limited,
+// because S3 may need the body to finish its response.
 func (a *attempt) awaitEnd() {
 	late := time.NewTimer(earlyAnswer)
 	defer late.Stop()

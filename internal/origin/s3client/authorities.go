@@ -59,8 +59,8 @@ func (a *authorities) latest() *x509.CertPool {
 	return a.pool
 }
 
-// parseAuthorities parses all certificates in a file. An invalid certificate is an error; the
-// standard library would skip it and trust less than the file says.
+// parseAuthorities parses all certificates in a file. An invalid certificate is an error, whereas the standard library
+// would silently skip it.
 func parseAuthorities(text []byte) (*x509.CertPool, error) {
 	pool, found := x509.NewCertPool(), false
 	for rest := savedtext.PEM(text); ; {

@@ -9,10 +9,10 @@ import (
 	"rookery/internal/lib/sockets"
 )
 
-// body returns exactly the promised bytes, or an error.
+// body is a response body that returns exactly the expected number of bytes, or an error.
 type body struct {
 	from     io.ReadCloser
-	skip     int64 // bytes to discard before the promised ones
+	skip     int64 // bytes to discard before the requested range
 	left     int64
 	exchange *exchange
 	conn     *lenientConn // nil if it is not known

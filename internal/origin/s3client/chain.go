@@ -14,14 +14,15 @@ import (
 const (
 	// renewEvery is the shortest interval between two renewals in the background, and between two loads of the chain.
 	renewEvery = time.Second
-	// renewAhead is how long before their end credentials are renewed. Short-lived ones are renewed halfway.
+	// renewAhead is how long before they expire credentials are renewed. Short-lived credentials are renewed after half
+	// of their remaining lifetime.
 	renewAhead = 10 * time.Minute
 	// renewalTimeout limits one renewal, and the pause after one that has failed.
 	renewalTimeout = 30 * time.Second
 )
 
-// keys are the credentials of the default chain. They are renewed in the background before they end, one call at a
-// time. Requests wait for that only while there are no valid ones. Safe for concurrent use.
+// keys holds the credentials of the default chain, and renews them in the background before they expire. Only one
+// renewal runs at a time. Requests wait for it only if there are no valid credentials. Safe for concurrent use.
 type keys struct {
 	find func(context.Context) (aws.CredentialsProvider, error) // loads the chain
 	now  func() time.Time
@@ -29,7 +30,7 @@ type keys struct {
 
 	mu       sync.Mutex
 	provider aws.CredentialsProvider
-	loaded   time.Time // when the chain was last loaded again
+	loaded   time.Time // when the chain was last reloaded
 	current  aws.Credentials
 	running  *renewal    // nil if there is none
 	timer    *time.Timer // for the next renewal; nil before the first one
@@ -62,8 +63,8 @@ func (k *keys) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	}
 }
 
-// areValid reports whether requests may use the current credentials. AWS extends those of an instance while its
-// metadata service fails. The caller holds mu.
+// areValid reports whether requests may use the current credentials. An EC2 instance's credentials count as valid after
+// their expiry, because AWS extends them while its metadata service is down. The caller holds mu.
 func (k *keys) areValid() bool {
 	c := &k.current
 	return c.HasKeys() && (!c.CanExpire || k.now().Before(c.Expires) || c.Source == ec2rolecreds.ProviderName)
@@ -78,7 +79,7 @@ func (k *keys) start() *renewal {
 	return k.running
 }
 
-// run calls the provider. It does not end with a request, because all requests use the result.
+// run calls the provider. It does not use a request's context, because all requests share the result.
 func (k *keys) run(r *renewal, provider aws.CredentialsProvider) {
 	defer close(r.done)
 	ctx, cancel := context.WithTimeout(context.Background(), renewalTimeout)
@@ -136,8 +137,8 @@ func (k *keys) renew() {
 	}
 }
 
-// reload loads the chain again, and reports whether it did. A file may have been replaced, which the SDK itself reads
-// only once.
+// reload reloads the credential chain, and reports whether it has done so. The SDK reads credential files only once, so
+// it would miss a replaced file.
 func (k *keys) reload() bool {
 	k.mu.Lock()
 	isDue := k.loaded.IsZero() || k.now().Sub(k.loaded) >= renewEvery

@@ -15,24 +15,25 @@ import (
 	"rookery/internal/object"
 )
 
-// ProbeKey is the object that probes and checks request. It need not exist.
+// ProbeKey is the key of the object that is requested by probes and checks. The object need not exist.
 const ProbeKey = "rookery-health-probe"
 
-// Checked is what S3's answers show about the settings of one replica.
+// Checked is the result of checking the settings of one replica against S3.
 type Checked struct {
 	Replica string
-	// Fault keeps the node from reading; nil if there is none.
+	// Fault is the wrong setting that prevents the node from reading; nil if there is none.
 	Fault *Fault
 	// Warning is a wrong setting that the node works around; nil if there is none.
 	Warning *Fault
-	// Denied says that S3 has answered only with 403. It also does so for credentials that may read objects but not
-	// list them, so this is no fault.
+	// Denied says that S3 has responded only with 403. That is not a fault, because S3 also responds so to credentials
+	// that may read objects but not list them.
 	Denied bool
 	// Unreadable says why CheckReads could not read a listed object, or is nil. Other objects may be readable.
 	Unreadable *Fault
 }
 
-// Check asks S3 about the bucket. The requests count as probes. Once ctx has ended, the result means nothing.
+// Check sends requests to S3 to find wrong settings of the bucket. The requests count as probes. If ctx has ended, the
+// result is not valid.
 func (c *Client) Check(ctx context.Context) (found Checked) {
 	switch other, isDialect := c.objects.(byDialect); {
 	case isDialect:
@@ -48,8 +49,8 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 	return found
 }
 
-// checkBucket sends a HeadBucket. Its errors have no document, and it needs the right to list the whole bucket. So
-// unless it succeeds, a GET below the bucket's prefix decides.
+// checkBucket sends a HeadBucket. That request needs permission to list the whole bucket, and its errors have no body.
+// So if it fails, checkBucket decides with a GET below the bucket's prefix.
 func (c *Client) checkBucket(ctx context.Context) Checked {
 	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
 		return c.sendHeadBucket(ctx, "")
@@ -78,7 +79,7 @@ func (c *Client) checkBucket(ctx context.Context) Checked {
 	}
 }
 
-// checkWebServer only finds out whether the server responds: it has no way to say that a folder exists.
+// checkWebServer only checks that the server responds, because a web server cannot confirm that a folder exists.
 func (c *Client) checkWebServer(ctx context.Context) Checked {
 	get, fault := c.getFirstByte(ctx, c.view.Prefix+ProbeKey)
 	if fault == nil && get.refused != nil && get.refused.Status != http.StatusNotFound {
@@ -87,27 +88,27 @@ func (c *Client) checkWebServer(ctx context.Context) Checked {
 	return Checked{Fault: fault}
 }
 
-// getFirstByte requests one byte of the object with a key at S3.
+// getFirstByte requests the first byte of an object. key is the full key at S3.
 func (c *Client) getFirstByte(ctx context.Context, key string) (checkAnswer, *Fault) {
 	return c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
 		return c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: object.Key{Name: key}, To: 1}})
 	})
 }
 
-// checkAnswer is S3's answer to a request of a check.
+// checkAnswer is S3's response to a request of a check.
 type checkAnswer struct {
 	header  http.Header
 	refused *object.OriginError // nil for a 2xx
 }
 
-// isPage reports whether a web server has answered, such as the console of an S3.
+// isPage reports whether the response is a web page, such as the console of an S3 server.
 func (a checkAnswer) isPage() bool {
 	failed := a.refused != nil && (a.refused.Code != "" || a.refused.Status != http.StatusNotFound)
 	return !failed && strings.HasPrefix(a.header.Get("Content-Type"), "text/html") &&
 		a.header.Get("X-Amz-Request-Id") == ""
 }
 
-// sendCheck sends and counts one request. It returns a fault if there is no answer.
+// sendCheck sends and counts one request. It returns a fault if there is no response.
 func (c *Client) sendCheck(
 	ctx context.Context, send func(context.Context) (*http.Response, error),
 ) (checkAnswer, *Fault) {
@@ -130,7 +131,7 @@ func (c *Client) sendCheck(
 	return answer, nil
 }
 
-// checkUnanswered ends the exchange of a check that got no answer.
+// checkUnanswered ends the exchange of a check that got no response.
 func (x *exchange) checkUnanswered(err error) *Fault {
 	a := x.client.standing.advisor
 	if x.silenced() {
@@ -142,7 +143,7 @@ func (x *exchange) checkUnanswered(err error) *Fault {
 	return a.ofSilence(err)
 }
 
-// warning returns the setting that the client has corrected by itself; nil for none.
+// warning returns a Fault for a wrong region or clock that the client works around, or nil if there is none.
 func (c *Client) warning(h http.Header) *Fault {
 	a := c.standing.advisor
 	if d, ok := c.objects.(*direct); ok && d.inRegion != nil && !d.anyRegion {
@@ -156,14 +157,15 @@ func (c *Client) warning(h http.Header) *Fault {
 	return nil
 }
 
-// checkEvery lists one bucket, and then checks it, because some S3s list buckets for a signature of any region.
+// checkEvery lists one bucket and then checks that bucket. The list alone is not enough, because some S3s accept a
+// signature for any region in ListBuckets.
 func (c *Client) checkEvery(ctx context.Context) Checked {
 	names, fault := c.listOneBucket(ctx)
 	if fault != nil || len(names) == 0 {
 		return Checked{Fault: fault}
 	}
 	found := c.named(ctx, names[0]).checkBucket(ctx)
-	// it was deleted just now, or is closed; the others are not
+	// This bucket has just been deleted or disabled, which says nothing about the others.
 	if found.Fault != nil && found.Fault.Cause == WrongBucket {
 		return Checked{}
 	}

@@ -9,11 +9,12 @@ import (
 	"rookery/internal/object"
 )
 
-// CheckReads searches at most maxSampledBuckets for objects, and requests at most maxSamples of each.
+// CheckReads looks for objects in at most maxSampledBuckets buckets, and tries at most maxSamples objects in each.
 const maxSampledBuckets, maxSamples = 10, 3
 
-// CheckReads runs Check, and then reads one byte of a listed object, because the right to list a bucket does not
-// include the right to read it. A running node does not need it: its clients' reads show the same.
+// CheckReads runs Check, and then reads one byte of a listed object, because permission to list a bucket does not
+// include permission to read it. A running node does not need this check, because its clients' reads reveal the same
+// faults.
 func (c *Client) CheckReads(ctx context.Context) Checked {
 	found := c.Check(ctx)
 	if _, isDialect := c.objects.(byDialect); isDialect || c.view.isWebServer || found.Fault != nil {
@@ -50,7 +51,7 @@ func readSample(ctx context.Context, c *Client) (isRead bool, fault *Fault) {
 		case e == nil, e.Status == http.StatusRequestedRangeNotSatisfiable: // an empty object has no first byte
 			return true, nil
 		case e.Status == http.StatusNotFound, e.Code == "InvalidObjectState":
-			continue // it was deleted just now, or is in an archive that lists do not show
+			continue // it has just been deleted, or is archived although the list does not say so
 		}
 		fault = c.standing.advisor.ofRead(get.refused, c.view.Bucket+"/"+key)
 		if fault.Cause == WrongCredentials {
@@ -60,8 +61,8 @@ func readSample(ctx context.Context, c *Client) (isRead bool, fault *Fault) {
 	return false, fault
 }
 
-// listSamples returns keys at S3 from the first page of the bucket, those of empty objects last. It leaves out
-// archived objects, and folder markers, which some stores list but do not serve.
+// listSamples returns up to maxSamples S3 keys from the first page of the bucket's list, with empty objects last. It
+// skips archived objects. It also skips folder markers, which some stores list but do not serve.
 func listSamples(ctx context.Context, c *Client) []string {
 	page, err := c.Query(ctx, object.Query{
 		Operation: object.ListObjectsV2, List: object.List{MaxKeys: object.MaxListKeys},
@@ -89,7 +90,7 @@ func listSamples(ctx context.Context, c *Client) []string {
 	return keys[:min(len(keys), maxSamples)]
 }
 
-// ofRead returns the fault of an error answer for a listed object. path is the object's bucket and key at S3.
+// ofRead returns the fault for a failed read of a listed object. path is the object's bucket and key at S3.
 func (a advisor) ofRead(e *object.OriginError, path string) *Fault {
 	symptom := "S3 lists an object, but answers a read of it with " + symptomOf(e)
 	detail := fmt.Sprintf("s3://%.150s: %s", path, e.Message)

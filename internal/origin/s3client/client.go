@@ -19,42 +19,45 @@ import (
 // Options select an S3 bucket and how to access it.
 type Options struct {
 	Name     string // the configured bucket's name, a label of the metrics
-	Replica  string // the replica's name, another label; "" is "primary"
+	Replica  string // the replica's name, also a label; "" means "primary"
 	Bucket   string // the bucket's name at S3, or object.Every
-	Prefix   string // of the keys at S3, as in object.View; "" shows the whole bucket
-	Region   string // "" is the region of the default chain, or else us-east-1
-	Endpoint string // an http or https URL; "" is AWS
+	Prefix   string // prefix of all keys at S3, as in object.View; "" shows the whole bucket
+	Region   string // "" means the region of the default chain, or else us-east-1
+	Endpoint string // an http or https URL; "" means AWS
 
-	// Requests are signed with AccessKey and SecretKey, and not at all with Anonymous. With
-	// neither, the SDK's default credential chain is used.
+	// AccessKey and SecretKey sign the requests. With Anonymous, requests are not signed. If neither is set, the SDK's
+	// default credential chain is used.
 	AccessKey, SecretKey, SessionToken string
 	Anonymous                          bool
-	KeysFromFile                       bool // the keys are from s3.credentials_file, which faults then name
+	KeysFromFile                       bool // the keys come from s3.credentials_file, so faults name that setting
 
 	PathStyle bool // bucket in the path instead of the host
-	WebServer bool // the server takes keys for paths, and has no API of S3
-	// LiteralNames says that the store uses each key as it is spelled. The endpoints of AWS need not say so.
+	WebServer bool // the origin is a plain web server without the S3 API; keys are its paths
+	// LiteralNames says that the store uses each key exactly as it is spelled. For AWS endpoints this is assumed.
 	LiteralNames bool
-	// Dialect reads the objects from an origin that has another API; nil for S3. It needs Anonymous.
+	// Dialect reads the objects from an origin that has another API; nil for S3. It requires Anonymous to be set.
 	Dialect Dialect
 	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
 	RequesterPays bool
-	// Timeout limits the wait for the header of an answer, including the connection, and each wait
-	// for more of a body. 0 means DefaultTimeout.
+	// Timeout limits the wait for a response header, including the time to connect. It also limits each wait for more
+	// of a body. 0 means DefaultTimeout.
 	Timeout time.Duration
-	// LongTimeout replaces a shorter Timeout once S3 has a list, a copy, a completion or DeleteObjects.
+	// LongTimeout limits the wait for the response to a list, a copy, CompleteMultipartUpload or DeleteObjects, if it
+	// exceeds Timeout. It starts when the request has been sent.
 	LongTimeout time.Duration
 	MaxConns    int // limit of concurrent connections; 0: none
-	// BoundsOnlyIdle applies MaxConns only to idle connections, for a caller whose own limit changes.
+	// BoundsOnlyIdle applies MaxConns only to idle connections. It is for callers that limit the active requests
+	// themselves, with a limit that varies.
 	BoundsOnlyIdle bool
-	// AllowLinkLocal allows S3 at a link-local address, where clouds have their metadata services.
-	// The default credential chain may use those in any case, through its own connections.
+	// AllowLinkLocal allows S3 at a link-local address, where clouds have their metadata services. The default
+	// credential chain has its own connections, and can always reach those services.
 	AllowLinkLocal bool
-	// CAFile holds the CA certificates (PEM) for the endpoint. "" is the file that AWS_CA_BUNDLE
-	// names, or else the system's.
+	// CAFile holds the CA certificates (PEM) for the endpoint. If it is empty, the client uses the file that
+	// AWS_CA_BUNDLE names, or else the system's certificates.
 	CAFile string
 
-	// Near and Weight decide between replicas: see origin.Routing. Weight 0 is 1. The client does not use them.
+	// Near and Weight are for the choice between replicas (see origin.Routing), and the Client does not use them. A
+	// Weight of 0 means 1.
 	Near   bool
 	Weight int
 
@@ -63,17 +66,19 @@ type Options struct {
 	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as
 	// clients see them. It must be safe for concurrent use and not block. nil: none.
 	Used func(bucket, name string, u Usage)
-	// Explain returns the cause of a read or a query for Used, and how avoidable it was, from 0 to 1. It must be safe
-	// for concurrent use, and must not keep the reply. nil: such requests count as object.CauseUncached.
+	// Explain returns why a read or a query was sent, and how avoidable it was, from 0 to 1. The results are passed to
+	// Used. Explain must be safe for concurrent use, and must not keep the reply. If it is nil, such requests count as
+	// object.CauseUncached.
 	Explain func(*object.Reply) (cause object.Cause, avoidable float64)
 	// Timed is called with each value of rookery_origin_request_duration_seconds; it may be nil.
 	Timed func(took time.Duration)
 	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is
 	// no room, and must be safe for concurrent use. nil: there is never room.
 	Reserve func(bucket string, size int64) (free func(), ok bool)
-	Now     func() time.Time // nil is time.Now
+	Now     func() time.Time // nil means time.Now
 
-	// Dial replaces the network in tests. nil is package dialer, with its guard of addresses.
+	// Dial replaces the network in tests. If it is nil, the client uses package dialer, and refuses forbidden
+	// addresses.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -82,13 +87,14 @@ const DefaultTimeout = 30 * time.Second
 
 // Client sends requests to one bucket at one S3. Safe for concurrent use.
 type Client struct {
-	// view translates the names in all requests and answers. Behind the exported methods, names are keys at S3.
+	// view translates the names in all requests and responses. Exported methods take the names that clients see, and
+	// translate them into S3 keys for internal use.
 	view      view
 	sdk       *s3.Client // for queries
 	objects   sender
 	standing  *standing
 	responses responseChecker
-	// configured is nil for the default chain and for requests without signatures.
+	// configured holds the configured credentials. It is nil for the default chain and for anonymous access.
 	configured  *configured
 	owners      *owners
 	pages       *pages
@@ -100,8 +106,8 @@ type Client struct {
 	used        func(bucket, name string, u Usage)
 	explainer   func(*object.Reply) (object.Cause, float64) // may be nil
 	reserve     func(bucket string, size int64) (free func(), ok bool)
-	isOther     bool   // S3 does not list the bucket, so only requests that clients have signed go there
-	every       *every // for object.Every, whose requests are sent by the clients that of returns; else nil
+	isOther     bool   // the bucket is not in S3's list, so only requests that clients have signed go to it
+	every       *every // nil unless the bucket is object.Every; Client.of then returns each bucket's client
 }
 
 // New returns a client. It sends nothing to S3, but may read the files and the environment of the
@@ -148,11 +154,11 @@ func (c *Client) Close() {
 	c.http.close()
 }
 
-// Head gets a key's info. If ifNoneMatch is the current ETag the result is *object.NotModified.
+// Head returns a key's info. If ifNoneMatch is the current ETag, the error is an *object.NotModified.
 //
-// Errors are *object.OriginError (S3's own, or 502 and 504 if it gave no answer), object.ErrBroken,
-// and ctx's. The info's Validated is the time before the request was sent. The caller sets its
-// purge index (Info.Note).
+// The other errors are *object.OriginError (S3's own, or 502 and 504 if S3 did not respond), object.ErrBroken, and
+// ctx's error. The info's Validated is the time just before the request was sent. The caller sets the info's purge
+// index (Info.Note).
 func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	return c.head(ctx, headKind, key, ifNoneMatch)
 }
@@ -181,7 +187,7 @@ func (c *Client) head(ctx context.Context, k kind, key object.Key, ifNoneMatch s
 	return info, nil
 }
 
-// sendHead sends one HEAD for a key at S3, and completes reply.
+// sendHead sends one HEAD for an S3 key, and stores the info in reply.
 func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *object.Reply) (*object.Info, error) {
 	ctx, x := c.begin(ctx, k, f.Key.Name)
 	x.reply = reply
@@ -204,8 +210,8 @@ func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *ob
 	return info, err
 }
 
-// Get gets an object or a range of it. To read a part of a multipart upload, use the range in the
-// part's Head. The caller closes the Body of the answer; ctx also applies to reading it.
+// Get gets an object or a range of it. To read a part of a multipart upload, use the range in the part's Head. The
+// caller closes the Body of the response; ctx also applies to reading it.
 //
 // Errors are those of Head, and object.ErrGone if S3 has replaced the version in f.IfMatch.
 func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
@@ -220,7 +226,7 @@ func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 	ctx, x := c.begin(ctx, getKind, f.Key.Name)
 	x.reply = reply
 	b := &body{exchange: x}
-	if _, isDialect := c.objects.(byDialect); !isDialect { // its body may not be that of its last connection
+	if _, isDialect := c.objects.(byDialect); !isDialect { // a dialect may use several connections
 		b.observer.GotConn = b.gotConn
 	}
 	res, err := c.objects.send(httptrace.WithClientTrace(ctx, &b.observer), &request{http.MethodGet, f})

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// earlyAnswer is how long after a failed write the answer may still arrive.
+// earlyAnswer is how long to wait for S3's response after a write to the connection has failed.
 const earlyAnswer = time.Second
 
-// lenientConn lets http.Transport read an answer that S3 has sent before it stopped reading the request: some servers
-// refuse an upload and close the connection while the body is still being sent. Transport returns the error of the
-// write if it comes first, so a failed write waits until Transport has closed the connection. It does so when the
-// answer was read, or when none can be read.
+// lenientConn lets http.Transport read a response that S3 has sent before it stopped reading the request. Some servers
+// refuse an upload and close the connection while the body is still being sent. Transport would report the write error
+// if that came first. So a failed Write waits until Transport closes the connection, which it does once it has read the
+// response or has failed to.
 type lenientConn struct {
 	net.Conn
 	closing sync.Once
@@ -27,7 +27,7 @@ type lenientConn struct {
 
 type dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-// lenient returns a dial function for such connections.
+// lenient wraps a dial function so that it returns lenientConns.
 func lenient(plain dial) dial {
 	large := make(largeUploads, maxLargeUploads)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -60,7 +60,7 @@ func (c *lenientConn) Close() error {
 	return c.Conn.Close()
 }
 
-// lenientOf returns the lenientConn below a connection of Transport, which has up to two layers of TLS.
+// lenientOf returns the lenientConn below a connection of Transport, which may wrap it in up to two layers of TLS.
 func lenientOf(conn net.Conn) *lenientConn {
 	switch conn := conn.(type) {
 	case *lenientConn:
@@ -80,8 +80,8 @@ func (c *lenientConn) isClosed() bool {
 	}
 }
 
-// beginUpload suspends ackTimeout until endUpload. The kernel applies that limit also to a peer that is alive and has
-// no room for more bytes (tcp(7), TCP_USER_TIMEOUT). For such a pause S3 has Options.Timeout.
+// beginUpload suspends ackTimeout until endUpload. The kernel would apply that limit even to a live peer whose receive
+// window is full (tcp(7), TCP_USER_TIMEOUT). Options.Timeout limits such a pause instead.
 func (c *lenientConn) beginUpload() { c.countUploads(1) }
 
 func (c *lenientConn) endUpload() { c.countUploads(-1) }

@@ -13,7 +13,7 @@ import (
 // contents holds the fields of one object in a list, as S3 wrote them.
 type contents struct{ key, etag, size, lastModified, class []byte }
 
-// recordListField records the text of the innermost element, if entries needs it.
+// recordListField records the text of the innermost element, if scanner.entries needs that element.
 func (s *scanner) recordListField(text []byte) {
 	if len(s.open) == 2 && string(s.open[1]) == "EncodingType" {
 		s.urlEncoded = string(text) == "url"
@@ -52,8 +52,8 @@ func (s *scanner) entries(view *object.View) []object.ListEntry {
 	return entries
 }
 
-// decodeKey decodes a key as the SDKs do: by the document's EncodingType, since some servers ignore the
-// request's, and with "+" for a space.
+// decodeKey decodes a key as the SDKs do, with "+" for a space. It goes by the EncodingType in the document, because
+// some servers ignore the one in the request.
 func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
 	key, ok = unescape(string(text))
 	if !ok || !s.urlEncoded {
@@ -63,7 +63,7 @@ func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
 	return key, err == nil
 }
 
-// entry treats a malformed field as a missing one.
+// entry converts the fields into a ListEntry. It treats a malformed field as missing.
 func (c *contents) entry(name string) object.ListEntry {
 	e := object.ListEntry{Name: name, Size: -1, ETag: unescapeETag(c.etag)}
 	if object.ClassOf(string(c.class)) != "" { // the usual class needs no copy
@@ -78,7 +78,8 @@ func (c *contents) entry(name string) object.ListEntry {
 	return e
 }
 
-// unescapeETag is quick for the usual ETag, whose only references are its quotes.
+// unescapeETag resolves the XML references in an ETag. It has a fast path for the usual ETag, in which only the quotes
+// are escaped.
 func unescapeETag(text []byte) string {
 	for _, quote := range [...]string{"&quot;", "&#34;"} {
 		rest, begins := bytes.CutPrefix(text, []byte(quote))

@@ -16,38 +16,41 @@ import (
 )
 
 const (
-	// corsFor is how long an answer about a page is cached.
+	// corsFor is how long S3's CORS fields for a web page are cached.
 	corsFor = time.Minute
-	// corsRetry is how long S3 is not asked again about a page after it gave no answer.
+	// corsRetry is how long to wait before asking S3 about a web page again, after S3 has failed to respond.
 	corsRetry = 10 * time.Second
-	// corsTimeout limits the wait for an answer, because the page's request waits for it.
+	// corsTimeout limits the wait for S3's CORS fields. It is short, because the web page's own request is waiting for
+	// them.
 	corsTimeout = 2 * time.Second
 	maxPages    = 1000
-	// maxCORSRequests is how many pages S3 is asked about at once, since clients may name any origin.
+	// maxCORSRequests limits the concurrent CORS requests to S3, because clients may send any Origin.
 	maxCORSRequests = 8
 )
 
-// corsFields are the header fields that a page gets. Access-Control-Allow-Credentials is not among them: S3
-// sends it for patterns such as https://* too, and cookies can authenticate clients of Rookery.
+// corsFields are the header fields that are passed on to a web page. Access-Control-Allow-Credentials is left out: S3
+// sends it even for patterns such as https://*, which is unsafe here because cookies can authenticate Rookery's
+// clients.
 var corsFields = []string{
 	"Access-Control-Allow-Origin", "Access-Control-Allow-Methods", "Access-Control-Allow-Headers",
 	"Access-Control-Expose-Headers", "Access-Control-Max-Age",
 }
 
-// pages caches S3's answers about web pages.
+// pages caches S3's CORS fields for each web page.
 type pages struct {
 	slots chan struct{}
 	mu    sync.Mutex
 	known cache.LRU[pageQuery, *page]
 }
 
-// pageQuery tells preflights and reads apart, because some S3s send other fields with each.
+// pageQuery is the cache key for CORS fields. It distinguishes preflights from reads, because some S3s send different
+// fields for them.
 type pageQuery struct {
 	object.CORSQuery
 	preflight bool
 }
 
-// page is S3's latest answer about one page.
+// page holds S3's latest CORS fields for one web page.
 type page struct {
 	lock   chan struct{} // allows one request at a time
 	mu     sync.Mutex
@@ -82,9 +85,9 @@ func (p *page) set(fields []object.Field, until time.Time) {
 	p.fields, p.until = fields, until
 }
 
-// CORS returns the CORS fields that S3 sends to a web page; nil if S3 does not allow the page to read, or does
-// not answer in time. With the name of an object in key it reads the object's first byte, as the page would. Without
-// it, it sends a preflight, which needs no permissions.
+// CORS returns the CORS fields that S3 sends to a web page. It returns nil if S3 does not allow the page to read, or
+// does not respond in time. If key names an object, CORS reads the object's first byte, as the page would. Otherwise it
+// sends a preflight, which needs no permissions.
 func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field {
 	c, err := c.of(ctx, key.Bucket)
 	if err != nil {
@@ -126,12 +129,12 @@ func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) [
 	case 0:
 		return fields
 	}
-	one.set(fields, c.now().Add(valid)) // without an answer, the last one stays in use
+	one.set(fields, c.now().Add(valid)) // if S3 has not responded, the previous fields stay in use
 	return fields
 }
 
-// fetchCORS returns S3's answer and how long it is valid: corsFor, corsRetry if S3 gives none, or 0 if the
-// answer says nothing about the page, because some S3s send no CORS fields with errors.
+// fetchCORS returns S3's CORS fields and how long to cache them. That time is normally corsFor, and corsRetry if S3 has
+// failed. It is 0 for a 4xx to a read without CORS fields, because some S3s omit those fields from errors.
 func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
 	defer cancel()

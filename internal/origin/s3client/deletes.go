@@ -14,9 +14,9 @@ import (
 	"rookery/internal/s3api"
 )
 
-// deletesAtS3 writes the body of DeleteObjects anew, with keys at S3. So S3 deletes the objects that the gateway has
-// read in it, even if S3 would read an odd document in another way. The body is encoded twice and never held in memory:
-// first for its length and checksums, and then for S3.
+// deletesAtS3 re-encodes the body of DeleteObjects, with S3 keys in place of the clients' names. That guarantees that
+// S3 deletes exactly the objects that the gateway has parsed, even if S3 would parse an unusual document differently.
+// To avoid holding the body in memory, it is encoded twice: first for its length and checksums, and then for S3.
 func (v *view) deletesAtS3(w *object.Write) error {
 	list := object.Deletes{Objects: slices.Clone(w.Deletes.Objects), Quiet: w.Deletes.Quiet}
 	for i := range list.Objects {

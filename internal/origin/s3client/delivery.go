@@ -10,19 +10,20 @@ import (
 )
 
 const (
-	// expectFrom is the length from which S3 may refuse a body before it is sent. Shorter bodies are kept instead.
+	// expectFrom is the body length from which the node sends "Expect: 100-continue", so that S3 can refuse the body
+	// before it is sent. Shorter bodies are kept in memory for a retry instead.
 	expectFrom = 1 << 20
-	// maxAttempts limits the requests for one write. Several kept connections may turn out to be closed.
+	// maxAttempts limits the requests for one write. Several idle connections in a row may turn out to be closed.
 	maxAttempts = 8
 )
 
-// delivery sends one write. It repeats the request in three cases, in none of which S3 can have done the write:
+// delivery sends one write. It repeats the request only in three cases, in which S3 cannot have carried out the write:
 //
-//   - S3 redirects it (once).
-//   - S3 answers the node's own Expect with a 417 (RFC 9110 §10.1.1).
-//   - A kept connection ends before S3 has the whole body, which it needs for the write.
+//   - S3 redirects the request (at most once).
+//   - S3 responds to the node's own Expect with a 417 (RFC 9110 §10.1.1).
+//   - A reused connection ends before S3 has received the whole body, and the write needs that body.
 //
-// A repeat needs a body that was not read yet, or that is kept.
+// A repeat is only possible if the body is still unread, or is kept in memory.
 type delivery struct {
 	*direct
 	w    *object.Write
@@ -42,7 +43,7 @@ func newDelivery(d *direct, w *object.Write, body *upload, x *exchange) *deliver
 	}
 }
 
-// run sends the write and reads the answer.
+// run sends the write and reads the response.
 func (v *delivery) run(ctx context.Context) (*object.Written, error) {
 	for n := 1; ; n++ {
 		a := newAttempt(v.body, v.x)
@@ -98,9 +99,9 @@ func (v *delivery) dropExpect() {
 	v.refusesExpect.Store(true)
 }
 
-// follow reports whether the answer is a redirect to follow, and sets the next target. A 302 is none, since it may
-// be the answer to a write that was done. A client's signature covers the host and the path, so its request can only
-// go to another region's address.
+// follow reports whether the response is a redirect that should be followed, and sets the next target. A 302 is not
+// followed, because it may be the response to a completed write. A request that a client has signed can only move to
+// another region's address, because the signature covers the host and the path.
 func (v *delivery) follow(ctx context.Context, res *http.Response) bool {
 	if v.wasRedirect || res.StatusCode == http.StatusFound {
 		return false
@@ -128,7 +129,7 @@ func (v *delivery) finish(res *http.Response, a *attempt) (*object.Written, erro
 	return written, err
 }
 
-// unanswered ends a write without an answer, and returns its error.
+// unanswered ends a write without a response, and returns its error.
 func (v *delivery) unanswered(ctx context.Context, err error) error {
 	if withheld := context.Cause(ctx); errors.Is(withheld, object.ErrNotBegun) {
 		v.x.answered(&object.OriginError{Unsent: true})
@@ -141,8 +142,8 @@ func (v *delivery) unanswered(ctx context.Context, err error) error {
 	return err
 }
 
-// notRepeated ends a write that S3 has not done and that the node cannot repeat. The client gets a 503, at which SDKs
-// send the write again.
+// notRepeated ends a write that S3 has not carried out and that the node cannot repeat. The client gets a 503, which
+// makes SDKs retry the write.
 func (v *delivery) notRepeated(status int) error {
 	err := v.body.failed()
 	if err == nil {

@@ -8,20 +8,21 @@ import (
 	"rookery/internal/object"
 )
 
-// Dialect reads from an origin that has another API than S3's. The Client checks its responses like those of S3, and
-// counts them. It must be safe for concurrent use.
+// Dialect reads from an origin whose API is not S3's. The Client checks and counts a Dialect's responses as if they
+// came from S3. A Dialect must be safe for concurrent use.
 type Dialect interface {
-	// Send makes S3's response to a HEAD or GET, with as many requests through via as it needs. The caller closes the
-	// body. An *object.OriginError reaches the Client's caller as it is.
+	// Send returns the response that S3 would give to a HEAD or GET. It may send any number of requests through via.
+	// The caller closes the body. An *object.OriginError reaches the Client's caller unchanged.
 	Send(ctx context.Context, via Transport, method string, f object.Fetch) (*http.Response, error)
 	// Probe sends a request that shows whether the origin responds. A 401 says that it refuses the node's token.
 	Probe(ctx context.Context, via Transport) (*http.Response, error)
-	// Section is the part of a bucket's configuration that has the keys endpoint, ca_file and token, for faults.
+	// Section returns the name of the configuration section that has the keys endpoint, ca_file and token. Faults use
+	// it to name the wrong key.
 	Section() string
 }
 
-// ErrNoAddress is wrapped by a Dialect's error if a GET was not sent to a CDN, because the origin did not give the
-// file's address. The failure is then not the CDN's.
+// ErrNoAddress is wrapped in a Dialect's error if a GET could not be sent to the CDN because the origin did not give
+// the file's address. Such a failure does not count against the CDN.
 var ErrNoAddress = errors.New("look up the file's address")
 
 // Transport sends one request, and follows no redirect. It has the Client's CAs, proxy and address guard.
@@ -58,7 +59,7 @@ func (b byDialect) check(ctx context.Context, c *Client) *Fault {
 	return fault
 }
 
-// probeError is check for Client.Probe.
+// probeError runs check, and converts a fault into the error that Client.Probe returns.
 func (b byDialect) probeError(ctx context.Context, c *Client) error {
 	if fault := b.check(ctx, c); fault != nil {
 		return &object.OriginError{Status: http.StatusBadGateway, Message: fault.Symptom}
@@ -66,7 +67,7 @@ func (b byDialect) probeError(ctx context.Context, c *Client) error {
 	return nil
 }
 
-// errNoQueries is the error for a list, or for the tags or attributes of an object, with a Dialect.
+// errNoQueries returns the error for a query to a Dialect. Dialects support neither lists, nor tags, nor attributes.
 func errNoQueries() error {
 	return &object.OriginError{Status: http.StatusNotImplemented, Message: "The origin has no lists and no tags."}
 }

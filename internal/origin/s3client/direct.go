@@ -42,21 +42,21 @@ type direct struct {
 	http        wire
 	pool        *roundtrip.Pool // for GET and HEAD of objects
 	now         func() time.Time
-	credentials aws.CredentialsProvider // nil signs nothing
+	credentials aws.CredentialsProvider // nil: requests are not signed
 	signer      *v4.Signer
 	readSigner  readSigner
 	plainForm   *plainForm // nil if no read is plain
 
 	at            atomic.Pointer[target]
-	service       string      // in the scope of signatures
-	signed, plain http.Header // constant headers, included in the signature or not
+	service       string      // the service name in the scope of signatures
+	signed, plain http.Header // constant headers: those that are signed, and those that are not
 	log           *slog.Logger
-	// inRegion returns the target for the same bucket in another AWS region, or nil if there is
-	// none. It is nil if the endpoint is configured.
+	// inRegion returns the target for the same bucket in another AWS region, or nil if there is none. The field is nil
+	// if an endpoint is configured.
 	inRegion func(ctx context.Context, region string) *target
 	// anyRegion says that the bucket is one of object.Every, so the operator cannot configure its region.
 	anyRegion bool
-	// refusesExpect says that S3, or a proxy before it, has answered the node's Expect with a 417.
+	// refusesExpect says that S3, or a proxy in front of it, has responded to the node's Expect with a 417.
 	refusesExpect atomic.Bool
 
 	// countRepeated counts a request whose response was dropped, because it had to be sent again in another form.
@@ -64,9 +64,9 @@ type direct struct {
 
 	front front
 
-	// skew is how far S3's clock was ahead of the node's in the last answer.
+	// skew is how far S3's clock was ahead of the node's in the last response.
 	skew     atomic.Int64
-	skewless bool // the SDK's configuration disables corrections
+	skewless bool // the SDK's configuration disables clock skew correction
 }
 
 // newSender returns the sender for requests for the bucket's objects.
@@ -114,8 +114,8 @@ func (r *capture) Do(q *http.Request) (*http.Response, error) {
 	return nil, errors.New("captured")
 }
 
-// newDirect returns nil if the sample is not signed with AWS4-HMAC-SHA256 despite credentials, or
-// its path does not end with the object's name.
+// newDirect builds a direct from a sample request. It returns nil if the sample's path does not end with the object's
+// name, or if there are credentials and the sample is not signed with AWS4-HMAC-SHA256.
 func newDirect(o s3.Options, sample *http.Request) *direct {
 	at := targetOf(sample, o.Region)
 	if at == nil {
@@ -169,7 +169,7 @@ func targetOf(sample *http.Request, region string) *target {
 	}
 }
 
-// send sends the request, and repeats it once if the answer requires another target or encoding.
+// send sends the request, and repeats it once if the response requires another target or encoding.
 func (d *direct) send(ctx context.Context, r *request) (*http.Response, error) {
 	at, encodings := d.at.Load(), d.front.encodings()
 	res, err := d.once(ctx, r, at, encodings)
@@ -221,7 +221,7 @@ func (d *direct) sendAny(ctx context.Context, r *request, at *target, encodings 
 	return res, nil
 }
 
-// url returns the object's URL. S3 expects each byte of a name escaped once, and the path not cleaned.
+// url returns the object's URL. S3 expects the name to be escaped exactly once, and the path not to be cleaned.
 func (d *direct) url(r *request, at *target) *url.URL {
 	u := *at.request.URL
 	if !at.exact {
@@ -274,11 +274,11 @@ func newInvocation() string {
 	return string(text[:])
 }
 
-// clockOfS3 returns the time for a signature.
+// clockOfS3 returns the estimated time on S3's clock, for use in signatures.
 func (d *direct) clockOfS3() time.Time { return d.now().Add(time.Duration(d.skew.Load())) }
 
-// correct tracks S3's clock, like the SDK, because signatures are valid for 15 minutes only. It
-// ignores answers with an Age, which come from a cache, and those that took long.
+// correct updates the estimate of S3's clock from a response, as the SDK does, because signatures are valid for only 15
+// minutes. It ignores very slow responses, and responses with an Age, which come from a cache.
 func (d *direct) correct(h http.Header, sent time.Time) {
 	now := d.now()
 	if d.credentials == nil || d.skewless || h.Get("Age") != "" || now.Sub(sent) > 15*time.Minute {

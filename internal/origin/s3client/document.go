@@ -21,15 +21,15 @@ var roots = [...]string{
 	object.GetObjectTagging:    "Tagging",
 }
 
-// maxDepth exceeds the nesting of all documents of S3.
+// maxDepth limits the nesting of elements. No document of S3 is nested that deeply.
 const maxDepth = 16
 
-// shortObjectBytes is about the least that an object takes in a list.
+// shortObjectBytes is roughly the minimum size of an object's entry in a list.
 const shortObjectBytes = 160
 
 var errDocument = errors.New("not a document of S3")
 
-// readDocument returns the answer to a query as clients see it.
+// readDocument parses the response to a query, and rewrites it with the names that clients see.
 func readDocument(text []byte, q *object.Query, view *object.View) (*object.Document, error) {
 	s, err := scan(text)
 	if err != nil {
@@ -41,15 +41,13 @@ func readDocument(text []byte, q *object.Query, view *object.View) (*object.Docu
 	return &object.Document{Text: text, Entries: s.entries(view)}, nil
 }
 
-// rewrite checks that the document is of the type that the query requests. It
-// returns a copy in which the text of each Name directly below the root (a list's bucket) is
-// replaced by the configured bucket, and keys by the names that clients see. All other bytes stay as S3
-// wrote them. A list with a key that does not begin with the query's prefix is an error, because the
-// reader is only authorised for the prefix.
+// rewrite returns a copy of the document with the names that clients see. It replaces the keys, and each Name directly
+// below the root, which is a list's bucket. All other bytes stay as S3 wrote them. It returns an error if the document
+// is not of the type that the query requests. It also returns an error if a list has a key outside the query's prefix,
+// because the reader is only authorised for that prefix.
 //
-// encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML
-// 1.0 does not allow. That package refuses them, while S3 clients accept them, and it would not
-// reproduce the input exactly.
+// encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML 1.0 does not allow.
+// S3 clients accept them, but encoding/xml refuses them. It also would not reproduce the input exactly.
 func (s *scanner) rewrite(q *object.Query, view *object.View) ([]byte, error) {
 	if root := roots[q.Operation]; !strings.EqualFold(string(s.root), root) {
 		return nil, fmt.Errorf("%w: <%s> in place of <%s>", errDocument, s.root, root)
@@ -110,8 +108,8 @@ func (s *scanner) namesOf(view *object.View, urlEncoded bool) (edits []edit, err
 	return edits, nil
 }
 
-// scanner parses the XML that S3 servers write: elements, attributes, text, comments and one
-// declaration. It supports neither DOCTYPE, and so no custom entities, nor CDATA.
+// scanner parses the XML that S3 servers write: elements, attributes, text, comments and one declaration. It does not
+// support CDATA or DOCTYPE, and therefore no custom entities.
 type scanner struct {
 	text  []byte
 	at    int
@@ -240,8 +238,8 @@ func (s *scanner) close(rest []byte) error {
 	return nil
 }
 
-// spans returns the list that records the position of the innermost element's text, nil for other elements, and whether
-// the text is a name or a common prefix in a list.
+// spans returns the slice in which to record the position of the innermost element's text, or nil if that position is
+// not needed. isListed says that the text is an object's key or a common prefix in a list.
 func (s *scanner) spans() (spans *[]span, isListed bool) {
 	depth := len(s.open)
 	if depth < 2 {
@@ -265,8 +263,8 @@ func (s *scanner) spans() (spans *[]span, isListed bool) {
 	return nil, false
 }
 
-// startTag returns the name in a start tag or an empty element, and the position of its ">", which is -1 if there is
-// none. The name is empty unless it is valid for S3.
+// startTag parses a start tag or an empty element. It returns the element's name and the position of the closing ">",
+// or -1 if that is missing. The name is empty if it has characters that S3 does not use.
 func startTag(tag []byte) (name []byte, end int) {
 	for end = 1; end < len(tag) && isInName[tag[end]]; {
 		end++
@@ -319,7 +317,7 @@ func tagEnd(tag []byte) int {
 	return -1
 }
 
-// isInName has the characters of the element names that are valid for S3.
+// isInName is true for the characters that may occur in S3's element names.
 var isInName = func() (is [256]bool) {
 	for _, c := range "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:" {
 		is[c] = true

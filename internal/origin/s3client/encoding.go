@@ -17,13 +17,14 @@ var (
 	acceptPlain = []string{"identity"}
 )
 
-// front is what a client has found out about a front end before S3. S3 itself ignores Accept-Encoding, and returns
-// objects as they were stored. Proxies compress plain objects if gzip is accepted, Google unpacks stored gzip unless it
-// is accepted, and R2 does both. Safe for concurrent use.
+// front records how a front end, such as a proxy in front of S3, treats Accept-Encoding. S3 itself ignores that header,
+// and returns objects as they were stored. Proxies compress plain objects if gzip is accepted, Google decompresses
+// stored gzip unless gzip is accepted, and R2 does both. Safe for concurrent use.
 type front struct {
-	prefersPlain atomic.Bool // the last object came unchanged only without gzip
-	// variesAnyway says that Vary: Accept-Encoding has come with an unchanged object, and isVagueAnyway that a response
-	// has been vague with both encodings. While they are set, these signs cause no second request.
+	prefersPlain atomic.Bool // the last object arrived unchanged only when gzip was not accepted
+	// variesAnyway and isVagueAnyway record false alarms, so that the same sign does not cause a second request again.
+	// variesAnyway says that an unchanged object has come with Vary: Accept-Encoding. isVagueAnyway says that isVague
+	// was true for a response with both encodings.
 	variesAnyway, isVagueAnyway atomic.Bool
 }
 
@@ -34,7 +35,7 @@ func (f *front) encodings() []string {
 	return acceptGzip
 }
 
-// mayHaveChanged reports whether a response may have other bytes than the stored object.
+// mayHaveChanged reports whether a front end may have compressed or decompressed the stored object.
 func (f *front) mayHaveChanged(res *http.Response, acceptsGzip bool) bool {
 	switch {
 	case res.StatusCode != http.StatusOK:
@@ -48,7 +49,7 @@ func (f *front) mayHaveChanged(res *http.Response, acceptsGzip bool) bool {
 	return looksPacked(res) && (isVague(res) || !f.variesAnyway.Load())
 }
 
-// isVague reports whether a response lacks a length or a strong ETag, as after a change on the way.
+// isVague reports whether a response lacks a length or a strong ETag, which suggests that a front end has changed it.
 func isVague(res *http.Response) bool {
 	etag := res.Header.Get("ETag")
 	return res.ContentLength < 0 || !object.StrongETag(etag) || strings.HasSuffix(etag, `-gzip"`)
@@ -59,9 +60,8 @@ func looksUnpacked(res *http.Response) bool {
 	return res.Header.Get("Content-Encoding") == "" && isVague(res)
 }
 
-// looksPacked reports whether a front end may have compressed the answer. A front end that does so
-// does not know the length in advance, changes the ETag as required (RFC 9110 §8.8.3.3), or at
-// least sends Vary: Accept-Encoding.
+// looksPacked reports whether a front end may have compressed the response. Such a front end leaves at least one sign:
+// it omits the length, changes the ETag as RFC 9110 §8.8.3.3 requires, or sends Vary: Accept-Encoding.
 func looksPacked(res *http.Response) bool {
 	encoding := res.Header.Get("Content-Encoding")
 	if encoding == "" || encoding == "identity" || res.Header.Get("X-Goog-Stored-Content-Encoding") != "" {
@@ -71,8 +71,8 @@ func looksPacked(res *http.Response) bool {
 		strings.Contains(strings.ToLower(strings.Join(res.Header.Values("Vary"), ",")), "accept-encoding")
 }
 
-// asStored repeats a request with the other encoding, and returns the response that has the stored bytes. The next
-// request asks as that one did.
+// asStored repeats a request with the other Accept-Encoding, and returns the response that has the stored bytes. Later
+// requests use the encoding that has worked.
 func (d *direct) asStored(
 	ctx context.Context, r *request, at *target, first *http.Response, acceptedGzip bool,
 ) (*http.Response, error) {
@@ -101,7 +101,8 @@ func (d *direct) asStored(
 	return d.once(ctx, r, at, acceptPlain)
 }
 
-// choose compares the responses to the same request without and with gzip, and returns the one with the stored bytes.
+// choose compares two responses to the same request, plain without gzip accepted and packed with it. It returns the
+// response that has the stored bytes.
 func (f *front) choose(plain, packed *http.Response) *http.Response {
 	hasLostLength := plain.ContentLength < 0 && packed.ContentLength >= 0
 	isUnpacked := looksUnpacked(plain) && (hasLostLength || !isVague(packed))

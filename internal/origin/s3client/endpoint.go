@@ -47,8 +47,9 @@ func checkEndpointVariables() error {
 
 func isOn(variable string) bool { return strings.EqualFold(os.Getenv(variable), "true") }
 
-// chooseEndpoint sets the configured endpoint, or else applies AWS's variables, which the SDK reads only together with
-// the default credential chain. They do not apply to a configured endpoint: the SDK would refuse every request.
+// chooseEndpoint sets the configured endpoint. If there is none, it applies AWS's variables for FIPS and dual-stack
+// endpoints, which the SDK itself only reads with the default credential chain. The variables must not apply to a
+// configured endpoint, because the SDK would then refuse every request.
 func chooseEndpoint(o *s3.Options, configured string) {
 	kind := &o.EndpointOptions
 	if configured != "" {

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// ParseList returns the objects on a page of ListObjectsV2, and the token of the next page; "" after the
-// last one. The document must come from Query, which has checked it, without URLEncoded.
+// ParseList returns the objects on a page of ListObjectsV2, and the token of the next page, which is "" after the last
+// page. The document must come from a Query without URLEncoded, because ParseList relies on Query's checks.
 func ParseList(document string) (objects []object.Listed, next string, err error) {
 	rest := document
 	for {

@@ -19,9 +19,9 @@ import (
 // maxErrorBytes is how much of an error document is read.
 const maxErrorBytes = 64 << 10
 
-// refusal returns S3's error answer as an error; nil for a 2xx. It reads the document to its end so
-// that the connection can be reused. A redirect also counts as a broken answer, since those that
-// may be followed have been followed.
+// refusal converts S3's error response into an error, and returns nil for a 2xx. It reads the body to its end, so that
+// the connection can be reused. The error for a redirect also wraps object.ErrBroken, because the sender has already
+// followed all permitted redirects.
 func (k *responseChecker) refusal(res *http.Response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
 		k.standing.works()
@@ -44,7 +44,7 @@ func (k *responseChecker) refusal(res *http.Response) error {
 	return refused
 }
 
-// readRefusal reads an error answer to its end. The document is empty if there is none.
+// readRefusal reads an error response to its end. The document is empty if there is none.
 func (k *responseChecker) readRefusal(res *http.Response) (refused *object.OriginError, document errorDocument) {
 	refused = &object.OriginError{
 		Status:     res.StatusCode,
@@ -89,15 +89,15 @@ type errorDocument struct {
 	XMLName  xml.Name `xml:"Error"`
 	Code     string
 	Message  string
-	Endpoint string // with a redirect
+	Endpoint string // only in a redirect
 	Others   []struct {
 		XMLName xml.Name
 		Text    string `xml:",chardata"`
 	} `xml:",any"`
 }
 
-// aboutRequest are the elements of error documents that describe the client's request. Others, such as BucketName,
-// AWSAccessKeyId and StringToSign, describe what the node made of it.
+// aboutRequest lists the elements of error documents that describe the client's request. Other elements, such as
+// BucketName, AWSAccessKeyId and StringToSign, describe the node's own request to S3.
 var aboutRequest = []string{
 	"ActualObjectSize", "ActualPartCount", "ArgumentName", "ArgumentValue", "CalculatedDigest",
 	"ClientComputedContentSHA256", "Condition",
@@ -121,8 +121,8 @@ func (d *errorDocument) details(isKept func(element string) bool) string {
 	return b.String()
 }
 
-// errorAfter200 returns the error that S3 sends when it fails after its 200, which is equivalent to
-// a 500 (AWS, "Why do I receive a 200 OK with an InternalError"); nil if text is no error.
+// errorAfter200 parses an error document that S3 has sent in the body of a 200, and returns nil for any other text.
+// Such an error is equivalent to a 500 (AWS, "Why do I receive a 200 OK with an InternalError").
 func errorAfter200(text []byte) error {
 	var document errorDocument
 	if len(text) > maxErrorBytes || xml.Unmarshal(text, &document) != nil {
@@ -134,7 +134,7 @@ func errorAfter200(text []byte) error {
 	}
 }
 
-// noName is the error for an empty name. S3 would take it for a request for the bucket.
+// noName returns the error for an empty name. S3 would treat such a request as a request for the bucket.
 func noName() error {
 	return &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey", Message: "No object has an empty name."}
 }
@@ -153,9 +153,9 @@ func retryAfter(h http.Header, now time.Time) int {
 	return int((wait + time.Second - 1) / time.Second)
 }
 
-// sendError returns the error for a request without an answer. The OriginError in it is for
-// clients. The cause, which may contain addresses, is only for logs. It is not wrapped, because
-// this package's timeout looks like a cancelled context.
+// sendError returns the error for a request that got no response. The wrapped OriginError is for clients. The cause may
+// contain addresses, so it is only for logs. The cause is included as text and not wrapped, because this package's
+// timeout would otherwise look like a cancelled context.
 func sendError(err error, silenced bool) error {
 	failed := &object.OriginError{Status: http.StatusBadGateway, Message: "The origin could not be reached."}
 	var netErr net.Error

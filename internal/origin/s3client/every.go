@@ -18,19 +18,20 @@ import (
 )
 
 const (
-	// bucketsFor is how long a list of the buckets is used, and bucketsAgain how long if it lacks a bucket.
+	// bucketsFor is how long the list of buckets is cached. If a requested bucket is not in the list, the list is
+	// renewed once it is older than bucketsAgain.
 	bucketsFor   = 5 * time.Minute
 	bucketsAgain = 5 * time.Second
 	// maxNamed is how many clients of single buckets are kept.
 	maxNamed = 1000
-	// bucketsPerPage is the size of a page of ListBuckets. AWS sends pages only to requests that name a size, and
-	// refuses other requests of accounts that may have more than 10,000 buckets.
+	// bucketsPerPage is the page size for ListBuckets. AWS only paginates if the request gives a size, and requires
+	// pagination for accounts that may have more than 10,000 buckets.
 	bucketsPerPage = 1000
 )
 
-// every belongs to the client of object.Every. The clients of single buckets share its connections, credentials and
-// counters. Only buckets that S3 lists for the credentials have one: otherwise clients could read every public bucket
-// of AWS through the node.
+// every is the state of the Client for object.Every. It creates a Client for each single bucket, and these share its
+// connections, credentials and counters. Only buckets that S3 lists for the credentials get a Client. Otherwise users
+// could read every public bucket of AWS through the node.
 type every struct {
 	options Options
 	lock    chan struct{} // allows one list at a time
@@ -38,7 +39,7 @@ type every struct {
 	mu      sync.Mutex
 	names   []string // sorted
 	listed  time.Time
-	failed  time.Time // of the last attempt to get a first list
+	failed  time.Time // when an attempt to get the first list last failed
 	clients cache.LRU[string, *Client]
 }
 
@@ -52,7 +53,8 @@ func noBucket() error {
 	}
 }
 
-// of returns the client for a bucket: c itself unless it is for every bucket, and for requests about all of them.
+// of returns the Client for a bucket. That is c itself if c serves a single bucket, or if the request concerns all
+// buckets.
 func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
 	if c.every == nil || bucket == object.Every {
 		return c, nil
@@ -69,7 +71,8 @@ func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
 	return nil, noBucket()
 }
 
-// forWrite is like of, but a request that its client has signed may be allowed any bucket.
+// forWrite returns the Client for a write, as Client.of does. A request that its client has signed with AnyBucket may
+// also go to a bucket that S3 does not list.
 func (c *Client) forWrite(ctx context.Context, w *object.Write) (*Client, error) {
 	if c.every == nil || w.Signed == nil || !w.Signed.AnyBucket {
 		return c.of(ctx, w.Key.Bucket)
@@ -81,11 +84,12 @@ func (c *Client) forWrite(ctx context.Context, w *object.Write) (*Client, error)
 	}
 	other := *c.named(ctx, w.Key.Bucket)
 	other.isOther = true
-	other.used = func(_, _ string, u Usage) { c.used(object.Every, "", u) } // anybody may have chosen the name
+	other.used = func(_, _ string, u Usage) { c.used(object.Every, "", u) } // the name is untrusted
 	return &other, nil
 }
 
-// hasJustFailed reports whether there is no list of the buckets, and S3 has refused one a moment ago.
+// hasJustFailed reports whether the buckets have never been listed, and the last attempt failed less than bucketsAgain
+// ago.
 func (e *every) hasJustFailed(now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -112,8 +116,8 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 	return &one
 }
 
-// Has returns an error if the client does not have this bucket. One that is not for object.Every has those that the
-// configuration gives it.
+// Has returns an error if the Client does not serve the bucket. Only a Client for object.Every checks the name. Any
+// other Client returns nil, because the configuration decides which requests it gets.
 func (c *Client) Has(ctx context.Context, bucket string) error {
 	_, err := c.of(ctx, bucket)
 	return err
@@ -124,7 +128,8 @@ func (c *Client) Buckets(ctx context.Context) ([]string, error) {
 	return c.buckets(ctx, bucketsAgain)
 }
 
-// buckets returns the names from a list that is not older than age. A list that cannot be renewed stays in use.
+// buckets returns the bucket names, and lists them again if the cached list is older than age. If that fails, the old
+// list stays in use.
 func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, error) {
 	e := c.every
 	known := func() (names []string, fresh bool) {
@@ -159,7 +164,7 @@ func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, erro
 	return e.names, nil
 }
 
-// listBuckets asks S3 for all pages.
+// listBuckets fetches all pages of ListBuckets, and returns the sorted names.
 func (c *Client) listBuckets(ctx context.Context) (names []string, err error) {
 	ctx, x := c.begin(ctx, listKind, "")
 	defer x.cancel(nil)

@@ -11,28 +11,29 @@ import (
 // ErrSilent is the cause with which a request is cancelled when the origin sends nothing for too long.
 var ErrSilent = errors.New("origin was silent for too long")
 
-// exchange is one request with its answer, until the end of the body.
+// exchange tracks one request and its response, until the end of the body.
 type exchange struct {
 	caller  context.Context
-	request context.Context // ends with the caller's context, or after a silence
+	request context.Context // is canceled with the caller's context, or when S3 is silent for too long
 	cancel  context.CancelCauseFunc
 	silence silence
 	ignore  func() bool // see silenceLimit
 	client  *Client
 	kind    kind
-	name    string // of the object, as clients see it; "" for others
+	name    string // the object's name as clients see it; "" if there is no object
 	start   time.Time
 	// reply describes a read or a query for Options.Explain; nil for other requests.
 	reply        *object.Reply
-	cause        object.Cause // set by answered, unless it is a check
-	unexplained  int64        // bytes that were received before that
+	cause        object.Cause // set by answered; a check sets it beforehand
+	unexplained  int64        // bytes that were received before cause was set
 	isAnswered   bool
 	clientName   string // as Usage.Client, set by answered
 	isOfClient   bool
-	bringsObject bool // it is a client's own request, and the node sends none besides
+	bringsObject bool // a client's own request delivers the object, so the node sends no other
 }
 
-// begin starts an exchange about a key at S3, or none. The request must be sent with the returned context.
+// begin starts an exchange. name is the S3 key that the request concerns, or "". The request must be sent with the
+// returned context.
 func (c *Client) begin(ctx context.Context, k kind, name string) (context.Context, *exchange) {
 	name, _ = c.view.ShownAs(name)
 	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx}
@@ -46,7 +47,7 @@ func (c *Client) begin(ctx context.Context, k kind, name string) (context.Contex
 // silenced reports whether the origin's silence ended the request.
 func (x *exchange) silenced() bool { return errors.Is(context.Cause(x.request), ErrSilent) }
 
-// unanswered ends an exchange without an answer, and returns its error.
+// unanswered ends an exchange without a response, and returns its error.
 func (x *exchange) unanswered(err error) error {
 	switch {
 	case x.caller.Err() != nil:
@@ -61,7 +62,8 @@ func (x *exchange) unanswered(err error) error {
 	return err
 }
 
-// answered counts the exchange after its header was checked. A body may follow.
+// answered records the exchange in the metrics and the usage, once its response header has been checked. A body may
+// follow.
 func (x *exchange) answered(err error) {
 	x.silence.leaveQueue()
 	x.silence.disarm()
@@ -73,7 +75,7 @@ func (x *exchange) answered(err error) {
 	x.countAccess(err)
 	x.client.standing.noteOutage(err)
 	name := x.name
-	if x.kind == permissionKind && err != nil { // anybody may have chosen the name
+	if x.kind == permissionKind && err != nil { // the name is untrusted
 		name = ""
 	}
 	u := usageOf(x.kind, err)
@@ -87,14 +89,15 @@ func (x *exchange) answered(err error) {
 // receive counts bytes of a body.
 func (x *exchange) receive(n int) {
 	x.client.count.bytes.Add(n)
-	if !x.isAnswered { // a document is read first
+	if !x.isAnswered { // a document is read before answered is called
 		x.unexplained += int64(n)
 		return
 	}
 	x.client.used(x.client.view.Name, x.name, x.bytesUsage(int64(n)))
 }
 
-// reserveRoom waits for the memory of a document that S3 has begun to send. That wait is no silence of S3.
+// reserveRoom waits for memory for a document that S3 has begun to send. It stops the silence timer, so that the wait
+// does not count against S3.
 func (x *exchange) reserveRoom() error {
 	x.silence.disarm()
 	return object.ReserveDocumentRoom(x.caller)

@@ -17,9 +17,9 @@ type Breaker interface {
 // failoverKey is the context key for the Breaker of WithFailover.
 type failoverKey struct{}
 
-// WithFailover returns a context for requests that another, healthy replica could answer. It shortens the
-// silence of S3 that a request accepts, but does not limit the total time. When the breaker opens, S3 counts as silent
-// for all requests that have no answer yet.
+// WithFailover returns a context for requests that can fail over to a healthy replica. Such a request waits at most
+// FailoverAfter for each further byte from S3, but its total time is not limited. When b opens, all such requests that
+// have no response yet fail as if they had timed out.
 func WithFailover(ctx context.Context, b Breaker) context.Context {
 	return context.WithValue(ctx, failoverKey{}, b)
 }
@@ -27,8 +27,8 @@ func WithFailover(ctx context.Context, b Breaker) context.Context {
 // HasFailover reports whether ctx is from WithFailover.
 func HasFailover(ctx context.Context) bool { return ctx.Value(failoverKey{}) != nil }
 
-// silenceLimit returns how long S3 may be silent, and calls stop when the breaker opens. Call ignore when S3
-// has answered.
+// silenceLimit returns how long S3 may be silent. With WithFailover, it also arranges for stop to be called when the
+// breaker opens. Call ignore to undo that once S3 has responded.
 func silenceLimit(ctx context.Context, timeout time.Duration, stop func()) (limit time.Duration, ignore func() bool) {
 	b, ok := ctx.Value(failoverKey{}).(Breaker)
 	if !ok {

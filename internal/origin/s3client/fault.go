@@ -27,13 +27,13 @@ const (
 	WrongClock
 )
 
-// Fault is a wrong setting of one replica. Only Detail may contain addresses, values of the configuration and free
-// text from S3, so the other fields may be shown to callers without a token.
+// Fault describes a wrong setting of one replica. Only Detail may contain addresses, configuration values and free text
+// from S3, so the other fields may be shown to callers without a token.
 type Fault struct {
 	Cause   Cause
 	Replica string
-	Symptom string // S3's error code, or what happened in place of an answer
-	Cure    string // names the key to change
+	Symptom string // S3's error code, or what happened in place of a response
+	Cure    string // advice that names the configuration key to change
 	Detail  string // S3's message, or the network's error
 }
 
@@ -46,7 +46,7 @@ const noCredentials = "no credentials"
 // advisor turns the failures of one replica into faults.
 type advisor struct{ o *Options }
 
-// key returns the name of one of the replica's keys, below its bucket.
+// key returns the path of one of the replica's configuration keys, relative to the bucket's section.
 func (a advisor) key(name string) string {
 	switch {
 	case a.o.Dialect != nil:
@@ -61,7 +61,7 @@ func (a advisor) fault(cause Cause, symptom, cure, detail string) *Fault {
 	return &Fault{Cause: cause, Replica: a.o.Replica, Symptom: symptom, Cure: cure, Detail: detail}
 }
 
-// ofSilence returns the fault of a request that got no answer.
+// ofSilence returns the fault of a request that got no response.
 func (a advisor) ofSilence(err error) *Fault {
 	symptom, cure := "no answer", "check "+a.key("endpoint")+", and that this machine can reach it"
 	if a.o.Endpoint == "" {
@@ -93,7 +93,7 @@ func has[E error](err error) bool {
 	return ok
 }
 
-// ofAnswer returns the fault that an error answer shows; nil if the answer is only about the object.
+// ofAnswer returns the fault that an error response indicates, or nil if the error only concerns the object.
 func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	symptom := symptomOf(e)
 	switch {
@@ -118,7 +118,7 @@ func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	return a.notS3(symptom, e.Message)
 }
 
-// ofRefusal returns the fault of a refused signature, or of a search for credentials that found none.
+// ofRefusal returns the fault for a refused signature, or for missing credentials.
 func (a advisor) ofRefusal(e *object.OriginError, h http.Header) *Fault {
 	code, region := cmp.Or(e.Code, noCredentials), expectedRegion(e, h)
 	isMalformed := code == "AuthorizationHeaderMalformed"
@@ -162,7 +162,7 @@ func (a advisor) credentialsCure() string {
 // notableSkew is the least difference between the clocks that is reported. S3 accepts 15 minutes.
 const notableSkew = 5 * time.Minute
 
-// skew returns how far this machine's clock is ahead of S3's; 0 if the answer does not show it.
+// skew returns how far this machine's clock is ahead of S3's; 0 if the response does not show it.
 func (a advisor) skew(h http.Header) time.Duration {
 	theirs, err := parseDate(h.Get("Date"))
 	if err != nil || h.Get("Age") != "" {
@@ -186,26 +186,26 @@ var (
 	plainWord = regexp.MustCompile(`^[\w.-]{1,64}$`)
 	// expecting matches the messages of AWS, MinIO and versitygw about a signature for another region.
 	expecting = regexp.MustCompile(`expecting ['"]([\w.-]{1,64})['"]`)
-	// expectedScope matches the same message of newer versions of Garage.
+	// expectedScope matches the message with which newer versions of Garage refuse a signature for another region.
 	expectedScope = regexp.MustCompile(`, expected: '\d{8}/([\w.-]{1,64})/`)
 	// garageRefusal matches Garage's messages about wrong credentials. Their code is a plain AccessDenied.
 	garageRefusal = regexp.MustCompile(
 		`^Forbidden: (Invalid signature|No such key|Access key \S+ has expired|Garage does not support anonymous)`)
 )
 
-// refusesSignature reports whether an error answer is about the node's signature, and not about its rights.
+// refusesSignature reports whether an error response is about the node's signature, and not about its rights.
 func refusesSignature(e *object.OriginError) bool {
 	return ownFaults[e.Code] || garageRefusal.MatchString(e.Message)
 }
 
-// isWrongScope reports whether Garage has refused a signature for another region. Its message says "unexpected scope",
-// or "expected scope" in version 0.8.0, and both quote the request's scope.
+// isWrongScope reports whether Garage has refused a signature for another region. Garage's message says "unexpected
+// scope", or "expected scope" in version 0.8.0. Both messages quote the request's scope.
 func isWrongScope(e *object.OriginError) bool { return strings.Contains(e.Message, "expected scope: ") }
 
 // region returns the document's element Region; "" if it has none.
 func (d *errorDocument) region() string { return d.text("Region") }
 
-// text returns the content of one of the document's other elements; "" if it is missing.
+// text returns the content of an element in d.Others, or "" if the element is missing.
 func (d *errorDocument) text(element string) string {
 	for _, e := range d.Others {
 		if e.XMLName.Local == element {
@@ -215,7 +215,7 @@ func (d *errorDocument) text(element string) string {
 	return ""
 }
 
-// expectedRegion returns the region that an answer names; "" for none.
+// expectedRegion returns the region that a response names; "" for none.
 func expectedRegion(e *object.OriginError, h http.Header) string {
 	if found := expecting.FindStringSubmatch(e.Message); found != nil && strings.Contains(e.Message, "region") {
 		return found[1]

@@ -2,7 +2,7 @@ package s3client
 
 import "fmt"
 
-// ParseFolders returns the common prefixes on a page of a list. The document must be as for ParseList.
+// ParseFolders returns the common prefixes on a page of a list. The document must meet the requirements of ParseList.
 func ParseFolders(document string) (folders []string, err error) {
 	for {
 		entry, after, ok := element(document, "CommonPrefixes")

@@ -11,9 +11,9 @@ import (
 	"rookery/internal/object"
 )
 
-// ours lists the header fields that an info does not keep as headers: those with their own field in
-// Info, those that describe the server or a single answer, and hop-by-hop fields (RFC 9110 §7.6.1).
-// Other fields are kept for the cache (tags); the gateway passes only known fields to clients.
+// ours lists the header fields that are left out of Info.Header: fields that Info stores separately, fields that
+// describe the server or a single response, and hop-by-hop fields (RFC 9110 §7.6.1). All other fields are kept, because
+// the cache may need them for tags. The gateway passes only known fields to clients.
 var ours = map[string]bool{
 	"Content-Length": true, "Content-Range": true, "Accept-Ranges": true, "Etag": true, "Last-Modified": true,
 	"Date": true, "Server": true, "Via": true, "Alt-Svc": true, "Set-Cookie": true,
@@ -37,7 +37,7 @@ func newInfo(res *http.Response, sent time.Time) *object.Info {
 	}
 	named := connectionNames(res.Header)
 	if date := res.Header.Get("Date"); res.Header.Get("Expires") != "" && date != "" && !hasControl(date) {
-		info.Header = append(info.Header, object.Field{Name: "Date", Value: date}) // Expires is relative to it
+		info.Header = append(info.Header, object.Field{Name: "Date", Value: date}) // Expires is relative to Date
 	}
 	for name, values := range res.Header {
 		if name == "Age" || ours[name] || strings.HasPrefix(name, "Access-Control-") || slices.Contains(named, name) {
@@ -62,9 +62,9 @@ func checkInfoSize(info *object.Info) error {
 	return nil
 }
 
-// aged appends the Age of an answer from another cache. It returns the time from which freshness
-// counts: the time of the request minus the Age (RFC 9111 §4.2.3). The first value counts, and an
-// invalid one is ignored (§5.1).
+// aged handles a response that has come from another cache. It appends the Age to fields, and returns the time from
+// which freshness counts, which is the time of the request minus the Age (RFC 9111 §4.2.3). It uses only the first
+// value of Age, and ignores an invalid one (§5.1).
 func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field, time.Time) {
 	age, ok := object.DeltaSeconds(strings.TrimSpace(strings.SplitN(h.Get("Age"), ",", 2)[0]))
 	if !ok || age == 0 {
@@ -73,9 +73,8 @@ func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field,
 	return append(fields, object.Field{Name: "Age", Value: strconv.Itoa(int(age / time.Second))}), sent.Add(-age)
 }
 
-// renewedFields are the fields of a 304 that replace those of the entry: those about freshness, and
-// those that S3 changes without a new Last-Modified. Other fields of a 304 describe only that
-// answer.
+// renewedFields are the fields of a 304 that replace the cached entry's fields. They either control freshness, or can
+// change at S3 without a new Last-Modified. The other fields of a 304 describe only that response.
 var renewedFields = []string{
 	"Cache-Control", "Cdn-Cache-Control", "Date", "Expires", "Vary",
 	"X-Amz-Tagging-Count", "X-Amz-Replication-Status", "X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date",
@@ -96,7 +95,7 @@ func notModified(h http.Header, sent time.Time) error {
 	return e
 }
 
-// valueOf returns the value in the form that an info keeps; false if it is dropped.
+// valueOf returns a header value in the form in which an Info stores it, or false if the value must be dropped.
 func valueOf(name, v string) (string, bool) {
 	if name == "Vary" {
 		if v = withoutCORS(v); v == "" {
@@ -106,8 +105,8 @@ func valueOf(name, v string) (string, bool) {
 	return v, !hasControl(v)
 }
 
-// withoutCORS removes the names from a Vary that concern CORS. Requests to S3 have no Origin, and
-// the gateway applies its own rules for clients.
+// withoutCORS removes the CORS request headers from a Vary value. Requests to S3 have no Origin, and the gateway
+// applies its own CORS rules to clients.
 func withoutCORS(vary string) string {
 	var kept []string
 	for name := range strings.SplitSeq(vary, ",") {
@@ -140,7 +139,7 @@ func hasControl(v string) bool {
 	})
 }
 
-// parseDate also accepts the slightly malformed dates that http.ParseTime does.
+// parseDate parses an HTTP date. It falls back to http.ParseTime, which also accepts slightly malformed dates.
 func parseDate(text string) (time.Time, error) {
 	if at, ok := object.ParseDate(text); ok {
 		return at, nil

@@ -34,7 +34,7 @@ var ownFaults = map[string]bool{
 // Credentials are configured keys for S3. SessionToken may be "".
 type Credentials struct{ AccessKey, SecretKey, SessionToken string }
 
-// configured are the credentials of Options, which Renew replaces.
+// configured holds the credentials from Options. Renew replaces them.
 type configured struct {
 	keys atomic.Pointer[aws.Credentials]
 }
@@ -54,13 +54,14 @@ func (k *configured) set(c Credentials) {
 // Retrieve returns the latest credentials.
 func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return *k.keys.Load(), nil }
 
-// Renew replaces the configured credentials, which the client has to have. Requests that are sent from now on use
-// them, also those of reads that have begun.
+// Renew replaces the configured credentials. The client must have been created with an AccessKey. All later requests
+// use the new credentials, including requests for reads that are already in progress.
 func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
 
-// explain repeats a refused HEAD as a GET. The answer to a HEAD has no error code, and the code
-// shows whether S3 refuses the object or the node. It returns the more specific error, or nil if S3 accepts the GET.
-// Then the HEAD is worth repeating, because the node's credentials or rights may have changed since.
+// explain repeats a refused HEAD as a GET, because only a GET's response has an error code. The code shows whether S3
+// denies access to the object or refuses the node's credentials. explain returns the more specific error, or nil if S3
+// accepts the GET. After nil the caller should repeat the HEAD, because the node's credentials or permissions may have
+// changed.
 func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
 	var refused *object.OriginError
 	if !c.standing.signed || !errors.As(err, &refused) || refused.Code != "" {

@@ -15,12 +15,12 @@ type Labels struct {
 	both string
 }
 
-// NewLabels requires options that Complete has filled in.
+// NewLabels returns the labels for a replica. Options.Complete must have been called on o.
 func NewLabels(o Options) Labels {
 	return Labels{o.Metrics, fmt.Sprintf(`bucket=%q,replica=%q`, o.Name, o.Replica)}
 }
 
-// Name returns a metric's name with its labels. further labels must begin with a comma.
+// Name returns a metric's name with its labels. further has additional labels, and must be empty or begin with a comma.
 func (l Labels) Name(metric, further string) string { return metric + "{" + l.both + further + "}" }
 
 // Counter returns the counter with that Name, and creates it if necessary.

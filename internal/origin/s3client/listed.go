@@ -10,17 +10,18 @@ import (
 	"rookery/internal/object"
 )
 
-// isUnder is beginsWith without a copy of the usual name, which has no reference.
+// isUnder reports whether a name in a list begins with the list's prefix. It calls beginsWith, but avoids that copy in
+// the usual case of a name without XML references.
 func isUnder(text []byte, l *object.List) bool {
 	begins := len(text) >= len(l.Prefix) && string(text[:len(l.Prefix)]) == l.Prefix
 	beginsLiterally := begins && bytes.IndexByte(text, '&') < 0
 	return beginsLiterally || beginsWith(string(text), l)
 }
 
-// beginsWith reports whether a name in the XML of a list begins with the list's prefix. With
-// encoding-type=url, S3 servers write a space as "+" or %20, and a plus accordingly; versitygw
-// ignores encoding-type. Without URL encoding a prefix with control characters is not checked: XML
-// cannot represent them, and servers write them in different ways.
+// beginsWith reports whether a name in the XML of a list begins with the list's prefix. With encoding-type=url it
+// accepts three forms, because servers write a space as "+" or as %20, and versitygw ignores encoding-type. Without URL
+// encoding it does not check a prefix that has control characters: XML cannot represent them, and servers write them in
+// different ways.
 func beginsWith(text string, l *object.List) bool {
 	name, ok := unescape(text)
 	switch {

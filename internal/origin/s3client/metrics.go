@@ -26,7 +26,7 @@ const (
 	// probeKind is a HEAD that checks the origin's health.
 	probeKind kind = "probe"
 	writeKind kind = "write"
-	// permissionKind is a client's own GET or HEAD, which shows whether S3 allows it.
+	// permissionKind is a GET or HEAD that a client has signed. The node forwards it to learn whether S3 allows it.
 	permissionKind kind = "permission"
 )
 
@@ -43,7 +43,7 @@ type counters struct {
 	bytes    *metrics.Counter
 	timed    func(time.Duration) // may be nil
 
-	// These count S3's decisions on the node's own requests.
+	// These counters record how S3 has authorized the node's own requests.
 	allowed, denied, badCredentials *metrics.Counter
 }
 
@@ -72,7 +72,7 @@ func newCounters(l Labels, timed func(time.Duration)) counters {
 	return c
 }
 
-// request counts an answer whose header was checked, and the time until then.
+// request counts a request after its response header has been checked, and records its duration.
 func (c *counters) request(k kind, err error, took time.Duration) {
 	c.requests[k][outcome(err)].Inc()
 	c.seconds[k]().Update(took.Seconds())
@@ -81,8 +81,8 @@ func (c *counters) request(k kind, err error, took time.Duration) {
 	}
 }
 
-// countAccess counts S3's decision on the node's own request. Only reads and lists count as allowed or denied: a
-// minimal policy denies probes and checks, and a client may have signed a write.
+// countAccess counts whether S3 has authorized the node's own request. Only reads and lists count as allowed or denied,
+// because a minimal IAM policy denies probes and checks, and a write may carry a client's signature.
 func (x *exchange) countAccess(err error) {
 	var refused object.OriginError
 	if e, ok := errors.AsType[*object.OriginError](err); ok {
@@ -90,7 +90,8 @@ func (x *exchange) countAccess(err error) {
 	}
 	isRead := x.reply != nil && x.kind != probeKind
 	failsCheck := x.kind == probeKind && ownFaults[refused.Code]
-	// The refusal of a HEAD has no code. Client.explain repeats it as a GET, which counts as bad credentials.
+	// A refused HEAD has no error code. Client.explain repeats it as a GET, and only that GET is counted, as bad
+	// credentials.
 	isRepeated := refused.Status != 0 && refused.Code == "" && x.client.Refused() != ""
 	switch c := &x.client.count; {
 	case errors.Is(err, ErrCredentials), failsCheck:

@@ -21,7 +21,7 @@ func outside() error {
 type view struct {
 	object.View
 	isWebServer bool
-	isLiteral   bool // the store does not take keys for paths
+	isLiteral   bool // the store does not interpret keys as paths
 	isAWS       bool
 	// pathHost is the endpoint's name if the node's own requests have the bucket in the path, and otherwise "".
 	pathHost string
@@ -68,8 +68,9 @@ func (v *view) toS3(q *object.Query) (err error) {
 	return err
 }
 
-// listAtS3 returns the prefix of a list at S3, and the key after which it begins. Many tools create an empty object
-// with the key "team-a/" for a folder. It has no name for clients, so a list of the whole view begins after it.
+// listAtS3 translates a list's prefix and start key into S3 keys. Many tools create an empty object such as "team-a/"
+// for a folder. If that key is the view's own prefix, clients have no name for it, so a list of the whole view starts
+// after it.
 func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
 	if !v.isLiteral && !object.StaysInside(prefix) {
 		return "", "", outside()
@@ -88,8 +89,9 @@ func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err
 	return begin, from, nil
 }
 
-// withoutPrefix removes the beginning of a name in S3's XML. It returns false if the name begins in another way. With
-// encoding-type=url, servers write characters as %xx, and a space as "+"; versitygw ignores encoding-type.
+// withoutPrefix removes prefix from a name in S3's XML, and returns false if the name does not begin with prefix. With
+// encoding-type=url it accepts both encoded and literal characters: servers write characters as %xx and a space as "+",
+// but versitygw ignores encoding-type.
 func withoutPrefix(text, prefix string, urlEncoded bool) (rest string, ok bool) {
 	for prefix != "" {
 		char, length := prefix[:1], 1

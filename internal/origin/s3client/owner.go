@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// ownerFor is how long the answer for an account is cached.
+	// ownerFor is how long the response for an account is cached.
 	ownerFor  = 5 * time.Minute
 	maxOwners = 1000
 )
@@ -21,7 +21,7 @@ const (
 // ErrOwnerUnknown says that S3 does not reveal the account that owns the bucket.
 var ErrOwnerUnknown = errors.New("S3 does not reveal the bucket's owner")
 
-// owners caches which accounts own the bucket and which do not. Each bucket has one, and most stay empty, so it
+// owners caches, for each account, whether it owns the bucket. Each bucket has such a cache, and most stay empty, so it
 // uses an LRU, which allocates nothing until its first entry.
 type owners struct {
 	lock chan struct{} // allows one request at a time, since clients may name any account
@@ -72,7 +72,7 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 		return is, nil
 	}
 	status, err := c.headBucket(ctx, account)
-	if err == nil && status == http.StatusForbidden { // because of the account, if a request without it succeeds
+	if err == nil && status == http.StatusForbidden { // the account is the cause if a request without it succeeds
 		status, err = c.headBucket(ctx, "")
 		if err == nil && status == http.StatusOK {
 			c.owners.put(account, false, c.now().Add(ownerFor))
@@ -89,7 +89,7 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 	return true, nil
 }
 
-// headBucket returns the status of a HeadBucket with that expected owner; "" is none.
+// headBucket sends a HeadBucket with account as the expected owner, and returns the status. account may be "".
 func (c *Client) headBucket(ctx context.Context, account string) (status int, err error) {
 	ctx, x := c.begin(ctx, headKind, "")
 	defer x.cancel(nil)

@@ -11,10 +11,9 @@ import (
 	"rookery/internal/object"
 )
 
-// partHead turns the answer to a HEAD of one part of a multipart upload into the part's own
-// info. The size is the part's, and the header keeps Content-Range, which gives the part's offset
-// in the object. Checksums are dropped, since they cover only the part. An S3 without support for
-// parts answers 200, which is correct for part 1.
+// partHead turns the response to a HEAD of one part of a multipart upload into the part's own info. The size is the
+// part's, and the header keeps Content-Range, which gives the part's offset in the object. Checksums are dropped, since
+// they cover only the part. An S3 without support for parts answers 200, which is correct for part 1.
 func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time) (*object.Info, error) {
 	if err := k.refusal(res); err != nil {
 		if refused, ok := errors.AsType[*object.OriginError](err); ok &&
@@ -43,8 +42,8 @@ func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time)
 	return info, nil
 }
 
-// isEmptyObject reports whether a 206 is about an object without bytes. No valid Content-Range can say so: MinIO sends
-// "bytes 0--1/0" or none.
+// isEmptyObject reports whether a 206 describes an empty object. No valid Content-Range exists for that case, so MinIO
+// sends "bytes 0--1/0" or omits the field.
 func isEmptyObject(res *http.Response) bool {
 	contentRange := res.Header.Get("Content-Range")
 	return res.StatusCode == http.StatusPartialContent && res.ContentLength == 0 &&

@@ -9,16 +9,16 @@ import (
 	"rookery/internal/lib/sockets"
 )
 
-// net/http copies the body of a request in pieces of 32 KiB, and TLS writes each half of them by itself. The system
-// calls for so short pieces take half the time of an upload. So the connections to S3 copy bodies themselves.
+// net/http copies a request body in pieces of 32 KiB, and TLS writes each piece with two system calls. Those calls
+// would take half the time of an upload. So the connections to S3 copy bodies themselves, in larger pieces.
 
 const (
 	smallPiece = 32 << 10
 	largePiece = 256 << 10
-	// largePieceRecords leaves room for the header and the tag of each TLS record.
+	// largePieceRecords is the size of a large piece plus the headers and tags of its TLS records.
 	largePieceRecords = largePiece + 4<<10
-	// maxLargeUploads limits the uploads of one Client that have large buffers, to 8 MiB in all with TLS. Others have a
-	// small one.
+	// maxLargeUploads limits how many uploads of one Client use large buffers, which then take 8 MiB in all with TLS.
+	// Further uploads use small buffers.
 	maxLargeUploads = 16
 )
 
@@ -27,10 +27,11 @@ var (
 	largePieces = sync.Pool{New: func() any { return new([largePieceRecords]byte) }}
 )
 
-// largeUploads has an element for each upload that has a large buffer.
+// largeUploads is a semaphore for the uploads that use a large buffer.
 type largeUploads chan struct{}
 
-// copy copies a body. It takes a large buffer only for as long as the client fills a small one.
+// copy copies a body. It uses a large buffer only while the client sends fast enough to fill a small buffer with each
+// read.
 func (l largeUploads) copy(write func([]byte) error, from io.Reader) (written int64, err error) {
 	small := smallPieces.Get().(*[smallPiece]byte)
 	defer smallPieces.Put(small)
@@ -49,7 +50,8 @@ func (l largeUploads) copy(write func([]byte) error, from io.Reader) (written in
 	return written, err
 }
 
-// copyFast copies large pieces, until one is short. It copies nothing if too many uploads do so.
+// copyFast copies with a large buffer until a read returns less than smallPiece. It copies nothing if maxLargeUploads
+// other uploads already have a large buffer.
 func (l largeUploads) copyFast(write func([]byte) error, from io.Reader) (written int64, err error) {
 	select {
 	case l <- struct{}{}:
@@ -84,7 +86,7 @@ func (c *lenientConn) ReadFrom(r io.Reader) (int64, error) {
 	}, r)
 }
 
-// secureConn is a connection with TLS that sends the records of a large piece in one system call.
+// secureConn is a TLS connection that writes all records of a large piece with one system call.
 type secureConn struct {
 	*tls.Conn
 	below *sockets.Gatherer

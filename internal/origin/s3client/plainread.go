@@ -13,18 +13,18 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Most reads are plain: they name neither a version nor a part, and all their fields are in canonical form. This file
-// writes their heads itself, which spares a URL, a map, and net/http's checks and sorting of both. All other requests
-// are left to net/http and the SDK's signer.
+// Most reads are plain: they name neither a version nor a part, and all their header fields are in canonical form. This
+// file writes the request head for such reads directly. That avoids building a URL and a header map, which net/http
+// would check and sort. All other requests are left to net/http and the SDK's signer.
 
-// plainRead is the parts of a read that its signature covers.
+// plainRead holds the parts of a read that its signature covers.
 type plainRead struct {
 	method, payloadHash string
 	path                []byte // escaped
 	fields              []signedField
 }
 
-// plainForm is what all plain reads of a bucket have in common.
+// plainForm holds the header fields that all plain reads of a bucket share.
 type plainForm struct {
 	fields      []signedField
 	payloadHash string
@@ -64,7 +64,7 @@ func hostOf(at *target) (host string, isPlain bool) {
 	return host, isVisible(host) && !strings.Contains(host, "%") && !hasDefaultPort
 }
 
-// isPlain reports whether a read is plain, as far as the node's credentials do not matter.
+// isPlain reports whether a read is plain. It does not check the node's credentials, which appendPlain does.
 func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 	_, isPlainHost := hostOf(at)
 	return d.plainForm != nil && isPlainHost && !at.exact &&
@@ -72,7 +72,7 @@ func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 		!trace.IsTraced(ctx) && d.pool.IsDirect(at.request)
 }
 
-// headBytes holds the head of a read with a long name and a session token.
+// headBytes is large enough for the head of a read with a long name and a session token.
 const headBytes = 8 << 10
 
 var headBuffers = sync.Pool{New: func() any { return new([headBytes]byte) }}

@@ -20,10 +20,10 @@ import (
 	"rookery/internal/object"
 )
 
-// Query gets an XML document, a page of a list or metadata of one object, of at most
-// object.MaxDocumentBytes.
+// Query gets an XML document, which is either a page of a list or the metadata of one object. The document may have at
+// most object.MaxDocumentBytes.
 //
-// Errors are those of Head. An invalid or larger document is object.ErrBroken.
+// The errors are the same as for Head. An invalid or larger document gives object.ErrBroken.
 func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, error) {
 	if _, isDialect := c.objects.(byDialect); isDialect {
 		return nil, errNoQueries()
@@ -179,7 +179,7 @@ func (v *view) attributes(q *object.Query) *s3.GetObjectAttributesInput {
 	return in
 }
 
-// passedOn are the header fields beside a document that clients may see.
+// passedOn lists the header fields of a query's response that clients may see.
 var passedOn = []string{"Last-Modified", "X-Amz-Delete-Marker", "X-Amz-Version-Id"}
 
 // checkQuery reads the document and replaces S3's names by those that clients see.
@@ -196,7 +196,7 @@ func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*
 	var room []byte
 	if x.kind == listKind && (res.ContentLength < 0 || res.ContentLength > usualDocumentBytes/8) {
 		buffer := documentBuffers.Get().(*[usualDocumentBytes]byte)
-		defer documentBuffers.Put(buffer) // a document is a copy
+		defer documentBuffers.Put(buffer) // readDocument copies the bytes that it keeps
 		room = buffer[:0]
 	}
 	text, err := x.appendAll(room, res.Body)
@@ -219,12 +219,12 @@ func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*
 	return d, nil
 }
 
-// usualDocumentBytes holds a full page of a list, unless its names are long.
+// usualDocumentBytes is large enough for a full page of a list, unless its names are long.
 const usualDocumentBytes = 512 << 10
 
 var documentBuffers = sync.Pool{New: func() any { return new([usualDocumentBytes]byte) }}
 
-// appendAll reads a document into text. The timeout applies to each piece.
+// appendAll reads a document, and appends it to text. The timeout applies to each read separately.
 func (x *exchange) appendAll(text []byte, from io.Reader) ([]byte, error) {
 	for {
 		text = slices.Grow(text, bytes.MinRead)

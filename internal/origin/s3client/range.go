@@ -10,7 +10,7 @@ import (
 	"rookery/internal/object"
 )
 
-// fetchedRange describes the answer to a GET with Fetch.Range. The answer must name the object's size.
+// fetchedRange checks and describes the response to a GET with Fetch.Range. The response must give the object's size.
 func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.Fetched, error) {
 	size := res.ContentLength
 	if res.StatusCode != http.StatusOK {
@@ -18,7 +18,7 @@ func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.F
 	}
 	from, to, err := r.Resolve(size)
 	if err != nil {
-		from, to = 0, 0 // an S3 that ignores Range does not refuse it either
+		from, to = 0, 0 // an S3 that ignores Range also responds with a 200 to an unsatisfiable range
 	}
 	f := &object.Fetched{ETag: res.Header.Get("ETag"), Offset: from, Length: to - from, Size: size}
 	isUsableWhole := res.StatusCode == http.StatusOK && from <= maxSkipped
@@ -38,7 +38,7 @@ func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.F
 	return f, nil
 }
 
-// describesBody reports whether a field is a checksum of the answer's body, which may be a part of the object.
+// describesBody reports whether a field is a checksum of the response's body, which may be a part of the object.
 func describesBody(f object.Field) bool {
 	return strings.HasPrefix(f.Name, "X-Amz-Checksum-") || f.Name == "Content-Md5" || f.Name == "Content-Digest"
 }

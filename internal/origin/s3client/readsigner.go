@@ -20,13 +20,13 @@ type readSigner struct {
 	last atomic.Pointer[signingKey]
 }
 
-// signingScope is what a signing key is derived from.
+// signingScope holds the inputs from which a signing key is derived.
 type signingScope struct{ secret, date, region, service string }
 
 type signingKey struct {
 	of   signingScope
 	text string    // the scope in a signature
-	macs sync.Pool // of hash.Hash with the key
+	macs sync.Pool // HMACs (hash.Hash) that are initialized with the key
 }
 
 // signedField is a header field with its name in lower case, and without blanks in its value.
@@ -55,7 +55,8 @@ func (s *readSigner) appendSigned(
 	key := s.keyFor(scope)
 	head = appendAll(head, "Authorization: AWS4-HMAC-SHA256 Credential=", keys.AccessKeyID, "/", key.text)
 	head = appendAll(append(appendAll(head, ", SignedHeaders="), names[1:]...), ", Signature=")
-	// The room after the head's end serves as scratch space, which a hash's methods would move to the heap.
+	// Use the spare capacity of head as scratch space. A local buffer would escape to the heap through the hash's
+	// methods.
 	toSign := hex.AppendEncode(appendAll(head[len(head):], "AWS4-HMAC-SHA256\n", stamp, "\n", key.text, "\n"), sum[:])
 	mac := key.macs.Get().(hash.Hash)
 	defer key.macs.Put(mac)

@@ -15,17 +15,17 @@ const bucketRegion = "X-Amz-Bucket-Region"
 
 // target is where requests for a bucket's objects are sent, with the region for their signature.
 type target struct {
-	// request is a sample whose URL path ends where the object's name begins.
+	// request is a template for requests. Its URL path ends where the object's name begins.
 	request *http.Request
 	region  string
-	// exact says that the path is that of a single object.
+	// exact says that the path already names a single object, so no name is appended.
 	exact bool
 }
 
-// redirected returns the target to which an answer sends a request for the named object, or nil if there is none
-// or it must not be followed. S3 redirects for buckets in another region and for new buckets. Only S3 may receive the
-// signature. So a redirect must lead to the same host or, within AWS, to another region, and always to the same
-// object. name is "" for the bucket itself.
+// redirected returns the target of a redirect, or nil if the response is not a redirect that may be followed. S3
+// redirects requests for buckets in another region and for new buckets. Only S3 may receive the signature, so a
+// redirect must lead to the same object, either on the same host or in another AWS region. name is the object's key, or
+// "" for the bucket itself.
 func (d *direct) redirected(ctx context.Context, res *http.Response, name string, at *target) *target {
 	if to := d.moved(ctx, res, at); to != nil || !isRedirect(res.StatusCode) {
 		return to
@@ -58,9 +58,9 @@ func isRedirect(status int) bool {
 	return false
 }
 
-// moved returns the target in the bucket's region if AWS has refused a request because it was for another one, and
-// nil otherwise. Later requests go there. AWS answers with a 400 instead of a redirect if the request has reached the
-// bucket with a signature for the wrong region.
+// moved handles a response in which AWS says that the bucket is in another region. It returns the target in that
+// region, and directs later requests there. For any other response it returns nil. AWS responds with a 400 instead of a
+// redirect if the request has reached the bucket with a signature for the wrong region.
 func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *target {
 	mayNameRegion := isRedirect(res.StatusCode) || res.StatusCode == http.StatusBadRequest
 	if d.inRegion == nil || !mayNameRegion {
@@ -78,7 +78,7 @@ func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *tar
 	return to
 }
 
-// followingRegion calls send, and calls it again if the answer names another region for the bucket. send must use the
+// followingRegion calls send, and calls it again if the response names another region for the bucket. send must use the
 // client's current region.
 func (c *Client) followingRegion(ctx context.Context, send func() (*http.Response, error)) (*http.Response, error) {
 	d, ok := c.objects.(*direct)
@@ -107,7 +107,7 @@ func mayFollow(from, to *url.URL) bool {
 	return ofAWS.MatchString(from.Host) && ofAWS.MatchString(to.Host)
 }
 
-// drop discards an answer. The connection is reused if little of the body is left.
+// drop discards a response. The connection is reused if little of the body is left.
 func drop(res *http.Response) {
 	_, _ = io.CopyN(io.Discard, res.Body, maxErrorBytes)
 	res.Body.Close()

@@ -37,8 +37,7 @@ func (r *request) ranged() string {
 	return "bytes=" + strconv.FormatInt(r.From, 10) + "-" + strconv.FormatInt(r.To-1, 10)
 }
 
-// sender signs and sends requests for objects. It returns S3's answer unchanged. The caller closes
-// its body.
+// sender signs and sends requests for objects. It returns S3's response unchanged. The caller closes its body.
 type sender interface {
 	send(ctx context.Context, r *request) (*http.Response, error)
 }

@@ -13,11 +13,11 @@ import (
 	"rookery/internal/object"
 )
 
-// RightsOf returns the IAM actions that AWS requires for a write, in words such as "s3:PutObject and s3:PutObjectAcl"
-// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for other operations than those
-// of a bucket with writes.
+// RightsOf returns the IAM actions that AWS requires for a write, as text such as "s3:PutObject and s3:PutObjectAcl"
+// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for operations that a bucket with
+// writes enabled does not support.
 func RightsOf(w *object.Write) string {
-	query, _ := url.ParseQuery(w.Query) // it returns the parameters that it can read
+	query, _ := url.ParseQuery(w.Query) // ParseQuery returns the valid parameters despite an error
 	right := rightOfOperation(w, query)
 	if right == "" {
 		return ""
@@ -37,12 +37,12 @@ func RightsOf(w *object.Write) string {
 
 func hasVersion(o object.Deleted) bool { return o.VersionID != "" }
 
-// rightsWithVersions have a counterpart for requests that name a version.
+// rightsWithVersions lists the IAM actions that have an ObjectVersion form for requests that name a version.
 var rightsWithVersions = []string{
 	"DeleteObject", "GetObjectAcl", "PutObjectAcl", "PutObjectTagging", "DeleteObjectTagging",
 }
 
-// rightsOfObjects and rightsOfBuckets have the right of each method and sub-resource.
+// rightsOfObjects and rightsOfBuckets map a method and a sub-resource to the required IAM action.
 var (
 	rightsOfObjects = map[string]string{
 		"PUT": "PutObject", "PUT uploadId": "PutObject", "POST uploads": "PutObject", "POST uploadId": "PutObject",
@@ -75,7 +75,8 @@ func rightOfOperation(w *object.Write, query url.Values) string {
 	return ""
 }
 
-// rightsOfContent returns the further rights that an upload needs because of its source and its header.
+// rightsOfContent returns the additional IAM actions that an upload needs because of its copy source and its header
+// fields.
 func rightsOfContent(w *object.Write) (rights []string) {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(w.Header, func(f object.Field) bool { return strings.HasPrefix(f.Name, prefix) })
@@ -105,8 +106,8 @@ func IsDenied(err error) bool {
 	return ok && refused.Status == http.StatusForbidden && (refused.Code == "AccessDenied" || refused.Code == "")
 }
 
-// deniedRights remembers when S3's denial of each set of rights was last logged. There are only a few such sets. It is
-// safe for concurrent use.
+// deniedRights records, for each set of IAM actions, when a denial was last logged. There are only a few such sets. It
+// is safe for concurrent use.
 type deniedRights struct {
 	mu   sync.Mutex
 	told map[string]time.Time
@@ -126,8 +127,8 @@ func (d *deniedRights) isDue(rights string, now time.Time) bool {
 	return true
 }
 
-// logDenial logs the rights of a write that S3 has denied to the node. The client only gets a 403, which it cannot tell
-// from the node's own. DeleteObjects has its denials inside a 200.
+// logDenial logs which IAM actions a write needs, if S3 has denied the write to the node. The client only gets a 403,
+// and cannot tell whether S3 or the node has denied it. DeleteObjects reports its denials in the body of a 200.
 func (s *standing) logDenial(w *object.Write, written *object.Written, err error) {
 	if w.Signed != nil {
 		return

@@ -37,8 +37,8 @@ func (o *Options) Complete() error {
 	return nil
 }
 
-// prepare completes the options, and returns what a client of S3 consists of. found is nil if the credentials are
-// configured.
+// prepare completes the options, and returns the SDK's configuration, the credentials of the default chain and the
+// transport. found is nil if the credentials are configured.
 func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, t *roundtrip.Transport, err error) {
 	if err := o.Complete(); err != nil {
 		return cfg, nil, nil, err
@@ -107,8 +107,8 @@ func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Clie
 	})
 }
 
-// awsConfig returns the SDK's configuration. Only for the default chain does it read files and the
-// environment, and return the chain's credentials.
+// awsConfig returns the SDK's configuration. If the options select the default credential chain, it reads the files and
+// the environment, and also returns the chain's credentials.
 func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 	region := cmp.Or(o.Region, "us-east-1")
 	switch {
@@ -120,14 +120,14 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 		}, nil, nil
 	}
 	with := []func(*config.LoadOptions) error{
-		config.WithLogger(sdkLog{o.Log}), // stderr may have stalled
-		// keys needs the true end of the credentials.
+		config.WithLogger(sdkLog{o.Log}), // the SDK logs to stderr, which may block
+		// The keys type schedules the renewals, so it needs the real expiry time.
 		config.WithCredentialsCacheOptions(func(cache *aws.CredentialsCacheOptions) { cache.ExpiryWindow = 0 }),
 	}
 	if o.Region != "" {
 		with = append(with, config.WithRegion(o.Region))
 	}
-	if text := bundle(); text != nil { // decoded here, whatever editor saved it
+	if text := bundle(); text != nil { // bundle handles the encodings in which editors save text
 		with = append(with, func(l *config.LoadOptions) error { l.CustomCABundle = bytes.NewReader(text); return nil })
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, with...)
@@ -146,10 +146,10 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 	return cfg, found, nil
 }
 
-// leaveAnswer replaces the SDK's parser for the operations that this package uses. That parser
-// fails on headers that it cannot parse, and reads error documents of any length. The same applies
-// to the SDK's check for an error after a 200, which checkQuery does instead. Requests that the SDK
-// makes for itself, such as for the session of a directory bucket, keep its parser.
+// leaveAnswer disables the SDK's response parser for the operations that this package uses. That parser fails on
+// malformed headers, and reads error documents of any length. For the same reasons, leaveAnswer removes the SDK's check
+// for an error in a 200, which checkQuery does instead. Requests that the SDK makes for itself, such as for the session
+// of a directory bucket, keep the SDK's parser.
 func leaveAnswer(stack *middleware.Stack) error {
 	result := emptyResult(stack.ID())
 	if result == nil {
@@ -232,7 +232,7 @@ func emptyResult(operation string) any {
 	return nil
 }
 
-// response returns the unparsed answer from the SDK's metadata.
+// response returns the unparsed response from the SDK's metadata.
 func response(m middleware.Metadata) (*http.Response, error) {
 	if raw, ok := awsmiddleware.GetRawResponse(m).(*smithyhttp.Response); ok && raw != nil && raw.Response != nil {
 		return raw.Response, nil

@@ -9,7 +9,8 @@ import (
 	"rookery/internal/origin/roundtrip"
 )
 
-// Access has the credentials and the guarded connections for another service of AWS. Safe for concurrent use.
+// Access provides the credentials and the guarded connections for an AWS service other than S3. Safe for concurrent
+// use.
 type Access struct {
 	Region      string
 	Credentials aws.CredentialsProvider
@@ -19,8 +20,8 @@ type Access struct {
 	transport *roundtrip.Transport
 }
 
-// NewAccess uses the options for the region, the credentials and the connections. Like New, it sends nothing, but may
-// read the files and the environment of the default credential chain.
+// NewAccess returns an Access with the region, the credentials and the connection settings of o. Like New, it sends
+// nothing, but may read the files and the environment of the default credential chain.
 func NewAccess(ctx context.Context, o Options) (*Access, error) {
 	o.fillDefaults()
 	transport, err := newTransport(&o)
@@ -36,7 +37,8 @@ func NewAccess(ctx context.Context, o Options) (*Access, error) {
 	}, nil
 }
 
-// Refused loads the credentials of the default chain again, since a file or a token may have been replaced.
+// Refused reloads the credentials of the default chain. Call it when the service has refused them, since a file or a
+// token may have been replaced.
 func (a *Access) Refused() {
 	if a.found != nil {
 		a.found.renew()

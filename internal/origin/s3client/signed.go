@@ -44,7 +44,8 @@ func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	return x.permission(res, w)
 }
 
-// permission checks the response to a client's own request. It ends the exchange unless the result has an Object.
+// permission checks the response to a request that a client has signed. It ends the exchange unless the result has an
+// Object.
 func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Permission, err error) {
 	c := x.client
 	if res.StatusCode != http.StatusNotModified {
@@ -72,10 +73,11 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 	return p, nil
 }
 
-// objectIn returns the object in the response to a client's own request; nil if its size or offset is unknown.
+// objectIn returns the object in the response to a request that a client has signed, or nil if its size or offset is
+// unknown.
 func (x *exchange) objectIn(res *http.Response) *object.Fetched {
 	const appended = "X-Amz-Transfer-Encoding"
-	if res.Header.Get(appended) == "append-md5" { // the SDK for Java asks for a sum after the bytes
+	if res.Header.Get(appended) == "append-md5" { // the SDK for Java asks for an MD5 after the body
 		res.ContentLength -= md5.Size
 		res.Header.Del(appended)
 	}
@@ -103,8 +105,9 @@ func (x *exchange) objectIn(res *http.Response) *object.Fetched {
 	return got
 }
 
-// refusalOfClient returns S3's refusal of a client's own request; nil for a 2xx. It says nothing about the node's
-// credentials, and has everything that S3 tells the client.
+// refusalOfClient converts S3's refusal of a request that a client has signed into an error, and returns nil for a 2xx.
+// Such a refusal says nothing about the node's credentials. The error keeps all the details that S3 gives for the
+// client.
 func (k *responseChecker) refusalOfClient(res *http.Response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
 		return nil
@@ -114,7 +117,7 @@ func (k *responseChecker) refusalOfClient(res *http.Response) error {
 		refused.Message = elsewhereMessage(res.Header, document.Endpoint)
 		return fmt.Errorf("%w: %w", refused, object.ErrBroken)
 	}
-	ids := []string{"Resource", "RequestId", "HostId"} // the gateway has its own
+	ids := []string{"Resource", "RequestId", "HostId"} // the gateway adds its own values for these
 	refused.Details = document.details(func(element string) bool { return !slices.Contains(ids, element) })
 	return refused
 }

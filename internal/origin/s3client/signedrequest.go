@@ -24,7 +24,7 @@ var errKeyInClear = &object.OriginError{
 	Message: "Customer-provided keys are not passed on, because the cache's connection to S3 has no TLS.",
 }
 
-// checkFraming refuses a client's own request if S3 would find the end of its body at another offset than the node.
+// checkFraming refuses a request that a client has signed if S3 and the node would disagree on where its body ends.
 func checkFraming(w *object.Write) error {
 	h := headerOf(w)
 	length, encoding := h["Content-Length"], h["Transfer-Encoding"]
@@ -53,7 +53,7 @@ func signedRequest(ctx context.Context, w *object.Write, at *target, content io.
 		RawQuery: w.Query,
 	}
 	q.Close = httpguts.HeaderValuesContainsToken(q.Header["Connection"], "close")
-	switch { // net/http writes the fields for each of these bodies itself
+	switch { // net/http writes Content-Length or Transfer-Encoding itself
 	case w.Length < 0 || q.Header["Transfer-Encoding"] != nil:
 		q.Body, q.ContentLength, q.TransferEncoding = io.NopCloser(content), -1, []string{"chunked"}
 	case w.Length > 0:
@@ -61,13 +61,14 @@ func signedRequest(ctx context.Context, w *object.Write, at *target, content io.
 	case w.Method != http.MethodPut && w.Method != http.MethodPost && w.Method != http.MethodPatch:
 		sendVerbatim(q.Header, "Content-Length")
 	}
-	// With one of the last two fields net/http would repeat a write after a lost answer.
+	// If net/http saw either idempotency key, it would repeat a write whose response is lost.
 	sendVerbatim(q.Header, "Trailer", "User-Agent", "Idempotency-Key", "X-Idempotency-Key")
 	q.Header["User-Agent"] = []string{""} // net/http would add its own
 	return q, nil
 }
 
-// sendVerbatim puts the names of fields into lower case. net/http drops or interprets only their canonical form.
+// sendVerbatim converts the named header fields to lower case, so that net/http sends them unchanged. net/http only
+// drops or interprets fields whose names are in canonical form.
 func sendVerbatim(h http.Header, names ...string) {
 	for _, name := range names {
 		if values := h[name]; values != nil {
@@ -77,7 +78,8 @@ func sendVerbatim(h http.Header, names ...string) {
 	}
 }
 
-// withoutUpgrade closes the connection of a 101, which a signed Upgrade can cause. No timeout would end a read from it.
+// withoutUpgrade closes the connection after a 101 response, which a signed Upgrade header can cause. No timeout would
+// apply to reads from that connection.
 func withoutUpgrade(res *http.Response, err error) (*http.Response, error) {
 	if err == nil && res.StatusCode == http.StatusSwitchingProtocols {
 		res.Body.Close()

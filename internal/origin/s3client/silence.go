@@ -11,29 +11,30 @@ import (
 	"rookery/internal/object"
 )
 
-// silence is a timer that runs only while the client waits for the origin. The time of a slow
-// reader does not count.
+// silence is a timer that runs only while the Client waits for the origin. Time spent waiting for a slow reader does
+// not count.
 type silence struct {
 	limit time.Duration
 	timer *time.Timer
-	// long replaces limit while S3 has a request that may take long; otherwise it is 0.
+	// long replaces limit while S3 works on a request that may take long. At other times it is 0.
 	long atomic.Int64
 
 	mu       sync.Mutex  // keeps the timer from being armed again after the response
-	isQueued func() bool // nil if the request gets no more time
+	isQueued func() bool // nil if the timeout cannot be extended
 }
 
 const (
-	// A request in S3's queue gets up to queueFactor times the timeout, in steps of queueStep.
+	// A request that waits in S3's queue has its timeout extended in steps of queueStep, up to queueFactor times the
+	// timeout.
 	queueFactor = 3
 	queueStep   = time.Second
 )
 
 type queueKey struct{}
 
-// WithQueue returns a context for a request that outlasts the timeout while isQueued reports that S3 is still working
-// through earlier ones. S3 would finish it anyway, and a retry would go to the end of the queue. LongTimeout bounds
-// this.
+// WithQueue returns a context that extends a request's timeout while isQueued reports that S3 is still working through
+// earlier requests. S3 would carry out the request anyway, and a retry would go to the end of the queue. The extended
+// timeout never exceeds LongTimeout.
 func WithQueue(ctx context.Context, isQueued func() bool) context.Context {
 	return context.WithValue(ctx, queueKey{}, isQueued)
 }
@@ -57,7 +58,7 @@ func (s *silence) start(ctx context.Context, long time.Duration, giveUp func()) 
 	})
 }
 
-// leaveQueue is called when the response has begun.
+// leaveQueue ends the extensions of the timeout. It is called when the response has begun.
 func (s *silence) leaveQueue() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,8 +68,8 @@ func (s *silence) leaveQueue() {
 func (s *silence) arm()    { s.timer.Reset(max(s.limit, time.Duration(s.long.Load()))) }
 func (s *silence) disarm() { s.timer.Stop() }
 
-// allowLong returns the context for a request about which S3 may be silent for a longer time. That time begins when the
-// request has been sent, so an S3 that cannot be reached fails as soon as for other requests.
+// allowLong returns a context that raises the timeout to long once the request has been sent. Until then the normal
+// timeout applies, so an unreachable S3 is detected as quickly as for other requests.
 func (s *silence) allowLong(ctx context.Context, long time.Duration) context.Context {
 	if long <= s.limit || HasFailover(ctx) {
 		return ctx
@@ -88,8 +89,8 @@ func (s *silence) allowLong(ctx context.Context, long time.Duration) context.Con
 	})
 }
 
-// mayTakeLong reports whether S3's work for a request grows with the data that it has: a list, a copy, the completion
-// of an upload, or DeleteObjects.
+// mayTakeLong reports whether the time that S3 needs for a request depends on the amount of stored data. That is true
+// for a list, a copy, CompleteMultipartUpload and DeleteObjects.
 func mayTakeLong(w *object.Write) bool {
 	switch w.Method {
 	case http.MethodPut:

@@ -14,7 +14,7 @@ import (
 // maxBuffered is how much of a body without a length is read in order to find its end.
 const maxBuffered = 256 << 10
 
-// sized completes the info from a HEAD whose answer had no size.
+// sized adds the object's size to the info of a HEAD whose response did not give it.
 func (c *Client) sized(ctx context.Context, key object.Key, info *object.Info) (*object.Info, error) {
 	size, err := c.size(ctx, key, info.ETag, http.MethodGet)
 	if err != nil {
@@ -31,11 +31,11 @@ func setSize(info *object.Info, size int64) {
 	}
 }
 
-// measure completes the answer to a GET without the object's size. It reads a short body to its
-// end. For a longer one it requests the size, which must belong to the same version.
+// measure finds the object's size when the response to a GET does not give it. It reads a short body to its end. For a
+// longer body it requests the size separately, and checks that the version is the same.
 func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
 	whole := f.Info != nil
-	// without chunked encoding a truncated body looks complete
+	// Without chunked encoding, a truncated body would look complete.
 	if whole && slices.Contains(res.TransferEncoding, "chunked") {
 		text, err := x.readUpTo(res.Body, maxBuffered+1)
 		if err != nil {
@@ -72,7 +72,7 @@ type rest struct {
 	io.Closer
 }
 
-// readUpTo reads at most most bytes, or less if the body ends earlier.
+// readUpTo reads until the body ends or it has read the given number of bytes.
 func (x *exchange) readUpTo(from io.Reader, most int64) ([]byte, error) {
 	x.silence.arm()
 	defer x.silence.disarm()
@@ -86,7 +86,8 @@ func (x *exchange) readUpTo(from io.Reader, most int64) ([]byte, error) {
 	return nil, sendError(err, x.silenced())
 }
 
-// size requests the size of an object whose ETag must be unchanged, by a HEAD or a GET of its first byte.
+// size finds the size of an object by trying each method in turn: a HEAD, or a GET of the first byte. It ignores
+// responses whose ETag differs from etag.
 func (c *Client) size(ctx context.Context, key object.Key, etag string, methods ...string) (int64, error) {
 	for _, method := range methods {
 		f, kind := object.Fetch{Key: key}, headKind

@@ -22,13 +22,13 @@ type standing struct {
 
 	refused atomic.Pointer[Fault] // nil while S3 accepts the node's signature
 	told    atomic.Int64          // when a refusal was last logged
-	open    atomic.Bool           // a refusal was logged, and its end not yet
+	open    atomic.Bool           // a refusal has been logged, but the recovery has not
 	denied  deniedRights
 	outage  atomic.Bool // see Client.ReportsOutage
 
-	found  atomic.Pointer[Fault] // by the last check; nil if there was none, or a request has succeeded since
+	found  atomic.Pointer[Fault] // from the last check; nil if it found none, or a request has succeeded since
 	warned atomic.Bool           // the warning of a check was logged
-	doubts chan struct{}         // requests a check; room for one
+	doubts chan struct{}         // signals that a check is needed; capacity 1
 }
 
 // newStanding returns the standing of a client that signs for a region.
@@ -45,10 +45,10 @@ func newStanding(o Options, region string, found *keys) *standing {
 const tellEvery = time.Minute
 
 // refuse turns S3's refusal of the credentials into a 502, since the node and not the client has failed. h is the
-// header of the answer, if there is one.
+// header of the response, if there is one.
 func (s *standing) refuse(e *object.OriginError, h http.Header) error {
 	s.recordRefusal(s.advisor.ofRefusal(e, h))
-	s.requestCheck() // a probe may not detect the end of the refusal, since the 404 to a HEAD has no code
+	s.requestCheck() // a probe may miss the recovery, because a 404 to a HEAD has no error code
 	return fmt.Errorf("%w: %w: %s", &object.OriginError{
 		Status: http.StatusBadGateway, Code: e.Code, Message: "The origin refuses the credentials of this node.",
 	}, ErrCredentials, e.Message)
@@ -70,14 +70,14 @@ func (s *standing) recordRefusal(f *Fault) {
 	}
 }
 
-// accept records an answer that S3 only gives if it accepts the credentials.
+// accept records that S3 accepts the credentials. Call it for responses that prove this.
 func (s *standing) accept() {
 	if s.refused.Load() != nil && s.refused.Swap(nil) != nil && s.open.Swap(false) {
 		s.log.Info("S3 accepts this node's credentials again")
 	}
 }
 
-// works records an answer that S3 only gives if all settings are right.
+// works records that all settings are right. Call it for responses that prove this.
 func (s *standing) works() {
 	s.accept()
 	if s.found.Load() != nil && s.found.Swap(nil) != nil {
@@ -85,10 +85,10 @@ func (s *standing) works() {
 	}
 }
 
-// doubtBucket requests a check after an answer that the bucket is missing or elsewhere. The answer alone proves no
-// fault: it may be about the source of a copy.
+// doubtBucket requests a check after S3 has responded that the bucket is missing or elsewhere. Such a response alone
+// does not prove a fault, because it may concern the source of a copy.
 func (s *standing) doubtBucket() {
-	if s.advisor.o.Bucket != object.Every { // its buckets come and go
+	if s.advisor.o.Bucket != object.Every { // with object.Every, a missing bucket is normal
 		s.requestCheck()
 	}
 }
@@ -100,7 +100,7 @@ func (s *standing) requestCheck() {
 	}
 }
 
-// checked records the result of a check, and logs what is new.
+// checked records the result of a check, and logs any change.
 func (s *standing) checked(c Checked) {
 	if w := c.Warning; w != nil && !s.warned.Swap(true) {
 		s.log.Warn("the check of the bucket has found a wrong setting", "code", w.Symptom, "cure", w.Cure)
@@ -131,11 +131,12 @@ func (c *Client) Refused() string {
 	return ""
 }
 
-// ReportsOutage reports whether S3 itself has said last that it fails or is overloaded. Another node would get the same
-// response, which is not so for a failure of the network or of a proxy.
+// ReportsOutage reports whether S3's latest response said that S3 itself is failing or overloaded. In that case other
+// nodes would get the same response. That is not true of a failure of the network or of a proxy.
 func (c *Client) ReportsOutage() bool { return c.standing.outage.Load() }
 
-// noteOutage keeps ReportsOutage up to date. An error without a code changes nothing, because that of a HEAD has none.
+// noteOutage updates the result of ReportsOutage. It ignores an error without a code, because errors for a HEAD never
+// have one.
 func (s *standing) noteOutage(err error) {
 	failure, isFailure := errors.AsType[*object.OriginError](err)
 	if err != nil && !isFailure {

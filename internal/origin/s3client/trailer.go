@@ -31,19 +31,20 @@ func checksumLength(name string) int {
 	return base64.StdEncoding.EncodedLen(checksumBytes[strings.ToLower(name)])
 }
 
-// setChunkedBody gives a request the content in the encoding aws-chunked, with its checksum after it (S3 API reference,
-// "Checking object integrity: Using trailing checksums"). checksum is called after the content's last byte was read.
+// setChunkedBody sets a request's body to content in the aws-chunked encoding, with a trailing checksum (S3 API
+// reference, "Checking object integrity: Using trailing checksums"). checksum is called after the last byte of content
+// has been read.
 func setChunkedBody(q *http.Request, w *object.Write, content io.Reader, checksum func() string) {
 	q.Body = io.NopCloser(&chunked{content: content, left: w.Length, name: w.Trailer, checksum: checksum})
 	q.ContentLength = w.Length/uploadChunk*encodedChunk(uploadChunk) + encodedChunk(w.Length%uploadChunk) +
 		int64(len(lastChunk(w.Trailer, ""))+checksumLength(w.Trailer))
 	q.Header.Set("X-Amz-Trailer", w.Trailer)
 	q.Header.Set("X-Amz-Decoded-Content-Length", strconv.FormatInt(w.Length, 10))
-	// Stores read only the first line of this field, so all encodings share one.
+	// Stores read only the first Content-Encoding line, so put all encodings on one line.
 	q.Header.Set("Content-Encoding", strings.Join(append(q.Header["Content-Encoding"], "aws-chunked"), ","))
 }
 
-// encodedChunk returns the length of a chunk with size bytes of content; 0 for none.
+// encodedChunk returns the encoded length of a chunk with size bytes of content, or 0 if size is 0.
 func encodedChunk(size int64) int64 {
 	if size == 0 {
 		return 0
@@ -62,9 +63,9 @@ type chunked struct {
 	name     string
 	checksum func() string
 
-	framing string // precedes further content
-	inChunk int64  // bytes of the content that the current chunk lacks
-	ended   bool   // framing is the end of the body
+	framing string // encoded bytes to send before more content
+	inChunk int64  // content bytes left in the current chunk
+	ended   bool   // framing holds the last chunk and the trailer
 }
 
 func (c *chunked) Read(p []byte) (int, error) {

@@ -17,13 +17,12 @@ import (
 	"rookery/internal/origin/roundtrip"
 )
 
-// ackTimeout is how long S3's host may take to acknowledge what was sent to it, a new connection
-// included. Without it, TCP would wait ever longer between its attempts, and a node that was cut off
-// from S3 would need up to twice the time until its requests continue. Uploads suspend this
-// limit: see lenientConn.beginUpload.
+// ackTimeout is how long S3's host may take to acknowledge sent data or a new connection. Without it, TCP's exponential
+// backoff would delay recovery: after a network outage, requests could stay stuck for up to twice the length of the
+// outage. Uploads suspend this limit: see lenientConn.beginUpload.
 const ackTimeout = 3 * time.Second
 
-// dialer returns the dialer that connects to each single address of S3.
+// dialer returns the net.Dialer that connects to a single IP address of S3.
 func (o *Options) dialer() *net.Dialer {
 	allowed := netguard.Control(o.AllowLinkLocal)
 	return &net.Dialer{
@@ -57,7 +56,8 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 	if o.BoundsOnlyIdle {
 		t.MaxConnsPerHost = 0
 	}
-	// Each client has its own sessions. crypto/tls resumes one only if the present RootCAs still have its CA.
+	// Each client has its own TLS session cache. crypto/tls resumes a session only if the current RootCAs still include
+	// its CA.
 	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 	var trusted *authorities
 	if o.CAFile != "" {
@@ -71,7 +71,8 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 	return &roundtrip.Transport{Transport: t}, nil
 }
 
-// dialTLS returns a dial function for TLS connections with the settings of t. If trusted is not nil, it has the CAs.
+// dialTLS returns a dial function for TLS connections with the settings of t. If trusted is not nil, it provides the
+// CAs.
 func dialTLS(t *http.Transport, trusted *authorities) dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)
@@ -100,7 +101,7 @@ func dialTLS(t *http.Transport, trusted *authorities) dial {
 	}
 }
 
-// connections are those of a Client. Reads of objects have their own, and use the Transport's settings.
+// connections holds a Client's connections. Reads of objects use a separate pool, which has the Transport's settings.
 type connections struct {
 	*roundtrip.Transport
 	reads *roundtrip.Pool
@@ -111,10 +112,10 @@ func (c connections) close() {
 	c.reads.CloseIdleConnections()
 }
 
-// errProxyRefuses replaces a 407, which is no answer of S3, and nothing that a client could change.
+// errProxyRefuses replaces a 407 response, which does not come from S3 and which a client cannot fix.
 var errProxyRefuses = errors.New("the proxy in HTTP_PROXY has refused the node's credentials (407)")
 
-// wire sends a request without following redirects, as http.Client would.
+// wire sends requests. Unlike http.Client, it does not follow redirects.
 type wire struct{ http.RoundTripper }
 
 func (w wire) Do(r *http.Request) (*http.Response, error) {
@@ -128,8 +129,8 @@ func (w wire) send(r *http.Request) (*http.Response, error) {
 	return resend(r, func() (*http.Response, error) { return w.RoundTrip(r) })
 }
 
-// resend sends a request again, over another connection, while the network loses what is sent. S3 has
-// not received such a request, or its answer got lost. The request's context limits the attempts.
+// resend calls send, and repeats a request without a body on another connection whenever TCP times out. In that case
+// either the request or its response has been lost in the network. The request's context limits the attempts.
 func resend(r *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 	for {
 		res, err := send()

@@ -14,7 +14,7 @@ import (
 	"rookery/internal/object"
 )
 
-// maxIgnoredBody is the size of the largest body of a request that S3 carries out without reading its body.
+// maxIgnoredBody limits the body of a request that S3 may carry out without reading the body (see ignoresBody).
 const maxIgnoredBody = 8 << 10
 
 var (
@@ -26,20 +26,20 @@ var (
 	}
 )
 
-// upload is the body of a write, for all attempts to send it. It returns the last bytes only after the client's body
-// has ended without an error and at its announced length, so S3 never gets a faulty body completely.
+// upload is the body of a write, shared by all attempts to send it. It holds back the last bytes until the client's
+// body has ended without an error and at its announced length. S3 therefore never receives all of a faulty body.
 type upload struct {
 	w     *object.Write
 	keeps bool // every attempt can read the body from its start
 	// failure wraps object.ErrUpload. It is atomic because RoundTrip may return while another goroutine still reads.
 	failure atomic.Pointer[error]
 
-	// lock guards the other fields. An attempt that has ended may still wait for the client.
+	// lock guards the fields below. An attempt that has ended may still hold it while it waits for the client.
 	lock  chan struct{}
 	from  io.Reader
 	left  int64 // -1 if unknown
 	kept  []byte
-	end   error  // io.EOF or the failure; nil before
+	end   error  // io.EOF or the failure; nil until the body has ended
 	trail string // the checksum after the body
 }
 
@@ -66,7 +66,7 @@ func ignoresBody(w *object.Write) bool {
 		return true
 	}
 	isSource := func(name string) bool { return strings.EqualFold(name, "X-Amz-Copy-Source") }
-	query, _ := url.ParseQuery(w.Query) // it returns the parameters that it can read
+	query, _ := url.ParseQuery(w.Query) // ParseQuery returns the valid parameters despite an error
 	for name := range query {
 		if name == "uploads" || isSource(name) {
 			return true
@@ -75,8 +75,8 @@ func ignoresBody(w *object.Write) bool {
 	return slices.ContainsFunc(w.Header, func(f object.Field) bool { return isSource(f.Name) })
 }
 
-// readAhead reads the whole body before S3 gets the header. It is for writes that a missing end of the body would not
-// prevent.
+// readAhead reads and checks the whole body before the request is sent. It is for writes that S3 would carry out even
+// if the body were cut short.
 func (u *upload) readAhead() error {
 	u.keeps = true
 	var piece [512]byte
@@ -96,10 +96,11 @@ func (u *upload) failed() error {
 	return nil
 }
 
-// checksum returns the value of the trailer. The caller has read the last byte.
+// checksum returns the value of the trailer. It may be called only after the last byte has been read.
 func (u *upload) checksum() string { return u.trail }
 
-// readAt reads for an attempt that has read offset bytes. Unless the body is kept, only one attempt may read.
+// readAt reads the body from offset, which is how much the calling attempt has read so far. Unless the body is kept in
+// memory, only one attempt may read.
 func (u *upload) readAt(p []byte, offset int64) (int, error) {
 	u.lock <- struct{}{}
 	defer func() { <-u.lock }()

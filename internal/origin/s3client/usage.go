@@ -10,21 +10,21 @@ import (
 
 // Usage counts requests to S3 and their bytes, for the bill.
 type Usage struct {
-	// Requests is 1 for a request of any kind, and 0 for bytes of its body.
+	// Requests is 1 if the Usage reports a request of any kind, and 0 if it reports bytes of a response body.
 	Requests int
 	Cause    object.Cause
 	// Avoidable is the second result of Options.Explain.
 	Avoidable   float64
 	Gets, Heads int
 	Documents   int // lists, attributes and tags
-	// Errors counts requests that failed with a 5xx or without an answer. Except for writes, the other numbers
-	// include them.
+	// Errors counts requests that failed with a 5xx or got no response. These requests also count in Gets, Heads or
+	// Documents, unless they are writes.
 	Errors int
-	// RefusedClients are requests with a client's own signature that S3 refused. AWS does not bill them to the
-	// bucket's owner, and they are only in Requests too.
+	// RefusedClients counts requests with a client's own signature that S3 has refused. AWS does not bill them to the
+	// bucket's owner, so they count in Requests but not in Gets.
 	RefusedClients int
 	Bytes          int64
-	// IsOfClient says that a client's read has caused the request, and Client is then its trace.Client's name.
+	// IsOfClient says that a client's read has caused the request. Client is then the name of that trace.Client.
 	IsOfClient bool
 	Client     string
 }
@@ -51,7 +51,8 @@ func usageOf(k kind, err error) (u Usage) {
 	return u
 }
 
-// usageOfRepeated is for a read that has only shown how to ask the origin.
+// usageOfRepeated returns the usage of a read whose response was dropped, because the read had to be repeated in
+// another form.
 func usageOfRepeated(r *request) Usage {
 	u := usageOf(getKind, nil)
 	if r.method == http.MethodHead {
@@ -61,7 +62,7 @@ func usageOfRepeated(r *request) Usage {
 	return u
 }
 
-// explain sets the cause and the client of an exchange's request, and how avoidable that was.
+// explain fills in why the request was sent, how avoidable it was, and which client has caused it.
 func (x *exchange) explain(u *Usage, err error) {
 	switch isDocument := u.Documents > 0; {
 	case x.kind == writeKind:
@@ -72,7 +73,7 @@ func (x *exchange) explain(u *Usage, err error) {
 		u.Cause = object.CauseFailed
 	case x.kind == permissionKind:
 		x.explainPermission(u)
-	case x.cause == object.CauseCheck: // the sender has set it
+	case x.cause == object.CauseCheck: // listAt has set the cause
 		u.Cause = x.cause
 	case isDocument && x.reply == nil:
 		u.Cause = object.CauseList
@@ -86,7 +87,7 @@ func (x *exchange) explain(u *Usage, err error) {
 		r.IsBackground = object.PriorityOf(x.caller).Kind() == object.KindBackground
 		u.Cause, u.Avoidable = x.client.explainer(r)
 	}
-	if x.kind != permissionKind { // only its response says who the client is
+	if x.kind != permissionKind { // for a permission request, the client is unknown until S3 responds
 		u.Client, u.IsOfClient = trace.ClientOf(x.caller)
 	}
 	x.cause, x.clientName, x.isOfClient = u.Cause, u.Client, u.IsOfClient
@@ -97,7 +98,8 @@ func (x *exchange) bytesUsage(n int64) Usage {
 	return Usage{Cause: x.cause, Bytes: n, IsOfClient: x.isOfClient, Client: x.clientName}
 }
 
-// explainPermission counts a client's own request. One that brings the object would be needed with any credentials.
+// explainPermission sets the cause of a request that a client has signed. If the request delivers the object, it does
+// not count as avoidable, because the node would have needed a request with any credentials.
 func (x *exchange) explainPermission(u *Usage) {
 	if !x.bringsObject {
 		u.Cause, u.Avoidable = object.CausePermission, 1

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// maxCheckDelay is the longest time between two checks of a replica with a fault, in intervals of probes.
+// maxCheckDelay is the longest time between two checks of a replica with a fault, as a multiple of the probe interval.
 const maxCheckDelay = 5
 
-// Watch checks the bucket until ctx ends, for Fault and the log: at once, whenever an answer suggests a fault, and
-// again while there is a fault. every is the shortest time between two checks. A check holds an element of slots.
+// Watch checks the bucket until ctx ends, and reports the results through Fault and the log. It checks at once,
+// whenever a response suggests a fault, and repeatedly while a fault lasts. every is the shortest time between two
+// checks. slots is a semaphore that limits concurrent checks.
 func (c *Client) Watch(ctx context.Context, slots chan struct{}, every time.Duration) {
 	for delay := every; ; {
 		select {
@@ -43,5 +44,5 @@ func (c *Client) Watch(ctx context.Context, slots chan struct{}, every time.Dura
 	}
 }
 
-// Fault returns the present fault, or nil. Without Watch, only a refusal of the node's signature is one.
+// Fault returns the current fault, or nil. Unless Watch is running, it only finds that S3 refuses the node's signature.
 func (c *Client) Fault() *Fault { return c.standing.current() }

@@ -29,11 +29,11 @@ var (
 	}
 )
 
-// Write sends a request that changes the bucket. It repeats the request only if S3 cannot have
-// done it. The timeout limits each silence of S3, not the total time.
+// Write sends a request that changes the bucket. It repeats the request only if S3 cannot have carried it out. The
+// timeout limits each wait for S3, not the total time.
 //
-// Nothing has changed after object.ErrUpload or object.ErrNotBegun, or after an *object.OriginError that is Unsent or
-// has a status below 500. After any other error S3 may have done the write.
+// The bucket is unchanged after object.ErrUpload or object.ErrNotBegun, or after an *object.OriginError that is Unsent
+// or has a status below 500. After any other error S3 may have carried out the write.
 func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	c, err := c.forWrite(ctx, w)
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, e
 	return written, err
 }
 
-// checkWrite refuses a write that S3 would not get as it is.
+// checkWrite refuses a write that cannot be forwarded to S3 unchanged.
 func checkWrite(w *object.Write) error {
 	switch {
 	case w.Signed != nil:
@@ -111,12 +111,13 @@ func (d *direct) ownRequest(ctx context.Context, w *object.Write, at *target, co
 	withTabs := replaceTabs(q.Header)
 	err := d.sign(ctx, q, hash, at.region)
 	maps.Copy(q.Header, withTabs)
-	q.URL.RawQuery = w.Query // the signer has put its canonical form here, which S3 computes for itself
+	q.URL.RawQuery = w.Query // restore the original query, which the signer has replaced by its canonical form
 	return q, err
 }
 
-// replaceTabs replaces the tabs in a header by spaces, and returns the former values of the fields that it has changed.
-// Stores such as MinIO verify a tab as a space, which is how boto3 signs it. The SDK's signer would keep the tab.
+// replaceTabs replaces the tabs in header values by spaces, and returns the original values of the changed fields.
+// Stores such as MinIO treat a tab as a space when they verify a signature, and boto3 signs it that way. The SDK's
+// signer would keep the tab.
 func replaceTabs(h http.Header) (former http.Header) {
 	former = http.Header{}
 	for name, values := range h {
@@ -178,7 +179,7 @@ func writeURL(at *target, w *object.Write) *url.URL {
 	return &u
 }
 
-// bucketPath removes the slash between the bucket and the name, but not that of the root.
+// bucketPath removes the trailing slash from a bucket's path, unless the path is just "/".
 func bucketPath(path string) string {
 	if len(path) > 1 {
 		return strings.TrimSuffix(path, "/")

@@ -10,7 +10,7 @@ import (
 
 // writeAtS3 returns the request with keys at S3 in place of the names that clients use.
 func (v *view) writeAtS3(w *object.Write) (*object.Write, error) {
-	if w.Signed != nil { // clients sign keys at S3
+	if w.Signed != nil { // a request that a client has signed already uses S3's keys
 		return w, nil
 	}
 	atS3 := *w
@@ -28,14 +28,14 @@ func (v *view) writeAtS3(w *object.Write) (*object.Write, error) {
 		atS3.Query, err = v.listQueryAtS3(query)
 	case w.Method == http.MethodGet && w.Query == "versioning=": // the setting applies below the prefix too
 		return &atS3, nil
-	default: // it concerns the whole bucket at S3
+	default: // the request would affect the whole bucket at S3
 		err = &object.OriginError{Status: http.StatusNotImplemented, Code: "NotImplemented"}
 	}
 	return &atS3, err
 }
 
-// listQueryAtS3 returns the query of ListObjectVersions or ListMultipartUploads. It has each parameter once, so that S3
-// cannot use another prefix than the one that the client may list.
+// listQueryAtS3 translates the query of ListObjectVersions or ListMultipartUploads into S3 keys. It keeps only one
+// value for each parameter, so that S3 cannot use a prefix other than the one that the client may list.
 func (v *view) listQueryAtS3(query url.Values) (string, error) {
 	prefix, after, err := v.listAtS3(query.Get("prefix"), query.Get("key-marker"))
 	if err != nil {
@@ -52,7 +52,7 @@ func (v *view) listQueryAtS3(query url.Values) (string, error) {
 	return s3api.EncodeQuery(parameters), nil
 }
 
-// ownNames replaces the keys in S3's answer to a write by the names that clients see.
+// ownNames replaces the keys in S3's response to a write by the names that clients see.
 func (v *view) ownNames(document []byte, urlEncoded bool) ([]byte, error) {
 	if v.Prefix == "" || len(document) == 0 {
 		return document, nil

@@ -12,8 +12,8 @@ import (
 	"rookery/internal/object"
 )
 
-// maxWriteAnswer is the size of the largest answer to a write, with the blanks before it. The largest is that to a
-// deletion of 1,000 objects with names of 1,024 bytes.
+// maxWriteAnswer limits the size of the response to a write, including leading whitespace. The largest response is that
+// of DeleteObjects for 1,000 objects with names of 1,024 bytes.
 const maxWriteAnswer = 4 << 20
 
 var errLongAnswer = fmt.Errorf("an answer of more than %d bytes: %w", maxWriteAnswer, object.ErrBroken)
@@ -21,7 +21,7 @@ var errLongAnswer = fmt.Errorf("an answer of more than %d bytes: %w", maxWriteAn
 // xmlBlanks are the characters that XML ignores between tags.
 const xmlBlanks = " \t\r\n"
 
-// readWritten reads S3's answer to a write.
+// readWritten reads S3's response to a write.
 func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object.Written, error) {
 	c := x.client
 	res.Body = &watchedBody{ReadCloser: res.Body, silence: &x.silence}
@@ -54,7 +54,7 @@ func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
 	if write.Signed != nil && write.Method == http.MethodGet && write.Key.Name == "" {
-		if s, err := scan(document); err == nil { // S3's answer is passed on whatever it is
+		if s, err := scan(document); err == nil { // pass the response on even if it cannot be parsed
 			w.Listing = &object.Listing{Bucket: write.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view.View)}
 		}
 	}
@@ -72,10 +72,10 @@ func newWritten(res *http.Response) *object.Written {
 	return w
 }
 
-// mayBeContent reports whether S3 may answer a request with bytes that an uploader has chosen: an annotation, or the
-// object itself if the store does not know the sub-resource.
+// mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen. These are an annotation,
+// or the object itself if the store does not support the sub-resource.
 func mayBeContent(write *object.Write) bool {
-	query, _ := url.ParseQuery(write.Query) // it returns the parameters that it can read
+	query, _ := url.ParseQuery(write.Query) // ParseQuery returns the valid parameters despite an error
 	return write.Method == http.MethodGet && write.Key.Name != "" && !query.Has("uploadId")
 }
 
@@ -90,21 +90,24 @@ func (x *exchange) readContent(from io.Reader, w *object.Written) (_ *object.Wri
 	return w, nil
 }
 
-// refusalOfWrite returns the error in an answer's status; nil if a document or nothing follows.
+// refusalOfWrite returns the error that the status of a write's response indicates, or nil if the status is not an
+// error.
 func (k *responseChecker) refusalOfWrite(res *http.Response, write *object.Write) error {
 	switch status := res.StatusCode; {
-	case status == http.StatusNotModified: // some stores answer a copy with an unmet condition so, and AWS with a 412
+	case status == http.StatusNotModified: // for a copy with an unmet condition, some stores send this instead of a 412
 		return nil
 	case write.Signed != nil:
 		return k.refusalOfClient(res)
-	case status == http.StatusFound, status == http.StatusSeeOther: // these may follow a write that was done
+	case status == http.StatusFound, status == http.StatusSeeOther:
+		// S3 may send these after it has carried out the write.
 		return fmt.Errorf("%w: status %d. %s", object.ErrBroken, status, elsewhereMessage(res.Header, ""))
 	}
 	return k.refusal(res)
 }
 
-// readResult reads a document, without the blanks that S3 sends while it works. It calls working whenever these
-// arrive. If working is not nil, blanks without a document are an error.
+// readResult reads a document, and skips the whitespace that S3 sends as a keep-alive while it works. It calls working,
+// which may be nil, whenever such whitespace arrives. If working is not nil, a response that ends without a document
+// after that whitespace is an error.
 func (x *exchange) readResult(from io.Reader, working func()) ([]byte, error) {
 	var text []byte
 	for received := 0; ; {
@@ -128,7 +131,7 @@ func (x *exchange) readResult(from io.Reader, working func()) ([]byte, error) {
 	}
 }
 
-// isProlog reports whether text has at most an XML declaration and blanks after it.
+// isProlog reports whether text is empty, or has only an XML declaration followed by whitespace.
 func isProlog(text []byte) bool {
 	if bytes.HasPrefix(text, []byte("<?xml")) {
 		_, rest, complete := bytes.Cut(text, []byte("?>"))
@@ -137,7 +140,7 @@ func isProlog(text []byte) bool {
 	return len(text) == 0
 }
 
-// watchedBody gives S3 the whole timeout for each piece of an answer.
+// watchedBody restarts the silence timer before each read of a response body.
 type watchedBody struct {
 	io.ReadCloser
 	silence *silence

@@ -1,8 +1,9 @@
 // Package writecheck finds out whether a node's credentials may write to a bucket, for rookery check. It uploads one
 // small object with a random name, and tries the operations that applications use around an upload.
 //
-// It tests the right to remove a thing before it creates the thing, so that nothing stays in the bucket. The exception
-// is a bucket with versioning whose versions the credentials may not delete. The result then says what has stayed.
+// Before it creates an object or a multipart upload, it tests that it may remove it, so that nothing stays in the
+// bucket. The exception is a bucket with versioning whose versions the credentials may not delete. The result then
+// lists the leftovers.
 package writecheck
 
 import (
@@ -27,10 +28,10 @@ import (
 )
 
 const (
-	// NamePrefix begins the name of the object, below the bucket's prefix.
+	// NamePrefix is the start of the test object's name, below the bucket's prefix.
 	NamePrefix = "rookery-write-check-"
 	content    = "This object is from rookery check. It can be deleted.\n"
-	// timeLimit bounds a check, which does not end with its context: it must remove what it has created.
+	// timeLimit bounds a check. A check ignores the cancellation of its context, because it must clean up after itself.
 	timeLimit = 2 * time.Minute
 )
 
@@ -41,7 +42,7 @@ type Writer interface {
 
 // Problem is a request of the check that has failed.
 type Problem struct {
-	// Essential says that uploads or deletions fail. Otherwise only some applications do.
+	// Essential says that uploads or deletions fail. If it is false, the problem affects only some applications.
 	Essential     bool
 	Symptom, Cure string
 	Detail        string // S3's message or the network's error; may contain any character
@@ -92,8 +93,8 @@ func (c *check) tryUpload(ctx context.Context) {
 	}
 }
 
-// tryDamagedUpload tests the right to upload without the right to delete. S3 checks the right before the checksum, and
-// stores no object whose checksum is wrong.
+// tryDamagedUpload tests the permission to upload when the credentials may not delete. It sends a wrong checksum on
+// purpose: S3 checks the permission first, and then refuses the object, so nothing is stored.
 func (c *check) tryDamagedUpload(ctx context.Context) {
 	put := c.upload("other content")
 	switch _, err := c.to.Write(ctx, put); {
@@ -127,7 +128,8 @@ func (c *check) deleteMarkers(ctx context.Context, versioning *object.Written) {
 		case id != "":
 			c.deleteVersion(ctx, "a delete marker", id)
 		case versioning == nil:
-			_, _ = c.to.Write(ctx, c.request(http.MethodDelete, "versionId=null")) // there is probably no marker
+			// Ignore errors, since there is probably no marker.
+			_, _ = c.to.Write(ctx, c.request(http.MethodDelete, "versionId=null"))
 		case bytes.Contains(versioning.Document, []byte(">Suspended<")):
 			c.deleteVersion(ctx, "a delete marker", "null")
 		}
@@ -179,7 +181,7 @@ func (c *check) tryOptional(ctx context.Context, operation string, w *object.Wri
 	return written
 }
 
-// report records a failed request, unless the same symptom is known, and returns the problem.
+// report records a failed request, unless a problem with the same symptom is already recorded, and returns the problem.
 func (c *check) report(operation string, w *object.Write, err error) *Problem {
 	p := Problem{Symptom: operation + " fails", Cure: "check that the store supports it", Detail: err.Error()}
 	if s3client.IsDenied(err) {
@@ -208,7 +210,8 @@ func (c *check) ofBucket(query string) *object.Write {
 	return w
 }
 
-// upload returns the PUT of the object, with the Content-MD5 of a text. A bucket with object lock requires that field.
+// upload returns the PUT of the test object. Its Content-MD5 is computed from summed, which may differ from the
+// content. Buckets with object lock require that field.
 func (c *check) upload(summed string) *object.Write {
 	sum := md5.Sum([]byte(summed)) //nolint:gosec // see the import
 	w := withBody(c.request(http.MethodPut, ""), content)
@@ -237,7 +240,7 @@ func hasStatus(err error, status int) bool {
 	return ok && refused.Status == status
 }
 
-// isRefused reports whether S3 has certainly not done a write.
+// isRefused reports whether an error proves that S3 has not carried out a write.
 func isRefused(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && (refused.Unsent || refused.Status < http.StatusInternalServerError)

@@ -12,22 +12,23 @@ import (
 )
 
 const (
-	// maxWait is how long a list waits for the other nodes.
+	// maxWait is how long the response to a list waits for the other nodes to receive its entries.
 	maxWait = 250 * time.Millisecond
-	// maxDelivery is how long a message may take, whether or not its list still waits.
+	// maxDelivery is the timeout for delivering a message. Delivery continues after the list has stopped waiting.
 	maxDelivery = 10 * time.Second
 	// maxSending is how many messages are sent to one node at once.
 	maxSending = 8
-	// maxQueuedBytes limits the undelivered messages for one node. All nodes share a message's memory.
+	// maxQueuedBytes limits the undelivered messages for one node. The queues of all nodes share one copy of each
+	// message.
 	maxQueuedBytes = 8 << 20
-	// messageOverhead is the memory of a message's goroutine.
+	// messageOverhead estimates the memory of the goroutine that delivers a message.
 	messageOverhead = 8 << 10
 )
 
 // messageCounters count the messages to other nodes.
 type messageCounters struct {
-	delivered, late, failed, dropped *metrics.Counter // each message to each node once
-	matched, missed                  *metrics.Counter // digests, by whether the node had their page
+	delivered, late, failed, dropped *metrics.Counter // one count for each message and node
+	matched, missed                  *metrics.Counter // digests, by whether the receiver had the page
 }
 
 func newMessageCounters(set *metrics.Set) messageCounters {
@@ -49,8 +50,8 @@ type message struct {
 	unscoped int           // the length of body without the listing's scope
 	digest   digest        // of body
 	isRepeat bool          // this node has sent or received the same body recently
-	sent     time.Time     // of the list
-	deadline time.Time     // when the list stops waiting
+	sent     time.Time     // when the list request was sent to S3
+	deadline time.Time     // when Announce stops waiting
 	ended    chan struct{} // gets one value for each delivery that ends
 }
 
@@ -74,7 +75,8 @@ func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 	}
 }
 
-// startDeliveries returns how many it has started.
+// startDeliveries starts to send a message to each other node, and returns the number of deliveries that it has
+// started.
 func (c *Client) startDeliveries(m *message) (started int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,8 +104,8 @@ func (c *Client) startDeliveries(m *message) (started int) {
 	return started
 }
 
-// deliver returns when a node has applied a message. It sends a new page without trying its digest, which would
-// only add a round trip.
+// deliver sends a message to a node, and returns when the node has applied it. For a repeated page it tries the digest
+// first. For a new page it does not, because that would only add a round trip.
 func (c *Client) deliver(p *peer, m *message) error {
 	ctx, cancel := context.WithTimeout(c.ctx, maxDelivery)
 	defer cancel()
@@ -126,7 +128,7 @@ func (c *Client) deliver(p *peer, m *message) error {
 	return c.send(ctx, p, entriesPath, m, m.body[:m.unscoped])
 }
 
-// sendDigest returns false and no error if the node needs the entries.
+// sendDigest sends a message's digest. It returns false and no error if the node needs the full entries.
 func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied bool, err error) {
 	switch err = c.send(ctx, p, digestPath, m, m.digest[:]); {
 	case err == nil:
@@ -141,7 +143,7 @@ func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied
 	return false, err
 }
 
-// send posts the time of a message's list, followed by its body or its digest.
+// send posts the encoded time of the list, followed by content, which is the message's body or its digest.
 func (c *Client) send(ctx context.Context, p *peer, path string, m *message, content []byte) error {
 	response, err := c.post(ctx, p, path, m.header, encodeTime(m.sent, time.Now()), content)
 	if err != nil {

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// classesHeader carries the storage classes of a listing's entries, as runs such as "998: 2:GLACIER". It is outside
-	// the body, so nodes of 0.5.0 get the messages and digests that they know.
+	// classesHeader carries the storage classes of a listing's entries, run-length encoded as in "998: 2:GLACIER". The
+	// classes are not in the body, so that bodies and digests stay compatible with nodes of release 0.5.0.
 	classesHeader = "Rookery-Classes"
-	// maxClassesBytes is more than a page of 1,000 objects needs. A longer header is left out.
+	// maxClassesBytes limits the header, and is enough for a page of 1,000 objects. A longer header is omitted.
 	maxClassesBytes = 32 << 10
 )
 
@@ -31,12 +31,13 @@ func encodeClasses(to http.Header, entries []object.ListEntry) {
 	}
 }
 
-// decodeClasses sets the classes of the entries, or LacksClasses if the header does not have all of them.
+// decodeClasses sets the storage classes of the entries from the header. It sets LacksClasses if the header does not
+// cover all entries.
 func decodeClasses(from http.Header, l *object.Listing) {
 	rest := l.Entries
 	for run := range strings.FieldsSeq(from.Get(classesHeader)) {
 		number, escaped, _ := strings.Cut(run, ":")
-		count, _ := strconv.Atoi(number) // after an error it is out of range
+		count, _ := strconv.Atoi(number) // an error gives a count that is out of range
 		class, err := url.QueryUnescape(escaped)
 		if err != nil || count < 1 || count > len(rest) {
 			break

@@ -1,7 +1,7 @@
-// Package listings carries lists of names between nodes, over their HTTP connections. It announces
-// the entries of a list to all nodes before a client gets the list, and reads cached pages from their
-// owners. Nodes keep the entries of recent pages, so an unchanged page is announced by its digest.
-// Package node decides what the entries mean for the cache, and which pages clients may get.
+// Package listings sends the results of S3 list requests between nodes, over their HTTP connections. It announces the
+// entries of a list to all nodes before a client gets the list, and reads cached pages from their owners. Nodes keep
+// the entries of recent pages, so an unchanged page is announced by its digest alone. Package node decides what the
+// entries mean for the cache, and which pages clients may get.
 package listings
 
 import (
@@ -21,10 +21,10 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// Member is another node. A change of any field means that it may run another release now.
+// Member identifies another node. If any field changes, the node may have been restarted with another release.
 type Member struct {
 	Name, Version string
-	Since         time.Time // when it entered its state
+	Since         time.Time // when the node entered its current state
 }
 
 // Options are the arguments of NewClient. All are required.
@@ -33,7 +33,8 @@ type Options struct {
 	Members func() []Member
 	// Dial opens a connection to the node whose name is the host in address.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Timeout is how long an owner may take to accept a request, and how long a silent one is passed over.
+	// Timeout is how long an owner may take to accept a request. An owner that does not respond is skipped for the same
+	// time.
 	Timeout time.Duration
 	// Transferred counts the bytes of a message to a node, or of a page from it.
 	Transferred func(node, bucket string, bytes int64)
@@ -41,7 +42,8 @@ type Options struct {
 	Metrics     *metrics.Set
 }
 
-// Client sends requests about lists to other nodes, and serves theirs after Handle. Safe for concurrent use.
+// Client sends requests about lists to other nodes. After Handle has been called, it also serves their requests. Safe
+// for concurrent use.
 type Client struct {
 	members     func() []Member
 	transport   *http.Transport
@@ -65,10 +67,10 @@ type peer struct {
 	slots  chan struct{} // one for each message that is being sent
 	queued atomic.Int64  // bytes of the messages that are being sent or wait for a slot
 
-	isOld        atomic.Bool // its release has none of this package's paths
-	lacksDigests atomic.Bool // its release does not have digestPath
+	isOld        atomic.Bool // the node's release serves none of this package's paths
+	lacksDigests atomic.Bool // the node's release does not serve digestPath
 
-	silentUntil atomic.Pointer[time.Time] // it is not asked for pages until then
+	silentUntil atomic.Pointer[time.Time] // the node is not asked for pages until then
 }
 
 // NewClient returns a client, which the caller closes.
@@ -95,7 +97,7 @@ func (c *Client) Close() {
 	c.transport.CloseIdleConnections()
 }
 
-// currentPeers returns the state of each member, and drops that of former ones. The caller holds mu.
+// currentPeers returns the state of each member, and drops the state of former members. The caller holds mu.
 func (c *Client) currentPeers() map[Member]*peer {
 	members := c.members()
 	peers := make(map[Member]*peer, len(members))
@@ -148,7 +150,7 @@ func (c *Client) post(
 		return response, err
 	}
 	defer response.Body.Close()
-	// The status says enough without the reason. Reading it also lets net/http reuse the connection.
+	// Ignore a read error, because the status is enough. Reading the body also lets net/http reuse the connection.
 	reason, _ := io.ReadAll(io.LimitReader(response.Body, 200))
 	switch response.StatusCode {
 	case http.StatusNotFound:
@@ -160,8 +162,9 @@ func (c *Client) post(
 	return nil, fmt.Errorf("%s: %s", response.Status, reason)
 }
 
-// markMissing records that the node's release does not have a path. A release without digestPath or scopedPath may have
-// the others. The latter is not recorded, because only an upgrade that also changes a bucket's profile needs it.
+// markMissing records that the node's release does not serve a path. A release without digestPath or scopedPath may
+// still serve the other paths. A missing scopedPath is not recorded, because that only happens during an upgrade that
+// also changes a bucket's profile.
 func (p *peer) markMissing(path string) {
 	switch path {
 	case digestPath:

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/object"
 )
 
-// Another format needs another path, so that older nodes answer with a 404.
+// A new message format needs a new path, so that older nodes respond with a 404.
 const (
 	entriesPath = "/lists/entries" // receives a time and a listing
 	scopedPath  = "/lists/scoped"  // receives a time, a listing and its scope
@@ -18,7 +18,8 @@ const (
 	pagePath    = "/lists/page"    // receives a query, and answers with a head and a text
 )
 
-// statusUnknownDigest requests the entries of a page. A 404 would mean that the node does not have the path.
+// statusUnknownDigest tells the sender of a digest to send the full entries. A 404 cannot be used, because it means
+// that the node does not serve the path.
 const statusUnknownDigest = http.StatusPreconditionFailed
 
 var errUnknownDigest = errors.New("the node has no page with this digest")
@@ -29,7 +30,7 @@ type Node interface {
 	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// Handle registers this package's paths. Only other nodes may be able to reach mux.
+// Handle registers this package's paths. The caller must make sure that only other nodes can reach mux.
 func (c *Client) Handle(mux *http.ServeMux, n Node) {
 	for _, path := range []string{entriesPath, scopedPath} {
 		mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
@@ -74,8 +75,8 @@ func (c *Client) applyEntries(n Node, r *http.Request) error {
 	return nil
 }
 
-// applyDigest applies a kept page with the time of the new list. The node has compared the page before, but it may
-// have cached an older version of an object since then.
+// applyDigest looks up the page with the given digest, and applies it again with the time of the new list. That is
+// needed because the node may have cached an older version of an object since it last applied the page.
 func (c *Client) applyDigest(n Node, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)

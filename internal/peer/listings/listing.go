@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// maxEntries is the most that a document has room for. Some stores exceed object.MaxListKeys.
+	// maxEntries is the largest number of entries that fits into a document. object.MaxListKeys is not a safe bound,
+	// because some stores exceed it.
 	maxEntries = object.MaxDocumentBytes / len("<Contents><Key>k</Key></Contents>")
 	// minEntryBytes is the size of an entry with four empty fields.
 	minEntryBytes = 4
@@ -25,8 +26,9 @@ func encodeTime(sent, now time.Time) []byte {
 	return binary.AppendVarint(binary.AppendVarint(nil, int64(max(0, now.Sub(sent)))), now.UnixNano())
 }
 
-// cutTime decodes what encodeTime wrote, and returns when the list was sent by this node's clock. The age alone omits
-// the time that the message took, and the wall clocks may differ, so the earlier of the two results counts.
+// cutTime decodes what encodeTime wrote, and returns when the list was requested, by this node's clock. The age alone
+// would omit the message's transit time, and the wall clock alone would suffer from clock skew. So cutTime computes the
+// time both ways, and returns the earlier result.
 func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err error) {
 	r := newReader(message)
 	age := r.duration()
@@ -75,8 +77,8 @@ func appendScope(dst []byte, s *object.ListScope) []byte {
 	return wire.AppendText(wire.AppendText(dst, s.Prefix), s.Delimiter)
 }
 
-// decodeListing decodes what appendListing and appendScope wrote. It allocates in proportion to the message, whatever
-// the count says.
+// decodeListing decodes what appendListing and appendScope wrote. Its allocations are bounded by the message's length,
+// whatever number of entries the message claims.
 func decodeListing(message []byte, sent time.Time) (*object.Listing, error) {
 	r := newReader(message)
 	l := &object.Listing{Sent: sent, Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}

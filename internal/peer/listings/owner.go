@@ -14,8 +14,8 @@ import (
 	"rookery/internal/object"
 )
 
-// maxPageWait is how long an owner that has accepted a request may take for the page. If it still responds to other
-// requests, it is waiting for S3, and gets that time again.
+// maxPageWait is how long an owner may take to send a page after it has accepted the request. If the owner still
+// responds to other requests, it is waiting for S3, and the timeout restarts.
 const maxPageWait = 10 * time.Second
 
 var errNoPage = errors.New("the owner has no page to send")
@@ -47,7 +47,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	arrived()
 	checks.Wait()
 	if err != nil {
-		_ = body.Close() // the first error says more
+		_ = body.Close() // the error of readHead is more useful
 		return nil, c.ownerFailed(ctx, p, err)
 	}
 	c.transferred(node, q.Key.Bucket, a.Length)
@@ -55,7 +55,8 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	return a, nil
 }
 
-// ownerFailed passes a silent owner over for a while, so that not every list waits for it.
+// ownerFailed returns the error for a failed request. If the owner has not responded, it is skipped for a while, so
+// that further lists do not wait for it.
 func (c *Client) ownerFailed(ctx context.Context, p *peer, err error) error {
 	if ctx.Err() != nil || errors.Is(err, errOldRelease) || errors.Is(err, errNoPage) {
 		return err
@@ -98,8 +99,8 @@ func (b *pageBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// servePage accepts a request at once, so that the other node can tell a slow S3 from a silent owner. The body
-// stays empty if there is no page, whatever the reason: the other node then asks S3 itself.
+// servePage sends the response header at once, so that the other node can tell a slow S3 from an unresponsive owner. If
+// there is no page, for whatever reason, the body stays empty, and the other node asks S3 itself.
 func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)
@@ -124,7 +125,8 @@ func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// whileResponding calls extend at intervals, until ctx ends or the owner fails to look into its cache.
+// whileResponding probes the owner at intervals with a cache-only request, and calls extend after each success. It
+// returns when ctx ends or a probe fails.
 func (c *Client) whileResponding(ctx context.Context, p *peer, q *object.Query, extend func()) {
 	for pause.For(ctx, maxPageWait/2) == nil {
 		response, err := c.post(ctx, p, pagePath, nil, encodeQuery(q, true))

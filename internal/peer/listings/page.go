@@ -40,7 +40,8 @@ func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) 
 	return q, onlyIfCached, r.end()
 }
 
-// encodeHead encodes everything about a page but its text. Its age is that when the request arrived.
+// encodeHead encodes a page's metadata, without its text. The page's age is measured at the time when the request
+// arrived.
 func encodeHead(a *object.Result, arrived time.Time) []byte {
 	dst := binary.AppendVarint(nil, int64(max(0, arrived.Sub(a.Info.Validated))))
 	dst = wire.AppendText(dst, string(a.Info.Note.Append(nil)))

@@ -12,13 +12,15 @@ const (
 	// maxRecentBytes limits the memory of the pages that a node keeps. It is the same on all nodes, so that they keep
 	// about the same pages.
 	maxRecentBytes = 4 << 20
-	// maxRecentPageBytes keeps a single page from evicting most others. 1,000 names of the greatest length fit.
+	// maxRecentPageBytes keeps a single page from evicting most others. It is enough for 1,000 names of the maximum
+	// length.
 	maxRecentPageBytes = maxRecentBytes / 2
-	// recentOverhead is the memory of a kept page beside its bytes.
+	// recentOverhead estimates the memory that a kept page needs in addition to its bytes.
 	recentOverhead = 256
 )
 
-// digest is the SHA-256 of an encoded listing: the bucket, the place, the replica flag, the entries and the scope.
+// digest is the SHA-256 of an encoded listing, which has the bucket, its Place, the replica flag, the entries and the
+// scope.
 type digest [sha256.Size]byte
 
 // recentPages keeps the encoded listings that this node has sent or received most recently. Every node receives

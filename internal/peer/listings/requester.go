@@ -6,16 +6,18 @@ import (
 	"rookery/internal/object"
 )
 
-// Nodes up to 0.6.0 renew objects by every list but a replica's. So the body flags a node's own list as a replica's.
-// Such a list still ends the versions that it contradicts. requesterHeader tells later releases that the list is a
-// node's own.
+// Nodes up to release 0.6.0 renew cached objects from every list, unless the list is flagged as coming from a replica.
+// A list that a node has requested for itself must not renew objects, so its body carries the replica flag too. Such a
+// list still invalidates the cached versions that it contradicts. requesterHeader tells later releases what the flag
+// really means.
 const (
 	requesterHeader = "Rookery-Requester"
 	byClient        = "client"
-	byNode          = "node" // the body's flag stands for IsOwn, and not for Replica
+	byNode          = "node" // with this value, the body's flag means IsOwn instead of Replica
 )
 
-// encodeRequester sets no header for a node's own list from a replica, so that the body's flag keeps its meaning.
+// encodeRequester sets requesterHeader. It omits the header if a node has requested the list for itself from a replica,
+// so that the receiver sets both IsOwn and Replica.
 func encodeRequester(to http.Header, l *object.Listing) {
 	switch {
 	case !l.IsOwn:
@@ -25,7 +27,8 @@ func encodeRequester(to http.Header, l *object.Listing) {
 	}
 }
 
-// decodeRequester completes a decoded listing. A list without the header may be an older node's own.
+// decodeRequester sets IsOwn and corrects Replica in a decoded listing. A list without the header counts as a node's
+// own, because an older node may have requested it for itself.
 func decodeRequester(from http.Header, l *object.Listing) {
 	requester := from.Get(requesterHeader)
 	l.IsOwn = requester != byClient

@@ -10,7 +10,7 @@ import (
 	"net/url"
 )
 
-// MaxBodyBytes is the most that is read into memory of a body from another node.
+// MaxBodyBytes limits how much of a body from another node is read into memory.
 const MaxBodyBytes = 16 << 20
 
 var errNoAddress = errors.New("the node's address is not known")
@@ -61,8 +61,8 @@ func (m *Mesh) Do(ctx context.Context, r Request) ([]byte, error) {
 	return body, nil
 }
 
-// DialContext opens a connection to the node that address names in place of a host. A feature that needs an
-// http.Transport of its own uses it there.
+// DialContext opens a connection to the node whose name is the host part of address. Features that need their own
+// http.Transport use it as the dial function.
 func (m *Mesh) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
 	node, _, err := net.SplitHostPort(address)
 	if err != nil {

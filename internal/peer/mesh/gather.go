@@ -19,8 +19,8 @@ const gatherTimeout = 5 * time.Second
 
 var errNodeFailed = errors.New("the node has failed")
 
-// GetFromOthers sends a GET to all other nodes at the same time, and passes each body to use, one after the
-// other. It returns the nodes whose bodies were used, and why the others are missing.
+// GetFromOthers sends a GET to all other nodes concurrently, and calls use for each response body, one call at a time.
+// It returns the nodes whose bodies were used, and an error message for each other node.
 func (m *Mesh) GetFromOthers(
 	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
 ) (used []string, missing map[string]string) {
@@ -73,8 +73,8 @@ type Reply[T any] struct {
 	Err   error
 }
 
-// Gather returns this node's own value and those of all others, sorted by the nodes' names. The others serve the
-// path with HandleJSON.
+// Gather requests a value from all other nodes, and returns the replies together with this node's own value, sorted by
+// node name. The other nodes must serve the path with HandleJSON.
 func Gather[T any](ctx context.Context, m *Mesh, path string, query url.Values, own T) []Reply[T] {
 	all := []Reply[T]{{Node: m.Self(), Value: own}}
 	_, missing := m.getFromOthers(ctx, path, query, func(node string, body []byte) error {

@@ -36,7 +36,7 @@ func (l *listener) Close() error {
 // Addr implements net.Listener. Connections come from the peer port, so there is no address.
 func (l *listener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// serve passes a connection on, and returns when it is closed.
+// serve hands a connection to Accept, and returns when the connection is closed.
 func (l *listener) serve(conn net.Conn) {
 	passed := &passedConn{Conn: conn, closed: make(chan struct{})}
 	select {

@@ -50,11 +50,12 @@ func (m *Mesh) Self() string { return m.options.Self }
 // Members returns the members of the cluster, this node included.
 func (m *Mesh) Members() *Members { return m.options.Members }
 
-// Mux returns the paths that other nodes can request. Register them before Serve: another node may take a 404 to mean
-// that this node's release lacks the feature.
+// Mux returns the router for the requests of other nodes. Register all paths before Serve, because other nodes may
+// interpret a 404 to mean that this node's release lacks the feature.
 func (m *Mesh) Mux() *http.ServeMux { return m.mux }
 
-// HandleJSON answers a GET of the path with the JSON of what reply returns for the request's query.
+// HandleJSON registers a GET handler for path. The handler calls reply with the request's query, and responds with the
+// result as JSON.
 func (m *Mesh) HandleJSON(path string, reply func(url.Values) any) {
 	m.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		body, err := json.Marshal(reply(r.URL.Query()))

@@ -8,36 +8,39 @@ import (
 )
 
 const (
-	// Late transfers add their time to a node's debt, and the node is passed over at maxDebt. One sample adds at most
-	// maxStep, so that a single pause is not enough.
+	// Each late transfer adds its waiting time to the node's debt, and the node is skipped when the debt reaches
+	// maxDebt. One sample adds at most maxStep, so that a single pause is not enough.
 	maxDebt, maxStep = 3 * time.Second, 750 * time.Millisecond
-	// trialDebt is the debt with which a node is tried again, so that few reads wait if it is still slow.
+	// trialDebt is a node's debt when its back-off ends. It is close to maxDebt, so that few reads wait if the node is
+	// still slow.
 	trialDebt = maxDebt - 500*time.Millisecond
-	// A node is passed over for its back-off. That doubles each time, and starts again after a quiet time.
+	// A slow node is skipped for the duration of its back-off. The back-off begins at firstBackOff and doubles each
+	// time, up to longestBackOff. It resets after the node has not been skipped for quietTime.
 	firstBackOff, longestBackOff, quietTime = 10 * time.Second, 160 * time.Second, 10 * time.Minute
-	// A node gets at most one ping in pingEvery. A long round trip counts for distantFor, or until the next ping.
+	// A node gets at most one ping in pingEvery. After a slow ping, the node counts as distant for distantFor, or until
+	// the next ping.
 	pingEvery, distantFor = time.Second, 3 * time.Second
 )
 
-// Peer is the record of one node. Safe for concurrent use.
+// Peer holds the measurements of one node. Safe for concurrent use.
 type Peer struct {
 	name    string
 	waiting [kinds]atomic.Int64
 	until   atomic.Pointer[time.Time] // the end of the last back-off; nil if there was none
-	stalled atomic.Pointer[time.Time] // when it was last slower than S3 for longer than S3Response
+	stalled atomic.Pointer[time.Time] // when a transfer slower than S3 last waited longer than S3Response
 	pinged  atomic.Pointer[time.Time] // when the last ping began
-	distant atomic.Pointer[time.Time] // when it ended, if it took longer than S3Response; otherwise nil
+	distant atomic.Pointer[time.Time] // when the last ping ended, if it exceeded S3Response; otherwise nil
 
 	mu        sync.Mutex
 	address   string
-	roundTrip time.Duration // the shortest one to that address
+	roundTrip time.Duration // the shortest round trip to address
 	backOff   time.Duration
 	histories [kinds]history
 }
 
 // history has the recent samples of one kind.
 type history struct {
-	paces   [5]float64 // nanoseconds for a unit
+	paces   [5]float64 // nanoseconds per unit
 	samples int
 	last    time.Time
 	debt    time.Duration
@@ -59,7 +62,7 @@ func (p *Peer) BeginPing(now time.Time) bool {
 	return isDue && p.pinged.CompareAndSwap(last, new(now))
 }
 
-// EndPing records a round trip that has waited for no request.
+// EndPing records the round-trip time of a ping. Unlike a response time, it does not include queueing at the node.
 func (p *Peer) EndPing(took time.Duration, now time.Time) {
 	if took > S3Response {
 		p.distant.Store(new(now))
@@ -73,19 +76,20 @@ func (p *Peer) isDistant(now time.Time) bool {
 	return at != nil && now.Sub(*at) < distantFor
 }
 
-// BeginWait counts a wait for the node until EndWait. Both return the number of such waits, including the caller's.
+// BeginWait counts a wait for the node until EndWait is called. Both methods return the number of concurrent waits of
+// that kind, including the caller's.
 func (p *Peer) BeginWait(of Kind) int64 { return p.waiting[of].Add(1) }
 
-// EndWait ends a wait of BeginWait.
+// EndWait ends a wait that BeginWait has started.
 func (p *Peer) EndWait(of Kind) int64 { return p.waiting[of].Add(-1) + 1 }
 
-// IsPassedOver reports whether the node is in its back-off.
+// IsPassedOver reports whether the node is in its back-off, during which reads skip it.
 func (p *Peer) IsPassedOver(now time.Time) bool {
 	until := p.until.Load()
 	return until != nil && now.Before(*until)
 }
 
-// isSlow reports whether the node is passed over, or has not yet paid its debt after that.
+// isSlow reports whether the node is in its back-off, or has recently left it and still has a large debt.
 func (p *Peer) isSlow(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,7 +108,7 @@ func (p *Peer) distance() time.Duration {
 	return p.roundTrip
 }
 
-// pace returns the median of the node's last paces, unless they are old.
+// pace returns the median time per unit of the node's last samples. isRecent is false if the samples are too old.
 func (p *Peer) pace(of Kind, now time.Time) (pace float64, isRecent bool) {
 	p.mu.Lock()
 	h := p.histories[of]
@@ -117,7 +121,7 @@ func (p *Peer) pace(of Kind, now time.Time) (pace float64, isRecent bool) {
 	return paces[len(paces)/2], true
 }
 
-// record adds a sample, and reports whether the node should now be passed over.
+// record adds a sample, and reports whether the node's debt has reached maxDebt, so that it should be skipped.
 func (p *Peer) record(s *Sample, isLate bool, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,7 +146,7 @@ func (p *Peer) record(s *Sample, isLate bool, now time.Time) bool {
 	return h.debt == maxDebt
 }
 
-// passOver begins a back-off because of one kind of sample.
+// passOver begins a back-off. cause is the kind of sample in which the node was slow.
 func (p *Peer) passOver(cause Kind, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

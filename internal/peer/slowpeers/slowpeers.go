@@ -1,11 +1,12 @@
 // Package slowpeers finds the nodes that send far more slowly than their peers. It does no I/O: package peer reports
 // its transfers.
 //
-// The rules are cautious, because a node's objects are fetched from S3 again if it is passed over:
+// Reads skip ("pass over") a slow node, and its objects are then fetched from S3 again. So the rules are cautious:
 //
-//   - A node is judged by the waits that only it can have caused, and by all of its concurrent transfers together.
-//     Only a node with a long round trip is judged by single transfers, because no queue explains their waits.
-//   - Its peers are measured by the whole time of single transfers, including their waits for S3 and for clients.
+//   - Only waits that the node itself must have caused count against it, and concurrent waits are divided among the
+//     transfers. For a node with a long round trip, each wait counts in full, because queueing does not explain it.
+//   - The peers that the node is compared with are measured by the total time of single transfers, including their
+//     waits for S3 and for clients.
 //   - A node that is at least as fast as S3 is never slow.
 //   - At most a third of the nodes are slow.
 package slowpeers
@@ -18,34 +19,35 @@ import (
 )
 
 const (
-	// slowFactor is how many times faster than a node most of its peers must be, for each further node that may read
-	// from it, and up to mostFactor. Clients read ten ranges at once, and TCP shares a full link unevenly.
+	// slowFactor is how many times faster most peers must be before a node counts as slow. It is multiplied by the
+	// number of further nodes that may read from that node, up to a total of mostFactor. The factor is high because
+	// clients read ten ranges at once, and TCP shares a saturated link unevenly.
 	slowFactor, mostFactor = 10, 100
-	// S3Response is how long a slow request to S3 takes for its first byte.
+	// S3Response is the assumed time to the first byte of a slow request to S3.
 	S3Response = 150 * time.Millisecond
-	// s3BytesPerSecond is the rate of such a request. A node is as fast if it has that rate for all other nodes
-	// together, or for mostReaders of them.
+	// s3BytesPerSecond is the assumed throughput of a slow request to S3. A node counts as being as fast as S3 if it
+	// delivers this rate multiplied by the number of other nodes, or by mostReaders if that is less.
 	s3BytesPerSecond, mostReaders = 16 << 20, 16
-	// crowdedPace, in nanoseconds for a byte, is 8 MB/s. Peers that are slower prove nothing: on full links, a single
-	// connection may stall for seconds after it has lost packets.
+	// crowdedPace is 8 MB/s, in nanoseconds per byte. Slower peers do not count as faster than a suspected node: on
+	// saturated links, any single connection may stall for seconds after it has lost packets.
 	crowdedPace = 125
-	// stalledFor is how long a peer that has stalled proves nothing. If all links lose packets, some transfers on each
-	// are fast, and others take seconds.
+	// stalledFor is how long after a stall a peer does not count as faster than a suspected node. If all links lose
+	// packets, each has some fast transfers and some that take seconds.
 	stalledFor = 5 * time.Second
-	// recentFor is how long a transfer counts.
+	// recentFor is how long the samples of a node stay valid.
 	recentFor = 30 * time.Second
-	// nearby is a difference between round trips that does not matter.
+	// nearby is the largest difference between round-trip times that is ignored.
 	nearby = 2 * time.Millisecond
 )
 
-// Kind is a kind of measurement. Only those of one kind are compared.
+// Kind is a kind of measurement. Only measurements of the same kind are compared.
 type Kind int
 
 // The kinds.
 const (
 	Response Kind = iota // a small hit, until its last byte
 	Stream               // some bytes of a longer body
-	Head                 // a hit without a body, which a full link hardly delays
+	Head                 // a hit without a body, which a saturated link hardly delays
 	kinds
 )
 
@@ -54,16 +56,18 @@ type Sample struct {
 	Kind Kind
 	// Units is the number of bytes for a Stream, and otherwise 1.
 	Units int64
-	// Waited is the time that only the node or the link to it can have caused. Share is the same time, with each wait
-	// divided by the number of concurrent ones.
+	// Waited is the waiting time that only the node or the link to it can have caused. Share is the same time, but with
+	// each wait divided by the number of concurrent waits.
 	Waited, Share time.Duration
-	// Late is by how much the head of a Stream came later than S3's would. Only Share includes that time.
+	// Late is how much longer than S3Response the head of a Stream took to arrive. It is included in Share, but not in
+	// Waited.
 	Late time.Duration
 	// Elapsed is the time that the units took, whatever the cause.
 	Elapsed time.Duration
 }
 
-// charge returns the time for which a sample's node is to blame, and how many times faster its peers may be.
+// charge returns how much of the sample's time counts against the node, and the factor by which its peers may be faster
+// before it counts as slow.
 func (s *Sample) charge(nodes int64, isDistant bool) (blamed time.Duration, factor int64) {
 	if isDistant {
 		return s.Waited + s.Late, slowFactor
@@ -83,7 +87,8 @@ func (s *Sample) isSlowerThanS3(nodes int64, blamed time.Duration) bool {
 type Detector struct {
 	peers sync.Map     // of *Peer, by name
 	nodes atomic.Int64 // in the cluster
-	// judging is held while a node becomes slow, so that two do not both take the last place.
+	// judging is held while a node is marked as slow, so that concurrent decisions cannot exceed the limit of one
+	// third.
 	judging sync.Mutex
 }
 
@@ -123,7 +128,7 @@ func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
 	}
 	d.judging.Lock()
 	defer d.judging.Unlock()
-	nodes, slow := 1, 0 // the first node is this one
+	nodes, slow := 1, 0 // start at 1 to count this node
 	for other := range d.all {
 		nodes++
 		if other == p || other.IsPassedOver(now) {
@@ -135,8 +140,8 @@ func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
 	}
 }
 
-// isOutpaced reports whether most peers with recent transfers have needed less than fastPace, in nanoseconds for a
-// unit. Peers that are much nearer than p are left out.
+// isOutpaced reports whether most peers with recent transfers have been faster than fastPace, in nanoseconds per unit.
+// It ignores peers that are much nearer than p.
 func (d *Detector) isOutpaced(p *Peer, of Kind, fastPace float64, now time.Time) bool {
 	compared, faster, distance := 0, 0, p.distance()
 	for other := range d.all {
@@ -153,7 +158,7 @@ func (d *Detector) isOutpaced(p *Peer, of Kind, fastPace float64, now time.Time)
 	return 2*faster > compared
 }
 
-// Slow returns the sorted names of the nodes that are passed over, or are being tried again.
+// Slow returns the sorted names of the nodes that are being skipped, or are on trial after a back-off.
 func (d *Detector) Slow(now time.Time) (names []string) {
 	for p := range d.all {
 		if p.isSlow(now) {
