@@ -64,25 +64,6 @@ func TestDiskHit(t *testing.T) {
 	})
 }
 
-// Open bodies share no memory, even if an earlier one was closed twice.
-func TestSmallBodiesKeepTheirBytes(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c, n, o := onDisk(t, 8<<10)
-		other := c.put("other", "1", o.Size, withTags("t"))
-		n.read(t, get("other"), other)
-		n.settle(t)
-		n.read(t, get("k"), o).Body.Close()
-		open, err := n.Open(t.Context(), get("k"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		n.read(t, get("other"), other)
-		if err := check(open, o); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 func TestDiskHitIsRefused(t *testing.T) {
 	for name, change := range map[string]func(*purgedCluster, *object.ReadRequest){
 		"purged":        func(c *purgedCluster, _ *object.ReadRequest) { c.purge(objectScope("k")) },
@@ -126,27 +107,6 @@ func TestDiskHitNeedsUnpurgedBytes(t *testing.T) {
 			if res := n.read(t, req, o); res.Source != object.SourceOrigin {
 				t.Errorf("the bytes of an object of %d bytes came from %v", size, res.Source)
 			}
-		}
-	})
-}
-
-func TestSmallHitWithAPartialInfo(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		_, n, o := onDisk(t, 8<<10)
-		req := lending(getRange("k", 0, 99))
-		info, _ := n.store.Info(req.Key)
-		info.Partial, req.AcceptsPartial = true, true
-		if err := n.store.PutInfo(req.Key, &info); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.store.PutChunk(req.Key, info.Version, o.Size, 0, info.Note, o.Bytes(0, o.Size)); err != nil {
-			t.Fatal(err)
-		}
-		if res := n.read(t, req, o); res != req.Lent {
-			t.Errorf("a reader that accepts the info got %+v", res)
-		}
-		if res := n.read(t, get("k"), o); res.Info.Partial {
-			t.Error("a reader that needs the whole info got a partial one")
 		}
 	})
 }

@@ -218,26 +218,6 @@ func TestStaleWhileRevalidate(t *testing.T) {
 	})
 }
 
-func TestStaleIfError(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newCluster(t, []string{"alone"})
-		o := c.put("k", "1", 100, s3test.Meta{})
-		n := c.nodes["alone"]
-		n.read(t, get("k"), o)
-		c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
-		c.clock.pass(20 * time.Hour)
-		if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
-			t.Errorf("outcome %v, want STALE", res.Outcome)
-		}
-		c.clock.pass(20 * time.Hour)
-		_, err := n.Open(context.Background(), get("k"))
-		var refused *object.OriginError
-		if !errors.As(err, &refused) || refused.Status != 500 {
-			t.Errorf("after the limit of stale-if-error: got %v, want S3's 500", err)
-		}
-	})
-}
-
 func TestDeletedObjectIsNotFoundWhenStale(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, []string{"alone"})

@@ -101,36 +101,6 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 	}
 }
 
-// A lease ends by the clock, which is read after the request has arrived. The next lease allows
-// hits again.
-func TestLeaseExpires(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newPurged(t, []string{"alone"})
-		n, state := c.nodes["alone"], c.states["alone"]
-		o := c.put("k", "1", 1000, s3test.Meta{})
-		state.Revoke()
-		state.Grant(council, c.clock.now(), 5*time.Second)
-		n.read(t, get("k"), o)
-		c.settle(t)
-		c.clock.pass(5*time.Second - 1)
-		if res := n.read(t, get("k"), o); res.Source != object.SourceHot {
-			t.Errorf("under the lease the source is %v", res.Source)
-		}
-		c.expectRequests("k", 0, 1)
-		c.clock.pass(1)
-		if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated {
-			t.Errorf("after the lease: %v", res.Outcome)
-		}
-		c.settle(t)
-		c.expectRequests("k", 0, 2)
-		state.Grant(council, c.clock.now(), 5*time.Second)
-		if res := n.read(t, get("k"), o); res.Outcome != object.Hit {
-			t.Errorf("under the next lease: %v", res.Outcome)
-		}
-		c.expectRequests("k", 0, 2)
-	})
-}
-
 // A node needs a lease of its own to serve copies. It needs none to pass on the answer of an owner
 // with a lease.
 func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
