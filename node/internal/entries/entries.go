@@ -1,5 +1,5 @@
-// Package entries reads and changes what a node has cached: the infos and bytes in the store, the hot set, and S3's
-// 404s and 403s. It asks neither S3 nor another node.
+// Package entries reads and changes a node's local cache: the infos and bytes in the store, the hot set, and the
+// negative cache of 404s and 403s. It sends no requests to S3 or to other nodes.
 package entries
 
 import (
@@ -25,16 +25,16 @@ type Cache struct {
 	validity *validity.Rules
 	flights  *flight.Table
 
-	// These tables need no lock of the Cache.
+	// These tables synchronise themselves, so mu does not guard them.
 	Negative *Negative
 	Listed   *Listed
-	// Unstorable has the keys whose last info must not be stored, so that their ranges are not widened to blocks.
+	// Unstorable has the keys whose latest info forbade storing. Reads of their ranges are not widened to whole blocks.
 	Unstorable    host.KeySet
 	changes       [4096]atomic.Uint64 // keys share these counters; see Changes
 	readingForHot sync.Map            // has the object.Hash of each large object that is being read into the hot set
 
 	mu sync.Mutex
-	// newer has the time of S3's last response about each key. A former owner's info from before that is outdated.
+	// newer records when S3 last responded about each key. An older info from a former owner is outdated.
 	newer cache.LRU[object.Hash, time.Time]
 }
 
@@ -48,8 +48,8 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
 	}
 }
 
-// CurrentInfo returns the key's stored info. absentAt is the key's change count from just before a reader found no
-// info, or 0. While the count stays the same, CurrentInfo does not look into the store.
+// CurrentInfo returns the key's stored info. If the caller has already found no info, it passes the change count from
+// just before that lookup as absentAt, and otherwise 0. While the count is unchanged, CurrentInfo skips the lookup.
 func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool) {
 	if absentAt != 0 && absentAt == e.Changes(key) {
 		return object.Info{}, false
@@ -57,8 +57,8 @@ func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool)
 	return e.Store.Info(key)
 }
 
-// PutInfo replaces the key's stored info, and reports whether it did. If the new info must not or cannot be stored,
-// the old one is dropped nevertheless.
+// PutInfo replaces the key's stored info, and reports whether it did. Even if a new version must not or cannot be
+// stored, it drops the info of the old one.
 func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
 	if e.AdmitInfo(key, info) {
 		_, isStored = e.ReplaceInfo(key, info, 0)
@@ -77,8 +77,9 @@ func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
 	return true
 }
 
-// ReplaceInfo is the second step of PutInfo. If the object is unchanged, it updates only the time of validation and
-// the purge index. See CurrentInfo for absentAt. known is the change count to pass to PutHot, or 0.
+// ReplaceInfo is the second step of PutInfo. If the object is unchanged, it updates only the time of validation and the
+// purge index. See CurrentInfo for absentAt. known is the key's change count after this change, for PutHot. It is 0 if
+// PutHot must check the stored info itself.
 func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) (known uint64, isStored bool) {
 	old, ok := e.CurrentInfo(key, absentAt)
 	changes := e.Changes(key)
@@ -111,8 +112,7 @@ func IsSameObject(a, b *object.Info) bool {
 		a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
 }
 
-// DropInfo drops the info of a version that S3 has replaced or deleted. The zero version stands
-// for whichever is stored.
+// DropInfo drops the info of a version that S3 has replaced or deleted. The zero version matches any stored version.
 func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	e.SetNewer(key)
 	isAny := v == object.Version{}
@@ -125,8 +125,8 @@ func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	}
 }
 
-// MarkSuspect makes the next read of a stored version revalidate it. It erases the time of validation, so
-// the mark survives a restart, and older releases take the info for stale.
+// MarkSuspect makes the next read of a stored version revalidate it. It does so by erasing the time of validation. The
+// mark therefore survives a restart, and older releases treat the info as stale.
 func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
 	if err := e.Store.Suspect(key, v); err != nil {
 		e.DropInfo(key, v)
@@ -145,7 +145,7 @@ func (e *Cache) SetNewer(key object.Key) {
 	e.newer.Add(key.Hash(), now)
 }
 
-// NewerSince returns when S3 last responded about a key; zero for never.
+// NewerSince returns when S3 last responded about a key, or the zero time if no response is recorded.
 func (e *Cache) NewerSince(key object.Key) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -153,11 +153,11 @@ func (e *Cache) NewerSince(key object.Key) time.Time {
 	return last
 }
 
-// Changes returns a count above 0 that rises when the key's info is stored or dropped. A caller that found no info in
-// the store need not look again while the count stays the same.
+// Changes returns the key's change count. It is above 0, and rises whenever the key's info is stored or dropped. A
+// caller that found no info in the store need not look again while the count stays the same.
 func (e *Cache) Changes(key object.Key) uint64 { return e.changesOf(key).Load() + 1 }
 
-// countChange counts a change that is already in the store, and returns the key's new count.
+// countChange raises the key's change count and returns it. Call it after the change of the store.
 func (e *Cache) countChange(key object.Key) uint64 { return e.changesOf(key).Add(1) + 1 }
 
 func (e *Cache) changesOf(key object.Key) *atomic.Uint64 {
@@ -184,8 +184,8 @@ type cachedError struct {
 	until      time.Time
 }
 
-// Get returns S3's cached error, with its remaining lifetime in Remembered, and the purge index from before
-// S3 was asked. The error is nil if none is cached.
+// Get returns the key's cached error, or nil. The error's field Remembered has its remaining lifetime. Get also returns
+// the purge index from before S3 was asked.
 func (c *Negative) Get(key object.Key) (*object.OriginError, object.PurgeIndex) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -219,7 +219,7 @@ func (c *Negative) Remove(key object.Key) {
 	c.byKey.Remove(key.Hash())
 }
 
-// RemoveCopy drops the error of a key if it came from another node, and so has that node's purge index.
+// RemoveCopy drops the error of a key if it was copied from another node. Only such errors arrive with a PurgeIndex.
 func (c *Negative) RemoveCopy(key object.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"rookery/store"
 )
 
-// Resumer opens the bytes of a version from a position on, wherever they are by now.
+// Resumer continues a body whose file has failed. Resume opens the bytes of the info's version from an offset on, from
+// any source that has them.
 type Resumer interface {
 	Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error)
 }
@@ -20,7 +21,7 @@ type fileBody struct {
 	rest Resumer
 	pos  int64
 	from io.ReadCloser // the bytes from pos on; nil before the first Read
-	err  error         // of opening from
+	err  error         // the error of openRest
 }
 
 func (b *fileBody) Span(most int64) object.Span {
@@ -32,7 +33,8 @@ func (b *fileBody) Span(most int64) object.Span {
 
 func (b *fileBody) Skip(n int64) { b.pos += n }
 
-// Read continues without the kernel. The file may have changed, or its segment was evicted while the client paused.
+// Read returns the bytes that the kernel has not sent. The file may have changed by then, or its segment may have been
+// evicted while the client paused.
 func (b *fileBody) Read(p []byte) (int, error) {
 	if b.from == nil && b.err == nil {
 		b.from, b.err = b.openRest()

@@ -47,8 +47,8 @@ func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 	return res, nil
 }
 
-// PutHot offers a complete object to the hot set, which then owns body. known is the key's change count
-// from when the info was read or stored; 0 if the caller does not have it.
+// PutHot offers a complete object to the hot set, which then owns body. known is the key's change count at the time
+// when the info was read or stored, or 0 if the caller does not have it.
 //
 // If another version is stored meanwhile, the object must not stay in the hot set. A writer of another
 // version changes the stored info first and the hot set second. PutHot changes the hot set first and checks
@@ -64,8 +64,8 @@ func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uin
 	}
 }
 
-// PutHotInfo offers the info alone to the hot set, for clients that need no more: they have the
-// object already, or send a HEAD.
+// PutHotInfo offers an info without its bytes to the hot set. It serves clients that send a HEAD, or that already have
+// the object.
 func (e *Cache) PutHotInfo(key object.Key, info *object.Info) {
 	if _, ok := e.Store.Hot(key); ok || !e.Rings.Owns(key, 0, info.Size) {
 		return
@@ -81,7 +81,8 @@ func (e *Cache) recheckHot(key object.Key, info *object.Info) {
 	}
 }
 
-// hasChanged reports whether the stored info is another one by now, or is suspect.
+// hasChanged reports whether the stored info differs from info, or is suspect. A missing info counts as a change,
+// unless the store accepts no data at present.
 func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
 	now, ok := e.Store.Info(key)
 	if !ok {
@@ -90,9 +91,9 @@ func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
 	return !IsSameObject(&now, info) || validity.IsSuspect(&now)
 }
 
-// KeepLargeHot offers this node's own object of more than store.HotMax bytes to the hot set, if the result is a hit
-// with all of its bytes. Such an object is stored in several pieces, so this hit reads it into one. On an error the
-// result's body is closed.
+// KeepLargeHot offers an object of more than store.HotMax bytes to the hot set, if this node owns it and the result is
+// a hit with all of its bytes. The store keeps such an object in several pieces, so KeepLargeHot reads the result's
+// body into one buffer. On an error it closes the body.
 func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error {
 	key, size := req.Key, res.Info.Size
 	if size <= store.HotMax || res.Length != size || !e.Store.FitsHot(key, size) {
@@ -105,8 +106,9 @@ func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error 
 	return e.ReadForHot(key, res, func(body []byte) { e.PutHot(key, &res.Info, body, 0) })
 }
 
-// ReadForHot reads a result's body into memory, passes it to put, and answers from there. It does nothing if the body
-// is large and another reader is reading it, or the memory for fetches is short. On an error the body is closed.
+// ReadForHot reads a result's body into memory, passes the bytes to put, and makes them the result's new body. It skips
+// a large body if another reader is already reading it, or if the memory for fetches is short. On an error it closes
+// the body.
 func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []byte)) error {
 	var reserved reservation
 	if res.Length > store.HotMax {
@@ -131,8 +133,8 @@ func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []b
 	return nil
 }
 
-// lenderOf returns what accounts for a body while a client reads it: the hot set if that has taken it, or else the
-// reservation. It is nil for a small body.
+// lenderOf returns the lender that accounts for a body's memory while a client reads it. That is the hot set if it has
+// kept the body, and otherwise the reservation. A small body has no lender.
 func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) object.Lender {
 	if reserved == nil {
 		return nil
@@ -146,7 +148,7 @@ func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) obje
 	return reserved
 }
 
-// reservation frees a part of the memory for fetches. It may be nil.
+// reservation is a reserved part of the memory for fetches. Calling it frees that part. It may be nil.
 type reservation func()
 
 // Release implements object.Lender.

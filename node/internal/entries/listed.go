@@ -14,11 +14,11 @@ import (
 // listedSlots is the number of slots. Each has 24 bytes.
 const listedSlots = 1 << 14
 
-// Listed remembers the entries of recent lists. Another node may answer with an older version until it has
-// applied the list too, and this node must not keep that result. Unlike a cache, the table must never forget an entry
-// early, so keys share slots instead. A collision only prevents some copies for a moment. Safe for concurrent use.
+// Listed records the entries of recent lists. Another node may still answer with an older version until it has applied
+// the same list, and this node must not cache that result. The table must never lose an entry early, so keys share
+// slots instead of evicting each other. A collision only prevents some copies for a moment. Safe for concurrent use.
 type Listed struct {
-	Began time.Time // since then the table has recorded all lists
+	Began time.Time // when the table began to record lists
 	now   func() time.Time
 	seed  maphash.Seed
 
@@ -26,7 +26,8 @@ type Listed struct {
 	slots []listedSlot // nil until the first list
 }
 
-// listedSlot has times since Listed.Began. Zero is never.
+// listedSlot summarises the entries of the keys that share it. Its times count from Listed.Began, and zero means that
+// there was no such entry.
 type listedSlot struct {
 	entry      uint64        // a hash of the newest entry
 	until      time.Duration // timing.ListSpread after the newest entry
@@ -91,8 +92,8 @@ func (l *Listed) MayHave(key object.Key, asked time.Time) bool {
 	return slot.until != 0 && asked.Sub(l.Began) < slot.until
 }
 
-// Differs reports whether an entry and an info are of different versions. It compares only the fields that
-// both have, and times in whole seconds, as headers have them.
+// Differs reports whether an entry and an info describe different versions. It compares only the fields that both have.
+// It compares times in whole seconds, which is the precision of headers.
 func Differs(info *object.Info, e *object.ListEntry) bool {
 	etagDiffers := e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag)
 	sizeDiffers := e.Size >= 0 && e.Size != info.Size

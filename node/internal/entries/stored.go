@@ -15,9 +15,9 @@ import (
 // either. All other cases are left to owner.findAndRead.
 func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result { return e.OpenDiskHit(req, nil) }
 
-// OpenDiskHit is ReadDiskHit for a client of this node. If the client's server lets the kernel send bodies, the bytes
-// of an object of at least one block may stay in their file. rest is then used if the file fails. With nil the bytes
-// are always read.
+// OpenDiskHit is like ReadDiskHit, but may leave the bytes in their file for the kernel to send. It does so only for a
+// whole object of at least one block, and only if the client's server can send from files. If the file fails, rest
+// supplies the remaining bytes. If rest is nil, the bytes are always read into memory.
 func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Result {
 	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // the lease is checked before the purge marks
 		return nil
@@ -51,8 +51,8 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	return res
 }
 
-// readSmall reads or opens a small object if accept returns true for it, and offers a copy to the hot set if that is
-// worth it.
+// readSmall reads or opens a small object if accept returns true for it. It also offers a copy to the hot set if the
+// object is likely to be read again.
 func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) bool) (o *store.Hit) {
 	changes := e.Changes(key)
 	if mayOpen {
@@ -64,7 +64,8 @@ func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) 
 		return nil
 	}
 	isForHot := e.Store.IsWorthHot(key, &o.Info) && e.Rings.Stores(key, o.Info.Size)
-	// Without a strong ETag, S3 cannot replace the rest of a file that fails.
+	// Load the bytes now if the hot set needs them, or if the object has no strong ETag. Without one, S3 cannot supply
+	// the rest of a file that fails.
 	if o.File != nil && (isForHot || !o.Info.Strong()) && o.Load() != nil {
 		o.Release()
 		return nil
@@ -110,7 +111,8 @@ func (e *Cache) SmallBody(key object.Key, info *object.Info) ([]byte, error) {
 	return body, err
 }
 
-// NameSource corrects the source of a result from the store, if the store has the key's records in memory.
+// NameSource changes a result's source from the disk to the hot set if the bucket has no disk tier. The store keeps the
+// records of such a bucket in memory.
 func (e *Cache) NameSource(key object.Key, res *object.Result) {
 	if res.Source == object.SourceDisk && e.validity.Bucket(key).Tiers.NoDisk {
 		res.Source = object.SourceHot
@@ -122,12 +124,13 @@ func (e *Cache) IsStored(key object.Key, pin object.Pin, from, to int64, mark ob
 	return e.flights.StoredEnd(key, pin, mark, from, to) == to
 }
 
-// HasBytes is IsStored for an info, and the newest purge that covers it.
+// HasBytes is like IsStored, but uses the info's version and the mark of the newest purge that covers it.
 func (e *Cache) HasBytes(key object.Key, info *object.Info, from, to int64) bool {
 	return e.IsStored(key, info.Pin(), from, to, e.validity.PurgeMark(key, info))
 }
 
-// IsWhollyStored reports whether this node has all bytes of an object. It cannot tell for several extents.
+// IsWhollyStored reports whether this node has all bytes of an object. It always returns false for an object of several
+// extents, because other nodes may own those.
 func (e *Cache) IsWhollyStored(key object.Key, info *object.Info) bool {
 	return info.Size <= object.ExtentBytes && e.HasBytes(key, info, 0, info.Size)
 }
@@ -143,9 +146,9 @@ func (e *Cache) HasSomeChunk(key object.Key, info *object.Info) bool {
 	return false
 }
 
-// IsUsable reports whether a stored info serves a reader. needsBytes says that the reader needs the body too.
-// The configuration may have changed so that the object must not be stored any more. Without a
-// strong ETag, the missing bytes of an object cannot be fetched.
+// IsUsable reports whether a reader can use a stored info. It cannot if the current configuration forbids storing the
+// object. If the reader needs the body (needsBytes) and the object has no strong ETag, all bytes must be stored,
+// because missing ones cannot be fetched.
 func (e *Cache) IsUsable(key object.Key, info *object.Info, needsBytes bool) bool {
 	if !e.validity.Lifetime(key, info).Keep {
 		return false

@@ -19,13 +19,14 @@ type Found struct {
 	Outcome object.Outcome
 	Source  object.Source // of the info
 	Status  int           // Result.ForwardStatus
-	// Changes is the key's change count from before the info was read from the store; 0 if it came from elsewhere.
+	// Changes is the key's change count just before the info was read from the store. It is 0 if the info did not come
+	// from the store.
 	Changes uint64
 
 	Changed, Requested, Collapsed bool
 }
 
-// Result returns the result for a lookup, without bytes.
+// Result converts a lookup to an object.Result that has no body yet.
 func (v *Rules) Result(f *Found) *object.Result {
 	res := &object.Result{
 		Info: *f.Info, Source: f.Source, Outcome: f.Outcome, Collapsed: f.Collapsed,
@@ -37,18 +38,18 @@ func (v *Rules) Result(f *Found) *object.Result {
 	return res
 }
 
-// Stored is an info that S3 has confirmed earlier, and how far it can be trusted.
+// Stored is a cached info with the facts that decide whether it may be used.
 type Stored struct {
 	Found
-	// Age is the time since S3 confirmed the info. It is higher if a soft purge or a failure of
-	// the index has made the info stale.
+	// Age is the time since S3 confirmed the info. A soft purge or a failure of the index raises it, so that the info
+	// counts as stale.
 	Age time.Duration
-	// IsSuspect: a purge that this node has not applied may cover the info, or a list has contradicted
-	// it. It must be revalidated before it is used.
+	// IsSuspect says that the info must be revalidated before any use. Either a purge that this node has not applied
+	// may cover it, or a list has contradicted it.
 	IsSuspect bool
 }
 
-// CheckInfo returns how far a stored info can be trusted.
+// CheckInfo computes the age of a stored info, and whether it is suspect. unleased says that the node holds no lease.
 func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
 	s := Stored{Found: f, Age: v.Now().Sub(f.Info.Validated)}
 	if v.Store.Doubted(f.Info.Validated) {
@@ -62,8 +63,8 @@ func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
 	return s
 }
 
-// Use returns how the info may be used before it is revalidated. The revalidation of a partial info
-// completes it.
+// Use returns how a request may use the info without waiting for a revalidation. A reader that needs a complete info
+// cannot use a partial one, unless S3 must not be asked. The revalidation then completes the info.
 func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	needsCompletion := !req.Accepts(s.Info) && !req.OnlyStored()
 	if s.IsSuspect || req.Suspect == s.Info.Version || needsCompletion {
@@ -85,8 +86,8 @@ func (s *Stored) UsedAs(use object.Use) Found {
 	return f
 }
 
-// WithoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that. Otherwise it returns
-// an error, as it does for a client that sent no-cache.
+// WithoutS3 handles a revalidation that failed with err. It returns the info as stale if stale-if-error allows that,
+// and an error otherwise. A client that sent no-cache always gets an error.
 func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
 	sentNoCache := req.Wish != nil && req.Wish.NoCache
 	isRefused := req.Suspect == s.Info.Version || sentNoCache
@@ -104,8 +105,8 @@ func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err err
 	return f, nil
 }
 
-// notRevalidated returns the error for an object that may have been purged and that S3 could not
-// revalidate. It is always a 503.
+// notRevalidated returns the error for an object that may have been purged and that S3 could not revalidate. It turns
+// an *object.OriginError into a 503, and returns other errors unchanged.
 func notRevalidated(err error) error {
 	var origin *object.OriginError
 	if !errors.As(err, &origin) || origin.Status == http.StatusServiceUnavailable {
@@ -123,7 +124,8 @@ func IsServerError(err error) bool {
 	return err != nil && (flight.IsTemporary(err) || errors.Is(err, object.ErrBroken))
 }
 
-// IsSuspect reports whether a stored info must be revalidated before any use: see entries.Cache.MarkSuspect.
+// IsSuspect reports whether entries.Cache.MarkSuspect has marked an info. Such an info must be revalidated before any
+// use.
 func IsSuspect(info *object.Info) bool { return info.Validated.IsZero() }
 
 // IsAbsent reports whether S3 has answered that there is no such object, or that it is

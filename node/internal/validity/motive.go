@@ -5,12 +5,13 @@ import (
 	"rookery/internal/purge"
 )
 
-// Motive returns the motive of a request to S3 for a key. cached may be nil.
+// Motive describes why the node sends a request to S3 for a key. cached is the info to revalidate, or nil.
 func (v *Rules) Motive(key object.Key, cause object.Cause, cached *object.Info) object.Motive {
 	return object.Motive{Cause: cause, Cached: cached, Rules: v.Freshness(key)}
 }
 
-// CauseOfMiss returns why a reader that found no usable info asks S3. isPurged says that it found a dead one.
+// CauseOfMiss returns the cause of a request to S3 by a reader that found no usable info. isPurged says that the reader
+// found a purged info.
 func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 	switch {
 	case isPurged:
@@ -21,8 +22,8 @@ func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 	return object.CauseUncached
 }
 
-// CauseOfRevalidation returns why a reader cannot use a stored info as it is. It is object.CauseExpired whatever has
-// set the lifetime.
+// CauseOfRevalidation returns why a reader must revalidate a stored info. For an expired info the cause is always
+// object.CauseExpired, regardless of which header or setting gave it its lifetime.
 func (v *Rules) CauseOfRevalidation(req *object.ReadRequest, s *Stored, isLeased bool) object.Cause {
 	switch {
 	case IsSuspect(s.Info), req.Suspect == s.Info.Version, v.CheckPurges(req.Key, s.Info) != purge.Alive:

@@ -11,12 +11,13 @@ import (
 	"rookery/store"
 )
 
-// IsLeased reports whether stored objects of the bucket may be served without asking S3. It must be called
-// after the read has arrived and before the purge marks are read. Then the read misses no purge that was
-// complete before it began.
+// IsLeased reports whether stored objects of the key's bucket may be served without asking S3. Call it after the read
+// has arrived and before checking the purge marks. In this order, the read sees every purge that was complete before it
+// began.
 func (v *Rules) IsLeased(key object.Key) bool { return v.IsLeasedAt(v.Now(), key) }
 
-// IsLeasedAt is like IsLeased, but takes a time that the caller has read since the read arrived.
+// IsLeasedAt is like IsLeased for callers that already have the time. They must have read the clock after the read
+// arrived.
 func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 	return v.Purges.Leased(now) || v.Bucket(key).StaleWithoutLease
 }
@@ -24,7 +25,7 @@ func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 // PurgeIndex returns this node's position in the purge log.
 func (v *Rules) PurgeIndex() object.PurgeIndex { return v.Purges.Note() }
 
-// CheckKey checks something without tags, such as a 404, against the purges since a purge index.
+// CheckKey checks an entry without tags, such as a cached 404, against the purges after the purge index since.
 func (v *Rules) CheckKey(key object.Key, since object.PurgeIndex) purge.Validity {
 	return v.Purges.Judge(key, nil, since)
 }
@@ -48,8 +49,8 @@ func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival obje
 	return v.CheckPurges(key, info)
 }
 
-// IsAlive reports whether no purge covers an object in the hot set. It keeps the result with the
-// object until the next purge, because hits are frequent.
+// IsAlive reports whether an object in the hot set is free of purges. Hits are frequent, so it caches a positive result
+// in the object until the purge index changes.
 func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 	known := v.Purges.Known()
 	if hot.Alive.Load() == known {
@@ -71,7 +72,7 @@ func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return v.Purges.Floor(key, v.tags(key, info))
 }
 
-// tags returns an object's tags. Most objects have none. For these it returns nil, which needs no allocation.
+// tags returns an object's tags, or nil if it has none. That saves an allocation for most objects.
 func (v *Rules) tags(key object.Key, info *object.Info) purge.Tags {
 	headers := v.Bucket(key).TagHeaders
 	for range info.Tags(headers) {
@@ -96,18 +97,20 @@ func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 	return nil
 }
 
-// IsUnpurged reports whether no purge covers a hit's info or its bytes.
+// IsUnpurged reports whether both the info and the bytes of a hit are free of purges.
 func (v *Rules) IsUnpurged(key object.Key, o *store.Hit) bool {
 	return v.CheckPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, v.PurgeMark(key, &o.Info))
 }
 
-// IsTrusted reports whether a record's info counts as cached by this cluster. Other infos are not stored before S3
-// has confirmed them, and no purge follows if S3 has another version: a purge could not cover them.
+// IsTrusted reports whether the info of a tier's record may be treated as if this cluster had cached it. An untrusted
+// info is stored only after S3 has confirmed it. If S3 has another version instead, the node orders no purge, because a
+// purge could not cover that info.
 func (v *Rules) IsTrusted(key object.Key, info *object.Info) bool {
 	return !IsSuspect(info) && v.CheckPurges(key, info) < purge.Suspect
 }
 
-// IsLater reports whether a purge index was certainly read after another one, which may be of an earlier council.
+// IsLater reports whether purgeIndex was certainly read after other. If their councils differ, only an index of the
+// current council counts as later.
 func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 	if purgeIndex.Council != other.Council {
 		return purgeIndex.Council == v.PurgeIndex().Council
@@ -115,8 +118,8 @@ func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 	return purgeIndex.Applied > other.Applied
 }
 
-// ReaderMark returns the purge mark for the bytes of a reader that has this info. Purges after the info's purge index
-// are left out: the info would be dead too.
+// ReaderMark returns the purge mark that a reader with this info applies to stored bytes. The mark does not exceed the
+// info's purge index, because a later purge would invalidate the info itself.
 func (v *Rules) ReaderMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return purge.Lower(v.PurgeMark(key, info), info.Note)
 }

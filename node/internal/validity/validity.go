@@ -1,5 +1,5 @@
-// Package validity decides whether something that is cached may be used: by the purges that this node has applied, by
-// its lease, and by the buckets' rules on freshness. It changes nothing that is cached.
+// Package validity decides whether a node may use a cached object. It checks the purges that the node has applied, the
+// node's lease, and the bucket's freshness rules. It never changes the cache.
 package validity
 
 import (
@@ -16,19 +16,20 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Rules has the purges, the lease and the buckets of a node. It has no lock. Safe for concurrent use.
+// Rules checks cached objects against a node's purges, lease and buckets. It is safe for concurrent use, and has no
+// lock.
 type Rules struct {
 	host.Host
 	Purges  *purge.State
-	Buckets atomic.Pointer[buckets.Set] // those in use
+	Buckets atomic.Pointer[buckets.Set] // of the current configuration
 }
 
-// Bucket returns the key's bucket in use, for its rules on freshness and purges. Requests to S3 use the
-// bucket that BucketOfRead returns.
+// Bucket returns the key's bucket in the current configuration, which has its freshness and purge settings. For a
+// request to S3, use BucketOfRead instead.
 func (v *Rules) Bucket(key object.Key) *buckets.Bucket { return v.Buckets.Load().Find(key.Bucket) }
 
-// BucketOfRead returns the bucket that the read began with. For a read of another node it returns the bucket in use.
-// It returns nil if no bucket has the key's origin ID.
+// BucketOfRead returns the bucket that the read began with, even after a reload. If the read comes from another node,
+// it returns the bucket of the current configuration. It returns nil if no bucket has the key's name and origin ID.
 func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucket {
 	b := buckets.Of(ctx)
 	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.Place == key.Place {
@@ -75,8 +76,9 @@ func (v *Rules) IsFresh(key object.Key, info *object.Info) bool {
 	return v.TTL(v.Now(), info, v.Lifetime(key, info)) > 0
 }
 
-// FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the request does
-// not accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
+// FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the request cannot
+// be answered with it without a revalidation. It does not check purges. isWhole says that the caller has all bytes of
+// the object.
 func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
 	isTooLarge := req.MaxSize > 0 && info.Size > req.MaxSize
 	if isTooLarge || !req.Accepts(info) || req.Purpose == object.ToRecheck {
@@ -96,10 +98,10 @@ func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Ti
 	return max(ttl, 0)
 }
 
-// ConfirmsHead reports whether S3 must confirm an info of this age before a client's HEAD gets it. It must if later
-// ranges could come from S3: some bytes are missing, or the info expires soon. Tools open a file with a HEAD or a
-// list, and then read ranges without naming the version, so they could mix two versions. isWhole is only called if it
-// matters.
+// ConfirmsHead reports whether S3 must confirm an info of this age before it answers a client's HEAD. Tools open a file
+// with a HEAD or a list, and then read ranges without naming the version. If those ranges come from S3, they may be of
+// a newer version than the info. So object.ConfirmPartial requires a confirmation if some bytes are not cached, or if
+// the info expires soon. isWhole is called only if the result depends on it.
 func (v *Rules) ConfirmsHead(
 	req *object.ReadRequest, info *object.Info, life object.Lifetime, age time.Duration, isWhole func() bool,
 ) bool {
@@ -115,8 +117,9 @@ func (v *Rules) ConfirmsHead(
 	return false
 }
 
-// NeedsConfirmedGap reports whether a read with a cached info must learn that S3 still has the bytes that are missing.
-// Clients with an open range seldom want them, and some objects never change.
+// NeedsConfirmedGap reports whether a read with a cached info must check, before its response begins, that S3 still has
+// the bytes that are not cached. Open ranges are exempt, because their clients seldom read that far. So are objects
+// that never change.
 func (v *Rules) NeedsConfirmedGap(req *object.ReadRequest, info *object.Info) bool {
 	isOpen := req.Range.Kind == object.FromTo && req.Range.Last == math.MaxInt64
 	return !isOpen && !req.OnlyStored() && req.Key.Variant == "" && info.Strong() &&
@@ -128,11 +131,12 @@ func isImmutable(key object.Key, life object.Lifetime) bool {
 	return life.Immutable || IsVersionID(key.Version)
 }
 
-// IsVersionID reports whether an id names one version for ever. A bucket without versions replaces that of "null".
+// IsVersionID reports whether an id always names the same version. "null" does not, because a bucket without versioning
+// overwrites that version.
 func IsVersionID(id string) bool { return id != "" && id != "null" }
 
-// MayMixVersions reports whether a request is for a part of an object, by a client that would not notice if
-// the next part were of another version.
+// MayMixVersions reports whether a request reads a part of an object without naming the version. Its client would not
+// notice if the next part came from another version.
 func MayMixVersions(req *object.ReadRequest, size int64) bool {
 	if req.HeadOnly || req.Purpose == object.ToReadPinned {
 		return false
@@ -154,5 +158,5 @@ func HasChangingHeaders(info *object.Info) bool {
 	return slices.ContainsFunc(info.Header, func(f object.Field) bool { return changingHeaders[f.Name] })
 }
 
-// MaxRestarts is how often a read starts again because S3 has another version by now.
+// MaxRestarts limits how often a read starts again because S3 has replaced the version that it was reading.
 const MaxRestarts = 2
