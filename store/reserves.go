@@ -13,7 +13,7 @@ import (
 // reserves counts how many bytes of each segment belong to each reserve. One reserve's bytes in one segment are called
 // a share. A reserve admits shares while it has room. A segment that is nearly full of admitted shares is protected
 // from eviction. When any other segment is evicted, its admitted records are copied to segments that hold only such
-// records (keptcopies.go).
+// records (reservecopies.go).
 //
 // Reserves add no work to writes and hits. The maintenance loop counts the segments, and the reclaimer counts a victim
 // if the loop has not reached it yet. Nothing is recorded on the disk. reclaimer.mu guards all fields except plan.

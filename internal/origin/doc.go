@@ -13,8 +13,8 @@
 //   - The limit bounds the requests in progress. It has a pool of slots (limit.go, budget.go), and a controller from
 //     package congestion, which finds out how many concurrent requests S3 can handle (control.go). Further requests
 //     wait in a queue (queue.go), and can reclaim the slots of parallel parts and of GETs whose readers have paused
-//     (offers.go). A GET keeps its slot until its body is closed, or until it moves to a slot of the node's Bodies
-//     (bodies.go). Lists may use half of the slots.
+//     (reclaim.go). A GET keeps its slot until its body is closed, or until it moves to a slot of the node's Bodies
+//     (bodylimit.go). Lists may use half of the slots.
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
 //     do not count, because clients can cause them. Failures of optional work do not count either, nor do failures that
 //     the controller attributes to the load.

@@ -1,7 +1,7 @@
 // Package roundtrip sends HTTP/1.1 requests without a body on the caller's goroutine.
 //
 // An http.Transport has two goroutines for each connection, and passes each request and each response between them and
-// the caller. A Pool avoids that: it keeps the connections itself, and parses the common responses (plain.go). It lets
+// the caller. A Pool avoids that: it keeps the connections itself, and parses the common responses (parse.go). It lets
 // net/http parse all other responses, and leaves requests through a proxy to the Transport. docs/dev/benchmarks.md
 // shows the gain.
 //

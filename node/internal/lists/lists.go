@@ -3,7 +3,7 @@
 // (owner.go).
 //
 // No read may return an older version than a list has shown (compare.go). In some buckets, no read may return an object
-// that is missing from a list (complete.go). Lists also reveal writes that bypass the cluster (newnames.go).
+// that is missing from a list (completelists.go). Lists also reveal writes that bypass the cluster (newnames.go).
 package lists
 
 import (

@@ -1,7 +1,7 @@
 // Package trees spreads bytes that many nodes read at the same time, so that no node sends them more than about twice.
 //
 // An owner sends its bytes directly to the first node that asks. Meanwhile it answers further nodes with a referral
-// (tree.go, refer.go), which names a parent: the owner itself, or a node that was referred earlier. A referred node
+// (tree.go, referrals.go), which names a parent: the owner itself, or a node that was referred earlier. A referred node
 // reads the bytes into a relay (relay.go, pump.go), from which its own client and its children read them while they
 // arrive (reader.go). A relay holds a window of them in memory (memory.go), and stores them as copies if there is room.
 //
