@@ -10,17 +10,20 @@ import (
 )
 
 // This file protects a clusterBody against an overwrite of its object. A result must not begin with the stored bytes of
-// a version whose other bytes S3 no longer has: the body would be cut, and a client that resumes it would join two
-// versions. So the first gap is confirmed before the first byte. clusterBody.fail handles a later overwrite.
+// a version if S3 no longer has the version's other bytes. The body would be truncated, and a client that resumes the
+// download would mix two versions. Before the body returns its first byte, the node therefore confirms that S3 still
+// has the first missing bytes. clusterBody.fail handles a later overwrite.
 
-// isUnconfirmed reports whether S3 has had no chance to say anything about the info of a result.
+// isUnconfirmed reports whether a result's info was served from the cache without any response from S3.
 func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
 	isStaleWithoutS3 := outcome == object.Stale && forwardStatus == 0
 	return outcome == object.Hit || isStaleWithoutS3
 }
 
-// firstUnconfirmed returns the first byte of a new body that may be missing although nobody has just asked S3, or
-// its end. owners is the result of the key's owner, and first that of the first part; they may be the same.
+// firstUnconfirmed returns the offset from which a new body must be confirmed. This is the first byte that may be
+// missing from the cache, unless S3 has just confirmed the version. It returns b.end if no confirmation is needed. The
+// parameter owners is the result from the key's owner, and first is the result for the first part. They may be the same
+// result.
 func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 	isJoined := owners.Outcome == object.Miss && owners.Collapsed &&
 		b.asked.Sub(owners.Info.Validated) >= timing.JustConfirmed
@@ -35,8 +38,8 @@ func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 	return b.pos
 }
 
-// confirmFrom asks the owners of the body's bytes from that one on, each once, until one has asked S3 or fails. The
-// only error is object.ErrGone.
+// confirmFrom sends a confirmation to each owner of the body's bytes from the offset from onward, once per owner. It
+// stops as soon as an owner has sent a request to S3, or fails. The only error that it returns is object.ErrGone.
 func (b *clusterBody) confirmFrom(from int64) error {
 	ctx, cancel := context.WithTimeout(b.ctx, timing.PrecautionWait)
 	defer cancel()
@@ -71,9 +74,9 @@ func versionIDOf(key object.Key, info *object.Info) string {
 
 // fail returns the error that ends the body, or nil if it can continue.
 //
-// If S3 no longer has the version, fail tells the key's owner. Otherwise the next readers would fail at the same byte
-// until the owner's info is stale. Unless the object is deleted or forbidden, the rest is then read by the version's
-// id, and with the same pin.
+// If S3 no longer has the version, fail reports this to the key's owner. Without the report, later readers would fail
+// at the same byte until the owner's info is stale. The body then reads its remaining bytes by version ID, if it has
+// one, and keeps the same pin. It does not continue if the object is deleted or forbidden.
 func (b *clusterBody) fail(err error) error {
 	isByVersion := b.versionID != "" && b.key.Version == b.versionID
 	if !errors.Is(err, object.ErrGone) || isByVersion {

@@ -4,46 +4,48 @@
 //
 // # Parts
 //
-// A Node passes each call to a part. Each part guards its own fields, and calls only parts that are lower in this
-// list. The function assemble in parts.go builds them, and connects the calls that go upward.
+// A Node forwards each call to one of its parts. Each part guards its own fields, and calls only parts that are lower
+// in this list. The function assemble in parts.go builds the parts, and sets the callbacks from lower parts to higher
+// parts.
 //
-//	router        a client's read: chooses the node for each extent, and continues a body that breaks off
-//	owner         a read on the node that owns the key, for a client or for another node
-//	finder        one reader's search for the current info
+//	router        serves a client's read: chooses the node for each extent, and resumes an interrupted body
+//	owner         serves a read on the node that owns the key, for a client or for another node
+//	finder        finds the current info for one reader
 //	resolver      executes an info fetch
 //	infoFetches   decides which info fetch a reader joins or starts
-//	replacements  the purges of versions that S3 has replaced
+//	replacements  purges the versions that S3 has replaced
 //
-// Package flight fetches and shares the bytes. The other parts are packages in the folder internal, from the lowest
-// up: timing, host, buckets, validity, entries, remote, copies, and the features lists, tiers, trees, uploads and
-// variants.
+// Package flight fetches and shares the bytes. The other parts are packages in the folder internal. From the lowest
+// layer up, they are timing, host, buckets, validity, entries, remote, copies, and the features lists, tiers, trees,
+// uploads, fills and variants.
 //
 // # The path of a read
 //
-// Buckets.Open calls router.read. That tries the hot set, a plain hit on the disk and this node's copies, and then
-// router.askOwner. On the owner, Node.OpenLocal decodes the request, and owner.perform passes a read on to
+// Buckets.Open calls router.read, which tries the hot set, a plain hit on the disk and this node's copies, and then
+// calls router.askOwner. On the owner, Node.OpenLocal decodes the request, and owner.perform passes a read on to
 // owner.readCurrent. There finder.find returns the stored info, or waits in infoFetches.fetch while resolver.resolve
 // asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the client's node, a clusterBody reads further
-// extents from their owners, or from the nodes that these refer it to. Every read checks the lease before it reads the
-// purge marks. The other operations between nodes are in operations.go.
+// extents from their owners, or from the nodes to which the owners refer it. Every read checks the lease before it
+// reads the purge marks. The other operations between nodes are in operations.go.
 //
 // # A new source of bytes
 //
-// For bytes that are not stored, a chunk fetch asks each byteSource (parts.go) before S3. Former owners and tiers
-// are such sources. To add one, write such a function, and add it to the list in assemble. It is asked
-// only for a version whose info is known, so not for the bytes that come with the GET of an info fetch. A store that
-// keeps whole objects with their infos implements Tier instead, and needs no change here.
+// For bytes that are not stored, a chunk fetch tries each byteSource (parts.go) before S3. Former owners and tiers are
+// such sources. To add a source, write a byteSource function, and add it to the list in assemble. A source is used only
+// for a version whose info is known. It is therefore not used for the bytes that come with the GET of an info fetch. A
+// store that keeps whole objects with their infos implements Tier instead, and needs no change here.
 //
 // # Partial infos
 //
-// A HEAD completes a partial info when a client wants the checksums of the whole object, and before a node of 0.2.0
-// gets the info. If S3 fails then, or the client allows no request, the result has no checksums.
+// The node completes a partial info with a HEAD when a client wants the checksums of the whole object, and before it
+// sends the info to a node of release 0.2.0. If that HEAD fails, or the client allows no request to S3, the result has
+// no checksums.
 //
 // # Terms
 //
 //   - An info fetch is one request to S3 for an object's info, shared by several readers.
 //   - A chunk fetch (flight.ChunkFetch) is one GET for bytes of a version, shared by several readers.
-//   - The purge index of an info or a chunk is this node's position in the purge log from before S3 was asked.
+//   - The purge index of an info or a chunk is this node's position in the purge log just before it asked S3.
 //     Exported fields call it Note.
 //   - The purge mark of an object is the position of the newest purge that covers it. Bytes with a lower purge index
 //     are dead. Exported fields call it Floor.

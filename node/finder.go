@@ -13,7 +13,8 @@ import (
 )
 
 // finder finds the current info of an object for one reader, on the node that acts as the key's owner. It uses the
-// stored info if it may, and otherwise enters an info fetch. It has no state of its own. Safe for concurrent use.
+// stored info if the rules allow that, and otherwise joins or starts an info fetch. It has no state of its own. Safe
+// for concurrent use.
 type finder struct {
 	base
 	fetches  *infoFetches
@@ -23,7 +24,7 @@ type finder struct {
 // found is the result of a lookup.
 type found struct {
 	validity.Found
-	fetch *infoFetch // got the info, and the reader releases it; nil if there was none
+	fetch *infoFetch // the fetch that got the info, or nil; the reader must release it
 }
 
 // chunks returns the chunk fetch that came with the info, or nil.
@@ -34,18 +35,18 @@ func (f *found) chunks() *flight.ChunkFetch {
 	return f.fetch.chunks
 }
 
-// find finds the object's current info: in the store if it is fresh, or at S3. Only the key's
-// owner, or the node that acts as the owner, does this.
+// find returns the object's current info, from the store if the stored info is fresh, and otherwise from S3. Only the
+// key's owner, or the node that acts as the owner, calls find.
 func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, error) {
 	f, err := fd.findShared(ctx, req)
-	if refusesOnlyBytes(req, err) { // the reader joined another reader's GET, and a retry might join one too
+	if refusesOnlyBytes(req, err) { // the error is from another reader's GET, and a retry might join such a GET again
 		fd.entries.Negative.Remove(req.Key) // the HEAD may say that the object is restored
 		return fd.findNoStore(ctx, req)
 	}
 	return f, err
 }
 
-// findShared does the lookup, and may reuse responses of S3 that other readers have got or are waiting for.
+// findShared looks up the info. It may use a response from S3 that other readers have received or are waiting for.
 func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (found, error) {
 	// The lease is checked after the read has arrived, and before the purge marks are read.
 	need := infoNeed{
@@ -81,8 +82,8 @@ func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (foun
 	return fd.findAtS3(ctx, req, need)
 }
 
-// findUnshared serves clients that cannot share a request to S3: those that accept only stored objects
-// (only-if-cached), and those that allow nothing to be stored (no-store). For other clients done is false.
+// findUnshared serves the two kinds of clients that cannot share a request to S3: clients that accept only stored
+// objects (only-if-cached), and clients that allow nothing to be stored (no-store). For other clients done is false.
 func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f found, done bool, err error) {
 	switch {
 	case req.OnlyStored():
@@ -94,9 +95,9 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 	return found{}, false, nil
 }
 
-// findSmall replaces find on the owner for all zones, for a sender that does not have the object's size.
-// It serves only small objects whose info is stored, and returns ErrNotHeld for the others. The sender's zone
-// then fetches the object, and gives it to this node if it is small (ShareLater).
+// findSmall is used instead of find on the owner for all zones, when the requesting node does not have the object's
+// size. It serves only small objects whose info is stored, and returns ErrNotHeld for all other objects. The requesting
+// node's zone then fetches the object and, if the object is small, hands it to this node (ShareLater).
 func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
 	info, ok := fd.Store.Info(req.Key)
 	if !ok && fd.copyFormerInfo(ctx, req.Key) {
@@ -133,7 +134,7 @@ func (fd *finder) useInfo(
 	}
 	s := fd.validity.CheckInfo(req.Key, f, need.afterArrival)
 	use := s.Use(req)
-	// The info is usable, and S3 is asked only so that a download does not mix versions.
+	// A precaution is the revalidation of an info that is still usable. It only keeps a download from mixing versions.
 	isWhole := func() bool { return fd.entries.IsWhollyStored(req.Key, info) }
 	isPrecaution := use != object.UseNot && fd.validity.ConfirmsHead(req, info, s.Life, s.Age, isWhole)
 	if use != object.UseNot && !isPrecaution {
@@ -166,8 +167,8 @@ func (fd *finder) useInfo(
 	return fd.revalidated(req.Key, s.Found, shared), nil
 }
 
-// handOver returns a stored info to another node, which checks its age and purges itself. A suspect info is
-// withheld, because a result cannot carry that state.
+// handOver returns a stored info for another node, which checks the info's age and the purges itself. It withholds a
+// suspect info, because a result has no way to mark an info as suspect.
 func handOver(req *object.ReadRequest, f validity.Found) (found, error) {
 	if !req.Accepts(f.Info) || validity.IsSuspect(f.Info) {
 		return found{}, object.ErrNotHeld
@@ -175,7 +176,8 @@ func handOver(req *object.ReadRequest, f validity.Found) (found, error) {
 	return found{Found: f}, nil
 }
 
-// revalidated returns the result after S3 has answered about a stored info, with the same version or another.
+// revalidated returns the lookup's result after S3 has responded to the revalidation of a stored info. The response may
+// confirm the stored version, or describe another version.
 func (fd *finder) revalidated(key object.Key, f validity.Found, shared share) found {
 	if f.Outcome = object.Revalidated; !f.Info.IsConfirmedBy(shared.info) {
 		f.Outcome, f.Source, f.Changed = object.Miss, object.SourceOrigin, true
@@ -185,10 +187,11 @@ func (fd *finder) revalidated(key object.Key, f validity.Found, shared share) fo
 	return found{f, shared.infoFetch}
 }
 
-// useRecord checks the freshness of an info that came from a tier's record. The caller must not release f.
+// useRecord checks the freshness of an info that came from a tier's record. It takes ownership of f, so the caller must
+// not release f.
 func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f share, need infoNeed) (found, error) {
 	used, err := fd.useInfo(ctx, req, f.info, need)
-	if err != nil || used.fetch != nil { // a revalidation holds the record itself
+	if err != nil || used.fetch != nil { // the info fetch of a revalidation holds the record itself
 		f.release()
 		return used, err
 	}
@@ -196,8 +199,8 @@ func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f shar
 	return used, nil
 }
 
-// refusesOnlyBytes reports whether the reader needs only the info, and err is S3's refusal to GET an archived
-// object. S3 answers a HEAD of such an object with 200: that is how clients wait for a restore (S3 API
+// refusesOnlyBytes reports whether the reader needs only the info, and err is S3's refusal to GET an archived object.
+// S3 responds to a HEAD of such an object with 200, and clients poll with HEADs while they wait for a restore (S3 API
 // reference, RestoreObject).
 func refusesOnlyBytes(req *object.ReadRequest, err error) bool {
 	if !req.HeadOnly {

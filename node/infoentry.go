@@ -13,7 +13,7 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file decides which info fetch a reader joins or starts, and whether it can use the answer.
+// This file decides which info fetch a reader joins or starts, and whether the reader can use the fetch's answer.
 
 // requestKind is the kind of request to S3 that a reader needs.
 type requestKind uint8
@@ -21,22 +21,23 @@ type requestKind uint8
 const (
 	// headRequest: the reader needs only the info.
 	headRequest requestKind = iota
-	// getRequest: the reader needs the whole object. If a HEAD is in progress, it joins that, and
-	// fetches the bytes afterwards.
+	// getRequest: the reader needs the whole object. If a HEAD is in progress, the reader joins the HEAD, and fetches
+	// the bytes afterwards.
 	getRequest
 	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD does
 	// not identify the bytes of a version without a strong ETag.
 	getOnly
 )
 
-// infoNeed is what a reader needs from an info fetch.
+// infoNeed describes a reader's requirements for an info fetch.
 type infoNeed struct {
 	bucket  *buckets.Bucket // an info fetch uses the bucket of its first reader
 	request requestKind
-	motive  object.Motive // that of the first reader is counted
+	motive  object.Motive // only the first reader's motive is counted
 	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
 	part object.Range
-	// isExact: part is the reader's own range, because the object will probably not be stored.
+	// isExact is true if part is exactly the reader's range, and is not rounded to blocks, because the object will
+	// probably not be stored.
 	isExact bool
 	// complete: the reader does not accept a partial info.
 	complete bool
@@ -44,31 +45,32 @@ type infoNeed struct {
 	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
 	// stored.
 	seen time.Time
-	// absentAt is the key's change count from just before the reader found no info in the store. It is 0 if
-	// the reader found one or did not look.
+	// absentAt is the key's change count, read just before the reader found no info in the store. It is 0 if the reader
+	// found an info or did not look.
 	absentAt uint64
-	// offeredBy is a leaving node that offers its info. There is no reader then, and S3 is not
-	// asked.
+	// offeredBy is the name of a leaving node that offers its info. Such a fetch has no reader, and sends no request to
+	// S3.
 	offeredBy string
-	// afterArrival: the reader needs an answer that S3 gives after the reader arrived. This node
-	// may have missed a purge, or the client demands it.
+	// afterArrival is true if the reader needs an answer that S3 gives after the reader arrived, either because this
+	// node may have missed a purge, or because the client demands it.
 	afterArrival bool
-	// takesRecord: the reader has no info, and checks that of a record in the tier itself (see useRecord).
+	// takesRecord is true if the reader has no info, and accepts the info of a tier's record. The reader then checks
+	// the freshness of that info itself (see useRecord).
 	takesRecord bool
 }
 
 // isNewer reports whether the reader can only use a request that is sent after it arrived.
 func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
 
-// requestClock is a logical clock that counts requests to S3. It tells whether a reader arrived
-// before a request was sent, which a real clock cannot tell exactly. It begins with 1.
+// requestClock is a logical clock that counts requests to S3. It shows whether a reader arrived before a request was
+// sent, which a real clock cannot show exactly. Its first value is 1.
 type requestClock struct{ sent atomic.Uint64 }
 
 func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
 func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
-// fetch returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
-// possible. The reader releases it when it no longer needs its chunk fetch.
+// fetch returns an info fetch that S3 or a former owner has answered. It joins the fetch in progress if possible. The
+// reader releases the info fetch when it no longer needs the chunk fetch that came with it.
 func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
 	if err := t.Gate.Enter(); err != nil {
 		return share{}, err
@@ -90,7 +92,7 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 			continue
 		}
 		switch {
-		case f.joined && f.beside != nil: // its bytes are on their way by now
+		case f.joined && f.beside != nil: // the reader has waited for an aside, which is now fetching its bytes
 			need.part = object.Range{}
 		case t.isOldAbsence(key, f), f.joined && t.isOlderThanList(f.infoFetch, need.arrived):
 			need.afterArrival = true
@@ -104,8 +106,8 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 	}
 }
 
-// fits reports whether a reader can use the info of an answered fetch. arrival is this node's purge index from when the
-// reader arrived.
+// fits reports whether a reader can use the info of an answered fetch. arrival is the purge index that this node had
+// when the reader arrived.
 func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
 	switch {
 	case f.from == fromTier:
@@ -115,13 +117,14 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 	case f.from == fromFormer && need.isNewer(): // the reader has seen this info already
 		return false
 	}
-	// A purged tag is seen only now.
+	// Purges by tag can be checked only now, because the tags arrive with the info.
 	isPurged := f.joined && t.validity.CheckPurgesSince(key, f.info, arrival) >= purge.Suspect
 	return !isPurged
 }
 
-// isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
-// that error is not cached, or is for a part. Lists do not mark the fetches of parts.
+// isOldAbsence reports whether the fetch got a 404 or 403 that may be too old for the reader. This is the case if the
+// request was sent before the reader arrived, and either the error is not in the negative cache or the key has a part
+// number. Parts are included because lists do not mark their fetches (see markListed).
 func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 	if !f.predates || !validity.IsAbsent(f.err) {
 		return false
@@ -130,16 +133,16 @@ func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 	return cached == nil || key.Part != 0
 }
 
-// fetchEntry is how a reader enters an info fetch.
+// fetchEntry is the way in which a reader joins or starts an info fetch.
 type fetchEntry uint8
 
 const (
 	// startNew: there is no info fetch that can serve the reader. It starts one.
 	startNew fetchEntry = iota
-	// startNext: the info fetch was sent before the reader arrived, and the reader needs a later answer. It
-	// starts the next fetch, which waits for this one.
+	// startNext: the current info fetch was sent before the reader arrived, and the reader needs a later answer. The
+	// reader starts the next fetch, which waits for the current fetch.
 	startNext
-	// joinWaiting: the info fetch is not sent. The reader joins, and adds its needs.
+	// joinWaiting: the info fetch has not been sent yet. The reader joins it, and adds its own needs.
 	joinWaiting
 	// joinSent: the fetch is sent, and the reader can use its answer.
 	joinSent
@@ -161,7 +164,7 @@ func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetc
 	return joinSent
 }
 
-// enter makes a reader join the key's info fetch, or start one. The reader releases it.
+// enter makes a reader join the key's info fetch, or start a new fetch. The reader must release the fetch.
 func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
 	kind := object.PriorityOf(ctx).Kind()
 	t.mu.Lock()
@@ -190,24 +193,24 @@ func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) 
 	return f.join(&need), nil
 }
 
-// isOver reports whether an info fetch can serve no more readers: its chunk fetch has ended, is given up,
-// or has taken so long that the info is stale. The caller holds infoFetches.mu.
+// isOver reports whether an info fetch can serve no more readers, because its chunk fetch has ended, has been
+// abandoned, or has taken so long that the info is stale. The caller holds infoFetches.mu.
 func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
 	return f.isPublished() && f.chunks != nil &&
 		(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.IsFresh(key, f.info))
 }
 
-// isPurgedSince reports whether a purge that covers the key has been applied since the info fetch was sent,
-// or may have been. The caller holds infoFetches.mu.
+// isPurgedSince reports whether a purge that covers the key has been applied, or may have been applied, since the info
+// fetch was sent. The caller holds infoFetches.mu.
 func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
-	if f.isPublished() && f.info != nil { // the info has the tags
+	if f.isPublished() && f.info != nil { // with the info, purges by tag can be checked too
 		return t.validity.CheckPurges(key, f.info) >= purge.Suspect
 	}
 	return t.validity.CheckKey(key, f.purgeIndex) >= purge.Suspect
 }
 
-// acceptInfo copies an offered info in an info fetch, unless this node has that version. Another version may
-// be left from a time when this node owned the key.
+// acceptInfo uses an info fetch to copy an offered info, unless this node already has the offered version. The store
+// may hold another version from an earlier time when this node owned the key.
 func (t *infoFetches) acceptInfo(ctx context.Context, offered *peerop.Offer) error {
 	info, ok := t.Store.Info(offered.Key)
 	if ok && info.Version == offered.Pin.Version && t.validity.CheckPurges(offered.Key, &info) == purge.Alive {

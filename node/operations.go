@@ -57,8 +57,8 @@ func (o *owner) perform(ctx context.Context, op peerop.Operation) (res *object.R
 	return res, err
 }
 
-// accept copies an info or a chunk that another node offers, unless this node has it already. S3 is not asked. The copy
-// keeps its purge index, so the same purges cover it on both nodes.
+// accept copies an info or a chunk that another node offers, unless this node has it already. It sends no request to
+// S3. The copy keeps the original's purge index, so the same purges cover it on both nodes.
 func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Result, error) {
 	b := o.validity.BucketOfRead(ctx, offered.Key)
 	if b == nil {
@@ -76,7 +76,8 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	refusal := object.ErrNotHeld // stops the other node from trying the successors
 	isHandOver, isEarly := o.remote.IsHandOver(offered)
 	if isEarly {
-		// Until this node is the owner, its reserves do not apply, and it waits only briefly for the bytes.
+		// Until this node is the owner, its disk reserves do not apply to the object, and it waits only briefly for the
+		// bytes. The offer may therefore succeed later.
 		refusal = object.ErrBusy // the other node tries again
 	}
 	chunk := object.ChunkOf(offered.Bytes.First)
@@ -118,8 +119,8 @@ func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Re
 	return new(object.Result), nil
 }
 
-// confirm sends the GET for the first missing bytes of a part. It checks the part's first extent, and then the further
-// extents that this node owns.
+// confirm sends S3 the GET for the first missing bytes of a part. It looks for missing bytes in the part's first
+// extent, and then in the later extents that this node owns.
 func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.Result, error) {
 	ctx, p, err := o.resolvePart(ctx, &op.Part)
 	if err != nil {
@@ -150,8 +151,8 @@ func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result,
 	return hitOrMiss(&p.Pin, o.flights.HeldEnd(p.Key, p.Pin, p.Floor, p.From, p.To) >= p.To), nil
 }
 
-// resolvePart waits until this node has applied a part's purge mark, and returns the part as package flight needs it.
-// The returned context has the part's bucket.
+// resolvePart waits until this node has applied the purge at a part's purge mark, and converts the part to a
+// flight.Part. The returned context carries the part's bucket.
 func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Context, *flight.Part, error) {
 	b := o.validity.BucketOfRead(ctx, part.Key)
 	if b == nil {

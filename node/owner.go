@@ -12,8 +12,8 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// owner answers reads with what this node has stored or fetches from S3, for its own clients and for other nodes. It
-// never passes a read on to another node. Safe for concurrent use.
+// owner serves reads from this node's store or from S3, both for this node's clients and for other nodes. It never
+// forwards a read to another node. Safe for concurrent use.
 type owner struct {
 	base
 	fetches  *infoFetches
@@ -23,8 +23,8 @@ type owner struct {
 	rechecks rechecks
 }
 
-// variantOwner serves the reads of variants that are not plain hits. It is a higher part than owner, because it reads
-// each variant's source as a client does.
+// variantOwner serves the reads of variants that are not plain hits. Its implementation is in a higher layer than
+// owner, because it reads each variant's source as a client does.
 type variantOwner interface {
 	ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	ReadPinned(context.Context, *object.ReadRequest, object.PurgeIndex, *object.Result) (*object.Result, error)
@@ -105,7 +105,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	if !req.HeadOnly {
 		err := o.addBody(ctx, req, f, res)
 		if errors.Is(err, object.ErrGone) && f.fetch != nil {
-			f.fetch.retire() // S3 has another version by now: the next reader must ask it again
+			f.fetch.retire() // the version was replaced, so the next reader must ask S3 again
 		}
 		if err != nil {
 			return nil, err
@@ -130,7 +130,7 @@ func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*objec
 		return o.trees.OpenForChild(ctx, p, storedResult(p))
 	case req.Tree.Role == object.TreeReport:
 		return hitOrMiss(req.Pin, !o.trees.ShouldLeave(req, p)), nil
-	case req.Key.Variant != "" && !req.OnlyIfHave: // stored bytes of a variant are read like any others
+	case req.Key.Variant != "" && !req.OnlyIfHave: // with OnlyIfHave, a variant is read like any other object
 		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
 	}
 	return o.readPart(ctx, req, p)
@@ -143,7 +143,7 @@ func storedResult(p *flight.Part) *object.Result {
 	return res
 }
 
-// readPart returns the bytes of a part. It fetches the missing ones, unless the request is only for stored bytes.
+// readPart returns the bytes of a part. It fetches missing bytes, unless the request accepts only stored bytes.
 func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight.Part) (*object.Result, error) {
 	res := storedResult(p)
 	if res.Length == 0 {

@@ -5,8 +5,8 @@ import (
 	"rookery/internal/object/peerop"
 )
 
-// readHit implements Node.OpenHit. It is a shortcut through owner.read for plain hits, and returns nil for any request
-// that needs more steps.
+// readHit implements Node.OpenHit. It is a fast path that performs only the steps of owner.read that a plain hit needs.
+// It returns nil for any request that needs more steps.
 func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
 	if req.Pin != nil || !peerop.IsRead(req) || req.Prewarm || req.PassedOver || req.Floor.Applied != 0 ||
 		o.validity.BucketOfRead(o.Tasks.Context, req.Key) == nil {
@@ -21,7 +21,7 @@ func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
 	return o.entries.ReadDiskHit(&short)
 }
 
-// largestFor returns a MaxSize for a request that limits its result to most bytes.
+// largestFor returns the MaxSize to set on a request so that the length of its result does not exceed most.
 func largestFor(req *object.ReadRequest, most int64) int64 {
 	isShortRange := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First < most
 	isShortSuffix := req.Range.Kind == object.Suffix && req.Range.Last <= most

@@ -19,7 +19,7 @@ import (
 	"rookery/node/internal/variants"
 )
 
-// base has the parts that stand below the read path, each in a package of its own.
+// base holds the lower-level parts that the read path uses. Each part has its own package.
 type base struct {
 	host.Host
 	validity *validity.Rules
@@ -57,8 +57,8 @@ func newBase(o *Options, forFlights flight.Node) base {
 	return b
 }
 
-// assemble builds the parts of a node, from the lowest up. Each gets only parts that exist already. The calls that
-// go upward are connected last.
+// assemble builds the parts of a node, from the lowest layer up. Each part receives only parts that already exist.
+// Callbacks from lower parts to higher parts are set last.
 func assemble(o *Options) *Node {
 	forFlights := new(flightNode)
 	b := newBase(o, forFlights)
@@ -83,13 +83,13 @@ func assemble(o *Options) *Node {
 	return &Node{parts: b, lists: queries, owner: owner, router: router, variants: derived}
 }
 
-// byteSource is a place that may have bytes of an object, and is asked before S3. It opens a part of a version with a
-// strong ETag, or only its first bytes. The result is nil if the source lacks the first byte, or fails; the next source
-// is asked then. The source limits its own wait. Several readers may wait for the bytes, so its request ends with the
-// node, and ctx is only for traces.
+// byteSource opens bytes of an object from a source that is tried before S3. The part's version has a strong ETag. The
+// function may return the whole part, or only its first bytes. It returns nil if the source lacks the first byte or
+// fails, and the caller then tries the next source. Each source applies its own timeout. Several readers may wait for
+// the bytes, so the source's request is not canceled with ctx, but when the node closes. ctx is used only for tracing.
 type byteSource func(ctx context.Context, p *flight.Part) *flight.Get
 
-// flightNode implements flight.Node: it passes each call of package flight to the part that owns the subject.
+// flightNode implements flight.Node. It forwards each call from package flight to the part that is responsible for it.
 type flightNode struct {
 	base
 	replaced *replacements
@@ -111,8 +111,8 @@ func (f *flightNode) KeepHot(key object.Key, info *object.Info, body []byte, cha
 	}
 }
 
-// FormerOwner implements flight.Node. It returns the bytes of the first source that has some. Without a strong ETag
-// no source could prove that its bytes are of this version.
+// FormerOwner implements flight.Node. It returns the bytes from the first source that has any. It tries no source for a
+// version without a strong ETag, because no source could prove that its bytes belong to that version.
 func (f *flightNode) FormerOwner(
 	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 ) (*flight.Get, int64) {
@@ -128,8 +128,8 @@ func (f *flightNode) FormerOwner(
 	return nil, 0
 }
 
-// growStack gives a new goroutine the stack of 16 KiB that a request to S3 needs. Go would otherwise grow the stack in
-// the middle of the request, when it has many frames to move. That takes 2 % of the time of a small miss.
+// growStack grows a new goroutine's stack to the 16 KiB that a request to S3 needs. Go would otherwise grow the stack
+// in the middle of the request, when many frames must be copied. That copy takes 2 % of the time of a small miss.
 //
 //go:noinline
 func growStack() {

@@ -10,18 +10,18 @@ import (
 
 // Open reads an object for a client of this node. It tries, in this order:
 //
-//  1. the hot set of this node, and a plain hit on its disk if it is the key's owner
+//  1. this node's hot set and, if this node is the key's owner, a plain hit on its disk
 //  2. copies of other nodes' objects on this node's disk
 //  3. the key's owner, or a successor if the owner does not answer (router.go)
-//  4. this node, if it is the owner or no other node answers (owner.go); it fetches from S3
-//     what is not stored
+//  4. this node, if it is the owner or no other node answers (owner.go); it fetches any
+//     missing bytes from S3
 //
-// The result covers the whole Range. Other nodes own the object's further extents, so their bytes are read
-// from there (clusterbody.go).
+// The result covers the whole Range. If other nodes own further extents of the object, the body reads these extents
+// from their owners (clusterbody.go).
 //
-// Errors are *object.OriginError (S3's own answer), object.ErrUnsatisfiableRange,
-// ErrUnknownBucket, ErrBusy, ErrGone (S3 replaced the object faster than it could be read),
-// ErrBroken, or the context's. For a variant they may also be *object.DeriveError and ErrCannotDerive.
+// The errors are *object.OriginError (S3's own response), object.ErrUnsatisfiableRange, ErrUnknownBucket, ErrBusy,
+// ErrGone (S3 replaced the object faster than it could be read), ErrBroken, or the context's error. For a variant they
+// may also be *object.DeriveError and ErrCannotDerive.
 //
 // Open changes the request's Key: it sets the origin ID (Place), and may replace the strings by copies. It also sets
 // the request's Tree.
@@ -37,15 +37,15 @@ func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Re
 	return s.router.read(ctx, b, req)
 }
 
-// Open is Buckets.Open for the buckets in use.
+// Open calls Buckets.Open on the buckets that the node currently uses.
 func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	return n.inUse.Load().Open(ctx, req)
 }
 
-// OpenLocal answers with what this node has stored or fetches from S3. It never asks another node for the
-// result, so a read makes at most one hop, and one more for the source of a variant. If the request has no Pin,
-// this node acts as the key's owner. The result may end before the range does, at the first extent that another
-// node owns. If the request allows it, a referral to another node may replace the bytes.
+// OpenLocal serves a request from this node's store or from S3. It never forwards the request to another node, so a
+// read makes at most one hop, and one more for the source of a variant. If the request has no Pin, this node acts as
+// the key's owner. The result may end before the range does, at the first extent that another node owns. If the request
+// allows referrals, the result may contain a referral to another node instead of the bytes.
 func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	res, err := n.owner.serve(ctx, req)
 	if err == nil && req.Tree.Role != object.NoTree {
@@ -54,15 +54,16 @@ func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	return res, err
 }
 
-// OpenHit answers a request of another node without waiting. It returns nil unless the result is a plain hit, from
-// memory or from one read of the disk, whose length does not exceed most. The caller then uses OpenLocal.
+// OpenHit serves another node's request without waiting. It returns a result only for a plain hit, from memory or from
+// one read of the disk, whose length does not exceed most. Otherwise it returns nil, and the caller uses OpenLocal.
 func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 	return n.owner.readHit(req, most)
 }
 
-// Query returns a document from S3: a list of names, or data about one object. Clients that send the same query at
-// the same time share the result. If the bucket allows it, lists are cached, and their owner fetches them for all
-// nodes. A cached list is only used under a lease, and until a purge covers a name with its prefix.
+// Query returns a document from S3: a list of names, or data about one object. Clients that send the same query at the
+// same time share the result. If the bucket allows it, lists are cached, and each list's owner fetches it for all
+// nodes. A cached list is used only while the node holds a lease, and only until a purge covers a name that has the
+// list's prefix.
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
@@ -87,7 +88,7 @@ func (s *Buckets) placeQuery(q *object.Query) (*buckets.Bucket, error) {
 	return b, nil
 }
 
-// Query is Buckets.Query for the buckets in use.
+// Query calls Buckets.Query on the buckets that the node currently uses.
 func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	return n.inUse.Load().Query(ctx, q, control)
 }
@@ -102,8 +103,8 @@ func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.Cac
 	return n.lists.OwnQuery(ctx, b, &q, control)
 }
 
-// OpenOwnList answers another node with a cached list, or with one from S3, which it caches. It never
-// asks a third node. The errors are those of Query.
+// OpenOwnList serves another node's request for a list. It returns a cached list, or fetches the list from S3 and
+// caches it. It never asks a third node. The errors are those of Query.
 func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	b := n.Buckets().set.Configured(q.Key.Bucket)
 	if b == nil || b.Place != q.Key.Place || b.Lists == 0 || !q.IsList() {
@@ -112,18 +113,19 @@ func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached boo
 	return n.lists.QueryAsOwner(ctx, b, &q, onlyIfCached)
 }
 
-// Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before
-// Announce returns. Query calls it itself.
+// Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before Announce
+// returns. Callers of Query need not call Announce, because Query does so.
 func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
-// ApplyListing compares a list with what this node has cached or is fetching, partly in the background. Reads
-// that arrive after it returns get nothing from this node that is older than the list: an object that differs
-// is revalidated first. A client's list renews the infos that it confirms. The caller must not change the entries
-// afterwards. Safe for concurrent use.
+// ApplyListing compares a list with the objects that this node has cached or is fetching, partly in the background.
+// After it returns, this node serves new reads nothing that is older than the list: it first revalidates any object
+// that differs from its entry. A list that a client has requested also renews the infos that it confirms. The caller
+// must not change the entries afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
-// Keeps reports whether this node should store a chunk of an object of size bytes. That is true for the chunk's owner,
-// and for a node outside the ring, which owns nothing or is handing its objects over.
+// Keeps reports whether this node should store a chunk of an object that has the given size. It returns true if this
+// node owns the chunk. It also returns true if this node is outside the ring, because the node then owns nothing or is
+// handing its objects over.
 func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
 	return !n.parts.Rings.Near.Load().Has(n.parts.Name) || n.parts.Rings.Owns(key, chunk/object.ExtentChunks, size)
 }
@@ -136,17 +138,18 @@ func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	return n.parts.entries.HasBytes(key, info, from, to)
 }
 
-// Owners returns the owner and its successors of an extent. If this node has not stored the object's info,
-// they are those of large objects.
+// Owners returns an extent's owner and the owner's successors. If this node has not stored the object's info, Owners
+// assumes that the object is large.
 func (n *Node) Owners(key object.Key, extent int64) []string {
 	info, _ := n.parts.Store.Info(n.Placed(key))
 	return n.parts.Rings.Owners(key, extent, info.Size)
 }
 
-// Inventory returns the view of what all nodes have stored.
+// Inventory returns a view of the infos and bytes that the cluster's nodes have stored.
 func (n *Node) Inventory() remote.Inventory { return n.parts.remote.Inventory() }
 
-// CopiedInfo returns the info that this node keeps of another node's object, or nil. The key must have its origin ID.
+// CopiedInfo returns this node's copy of the info of an object that another node owns, or nil. The key must have its
+// origin ID set.
 func (n *Node) CopiedInfo(key object.Key) *object.Info { return n.parts.copies.Info(key) }
 
 // ForgetAbsence drops the 403 or 404 that this node has cached as a key's owner.

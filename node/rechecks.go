@@ -10,10 +10,10 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
+// maxRechecks limits the number of keys whose last recheck is recorded. Each entry needs about 250 bytes.
 const maxRechecks = 10_000
 
-// rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
+// rechecks limits how often requests with object.ToRecheck reach S3. Safe for concurrent use.
 type rechecks struct {
 	mu   sync.Mutex
 	last cache.LRU[object.Hash, recheck]
@@ -24,7 +24,8 @@ type recheck struct {
 	done  chan struct{}
 }
 
-// begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
+// begin returns the done channel of the key's last recheck, if that recheck began recently. Otherwise it registers a
+// new recheck and sets isNew, and the caller must close done.
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,8 +37,8 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 	return done, true
 }
 
-// recheck answers a request with object.ToRecheck on the key's owner. If another recheck began a moment ago,
-// it waits for that one, and answers from the cache.
+// recheck serves a request with object.ToRecheck on the key's owner. If another recheck of the key began recently, the
+// request waits for it to finish, and is then served from the cache.
 func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	own := *req
 	own.Purpose = object.ToRead

@@ -6,81 +6,85 @@ import (
 	"time"
 )
 
-// ReadRequest is a read request: from the gateway to its node, or from a node to the owner of an extent. It
-// is immutable once passed on.
+// ReadRequest describes a read. The gateway sends it to its node, and a node sends it to the owner of an extent. It
+// must not be changed once it has been passed on.
 type ReadRequest struct {
 	Key      Key
 	HeadOnly bool  // only the info is needed; Range is ignored
 	Range    Range // with a Pin always FromTo, and within the pinned size
-	// AcceptsPartial says that the reader needs no checksums of the whole object, so the result's info may be
-	// Partial. Other readers get a partial info only if S3 fails, or if their cache directives allow no request to it.
+	// AcceptsPartial says that the reader needs no checksums of the whole object, so the result's info may be Partial.
+	// Other readers get a partial info only if S3 fails, or if their cache directives allow no request to S3.
 	AcceptsPartial bool
 	Purpose        Purpose
-	// Pin names the version to read. Without it the receiving node is the key's owner and decides info and
-	// freshness.
+	// Pin names the version to read. If Pin is nil, the receiving node acts as the key's owner: it looks up the current
+	// info and checks its freshness.
 	Pin *Pin
-	// Suspect is a version that the sender found to be gone from S3. The key's owner confirms its
-	// info with S3 before it answers with that version. Zero for none.
+	// Suspect is a version that the sender has found to be gone from S3, or zero. The key's owner revalidates its info
+	// with S3 before it responds with this version.
 	Suspect Version
 	// OnlyIfHave asks only for stored bytes, without a request to S3 (hand-off).
 	OnlyIfHave bool
-	// IsOnlySource says that S3 cannot replace the receiving node, so that is asked even if it is slow. It is not sent.
+	// IsOnlySource says that S3 cannot replace the receiving node, so the request is sent even if that node is slow.
+	// The field itself is not transmitted.
 	IsOnlySource bool
-	// MaxSize asks for an object of at most this size, if the receiving node knows its info. Otherwise the error
-	// is ErrNotHeld, and the sender asks the owner in its own zone. 0: no limit.
+	// MaxSize restricts the read to an object of at most this size, whose info the receiving node has stored. For any
+	// other object the error is ErrNotHeld, and the sender asks the owner in its own zone. 0 means no limit.
 	MaxSize int64
-	// PassedOver tells the receiving node that other nodes have recently served its keys because it
-	// did not answer, so they may have stored its objects.
+	// PassedOver tells the receiving node that it was recently skipped because it did not respond. Other nodes served
+	// its keys meanwhile, and may have stored its objects.
 	PassedOver bool
 	// Offer, Spare, Ahead and Confirm encode the operations other than a read for the peer protocol. Use the types of
 	// package peerop instead of these flags.
 	Offer, Spare, Ahead, Confirm bool
-	// NoReadAhead says that the range is no sign of what the reader will need next.
+	// NoReadAhead says that the range must not be used to predict which bytes the reader will need next.
 	NoReadAhead bool
-	// Consumed is how many bytes the reader has had before this range. The more, the more is fetched ahead of it.
-	// It is at least 1 if the client's response has begun.
+	// Consumed is how many bytes the reader has received before this range. The node reads further ahead as Consumed
+	// grows. Consumed is at least 1 if the response to the client has begun.
 	Consumed int64
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
-	// Floor is the purge mark that invalidated an earlier result. The receiving node must have applied that
-	// purge. Zero for none.
+	// Floor is the purge mark that invalidated an earlier result, or zero. The receiving node must apply that purge
+	// before it responds.
 	Floor PurgeIndex
-	// Wish holds the cache directives of the client's request; nil if it has none or the bucket
+	// Wish holds the cache directives of the client's request. It is nil if the request has none, or if the bucket
 	// ignores them.
 	Wish *CacheControl
-	// Transient is for a variant that only this client may get. This node makes it, and neither stores nor shares it.
+	// Transient marks a variant that only this client may get. The client's node makes the variant, and neither stores
+	// nor shares it.
 	Transient bool
-	// Relayed says that the reader passes the body on as spans, and keeps nothing. Another node may then send it
-	// without checksums, if both nodes are configured so.
+	// Relayed says that the reader forwards the body as spans, and keeps none of it. Another node may then send the
+	// body without checksums, if the configuration of both nodes allows that.
 	Relayed bool
-	// Prewarm says that the read is for readers that come later. Its bytes are stored even on a slow disk.
+	// Prewarm says that the read fills the cache for later readers. Its bytes are stored even if the disk is slow.
 	Prewarm bool
 	Tree    TreeRequest
 	// RequestID is only for logs.
 	RequestID string
-	// Lent is memory for the result of a client of this process; nil if the node must allocate one.
+	// Lent is memory that a caller in this process provides for the result. If it is nil, the node allocates the
+	// result.
 	Lent *Result
 }
 
-// Purpose says what a read is for, in the cases where that limits the age of the result.
+// Purpose says why a client reads. Some purposes limit how old the result may be.
 type Purpose uint8
 
 // The purposes. The numbers are part of the peer protocol.
 const (
 	ToRead       Purpose = 0
-	ToReadPinned Purpose = 1 // a range whose client names the version, with If-Match or If-Range
-	ToOpen       Purpose = 2 // a client's HEAD, after which it may read ranges; see OnHead
-	// ToRecheck is for the info of an object that seems to have changed. S3 confirms it, at most once a second.
+	ToReadPinned Purpose = 1 // a read of a range for which the client names the version, with If-Match or If-Range
+	ToOpen       Purpose = 2 // a client's HEAD, which reads of ranges may follow; see OnHead
+	// ToRecheck requests the info of an object that seems to have changed. The owner revalidates the info with S3, at
+	// most once a second.
 	ToRecheck Purpose = 3
 )
 
-// OnlyStored reports whether S3 must not be asked.
+// OnlyStored reports whether the read must be served without a request to S3.
 func (r *ReadRequest) OnlyStored() bool { return r.OnlyIfHave || r.Wish != nil && r.Wish.OnlyIfCached }
 
 // Accepts reports whether an info has all that the reader needs.
 func (r *ReadRequest) Accepts(info *Info) bool { return r.AcceptsPartial || !info.Partial }
 
-// Source is where a result's first bytes came from, from the view of the node that serves the client.
+// Source says where a result's first bytes came from, as seen by the node that serves the client.
 type Source uint8
 
 // The sources. The numbers are part of the peer protocol.
@@ -127,27 +131,27 @@ func (o Outcome) String() string {
 type Result struct {
 	// Info is the object's info. If the request has a Pin, only the pin's fields are set.
 	Info Info
-	// Body streams the bytes [Offset, Offset+Length) of the object; nil exactly when Length is 0.
-	// It ends with io.EOF after Length bytes and with another error otherwise, and never returns
-	// bytes of another version. Its first bytes were available before the Result was returned. Only
-	// one goroutine at a time may read it.
+	// Body streams the bytes [Offset, Offset+Length) of the object. It is nil if and only if Length is 0. It returns
+	// io.EOF after Length bytes, and another error if it ends early. It never returns bytes of another version. Its
+	// first bytes were available before the Result was returned. Only one goroutine at a time may read it.
 	//
-	// A node may answer another node with fewer bytes than the Range, namely those of the extents
-	// that it owns, from the range's first byte on, or only the stored ones among them. The caller then
-	// requests the rest. A gateway always gets all of them.
+	// A response to another node may have fewer bytes than the Range. It begins at the range's first byte, and covers
+	// only the extents that the responding node owns, or only the stored bytes of these extents. The caller then
+	// requests the rest. A gateway always gets the whole Range.
 	Body   io.ReadCloser
 	Offset int64
 	Length int64
-	// Referral replaces the bytes from Offset on, if the request's Tree allows it. Length is then 0.
+	// Referral names another node from which to read the bytes from Offset on. It is set only if the request's Tree
+	// allows referrals. Length is then 0.
 	Referral Referral
 
 	Source    Source
 	Outcome   Outcome
 	Collapsed bool // shared a request to S3 that another reader had started
 	Stored    bool // a miss whose bytes are stored
-	// Changed says of a Miss that an entry was stored, and S3 now has another version.
+	// Changed is set on a Miss if the cache had an entry, but S3 now has another version.
 	Changed bool
-	// Requested says that a fresh entry was stored, and the client's cache directives did not allow it.
+	// Requested says that the cache had a fresh entry, but the client's cache directives did not allow its use.
 	Requested bool
 	// Made says that this read of a variant started a job. Outcome is then Miss or Bypass, and Collapsed is false.
 	Made bool
@@ -157,22 +161,23 @@ type Result struct {
 	// revalidation, or the 5xx for which a stale entry was served. 0 if no request was made, or if
 	// the Outcome implies it.
 	ForwardStatus int
-	// OwnerSource is where the owner had the bytes, for SourcePeer.
+	// OwnerSource says where the owner got the bytes. It is set if Source is SourcePeer.
 	OwnerSource Source
-	// Owner is the name of the node that gave the bytes, for SourcePeer.
+	// Owner is the name of the node that sent the bytes. It is set if Source is SourcePeer.
 	Owner string
 	// TTL is how much longer the entry is fresh; negative when stale.
 	TTL time.Duration
 	// At is when the result was made; zero if the node has not read the clock for it.
 	At time.Time
-	// Prepared belongs to the object in memory that is served; nil if there is none.
+	// Prepared holds the cached header lines of the in-memory object that is served. It is nil if there is no such
+	// object.
 	Prepared *Prepared
 
 	inMemory bytesBody // Body points to it after SetBytes
 }
 
-// ShownSource returns the source that clients and operators see. All nodes share Redis, so it is the source also if
-// another node has read from it.
+// ShownSource returns the source that clients and operators see. All nodes share Redis, so the source is Redis even if
+// another node has read the bytes from Redis.
 func (r *Result) ShownSource() Source {
 	if r.Source == SourcePeer && r.OwnerSource == SourceRedis {
 		return SourceRedis
@@ -195,6 +200,6 @@ func (r *Result) CloseBody() {
 type Prepared struct {
 	Whole     atomic.Pointer[[]byte] // for a 200
 	Unchanged atomic.Pointer[[]byte] // for a 304
-	// The same for responses that shared caches must not store.
+	// PrivateWhole and PrivateUnchanged hold the lines of a 200 and a 304 that shared caches must not store.
 	PrivateWhole, PrivateUnchanged atomic.Pointer[[]byte]
 }

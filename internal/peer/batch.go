@@ -14,16 +14,16 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// A batch combines the requests that a busy client sends to one node at the same moment. They share one connection, one
-// write, and the writes of their responses. The goroutine of the first request yields so that other requests can join,
-// and then does the exchange for all of them. The owner responds only to small hits. The client sends each other
-// request again separately, and does the same with all remaining requests if the batch fails or is late. A batch
+// A batch combines the requests that a busy client sends to one node at the same moment. The requests share one
+// connection and one write, and their responses share writes too. The goroutine of the first request yields so that
+// other requests can join, and then does the exchange for all of them. The owner returns only small hits. The client
+// resends every other request separately. It also resends all remaining requests if the batch fails or is late. A batch
 // therefore needs no keep-alives and no flow control, and does not affect a node's liveness. Batching pauses while few
 // requests are hits, and while packets are lost.
 
 const (
-	// skipsForRefusal is how many requests bypass batching for each miss by which a batch's misses outnumber its hits.
-	// A load of misses or large objects therefore wastes few attempts.
+	// skipsForRefusal sets the pause after a batch with more misses than hits. For each excess miss, this many requests
+	// bypass batching. A workload of misses or large objects therefore wastes few attempts.
 	skipsForRefusal = 16
 	// skipsForFailure is how many requests bypass batching after a batch has failed or was late, as on a long link. The
 	// number doubles with each further failure, up to maxFailures times.
@@ -38,14 +38,15 @@ const (
 type batcher struct {
 	mu       sync.Mutex
 	forming  *batch // nil if no batch can be joined
-	underWay int    // requests that wait for their head, also outside of batches
-	// wasJoined says that the last batch had several requests.
+	underWay int    // requests that are waiting for the head of their response, in a batch or not
+	// wasJoined is true if the last batch had several requests.
 	wasJoined bool
-	skips     int // requests that are sent by themselves before the next batch
-	failures  int // batches in a row
+	skips     int // how many more requests must bypass batching
+	failures  int // consecutive batches that have failed
 }
 
-// batch holds the requests of one batch. Once done is closed, results has the result of each, or nil if it has none.
+// batch holds the requests of one batch. Once done is closed, results holds each request's result, or nil for a request
+// that got no result.
 type batch struct {
 	requests []*object.ReadRequest
 	results  [maxBatch]*object.Result
@@ -63,8 +64,8 @@ func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
 	return !isLong && observedBy(ctx).remote == trace.Remote{} // a hit has no waits for S3 to report
 }
 
-// enter counts a request, and adds it to a batch if that is likely to pay. b is nil if not. The caller calls leave when
-// the request has its head.
+// enter counts a request, and adds it to a batch if batching is likely to help. Otherwise b is nil. The caller calls
+// leave once the head of the response has arrived.
 func (q *batcher) enter(req *object.ReadRequest) (b *batch, index int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -93,7 +94,7 @@ func (q *batcher) leave() {
 	q.underWay--
 }
 
-// seal lets no further request join a batch, and reports whether it has several.
+// seal closes a batch to further requests, and reports whether the batch has more than one request.
 func (q *batcher) seal(b *batch) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -104,7 +105,7 @@ func (q *batcher) seal(b *batch) bool {
 	return q.wasJoined
 }
 
-// learn decides from the outcome of a batch when the next one is tried.
+// learn uses the outcome of a batch to decide how many requests bypass batching before the next batch.
 func (q *batcher) learn(b *batch, err error) {
 	hits := 0
 	for _, res := range b.results[:len(b.requests)] {
@@ -117,7 +118,7 @@ func (q *batcher) learn(b *batch, err error) {
 	switch {
 	case err == nil:
 		q.skips, q.failures = q.skips+skipsForRefusal*max(0, len(b.requests)-2*hits), 0
-	case q.skips == 0: // batches that were under way together fail together, and count once
+	case q.skips == 0: // concurrent batches fail together, and count as one failure
 		q.skips, q.failures = skipsForFailure<<q.failures, min(q.failures+1, maxFailures)
 	}
 }
@@ -138,7 +139,7 @@ func (c *Client) batcherOf(node string) *batcher {
 	return q.(*batcher)
 }
 
-// openInBatch returns the result of a request in a batch, or nil if it must be sent by itself. b may be nil.
+// openInBatch returns the result of a request in a batch, or nil if the request must be sent separately. b may be nil.
 func (c *Client) openInBatch(node string, q *batcher, b *batch, index int) *object.Result {
 	if b == nil {
 		return nil
@@ -154,7 +155,7 @@ func (c *Client) openInBatch(node string, q *batcher, b *batch, index int) *obje
 	}
 	conn := c.pool.getIdle(node)
 	if conn == nil {
-		return nil // the requests open connections
+		return nil // the requests are sent separately, which opens new connections
 	}
 	err := c.exchangeBatch(conn, b)
 	if err == nil && conn.link.hasNewGaps() {
@@ -168,15 +169,16 @@ func (c *Client) openInBatch(node string, q *batcher, b *batch, index int) *obje
 	return b.results[0]
 }
 
-// exchangeBatch sends a batch and reads its hits. It fails if they take more than promptTime, or at most twice as long.
+// exchangeBatch sends a batch and reads its hits. The timeout for the hits is between promptTime and twice promptTime.
 func (c *Client) exchangeBatch(conn *conn, b *batch) error {
 	if !conn.batches {
 		return nil
 	}
-	defer conn.records.passAll()() // all bytes of a batch are in TLS, which then reads several records at once
+	// A batch has no bytes outside of TLS, so TLS may read several records at once.
+	defer conn.records.passAll()()
 	conn.link.extendRead(time.Now().Add(promptTime), promptTime)
 	sent, err := c.sendBatch(conn, b.requests)
-	defer conn.link.flush() // a stray frame may have been there before the request
+	defer conn.link.flush() // sends the held batch, in case a stray frame was buffered and no read has sent it
 	for i := 0; i < sent && err == nil; i++ {
 		b.results[i], err = c.readHit(conn, b.requests[i])
 	}
@@ -246,7 +248,8 @@ func (c *Client) resultOfHit(node string, h *head, req *object.ReadRequest, byte
 	return res
 }
 
-// readPromptly fills p. It reads on after the deadline only if this node was late, and not the other one.
+// readPromptly fills p. It continues after the deadline only if the socket has unread bytes, because then this node was
+// late and the other node was not.
 func (c *conn) readPromptly(p []byte) error {
 	for {
 		n, err := io.ReadFull(c, p)

@@ -26,36 +26,39 @@ import (
 type ClientOptions struct {
 	Self        string // this node's name
 	Identity    *Identity
-	Fingerprint string          // of the ring's fixed parameters; nodes that differ do not read from each other
-	CouncilID   func() [16]byte // as ServerOptions.CouncilID
+	Fingerprint string          // encodes the ring's fixed parameters; nodes read from each other only if it matches
+	CouncilID   func() [16]byte // see ServerOptions.CouncilID
 	// Resolve returns the address ("host:port") of a node's peer listener, or false if the
 	// node is unknown. It must not block.
 	Resolve func(node string) (addr string, ok bool)
 
 	ConnectTimeout time.Duration // for the TCP connection; 0: 250 ms
-	// FirstByte is how long a node may be silent in a handshake, before its response, and
-	// within it. A node that waits for S3 sends keep-alive frames. 0: 3 s, which is twelve
-	// keep-alive intervals, because a node under full load may send several late.
+	// FirstByte limits how long another node may send nothing during a handshake, before its response, or within its
+	// response. A node that is waiting for S3 sends keep-alive frames. The default is 3 s, or twelve keep-alive
+	// intervals, because a node under full load may send several keep-alives late.
 	FirstByte      time.Duration
 	StallTimeout   time.Duration // for sending a request; 0: 30 s
 	IdleTimeout    time.Duration // how long an unused connection is kept; 0: 1 min
 	MaxIdlePerNode int           // how many unused connections are kept; 0: 64
 
-	// ClearBodies requests objects' bytes outside of TLS, for a network that is already
-	// encrypted. It takes effect with nodes that have it set too.
+	// ClearBodies requests the bytes of objects outside of TLS, for use on a network that is already encrypted. It
+	// takes effect only if the other node has set it too.
 	ClearBodies bool
-	// UncheckedAbove requests the bytes of larger objects without CRCs too, if they are Relayed and outside of TLS. It
-	// must be at least the size of the largest object that the node may keep from such a read. 0: never.
+	// UncheckedAbove lets other nodes omit the CRCs for objects that are larger than this size, if the request is
+	// Relayed and the bytes are sent outside of TLS. It must be at least the size of the largest object that this node
+	// may keep from such a read. 0 means that CRCs are never omitted.
 	UncheckedAbove int64
-	BufferBytes    int64 // bounds the large buffers of slow readers; 0: no bound
+	BufferBytes    int64 // limits the memory of the large buffers that slow readers hold; 0: no limit
 	// Received is called after each response with a body, with the number of bytes that arrived. It must be safe for
 	// concurrent use and not block. nil: none.
 	Received func(node string, key object.Key, bytes int64)
-	// Speeds gets measurements of the other nodes. nil: none, and PassesOver is not used.
+	// Speeds receives the measured speeds of the other nodes. If it is nil, nothing is measured and PassesOver is not
+	// called.
 	Speeds *slowpeers.Detector
-	// PassesOver reports whether a node is too slow for a read. The read then fails with ErrSlow, also in the middle of
-	// a body that another node can continue. isForCopy says that the node is asked only for what it has, as a
-	// former owner or as a parent in a tree. It must be safe for concurrent use and not block.
+	// PassesOver reports whether a node is too slow for a read. The read then fails with ErrSlow, even in the middle of
+	// a body if another node can continue the body. isForCopy is true if the node is asked only for data that it
+	// already has, as a former owner or as a parent in a tree. PassesOver must be safe for concurrent use and must not
+	// block.
 	PassesOver func(node, bucket string, isForCopy bool) bool
 
 	Now     func() time.Time // nil: time.Now
@@ -74,10 +77,10 @@ type Client struct {
 	liveness *liveness
 	buffers  *buffers
 	pipes    *pipePool
-	batchers sync.Map    // of *batcher, by node
+	batchers sync.Map    // maps a node's name to its *batcher
 	pings    chan string // the nodes whose round trips are to be measured
-	// blockReaders is the number of responses that may contain blocks. Until blocksAgain (ns
-	// since 1970) no new response may.
+	// blockReaders is the number of responses that may contain blocks. No new response may contain blocks before the
+	// time blocksAgain, in nanoseconds since 1970.
 	blockReaders atomic.Int64
 	blocksAgain  atomic.Int64
 
@@ -132,8 +135,8 @@ func NewClient(o ClientOptions) *Client {
 	return c
 }
 
-// Close closes all connections, also those in use, and waits for the client's goroutines.
-// Later requests fail with object.ErrUnreachable.
+// Close closes all connections, including those in use, and waits for the client's goroutines. Later requests fail with
+// object.ErrUnreachable.
 func (c *Client) Close() error {
 	c.closing()
 	c.pool.close()
@@ -142,8 +145,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// fits reports whether a pooled connection may still be used: this node's council is the
-// same, and the other node's certificate is still trusted.
+// fits reports whether a pooled connection may still be used. This requires that this node's council has not changed
+// since the connection was opened, and that the other node's certificate is still trusted.
 func (c *Client) fits(conn *conn) bool {
 	if conn.council != c.opts.CouncilID() {
 		return false
@@ -156,15 +159,14 @@ func (c *Client) fits(conn *conn) bool {
 	return c.opts.Identity.trusts(latest, conn.Conn.(*tls.Conn).ConnectionState(), x509.ExtKeyUsageServerAuth)
 }
 
-// Open reads from a node. ctx bounds the whole response: when it ends, Open returns its error within twice
-// promptTime, and a Read that needs the connection at once. The caller closes the Body. A hit with all bytes of a small
-// object may use the request's Lent.
+// Open reads from a node. ctx applies to the whole response. When ctx ends, Open returns the context's error within
+// twice promptTime, and a Read of the body that needs the connection returns the error at once. The caller closes the
+// Body. For a hit that contains all bytes of a small object, the result may be stored in the request's Lent.
 //
-// Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent
-// them. object.ErrUnreachable, from Open or in the middle of the body, means that the
-// node gave no usable response and the rest must come from elsewhere. Its causes are: no
-// connection, a refusal, a timeout, a malformed frame, or an internal error that the node
-// has logged.
+// Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent them.
+// Open or a Read of the body returns object.ErrUnreachable if the node gave no usable response, so that the remaining
+// bytes must come from elsewhere. The possible causes are a failed connection, a refusal, a timeout, a malformed frame,
+// or an internal error that the other node has logged.
 func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	c.counters.requests.Inc()
 	ctx, traced := trace.Begin(ctx, trace.Peer, "ask a node")
@@ -181,8 +183,8 @@ func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest)
 	return result, nil
 }
 
-// open sends a request in a batch, or by itself. A node that is known to be silent gets no request, except for one now
-// and then as a probe.
+// open sends a request, in a batch or separately. It sends no requests to a node that has stopped responding, except
+// for an occasional probe.
 func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, unreachable(ctx, err)
@@ -204,8 +206,8 @@ func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest)
 	return c.openAlone(ctx, node, req, probe)
 }
 
-// openAlone sends a request on a pooled connection, and on a new one if the pooled one is stuck or the other side had
-// closed it.
+// openAlone sends a request on a pooled connection. It retries on a new connection if the pooled connection is stuck,
+// or if the other node had closed it.
 func (c *Client) openAlone(
 	ctx context.Context, node string, req *object.ReadRequest, probe bool,
 ) (*object.Result, error) {
@@ -222,7 +224,7 @@ func (c *Client) openAlone(
 		if reused {
 			c.reused.Inc()
 		}
-		// Only the first attempt leaves a stuck connection, because a busy node looks the same.
+		// Only the first attempt abandons a connection that seems stuck, because the node may merely be busy.
 		result, err := c.exchange(ctx, conn, req, reused && tries == 1)
 		if err == nil {
 			result.Owner = node
@@ -234,12 +236,13 @@ func (c *Client) openAlone(
 	}
 }
 
-// maxTries is 3 because the second attempt asks for a new connection, but under load may
-// get one that another request has just finished with, which may have been closed too.
+// maxTries is 3 because the second attempt can fail in the same way as the first. It asks for a new connection, but
+// under load it may get a connection that another request has just released, and the other node may have closed that
+// connection too.
 const maxTries = 3
 
-// exchange sends a request and reads the head of the response. It returns the connection to
-// the pool or closes it, unless the response has a body, which then does so.
+// exchange sends a request and reads the head of the response. If the response has a body, the body takes over the
+// connection. Otherwise exchange returns the connection to the pool or closes it.
 func (c *Client) exchange(
 	ctx context.Context, conn *conn, req *object.ReadRequest, mayResend bool,
 ) (*object.Result, error) {
@@ -274,7 +277,7 @@ func (c *Client) exchange(
 
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
-	if req.NoReadAhead && !b.conn.variants { // it would reject the request
+	if req.NoReadAhead && !b.conn.variants { // the other node would reject the flag
 		plain := *req
 		plain.NoReadAhead, req = false, &plain
 	}
@@ -297,7 +300,7 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 		return head{}, err
 	}
 	t, length, err := b.header(time.Time{})
-	b.conn.link.flush() // the header may have been there before the request
+	b.conn.link.flush() // sends the held request, in case the header was buffered and no read has sent it
 	if err != nil {
 		return head{}, silence(err)
 	}
@@ -317,7 +320,7 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 	return h, err
 }
 
-// sendRequest sends a request. A short one is written by the read of its response.
+// sendRequest sends a request. The link holds a short request back, and writes it when the response is first read.
 func (c *Client) sendRequest(b *body, r request) error {
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)
@@ -337,8 +340,8 @@ func (c *Client) sendRequest(b *body, r request) error {
 	return nil
 }
 
-// silence marks the error of a connection that was closed or got stuck before any byte of the response.
-// A timeout is not marked: the node is there but slow.
+// silence wraps err in errSilence if the connection was closed or got stuck before any byte of the response. It does
+// not wrap a timeout, which means that the node is reachable but slow.
 func silence(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return err

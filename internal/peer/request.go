@@ -12,8 +12,8 @@ import (
 const (
 	maxRequestIDBytes = 128
 	maxETagBytes      = 2 << 10
-	// maxKeyBytes is the length of the longest canonical key of a source that object.ParseKey accepts. It leaves room
-	// for a variant of any name that S3 accepts.
+	// maxKeyBytes is the length of the longest canonical key without a variant that object.ParseKey accepts. It leaves
+	// enough room to add a variant to any name that S3 accepts.
 	maxKeyBytes = 3*(4096+2) + 2 + 8
 )
 
@@ -25,16 +25,16 @@ const (
 	requestPassedOver   = 1 << 3
 	requestCacheControl = 1 << 4 // nodes of releases without this flag reject the request
 	requestOffer        = 1 << 5
-	requestSpare        = 1 << 6 // without requestOffer it means Prewarm, which releases up to 0.4.0 ignore
+	requestSpare        = 1 << 6 // without requestOffer, this flag means Prewarm; releases up to 0.4.0 ignore that
 	requestBlocks       = 1 << 7
 
-	// These flags are beside the kind of the range. They are only sent to nodes whose hello says that
-	// they support them.
+	// These flags share a byte with the kind of the range. They are sent only to nodes whose hello announces support
+	// for them.
 	requestMaxSize = 1 << 7
 	requestPartial = 1 << 6
 	requestAhead   = 1 << 5
-	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead; for nodes that support variants
-	// The object.Purpose has the two bits above the kind.
+	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead; sent only to nodes that support variants
+	// The two bits above the range's kind hold the object.Purpose.
 	purposeShift   = 2
 	requestPurpose = 3 << purposeShift
 )
@@ -49,7 +49,8 @@ type request struct {
 	// progress: the other node supports object.ReadRequest.Consumed and Confirm.
 	progress bool
 	trees    bool // the other node supports object.TreeRequest
-	// uncheckedAbove allows unchecked frames for a larger object; 0 for none. It is only sent to nodes that want them.
+	// uncheckedAbove allows frames without CRCs for objects that are larger than this size; 0 never allows them. It is
+	// sent only to nodes that have enabled such frames.
 	uncheckedAbove int64
 	// client is only sent to nodes whose hello says that they support it.
 	client payer
@@ -124,7 +125,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 }
 
 // Each of these bytes begins an optional part of a request: Consumed (without or with Confirm), uncheckedAbove, the
-// Tree and the client. They cannot be confused with the trace, which comes last and begins with 0 or 1.
+// Tree and the client. These parts cannot be confused with the trace, which comes last and begins with 0 or 1.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81
@@ -144,7 +145,7 @@ func (r *request) appendProgress(dst []byte) []byte {
 	return dst
 }
 
-// progress decodes what appendProgress has encoded, and reports whether there was any.
+// progress decodes the part that appendProgress writes, and reports whether the request has that part.
 func (f *fields) progress(req *object.ReadRequest) bool {
 	rest := f.Rest()
 	hasProgress := len(rest) > 0 && (rest[0] == progressOnly || rest[0] == progressConfirm)
@@ -165,7 +166,7 @@ func (r *request) appendUnchecked(dst []byte) []byte {
 	return appendInt(append(dst, partUnchecked), r.uncheckedAbove)
 }
 
-// uncheckedAbove decodes what appendUnchecked has encoded, and returns 0 if there is none.
+// uncheckedAbove decodes the part that appendUnchecked writes. It returns 0 if the request has no such part.
 func (f *fields) uncheckedAbove() int64 {
 	if rest := f.Rest(); len(rest) == 0 || rest[0] != partUnchecked {
 		return 0
@@ -184,7 +185,7 @@ func hasSpareFlag(req *object.ReadRequest) bool {
 	return req.Spare || isPrewarmRead
 }
 
-// kindByte returns the kind of the range with the flags beside it.
+// kindByte returns the byte that holds the kind of the range and the flags that share this byte.
 func (r *request) kindByte() byte {
 	kind := byte(r.read.Range.Kind)
 	if r.read.MaxSize > 0 {
@@ -205,7 +206,7 @@ func (r *request) kindByte() byte {
 	return kind
 }
 
-// decodeRequest decodes a request of appendRequest. The result shares no memory with b.
+// decodeRequest decodes a request that appendRequest has encoded. The result shares no memory with b.
 func decodeRequest(b []byte) (request, error) {
 	f := fieldsOf(b)
 	flags, kindByte := f.Byte(), f.Byte()
@@ -253,7 +254,7 @@ func decodeRequest(b []byte) (request, error) {
 	}, nil
 }
 
-// milliseconds rounds up, because 0 would mean that there is no limit.
+// milliseconds converts a time limit to milliseconds. It rounds up, because 0 would mean that there is no limit.
 func milliseconds(d time.Duration) uint32 {
 	ms := d.Milliseconds()
 	if d%time.Millisecond > 0 {

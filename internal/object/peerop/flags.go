@@ -5,7 +5,7 @@ import "rookery/internal/object"
 // This file and the codec in package peer are the only code that uses the flags Offer, Confirm and Ahead.
 
 // Decode returns the operation that a request's flags select. The error is object.ErrNotHeld for an offer that lacks
-// its pin or its sender, which no release sends. Flags that do not apply to the operation are ignored.
+// its pin or its sender. No release sends such an offer. Flags that do not apply to the operation are ignored.
 func Decode(req *object.ReadRequest) (Operation, error) {
 	switch {
 	case IsRead(req):

@@ -2,7 +2,8 @@
 // confirmation and a question.
 //
 // The peer protocol has only one kind of request, an object.ReadRequest, whose flags select the operation. flags.go
-// converts between the two forms. All other code uses the types of this file, also if the receiving node is the sender.
+// converts between requests and operations. All other code uses the types of this file, even when a node executes an
+// operation for itself.
 package peerop
 
 import "rookery/internal/object"
@@ -41,22 +42,22 @@ type Part struct {
 // responds without waiting for the bytes.
 type FetchAhead struct{ Part }
 
-// MakeAhead is the fetch ahead of a variant. It asks the variant's owner to make and store it, if there is room. The
-// owner responds without waiting for the job. A handler may also pass its Request to the client's node, which sends it
-// to the owner in the background.
+// MakeAhead asks a variant's owner to make and store the variant before a reader needs it, if there is room. The owner
+// responds without waiting for the job. A handler may also pass the result of MakeAhead.Request to the client's node,
+// which forwards the operation to the owner in the background.
 type MakeAhead struct {
 	Key object.Key
 	// Wish has the cache directives of the client's request, or is nil. Only the client's node uses it.
 	Wish *object.CacheControl
 }
 
-// Confirmation asks a node to check that S3 still has a version. The node sends the GET for the first bytes of the part
-// that it owns and has not stored. The error is object.ErrGone if S3 refuses the version. The outcome is object.Hit if
-// the node has sent no request.
+// Confirmation asks a node to check that S3 still has a version. Among the part's bytes that the node owns, it finds
+// the first bytes that it has not stored, and sends S3 the GET for them. The error is object.ErrGone if S3 refuses the
+// version. The outcome is object.Hit if the node has sent no request.
 type Confirmation struct{ Part }
 
-// Question asks a node whether it has stored a part, or is fetching it. The outcome is then object.Hit. The node sends
-// no request to S3.
+// Question asks a node whether it has stored a part, or is fetching it. If so, the outcome is object.Hit. The node
+// sends no request to S3.
 type Question struct {
 	Part
 	// AsksSlowNode sends the question even to a node that is currently skipped because it is slow.

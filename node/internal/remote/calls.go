@@ -12,7 +12,8 @@ import (
 
 // This file sends the operations of package peerop, and interprets their results.
 
-// partOf returns a part as the operations name it. The receiving node must have applied the purge of the part's mark.
+// partOf converts a flight.Part to a peerop.Part. The receiving node must apply the purge at the part's purge mark
+// before it responds.
 func partOf(p *flight.Part, requestID string) peerop.Part {
 	return peerop.Part{
 		Key: p.Key, Pin: p.Pin, Mark: p.Floor, RequestID: requestID,
@@ -31,7 +32,8 @@ func storedInfoRequest(key object.Key, complete bool) *object.ReadRequest {
 	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
 }
 
-// storedBytesRequest returns the request for the bytes that another node has stored: all of a part, or its beginning.
+// storedBytesRequest returns a request for only the bytes of a part that another node has stored. The response may
+// contain the whole part or only its beginning.
 func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 	req := RequestFor(p, "")
 	req.OnlyIfHave = true
@@ -80,7 +82,8 @@ func (r *Nodes) MakeAhead(ctx context.Context, node string, key object.Key) erro
 	return err
 }
 
-// call executes an operation on a node. If that is this node, the operation is not encoded.
+// call executes an operation on the named node. If the name is this node's own, call executes the operation directly,
+// without encoding it.
 func (r *Nodes) call(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	if node == r.Name {
 		return r.Local(ctx, op)

@@ -14,14 +14,16 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Inventory finds what the nodes of the cluster have stored, and never sends a request to an origin. A node that does
-// not respond counts as empty. Keys must have their origin ID. Safe for concurrent use.
+// Inventory looks up the infos and bytes that the nodes of the cluster have stored. It never sends a request to an
+// origin. A node that does not respond is treated as if it had stored nothing. Keys must have their origin ID set. Safe
+// for concurrent use.
 type Inventory struct{ nodes *Nodes }
 
 // Inventory returns the cluster's inventory.
 func (r *Nodes) Inventory() Inventory { return Inventory{r} }
 
-// holders returns the nodes that may have stored an extent. The owner is the first, and this node is always among them.
+// holders returns the nodes that may have stored an extent. The list begins with the owner, and always includes this
+// node.
 func (v Inventory) holders(key object.Key, extent, size int64) (names []string) {
 	r := v.nodes
 	if r.IsAlone() {
@@ -41,7 +43,7 @@ func (v Inventory) holders(key object.Key, extent, size int64) (names []string) 
 	return names
 }
 
-// Info returns a stored info of any age that no hard purge covers, or nil. It prefers that of the key's owner.
+// Info returns a stored info of any age that no hard purge covers, or nil. It prefers the info on the key's owner.
 func (v Inventory) Info(ctx context.Context, key object.Key) *object.Info {
 	info, _ := v.find(ctx, key)
 	return info
@@ -75,18 +77,19 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 	return &res.Info
 }
 
-// lookUp executes an operation on a node, and limits the wait for it. The result must have no body.
+// lookUp executes an operation on a node, with a timeout. The operation's result must have no body.
 func (v Inventory) lookUp(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.InventoryWait)
 	defer cancel()
 	return v.nodes.call(ctx, node, op)
 }
 
-// memoField has the text of a memo.
+// memoField is the header field that holds the text of a memo.
 const memoField = "X-Rookery-Memo"
 
-// PutMemo stores a short text under a key that no origin has, on this node and on the key's owner. A memo is an empty
-// object, so it is purged, evicted and handed over like any other. Of two memos for one key, the later one stays.
+// PutMemo stores a memo, a short text, on this node and on the key's owner. The key must not exist at any origin. A
+// memo is stored as an empty object, so it is purged, evicted and handed over like any other object. A later memo
+// replaces an earlier memo with the same key.
 func (v Inventory) PutMemo(ctx context.Context, key object.Key, text string) error {
 	r, version := v.nodes, object.VersionOf(text, 0)
 	info := &object.Info{
@@ -104,7 +107,8 @@ func (v Inventory) PutMemo(ctx context.Context, key object.Key, text string) err
 	return r.GiveToOwner(ctx, key, info)
 }
 
-// Memo returns the text of a memo; "" if there is none. A memo that is found at a former owner moves to the new one.
+// Memo returns the text of a memo, or "" if there is none. If the memo is found on a former owner, Memo stores it on
+// the current owner.
 func (v Inventory) Memo(ctx context.Context, key object.Key) string {
 	info, isAtOwner := v.find(ctx, key)
 	if info == nil {
@@ -135,13 +139,13 @@ func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, f
 	return true
 }
 
-// IsFresh reports whether a result of Info is served without a revalidation.
+// IsFresh reports whether an info that the method Info has returned can be served without revalidation.
 func (v Inventory) IsFresh(key object.Key, info *object.Info) bool {
 	return v.nodes.validity.IsFresh(key, info) && v.nodes.validity.CheckPurges(key, info) == purge.Alive
 }
 
-// OwnedBytes returns how many bytes of a version this node's clients can read without S3. Only whole extents count, and
-// only in the ring that owns them, because a read does not look in other zones.
+// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts only whole extents.
+// It also counts only the nodes of the ring that owns the object, because a read does not look in other zones.
 func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
 	r := v.nodes
 	in := r.Rings.RingFor(key, info.Size).Load()
@@ -173,7 +177,8 @@ func (v Inventory) Open(ctx context.Context, key object.Key, info *object.Info, 
 	}}
 }
 
-// openFirst opens the first bytes of a part, as far as one node has them, or returns nil.
+// openFirst opens as many of a part's leading bytes as a single node has stored. It returns nil if no node has the
+// first byte.
 func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser {
 	for _, node := range v.holders(p.Key, object.ExtentOf(p.From), p.Pin.Size) {
 		req := RequestFor(p, "")
@@ -190,7 +195,7 @@ func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser 
 	return nil
 }
 
-// storedBody joins the bodies of several nodes.
+// storedBody concatenates the bodies that several nodes return.
 type storedBody struct {
 	at, to  int64
 	open    func(at int64) io.ReadCloser // returns nil if no node has that byte

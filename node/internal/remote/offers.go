@@ -21,8 +21,8 @@ import (
 const (
 	// maxOffers limits how many offers are in progress.
 	maxOffers = 16
-	// maxSharing limits how many small objects are given to the owner for all zones at the same time. The
-	// others stay in their zone until S3 is asked for them again.
+	// maxSharing limits how many small objects this node hands to their owner for all zones at the same time. Further
+	// objects stay in this zone until they are next fetched or revalidated.
 	maxSharing = 64
 )
 
@@ -50,14 +50,15 @@ func (r *Nodes) HandOver(ctx context.Context) {
 			return nil
 		})
 	}
-	_ = offers.Wait() // they return no errors
+	_ = offers.Wait() // the goroutines return no errors
 	r.Log.Info("offered this node's objects to their new owners",
 		"records", records, "bytes", bytes, "refused", refused.Load(),
 		"all", ctx.Err() == nil, "after", r.Now().Sub(began).Round(time.Millisecond).String())
 }
 
 // IsHandOver reports whether an offer comes from a node that is leaving the ring. isEarly is true if the offer has
-// arrived before the gossip about that departure, so that the sender is still the owner in this node's ring.
+// arrived before the gossip that announces the departure. In that case the sender is still the owner in this node's
+// ring.
 func (r *Nodes) IsHandOver(o *peerop.Offer) (isHandOver, isEarly bool) {
 	in := r.Rings.RingFor(o.Key, o.Pin.Size)
 	if now := in.Load(); now.Has(o.From) {
@@ -67,7 +68,7 @@ func (r *Nodes) IsHandOver(o *peerop.Offer) (isHandOver, isEarly bool) {
 	return slices.ContainsFunc(in.Former(), func(former *ring.Snapshot) bool { return former.Has(o.From) }), false
 }
 
-// leftRings returns, for each ring that this node has left, the former states in which it was a member.
+// leftRings returns, for each ring that this node has left, the former snapshots in which this node was a member.
 func (r *Nodes) leftRings() map[*ring.Ring][]*ring.Snapshot {
 	left := make(map[*ring.Ring][]*ring.Snapshot)
 	for _, in := range r.Rings.InUse {
@@ -81,7 +82,8 @@ func (r *Nodes) leftRings() map[*ring.Ring][]*ring.Snapshot {
 	return left
 }
 
-// hasOwned reports whether this node owned a record in a former ring, and readers may still ask for its version.
+// hasOwned reports whether a record should be handed over: this node owned the record in a former ring, and readers may
+// still request the record's version.
 func (r *Nodes) hasOwned(record *store.Record, former []*ring.Snapshot) bool {
 	extent := extentOf(record)
 	if !slices.ContainsFunc(former, func(s *ring.Snapshot) bool { return s.Owners(record.Key, extent)[0] == r.Name }) {
@@ -96,7 +98,7 @@ func (r *Nodes) hasOwned(record *store.Record, former []*ring.Snapshot) bool {
 
 func extentOf(r *store.Record) int64 { return max(0, r.Chunk) / object.ExtentChunks }
 
-// bytesOf returns the bytes of a chunk or block run. An info has none.
+// bytesOf returns the byte range [from, to) of a chunk or block run. The range of an info record is empty.
 func bytesOf(r *store.Record) (from, to int64) {
 	if r.To != 0 || r.Chunk == store.InfoRecord {
 		return r.From, r.To
@@ -128,7 +130,7 @@ func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	return err
 }
 
-// GiveToOwner waits for the fetches of an object, and offers it to its owner, as a leaving node does.
+// GiveToOwner waits for an object's fetches to finish, and then offers the object to its owner, as a leaving node does.
 func (r *Nodes) GiveToOwner(ctx context.Context, key object.Key, info *object.Info) error {
 	r.flights.Await(key, info.Version)
 	if err := r.GiveChunksToOwner(ctx, key, info); err != nil {
@@ -150,13 +152,14 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 	return nil
 }
 
-// RecordOf describes a chunk of a version, or its info, for Offer.
+// RecordOf returns the record with which Offer offers a chunk of a version. If chunk is store.InfoRecord, the record
+// describes the version's info.
 func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
 	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true}
 }
 
-// ShareLater gives an object to the owner for all zones, if S3 has just sent it to this node and it is small.
-// Afterwards this node keeps at most a copy in its hot set.
+// ShareLater hands a small object to its owner for all zones in the background, if this node has just fetched or
+// revalidated the object. Afterwards this node keeps at most a copy in its hot set.
 func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Result) {
 	isFetched := res.Stored && res.Source == object.SourceOrigin
 	isNew := isFetched || res.Outcome == object.Revalidated
@@ -165,14 +168,15 @@ func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Resu
 		return
 	}
 	if r.validity.BucketOfRead(ctx, key).IsUpload || r.Rings.Owns(key, 0, res.Info.Size) {
-		return // StoreUpload gives an upload away itself
+		return // StoreUpload itself hands an uploaded object to its owner
 	}
 	info := res.Info
 	r.Sharing.Start(r.Tasks, key, info.Version, func() { r.share(key, &info) })
 }
 
 func (r *Nodes) share(key object.Key, info *object.Info) {
-	if err := r.GiveToOwner(r.Tasks.Context, key, info); err != nil { // this zone keeps it until S3 is asked again
+	if err := r.GiveToOwner(r.Tasks.Context, key, info); err != nil {
+		// The object stays in this zone until it is next fetched or revalidated.
 		r.Log.Debug("cannot give an object to the owner for all zones", "key", key.String(), "err", err)
 		return
 	}
@@ -185,7 +189,7 @@ func (r *Nodes) share(key object.Key, info *object.Info) {
 	}
 }
 
-// AcceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
+// AcceptChunk copies the offered blocks of one chunk, unless this node has them already or a purge covers them.
 func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	mark := r.validity.PurgeMark(o.Key, nil)
 	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.Note, mark) {
@@ -199,7 +203,7 @@ func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	}
 	owners := r.Rings.Owners(o.Key, object.ExtentOf(p.From), o.Pin.Size)
 	if len(owners) > 0 && owners[0] != r.Name && owners[0] != o.From {
-		r.noteSkipped(owners[0]) // the chunk was offered to the owner first, and it did not answer
+		r.noteSkipped(owners[0]) // the sender tried the owner first, and got no response
 	}
 	err := r.CopyBlocks(ctx, o.From, p, o.Pin.Note)
 	if errors.Is(err, flight.ErrPurged) {

@@ -31,13 +31,13 @@ type Peers interface {
 	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
 }
 
-// Nodes sends requests to other nodes. It remembers which of them have failed, and when each ring changed. Safe for
+// Nodes sends requests to other nodes. It records which nodes have failed, and when each ring changed. Safe for
 // concurrent use.
 type Nodes struct {
 	host.Host
 	// Local executes an operation on this node. Set it before the first request.
 	Local func(ctx context.Context, op peerop.Operation) (*object.Result, error)
-	// Sharing has the objects that are being given to the owner for all zones.
+	// Sharing tracks the objects that this node is handing to their owner for all zones (see ShareLater).
 	Sharing host.Backlog
 
 	validity *validity.Rules
@@ -46,7 +46,7 @@ type Nodes struct {
 	peers    Peers // nil for a single node
 
 	failedOwners *metrics.Counter
-	near, far    atomic.Pointer[ringChange] // of host.Rings
+	near, far    atomic.Pointer[ringChange] // the last changes of Rings.Near and Rings.Far
 	// skipped is when this node last learned that it may have been skipped; nil for never.
 	skipped atomic.Pointer[time.Time]
 
@@ -54,7 +54,7 @@ type Nodes struct {
 	failed cache.LRU[string, failures] // by name
 }
 
-// New returns the other nodes of a cluster. peers is nil for a single node.
+// New returns a Nodes that sends its requests through peers. peers is nil if the cluster has a single node.
 func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table, peers Peers) *Nodes {
 	return &Nodes{
 		Host: h, validity: v, entries: e, flights: flights, peers: peers, Sharing: host.Backlog{Max: maxSharing},
@@ -66,8 +66,8 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table
 // IsAlone reports whether this node cannot send requests to other nodes.
 func (r *Nodes) IsAlone() bool { return r.peers == nil }
 
-// Send sends a request to another node. It fails at once if the request names a purge that the node failed to
-// apply a moment ago.
+// Send sends a request to another node. It fails at once if the request requires a purge that the other node recently
+// failed to apply.
 func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	for _, watched := range r.Rings.InUse {
 		r.watchRing(watched)
@@ -76,7 +76,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 	if failed.lacks(req.Floor, sent) {
 		return nil, NotApplied(node, req.Floor)
 	}
-	if sent.Sub(failed.skipped) < timing.SkippedFor { // each request says so: one may be lost, or the node may restart
+	if sent.Sub(failed.skipped) < timing.SkippedFor {
+		// Every request carries the flag, because a single request may be lost, or the other node may restart.
 		marked := *req
 		marked.PassedOver = true
 		req = &marked
@@ -96,8 +97,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 }
 
 // setValidated converts the validation time of another node's result to this node's clock, because the clocks may
-// differ. The time that the request took counts as its age (RFC 9111 §4.2.3). The age of a stale result is
-// not known: it may be stale because of a soft purge.
+// differ. The duration of the request is added to the result's age (RFC 9111 §4.2.3). A stale result is left unchanged.
+// Its age cannot be computed from its TTL, because a soft purge may have made it stale.
 func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
 	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
 		res.Info.Validated = sent.Add(res.TTL - r.validity.Lifetime(key, &res.Info).Fresh)
@@ -115,8 +116,8 @@ type ringChange struct {
 	since time.Time
 }
 
-// watchRing returns the last change of a ring. It marks the nodes that have left the ring as skipped, so that requests
-// to them say so: they may still consider themselves members.
+// watchRing returns the last change of a ring. It records the nodes that have left the ring as skipped, so that later
+// requests to them carry PassedOver. These nodes may not have noticed that they are no longer members.
 func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	now, window := watched.Load(), &r.near
 	if watched == r.Rings.Far {
@@ -138,9 +139,9 @@ func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	return w
 }
 
-// askStored asks another node for something that it has stored, and waits only briefly.
-// Several readers may wait for the result, so the request ends with the
-// node, and ctx is only for traces. The caller calls cancel when it no longer needs the result.
+// askStored asks another node for an info or for bytes that it has stored, and waits only briefly. Several readers may
+// wait for the result, so the request is not canceled with ctx, but when this node closes. ctx is used only for
+// tracing. The caller calls cancel when it no longer needs the result.
 func (r *Nodes) askStored(
 	ctx context.Context, name string, req *object.ReadRequest,
 ) (res *object.Result, cancel func(), err error) {
@@ -163,8 +164,8 @@ func (r *Nodes) askStored(
 	return res, cancel, nil
 }
 
-// CopyBlocks stores a chunk, or whole blocks of one, that another node has stored. S3 is not asked. The copy gets
-// purgeIndex. The error is object.ErrNotHeld if that node lacks some of the blocks.
+// CopyBlocks copies a chunk, or whole blocks of a chunk, from another node into this node's store. It sends no request
+// to S3. The copy is stored with purgeIndex. The error is object.ErrNotHeld if the other node lacks some of the blocks.
 func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, purgeIndex object.PurgeIndex) error {
 	from, length := p.From, p.To-p.From
 	req := storedBytesRequest(p)
@@ -179,7 +180,7 @@ func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, pur
 	if res.Offset != from || res.Length != length {
 		return object.ErrNotHeld
 	}
-	// Limit the wait: memory may stay short for a long time if the bucket's S3 hangs.
+	// Limit the wait for a buffer, because memory may be scarce for a long time if the bucket's S3 hangs.
 	bounded, stop := context.WithTimeout(ctx, timing.OwnerWait)
 	defer stop()
 	buf, free, err := r.flights.Buffer(bounded, p.Key.Bucket, int(length))
@@ -191,7 +192,7 @@ func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, pur
 		return err
 	}
 	if purge.DeadUnder(purgeIndex, r.validity.PurgeMark(p.Key, p.Info)) {
-		return flight.ErrPurged // dead bytes must not replace newer ones
+		return flight.ErrPurged // purged bytes must not replace newer bytes
 	}
 	return r.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, from, purgeIndex, buf)
 }

@@ -10,17 +10,18 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// errOutdated says that the stored variant is made from another version than the source's present one.
+// errOutdated means that the stored variant was not made from the current version of its source.
 var errOutdated = errors.New("the variant is outdated")
 
-// ReadCurrent answers a request without a Pin as the variant's owner. It uses the stored variant, or makes it.
+// ReadCurrent serves a request without a Pin on the variant's owner. It returns the stored variant, or makes the
+// variant.
 func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	unleased := !v.validity.IsLeased(req.Key) // before the purge marks are read
+	unleased := !v.validity.IsLeased(req.Key) // the lease must be checked before the purge marks are read
 	f, ok := v.lookup(ctx, req)
 	switch {
 	case !ok:
 		return v.make(ctx, req, ifMissing)
-	case req.OnlyIfHave: // the other node checks its age and purges itself
+	case req.OnlyIfHave: // the requesting node checks the variant's age and the purges itself
 		return v.serveCounted(ctx, req, f)
 	}
 	s := v.validity.CheckInfo(req.Key, f, unleased)
@@ -51,15 +52,15 @@ func (v *Reader) lookup(ctx context.Context, req *object.ReadRequest) (f validit
 	return f, f.Life.Keep && v.hasBytes(req, &info)
 }
 
-// hasBytes reports whether the bytes that a reader needs of a variant are stored, and not dead.
+// hasBytes reports whether the bytes of a variant that a reader needs are stored, and no purge covers them.
 func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 	from, to, err := req.Range.Resolve(info.Size)
 	return req.HeadOnly || err != nil ||
 		v.entries.IsStored(req.Key, info.Pin(), from, to, v.validity.ReaderMark(req.Key, info))
 }
 
-// useStored answers with a stored variant if it is fresh, if the source's info confirms it, or if it may be served
-// stale. The source's read decides whether S3 is asked, and whether in the background.
+// useStored serves a stored variant if the variant is fresh, if the source's info confirms it, or if it may be served
+// stale. The read of the source decides whether a request goes to S3, and whether that request runs in the background.
 func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
 	use := s.Use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
@@ -80,7 +81,8 @@ func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *vali
 	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
 }
 
-// withoutSource answers a reader after the source's info could not be read.
+// withoutSource handles the error err from reading the source's info. It serves the stored variant if the rules allow
+// that, and otherwise returns an error.
 func (v *Reader) withoutSource(
 	ctx context.Context, req *object.ReadRequest, s *validity.Stored, err error,
 ) (*object.Result, error) {
@@ -100,8 +102,8 @@ func (v *Reader) withoutSource(
 	return v.serve(ctx, req, f)
 }
 
-// notHeld returns the error for a reader that accepts only a stored variant, if there is none: S3's cached 404 or 403
-// for the source, or object.ErrNotHeld.
+// notHeld returns the error for a reader that accepts only a stored variant, when no variant is stored. The error is
+// S3's cached 404 or 403 for the source if there is one, and otherwise object.ErrNotHeld.
 func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
 	source := sourceRequest(req)
 	if cached, _ := v.entries.Negative.Get(source.Key); cached != nil && !req.OnlyIfHave {
@@ -119,14 +121,15 @@ func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Res
 		Info: info, Life: v.validity.Lifetime(key, info), Outcome: source.Outcome, Source: object.SourceDisk,
 		Status: source.ForwardStatus, Requested: source.Requested, Collapsed: source.Collapsed,
 	}
-	if f.Outcome == object.Miss || f.Outcome == object.Bypass { // for a variant these say that a job has made it
+	if f.Outcome == object.Miss || f.Outcome == object.Bypass {
+		// For a variant, these outcomes would wrongly mean that a job has just made it.
 		f.Outcome = object.Revalidated
 	}
 	return f
 }
 
-// serveCounted calls serve, and counts the result in the metrics. It is for reads that did not need the source: the
-// others are already counted as reads of the source.
+// serveCounted calls serve, and counts the result in the metrics. It is used for reads that did not need the source.
+// All other reads are already counted as reads of the source.
 func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
 	res, err := v.serve(ctx, req, f)
 	if err == nil {

@@ -14,7 +14,8 @@ import (
 type occasion uint8
 
 const (
-	// ifMissing means that the reader has found no stored variant. The job uses one that has been stored since then.
+	// ifMissing means that the reader has found no stored variant. If a variant has been stored since the reader's
+	// lookup, the job uses it.
 	ifMissing occasion = iota
 	// evenIfStored means that the reader could not read the stored bytes, so it gets the job's bytes from memory.
 	evenIfStored
@@ -22,7 +23,7 @@ const (
 	withoutReader
 )
 
-// make reads the source, and answers with the result of a job for that version.
+// make reads the source, and returns the variant from a job for the version that it has read.
 func (v *Reader) make(
 	ctx context.Context, req *object.ReadRequest, when occasion,
 ) (*object.Result, error) {
@@ -54,8 +55,8 @@ func (v *Reader) make(
 	return res, err
 }
 
-// serveDerived answers with the bytes that a job has made. Many bytes come from the disk if possible, so that a slow
-// client does not hold the Deriver's memory.
+// serveDerived returns a result with the bytes that a job has made. A body that is longer than a block is read from the
+// disk if possible, so that a slow client does not hold the Deriver's memory.
 func (v *Reader) serveDerived(
 	ctx context.Context, req *object.ReadRequest, j *job, f validity.Found, when occasion,
 ) (*object.Result, error) {
@@ -75,11 +76,11 @@ func (v *Reader) serveDerived(
 	return res, nil
 }
 
-// errNotAhead says that a job for a variant without a reader would be useless.
+// errNotAhead means that no job was started for a peerop.MakeAhead, because the job would be useless.
 var errNotAhead = errors.New("the variant is being made, or cannot be stored")
 
-// share waits for a job for the reader's version of the source, and takes the source over. If the job is a new one,
-// run is its goroutine. The caller releases the job.
+// share joins or starts the job for the reader's version of the source, and waits for the job to finish. It takes
+// ownership of s. A new job executes run in its own goroutine. The caller releases the job.
 func (v *Reader) share(
 	ctx context.Context, req *object.ReadRequest, s *source, when occasion, run func(context.Context, *job),
 ) (j *job, joined bool, err error) {
@@ -109,9 +110,9 @@ func (v *Reader) share(
 	return j, joined, nil
 }
 
-// enter joins the job for the reader's version of the source, or returns a new one that the caller runs. A job is
-// not joined if a purge that the reader's source has passed covers the job's: S3 may have other bytes under that ETag.
-// Without a reader, enter returns nil unless it starts a job that stores its result.
+// enter joins the job for the reader's version of the source, or returns a new job that the caller must run. It does
+// not join a job whose source is dead under the reader's purge mark, because S3 may now have other bytes under the same
+// ETag. For withoutReader, enter returns nil unless it starts a job that stores its result.
 func (v *Reader) enter(req *object.ReadRequest, s *source, when occasion, cancel func()) (j *job, joined bool) {
 	info := &s.res.Info
 	id := jobID{
@@ -145,7 +146,7 @@ func (v *Reader) Readers() (readers int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, j := range v.jobs {
-		readers += j.refs - 1 // without the job's goroutine
+		readers += j.refs - 1 // one reference belongs to the job's goroutine
 	}
 	return readers
 }

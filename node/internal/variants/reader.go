@@ -1,7 +1,7 @@
-// Package variants reads and makes variants: objects that are derived from another one, such as a resized picture. A
-// variant is stored, copied and purged like any object, but S3 is never asked for it. Its owner reads the source as a
-// client would (source.go), and readers that have read the same version share one job (job.go). The variant's info
-// follows from the source's (info.go). See docs/dev/derive.md.
+// Package variants reads and makes variants. A variant is an object that is derived from a source object, such as a
+// resized picture. It is stored, copied and purged like any object, but is never requested from S3. The variant's owner
+// reads the source as a client would (source.go). Readers that have read the same version of the source share one job
+// (job.go). The variant's info is computed from the source's info (info.go). See docs/dev/derive.md.
 package variants
 
 import (
@@ -44,15 +44,15 @@ type Reader struct {
 	read     Read
 	deriver  atomic.Pointer[Deriver]
 
-	// Asking holds the peerop.MakeAhead operations that this node is sending to owners. Making holds those that it has
-	// received as an owner. AheadSlots limits how many of their jobs run at once.
+	// Asking holds the peerop.MakeAhead operations that this node is sending to owners. Making holds the operations
+	// that this node has received as an owner. AheadSlots limits how many jobs for received operations run at once.
 	Asking, Making host.Backlog
 	AheadSlots     chan struct{}
 
-	copying singleflight.Group // from former owners, by key
-	storing [64]sync.Mutex     // by key; held while an info is compared with the stored one and replaces it
+	copying singleflight.Group // merges concurrent copies of a key from its former owners
+	storing [64]sync.Mutex     // sharded by key; held while the stored info is compared and replaced
 
-	mu   sync.Mutex // also guards the fields of job that say so
+	mu   sync.Mutex // guards jobs, and the marked fields of job
 	jobs map[jobID]*job
 }
 
@@ -73,7 +73,8 @@ var errVariantKey = &object.DeriveError{
 	Message: "The description of the variant is too long, or the request is for a part.",
 }
 
-// Open reads a variant for a client of this node. If the variant is unchanged, the result is the source's.
+// Open reads a variant for a client of this node. If the variant would not differ from its source, Open returns the
+// result of reading the source.
 func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
@@ -81,7 +82,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if !peerop.IsRead(req) { // the only other operation of a client is peerop.MakeAhead
 		return v.askAhead(b, req), nil
 	}
-	var suspect object.Version // of the source
+	var suspect object.Version // a version of the source that may be outdated
 	for restarts := 0; ; restarts++ {
 		res, err := v.readOnce(ctx, b, req)
 		if err != nil || !res.Info.Unchanged {
@@ -94,7 +95,8 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if marker == markerVersion(&res.Info) {
 			return res, nil
 		}
-		// Either the marker or this node's copy of the source is outdated. Another version may have to be changed.
+		// The marker was made for another version of the source, so either the marker or this node's copy of the source
+		// is outdated. The variant of the current version may differ from its source, so the read starts again.
 		res.CloseBody()
 		if restarts == validity.MaxRestarts {
 			return nil, object.ErrGone
@@ -105,7 +107,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	}
 }
 
-// readOnce reads a variant, or the marker that stands for an unchanged one.
+// readOnce reads a variant. If the variant would not differ from its source, the result is a marker (see markerETag).
 func (v *Reader) readOnce(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
 ) (res *object.Result, err error) {
@@ -121,7 +123,7 @@ func (v *Reader) readOnce(
 	return res, nil
 }
 
-// makeAlone makes a variant for one client.
+// makeAlone makes a variant for a single client, without sharing or storing it.
 func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	req.Key = req.Key.Clone() // the job may outlive the request
 	for restarts := 0; ; restarts++ {
@@ -132,15 +134,15 @@ func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.R
 	}
 }
 
-// readUnchanged reads the source in place of a variant whose result is a marker. It keeps a copy of another node's
-// marker in the hot set, so that the next read needs only the source.
+// readUnchanged reads the source after the read of a variant has returned a marker. If the marker came from another
+// node, readUnchanged keeps a copy in the hot set, so that the next read needs to request only the source.
 func (v *Reader) readUnchanged(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, marker *object.Result, suspect object.Version,
 ) (*object.Result, error) {
 	if marker.Source == object.SourcePeer && marker.Outcome == object.Hit && marker.TTL > 0 {
 		v.Store.PutHotInfo(req.Key.Clone(), &marker.Info)
 	}
-	source, isMade := *req, marker.Made // the source's result may use the marker's memory
+	source, isMade := *req, marker.Made // reading the source may overwrite the marker's memory
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
 	res, err := v.read(ctx, b, &source)
 	if err != nil {
@@ -153,8 +155,8 @@ func (v *Reader) readUnchanged(
 	return res, nil
 }
 
-// MaxAhead limits how many peerop.MakeAhead operations a node is sending, and separately how many wait at an owner.
-// Such an operation may be dropped at any step, because the variant's first reader then starts the job.
+// MaxAhead limits how many peerop.MakeAhead operations a node is sending, and separately how many wait at an owner. It
+// is safe to drop such an operation at any step, because the variant's first reader then starts the job.
 const MaxAhead = 64
 
 // askAhead answers a client's peerop.MakeAhead at once, and passes it to the variant's owner in the background.
@@ -180,7 +182,7 @@ func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 			return
 		}
 	}
-	_ = v.remote.MakeAhead(ctx, v.Name, key) // the reader will get the error
+	_ = v.remote.MakeAhead(ctx, v.Name, key) // the variant's first reader will get any error
 }
 
 // MakeAhead executes a peerop.MakeAhead as the variant's owner. It does not wait for the job.
@@ -191,7 +193,7 @@ func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 	ctx = v.validity.BucketOfRead(ctx, key).Within(v.Tasks.Context)
 	whole := &object.ReadRequest{Key: key}
 	v.Making.Start(v.Tasks, key, object.Version{}, func() {
-		// The variant's size is not known yet, so only the disk is certain to take it.
+		// The variant's size is not known yet, so the store must accept any size, which only its disk does.
 		if _, isStored := v.lookup(ctx, whole); isStored || !v.Store.Accepts(key, math.MaxInt64) {
 			return
 		}
