@@ -16,7 +16,8 @@ import (
 
 // serve implements Node.OpenLocal. It is the only place where a request from another node is decoded.
 func (o *owner) serve(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	if req.PassedOver {
+	// A node that lacks a bucket is skipped only for that bucket, so its successors have none of its other objects.
+	if req.PassedOver && o.validity.BucketOfRead(ctx, req.Key) != nil {
 		o.remote.NoteSelfSkipped()
 	}
 	op, err := peerop.Decode(req)

@@ -146,6 +146,24 @@ func TestIsolatedOwnerAsksSuccessors(t *testing.T) {
 	})
 }
 
+// While a new bucket is rolled out, a node that lacks it must not ask its successors on misses in other buckets.
+func TestBeingSkippedCountsOnlyForAKnownBucket(t *testing.T) {
+	for name, asksSuccessors := range map[string]bool{bucket: true, "unknown": false} {
+		inBubble(t, func(t *testing.T) {
+			c := newSettledCluster(t)
+			o := c.put("k", "1", 10, s3test.Meta{})
+			owner, _, _ := c.ownersOf("k")
+			key := owner.Placed(object.Key{Bucket: name, Name: "other"})
+			_, _ = owner.OpenLocal(t.Context(), &object.ReadRequest{Key: key, OnlyIfHave: true, PassedOver: true}) // only the flag counts
+			before := owner.peers.asked.Load()
+			owner.read(t, get("k"), o)
+			if got := owner.peers.asked.Load() > before; got != asksSuccessors {
+				t.Errorf("after being skipped for the bucket %s, the owner asks other nodes: %t, want %t", name, got, asksSuccessors)
+			}
+		})
+	}
+}
+
 // The other nodes removed a node from the ring for a while, and the node did not notice. They tell
 // it when it is back.
 func TestNodeLostByRingLearnsItWasPassedOver(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package remote sends a node's requests to other nodes. calls.go has one call for each operation. former.go reads
-// from the former owners of this node's keys, and offers.go gives objects to their owners.
+// Package remote sends a node's requests to other nodes. calls.go has one call for each operation. formerowners.go
+// reads from the former owners of this node's keys, and offers.go gives objects to their owners.
 package remote
 
 import (
