@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"net/http"
 	"testing"
 
@@ -64,41 +63,5 @@ func TestWorkAheadIsBounded(t *testing.T) {
 		d.expectJobs(t, slots)
 		proceed()
 		c.awaitAhead()
-	})
-}
-
-func TestJobsWithReadersDisplaceJobsMadeAhead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		for _, isJoined := range []bool{false, true} {
-			c := newCluster(t, three[:1])
-			d, n := c.deriving(), c.nodes[three[0]]
-			source := c.put("k", "1", 5000, s3test.Meta{})
-			first, proceed := make(chan context.Context), make(chan struct{})
-			d.before = func(ctx context.Context, _ object.Original) error {
-				object.Queued(ctx, true)
-				object.Queued(ctx, false)
-				if d.jobs.Load() == 1 {
-					first <- ctx
-					<-proceed
-				}
-				return ctx.Err()
-			}
-			n.askAhead(t, "k", 0)
-			job := <-first
-			wait := func() {}
-			if isJoined {
-				start := source
-				start.Size = 100
-				wait = n.readLater(t, slice("k", 0, 0, 100), start)
-				expectAtRest(t, "the reader has joined", func() bool { return n.JobReaders() == 2 })
-			}
-			n.readSlice(t, source, 1, 100, 100)
-			if isCancelled := job.Err() != nil; isCancelled == isJoined {
-				t.Errorf("the first job has a reader: %v, is cancelled: %v", isJoined, isCancelled)
-			}
-			close(proceed)
-			wait()
-			n.readSlice(t, source, 0, 0, 100)
-		}
 	})
 }

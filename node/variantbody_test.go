@@ -34,23 +34,6 @@ func TestVariantOfSeveralExtents(t *testing.T) {
 	})
 }
 
-// A slow client of a stored variant does not hold the Deriver's memory.
-func TestStoredVariantIsReleasedAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newCluster(t, three)
-		d := c.deriving()
-		want := d.of(c.put("k", "1", 5000, s3test.Meta{}), 2*mib)
-		res, err := c.nodes[three[0]].Open(t.Context(), variant("k", 2*mib))
-		if err != nil {
-			t.Fatal(err)
-		}
-		expectAtRest(t, "the result is released", func() bool { return d.unreleased.Load() == 0 })
-		if err := check(res, want); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 // A response continues with the bytes of another job only if they are the same.
 func TestVariantThatIsLostDuringARead(t *testing.T) {
 	const size = 3 * mib

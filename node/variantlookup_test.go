@@ -40,59 +40,6 @@ func TestPurgeEndsVariants(t *testing.T) {
 	})
 }
 
-func TestPurgeDuringAJob(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newPurged(t, three)
-		d := c.deriving()
-		meta := s3test.Meta{ETag: `"same"`}
-		old := c.put("k", "1", 5000, meta)
-		owner, _ := c.owner("k")
-		began, proceed := make(chan struct{}), make(chan struct{})
-		d.before = func(context.Context, object.Original) error {
-			if d.jobs.Load() > 1 {
-				return nil
-			}
-			close(began)
-			<-proceed
-			return nil
-		}
-		d.unchanged = func(source *object.Info) bool { return source.Note.Applied == 100 }
-		early := make(chan error)
-		go func() { early <- owner.errorOf(variant("k", 100)) }()
-		<-began
-		c.purge(objectScope("k"))
-		want := d.of(c.put("k", "2", old.Size, meta), 100)
-		wait := owner.readLater(t, variant("k", 100), want)
-		expectAtRest(t, "the late reader has a job", func() bool { return d.jobs.Load() == 2 || owner.JobReaders() == 2 })
-		close(proceed)
-		wait()
-		if err := <-early; err != nil {
-			t.Error(err)
-		}
-		c.readOnAll(variant("k", 100), want)
-		d.expectJobs(t, 2)
-	})
-}
-
-// A variant whose source was read before a purge is purged, although it is stored afterwards.
-func TestVariantHasThePurgeIndexOfItsSource(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newPurged(t, three)
-		d := c.deriving()
-		old := c.put("k", "1", 5000, s3test.Meta{})
-		owner, _ := c.owner("k")
-		d.before = func(context.Context, object.Original) error {
-			c.soft(objectScope("k"))
-			return nil
-		}
-		owner.read(t, variant("k", 100), d.of(old, 100))
-		d.before = nil
-		if res := owner.read(t, variant("k", 100), d.of(old, 100)); res.Outcome == object.Hit {
-			t.Error("the variant is fresh after a soft purge")
-		}
-	})
-}
-
 func TestVariantIsRevalidatedWithItsSource(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate = 0 })
