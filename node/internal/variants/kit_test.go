@@ -22,6 +22,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/internal/testkit"
 	"rookery/node/flight"
@@ -133,8 +134,8 @@ func newOwner(t *testing.T, name string, owners *ring.Ring, peers remote.Peers) 
 	flights := flight.New(flight.Options{Context: h.Tasks.Context, Store: s, Purges: o.purges, Gate: h.Gate, Now: now, Bytes: 16 * mib})
 	o.entries = entries.New(h, rules, flights)
 	others := remote.New(h, rules, o.entries, flights, peers)
-	others.Local = func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-		return o.route(ctx, o.bucket, req)
+	others.Local = func(ctx context.Context, op peerop.Operation) (*object.Result, error) {
+		return o.route(ctx, o.bucket, op.Request())
 	}
 	o.Reader = variants.New(h, rules, o.entries, flights, others, o.route)
 	o.AheadSlots = make(chan struct{}, 2) // the default depends on the machine
@@ -378,8 +379,7 @@ func (o *owner) get(req *object.ReadRequest, want object.Outcome) result {
 // makeAhead asks for a variant without a reader, and returns when all goroutines are blocked.
 func (o *owner) makeAhead(req *object.ReadRequest) error {
 	defer synctest.Wait()
-	_, err := o.MakeAhead(o.t.Context(), req.Key)
-	return err
+	return o.MakeAhead(o.t.Context(), req.Key)
 }
 
 func (o *owner) expectStored(req *object.ReadRequest, want bool) {
