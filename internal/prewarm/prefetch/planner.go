@@ -14,7 +14,8 @@ const (
 	// maxAheadBytes is the most that is fetched ahead of one reader.
 	maxAheadBytes = 64 << 20
 	// followFor is how long nodes report the hits below a prefix, unless the planner asks again. The reports cost CPU
-	// time, so it is as short as possible: the planner asks again after half of it, and the rest covers a reader's pause.
+	// time, so it is as short as possible: the planner asks again after half of it, and the rest covers a reader's
+	// pause.
 	followFor = 2 * recent
 	// awaitFor is how long a guess waits for its reader.
 	awaitFor = maxRun * recent
