@@ -33,7 +33,8 @@ type Bucket struct {
 	StaleWithoutLease bool
 	// Lists is how long a list of names is cached; 0 means not at all.
 	Lists time.Duration
-	// Tier is asked before S3, and gets the objects that S3 sends; nil for none.
+	// Tier is an external cache, or nil. The node looks there before it asks S3, and stores there the objects that S3
+	// sends.
 	Tier Tier
 	// Tiers says where objects may be cached. If it excludes the disk, an object that is too large for the other tiers
 	// is not cached.
@@ -49,23 +50,24 @@ type Retry = flight.Retry
 const DefaultStallLimit = flight.DefaultStallLimit
 
 // Tier is a store outside the cluster that outlives its nodes, such as Redis. It holds one opaque record for each key.
-// It may lose records or return outdated ones, because the node checks each record against its purges. Get and Put must
-// limit their own duration, and fail at once while the store is known to be down. Safe for concurrent use.
+// The tier may lose records or return outdated ones, because the node checks each record against the purges that the
+// node has applied. Get and Put must limit their own duration, and fail at once while the store is known to be down.
+// Safe for concurrent use.
 type Tier interface {
 	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
 	Get(ctx context.Context, key object.Key) (record []byte, err error)
 	// Put replaces the key's record. It does not keep record.
 	Put(ctx context.Context, key object.Key, record []byte) error
-	// MaxSize returns the size of the largest object that the tier accepts. Its record is up to RecordOverhead bytes
-	// longer.
+	// MaxSize returns the size of the largest object that the tier accepts. A record is up to RecordOverhead bytes
+	// longer than its object.
 	MaxSize() int64
 }
 
 // RecordOverhead is the maximum number of bytes that a record in a Tier adds to the object's size.
 const RecordOverhead = tiers.Overhead
 
-// Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
-// beginning to end, even if they are replaced meanwhile. Immutable, and safe for concurrent use.
+// Buckets is the configuration of all buckets at one time. A read uses the same Buckets from beginning to end, even if
+// Node.Use installs new Buckets meanwhile. Immutable, and safe for concurrent use.
 type Buckets struct {
 	set      buckets.Set
 	router   *router
@@ -73,8 +75,8 @@ type Buckets struct {
 	lists    *lists.Cache
 }
 
-// Prepare builds the Buckets for a configuration, to be passed to Use. It does not change the node. If it is called
-// twice, only the second result may be used afterwards.
+// Prepare builds the Buckets for a configuration, to be passed to Use. It does not change the node. If Prepare is
+// called twice, only the second result may be used afterwards.
 func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	next, before := make(buckets.Set, len(configured)), n.Buckets().set
 	for name, b := range configured {
@@ -90,8 +92,8 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	return &Buckets{set: next, router: n.router, variants: n.variants, lists: n.lists}
 }
 
-// newBucket builds the internal form of a configured bucket. before is the bucket that it replaces, or nil. The retry
-// state of before is kept if the retry policy is unchanged.
+// newBucket builds the internal form of a configured bucket. The argument before is the bucket's previous form, or nil.
+// The new bucket keeps the previous retry state if the retry policy is unchanged.
 func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket) *buckets.Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
 	own := &buckets.Bucket{
@@ -115,8 +117,8 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 // limitedToTiers adjusts the bucket's settings so that an object that fits none of its tiers is not cacheable.
 //
 // Each reader of such an object then gets its own GET, which needs no memory and works at any reading speed. Treating
-// the object as if the disk were full would let readers share the GET. But they would have only a sixteenth of
-// cache.memory between them, and chunks would be fetched again if several readers were slow.
+// the object as if the disk were full would let readers share the GET. But these readers would have only a sixteenth of
+// cache.memory in total, and chunks would be fetched again if several readers were slow.
 func (n *Node) limitedToTiers(b Bucket) Bucket {
 	if b.Tiers.NoRedis {
 		b.Tier = nil
@@ -170,7 +172,8 @@ func (n *Node) Use(b *Buckets) {
 // Buckets returns the buckets in use.
 func (n *Node) Buckets() *Buckets { return n.inUse.Load() }
 
-// Placed returns the key with the origin ID (Place) of its configured bucket.
+// Placed returns the key with its Place set to the origin ID of the key's bucket, or to 0 if that bucket is not
+// configured.
 func (n *Node) Placed(key object.Key) object.Key {
 	key.Place = 0
 	if b := n.Buckets().set.Configured(key.Bucket); b != nil {

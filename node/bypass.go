@@ -95,8 +95,8 @@ func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 }
 
 // resumeBypass wraps an uncached body so that this node fetches the rest from S3 if the body breaks off, whichever node
-// was sending it. It skips objects without a strong ETag, whose rest could belong to a different version, and variants,
-// which do not exist at S3.
+// was sending it. It does not wrap the body of an object without a strong ETag, because the rest could belong to a
+// different version. Nor does it wrap the body of a variant, because variants do not exist at S3.
 func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res *object.Result) {
 	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
 		return
@@ -107,7 +107,7 @@ func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res 
 	})
 }
 
-// bypassBody reads directly from S3.
+// bypassBody is the body of an uncached object. It reads the reader's range directly from S3's response to a GET.
 type bypassBody struct {
 	*flight.Get
 	left int64

@@ -15,9 +15,10 @@ import (
 	"rookery/node/internal/trees"
 )
 
-// clusterBody reads one version of an object from the owners of its extents, one after the other. If a part breaks off,
-// the body resumes at the next byte from the owner's next successor, and finally from this node. An owner may also
-// refer the body to another node. Only one goroutine at a time may use it.
+// clusterBody reads one version of an object from the owners of its extents, one after the other. The bytes that one
+// node sends in one response are called a part. If a part breaks off, the body requests the remaining bytes from the
+// next successor of the extent's owner, and finally from this node. An owner may also refer the body to another node.
+// Only one goroutine at a time may use it.
 type clusterBody struct {
 	router *router
 	ctx    context.Context
@@ -30,7 +31,7 @@ type clusterBody struct {
 	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
 	asked     time.Time         // when the key's owner was asked
 	passedOn
-	hasBegun bool // the response's status is sent, or about to be
+	hasBegun bool // the status has been sent to the client, or is about to be
 
 	start     int64 // the reader's first byte
 	pos, end  int64
@@ -38,7 +39,7 @@ type clusterBody struct {
 	partEnd   int64
 	partFrom  string // the node that sends part
 	partBegan time.Time
-	// isFetching is true if partFrom fetches some of the part from S3 and stores it.
+	// isFetching is true if partFrom fetches some of the part's bytes from S3 and stores them.
 	isFetching bool
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
@@ -109,7 +110,7 @@ func (b *clusterBody) begin(req *object.ReadRequest, res *object.Result, node st
 	}
 	res.Source, res.OwnerSource, res.Owner = first.Source, first.OwnerSource, first.Owner
 	if res.Outcome == object.Revalidated && first.Outcome == object.Hit {
-		return nil // the bytes were stored, but the read has waited for S3
+		return nil // the outcome stays Revalidated: the bytes were stored, but the read has waited for S3
 	}
 	res.Collapsed, res.Stored = first.Collapsed, first.Stored
 	if res.Outcome == object.Hit || res.Outcome == object.Revalidated {
@@ -221,8 +222,8 @@ func (b *clusterBody) setFailed(node string) {
 	}
 }
 
-// openNext opens the part at pos. It tries this node's disk first. Then it asks the owners repeatedly, until one
-// returns the bytes or a referral that works.
+// openNext opens the part at pos. It tries this node's disk first. Then it asks the owners repeatedly, until an owner
+// returns the bytes, or refers the body to a node that sends them.
 func (b *clusterBody) openNext() (*object.Result, error) {
 	req := b.requestFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if res, err := b.openStored(req); err == nil {
@@ -296,7 +297,8 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 	return b.router.askOrStandIn(b.ctx, b.router.Name, req, b.failed)
 }
 
-// beginsRange reports whether a result contains the first bytes of a range, or a referral for them.
+// beginsRange reports whether a result contains the first bytes of a range, or a referral to another node that has
+// these bytes.
 func beginsRange(res *object.Result, r object.Range) bool {
 	return res.Offset == r.First && (res.Length > 0 || res.Referral.Node != "") && res.Length <= r.Last+1-r.First
 }

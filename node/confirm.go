@@ -9,10 +9,10 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// This file protects a clusterBody against an overwrite of its object. A result must not begin with the stored bytes of
-// a version if S3 no longer has the version's other bytes. The body would be truncated, and a client that resumes the
-// download would mix two versions. Before the body returns its first byte, the node therefore confirms that S3 still
-// has the first missing bytes. clusterBody.fail handles a later overwrite.
+// This file protects a clusterBody against an overwrite of its object. The node must not begin to send a client the
+// stored bytes of a version if S3 no longer has the version's other bytes. The body would be truncated, and a client
+// that resumes the download would mix two versions. Before the body returns its first byte, the node therefore confirms
+// that S3 still has the first missing bytes. clusterBody.fail handles a later overwrite.
 
 // isUnconfirmed reports whether a result's info was served from the cache without any response from S3.
 func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
@@ -20,10 +20,10 @@ func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
 	return outcome == object.Hit || isStaleWithoutS3
 }
 
-// firstUnconfirmed returns the offset from which a new body must be confirmed. This is the first byte that may be
-// missing from the cache, unless S3 has just confirmed the version. It returns b.end if no confirmation is needed. The
-// parameter owners is the result from the key's owner, and first is the result for the first part. They may be the same
-// result.
+// firstUnconfirmed returns the offset from which the node must confirm that S3 still has a new body's bytes. This is
+// the first byte that may be missing from the cache, unless S3 has just confirmed the version. It returns b.end if no
+// confirmation is needed. The parameter owners is the result from the key's owner, and first is the result for the
+// first part. They may be the same result.
 func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 	isJoined := owners.Outcome == object.Miss && owners.Collapsed &&
 		b.asked.Sub(owners.Info.Validated) >= timing.JustConfirmed
@@ -38,8 +38,9 @@ func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 	return b.pos
 }
 
-// confirmFrom sends a confirmation to each owner of the body's bytes from the offset from onward, once per owner. It
-// stops as soon as an owner has sent a request to S3, or fails. The only error that it returns is object.ErrGone.
+// confirmFrom asks the owners of the body's bytes, starting at the offset from, to confirm that S3 still has the
+// version. It asks each owner at most once, and stops as soon as one owner has sent a request to S3 or has failed. The
+// only error that it returns is object.ErrGone.
 func (b *clusterBody) confirmFrom(from int64) error {
 	ctx, cancel := context.WithTimeout(b.ctx, timing.PrecautionWait)
 	defer cancel()
@@ -72,11 +73,12 @@ func versionIDOf(key object.Key, info *object.Info) string {
 	return ""
 }
 
-// fail returns the error that ends the body, or nil if it can continue.
+// fail handles an error from opening or reading a part. It returns the error that ends the body, or nil if the body can
+// continue.
 //
 // If S3 no longer has the version, fail reports this to the key's owner. Without the report, later readers would fail
-// at the same byte until the owner's info is stale. The body then reads its remaining bytes by version ID, if it has
-// one, and keeps the same pin. It does not continue if the object is deleted or forbidden.
+// at the same byte until the owner's info is stale. If the version has an S3 version ID, the body then reads its
+// remaining bytes by that ID, and keeps the same pin. The body does not continue if the object is deleted or forbidden.
 func (b *clusterBody) fail(err error) error {
 	isByVersion := b.versionID != "" && b.key.Version == b.versionID
 	if !errors.Is(err, object.ErrGone) || isByVersion {

@@ -21,12 +21,12 @@
 //
 // # The path of a read
 //
-// Buckets.Open calls router.read, which tries the hot set, a plain hit on the disk and this node's copies, and then
-// calls router.askOwner. On the owner, Node.OpenLocal decodes the request, and owner.perform passes a read on to
-// owner.readCurrent. There finder.find returns the stored info, or waits in infoFetches.fetch while resolver.resolve
-// asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the client's node, a clusterBody reads further
-// extents from their owners, or from the nodes to which the owners refer it. Every read checks the lease before it
-// reads the purge marks. The other operations between nodes are in operations.go.
+// Buckets.Open calls router.read, which tries the hot set, a plain hit on the disk (one that needs no request to S3)
+// and this node's copies, and then calls router.askOwner. On the owner, Node.OpenLocal decodes the request, and
+// owner.perform passes a read on to owner.readCurrent. There finder.find returns the stored info, or waits in
+// infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the
+// client's node, a clusterBody reads further extents from their owners, or from the nodes to which the owners refer it.
+// Every read checks the lease before it reads the purge marks. The other operations between nodes are in operations.go.
 //
 // # A new source of bytes
 //
@@ -37,9 +37,9 @@
 //
 // # Partial infos
 //
-// The node completes a partial info with a HEAD when a client wants the checksums of the whole object, and before it
-// sends the info to a node of release 0.2.0. If that HEAD fails, or the client allows no request to S3, the result has
-// no checksums.
+// A partial info comes from the GET of a range, and lacks the checksums of the whole object. The node completes such an
+// info with a HEAD when a client wants these checksums, and before the node sends the info to a node of release 0.2.0.
+// If that HEAD fails, or the client allows no request to S3, the result has no checksums.
 //
 // # Terms
 //

@@ -13,8 +13,8 @@ import (
 )
 
 // finder finds the current info of an object for one reader, on the node that acts as the key's owner. It uses the
-// stored info if the rules allow that, and otherwise joins or starts an info fetch. It has no state of its own. Safe
-// for concurrent use.
+// stored info if the freshness rules and the purges allow that, and otherwise joins or starts an info fetch. It has no
+// state of its own. Safe for concurrent use.
 type finder struct {
 	base
 	fetches  *infoFetches
@@ -48,7 +48,7 @@ func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, err
 
 // findShared looks up the info. It may use a response from S3 that other readers have received or are waiting for.
 func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (found, error) {
-	// The lease is checked after the read has arrived, and before the purge marks are read.
+	// The order matters: the node must check its lease after the read has arrived, and before it reads the purge marks.
 	need := infoNeed{
 		arrived: fd.fetches.requests.now(), afterArrival: !fd.validity.IsLeased(req.Key), complete: !req.AcceptsPartial,
 	}
@@ -95,9 +95,10 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 	return found{}, false, nil
 }
 
-// findSmall is used instead of find on the owner for all zones, when the requesting node does not have the object's
-// size. It serves only small objects whose info is stored, and returns ErrNotHeld for all other objects. The requesting
-// node's zone then fetches the object and, if the object is small, hands it to this node (ShareLater).
+// findSmall replaces find when this node is asked as the owner that all zones share for a small object, and the
+// requesting node does not know the object's size. findSmall serves only small objects whose info is stored, and
+// returns ErrNotHeld for all other objects. The requesting node's zone then fetches the object and, if the object is
+// small, hands it to this node (ShareLater).
 func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
 	info, ok := fd.Store.Info(req.Key)
 	if !ok && fd.copyFormerInfo(ctx, req.Key) {
@@ -116,14 +117,16 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 	return f, err
 }
 
-// copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
+// copyFormerInfo copies an object's info from a node that was previously the key's owner in the ring of all zones. It
+// reports whether it succeeded, and does not ask S3.
 func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 	name := fd.remote.HolderOf(ctx, fd.Rings.Far, key)
 	return name != "" && fd.fetches.acceptInfo(ctx, &peerop.Offer{From: name, Key: key}) == nil
 }
 
-// useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the
-// info with S3. Without a lease (need.afterArrival) this node may have missed a purge, so it revalidates each time.
+// useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the info
+// with S3. Without a lease (need.afterArrival) this node may have missed a purge, so useInfo then revalidates the info
+// on every read.
 func (fd *finder) useInfo(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (found, error) {
@@ -134,7 +137,8 @@ func (fd *finder) useInfo(
 	}
 	s := fd.validity.CheckInfo(req.Key, f, need.afterArrival)
 	use := s.Use(req)
-	// A precaution is the revalidation of an info that is still usable. It only keeps a download from mixing versions.
+	// A precaution is the revalidation of an info that is still usable. Its only purpose is to keep a client's download
+	// from mixing the bytes of two versions.
 	isWhole := func() bool { return fd.entries.IsWhollyStored(req.Key, info) }
 	isPrecaution := use != object.UseNot && fd.validity.ConfirmsHead(req, info, s.Life, s.Age, isWhole)
 	if use != object.UseNot && !isPrecaution {
@@ -167,8 +171,9 @@ func (fd *finder) useInfo(
 	return fd.revalidated(req.Key, s.Found, shared), nil
 }
 
-// handOver returns a stored info for another node, which checks the info's age and the purges itself. It withholds a
-// suspect info, because a result has no way to mark an info as suspect.
+// handOver returns a stored info for another node, which checks the info's age and the purges itself. It returns
+// ErrNotHeld for a suspect info (one that must be revalidated before use), because a result has no way to mark an info
+// as suspect.
 func handOver(req *object.ReadRequest, f validity.Found) (found, error) {
 	if !req.Accepts(f.Info) || validity.IsSuspect(f.Info) {
 		return found{}, object.ErrNotHeld
@@ -191,7 +196,7 @@ func (fd *finder) revalidated(key object.Key, f validity.Found, shared share) fo
 // not release f.
 func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f share, need infoNeed) (found, error) {
 	used, err := fd.useInfo(ctx, req, f.info, need)
-	if err != nil || used.fetch != nil { // the info fetch of a revalidation holds the record itself
+	if err != nil || used.fetch != nil { // a revalidation's info fetch has its own reference to the record
 		f.release()
 		return used, err
 	}

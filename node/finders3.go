@@ -33,9 +33,10 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 		life := fd.validity.Lifetime(req.Key, f.info)
 		switch {
 		case life.Keep && !req.HeadOnly && f.isWeakHead():
-			// Without a strong ETag, only a GET of the whole object ties the bytes to an info.
+			// Without a strong ETag, an info is only known to describe the bytes if both come from one GET of the whole
+			// object.
 			need.request = getOnly
-		case f.predates && !life.Keep && f.from != fromFormer: // only earlier readers may use this response
+		case f.predates && !life.Keep && f.from != fromFormer: // an uncacheable response is not for later readers
 			need.afterArrival = true
 		case f.from == fromFormer, fd.isOutdated(f, life):
 			f.release()
@@ -51,7 +52,8 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 	}
 }
 
-// isOutdated reports whether the request was sent before the reader arrived, and its response is too old to serve.
+// isOutdated reports whether the info fetch sent its request before the reader arrived, and S3's response is too old to
+// serve.
 func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 	return f.predates && fd.Now().Sub(f.info.Validated) >= life.Fresh+life.StaleWhileRevalidate
 }
@@ -70,8 +72,8 @@ func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 	return need
 }
 
-// maxColdOffset exceeds the size of any object. For a range that starts there or later, the node sends S3 a HEAD and
-// then responds with 416.
+// maxColdOffset exceeds the size of any object. For a range of an uncached object that starts at this offset or later,
+// the node sends S3 a HEAD instead of a GET, and then responds to the client with 416.
 const maxColdOffset = 1 << 46
 
 // coldRange returns the range of the first GET for an uncached object: the blocks that the reader needs within its
@@ -88,14 +90,15 @@ func coldRange(req *object.ReadRequest) object.Range {
 		end := object.BlockEnd(last, maxColdOffset)
 		return object.Range{Kind: object.FromTo, First: object.BlockStart(r.First), Last: end - 1}
 	case r.Kind == object.Suffix && r.Last > 0:
-		// The size is unknown, so one extra block is requested to include the start of the first block.
+		// The object's size is unknown, so the suffix may begin in the middle of a block. One extra block is requested,
+		// so that the GET includes all of that block.
 		return object.Range{Kind: object.Suffix, Last: min(r.Last, maxColdOffset) + object.BlockBytes}
 	}
 	return object.Range{}
 }
 
-// findNoStore asks S3 for a client that sent no-store. The result is for this client alone, and nothing of
-// it is stored.
+// findNoStore serves a client that sent no-store, with an unshared request to S3. The result is for this client alone,
+// and neither its info nor its bytes are stored.
 func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (found, error) {
 	if err := fd.Gate.Enter(); err != nil {
 		return found{}, err
@@ -145,13 +148,13 @@ func requestAlone(
 	return info, nil, err
 }
 
-// A revalidation asks S3 whether a stored version is still current. A HEAD returns all headers. A conditional GET costs
-// the same; it returns no headers if the version is unchanged, and the new version otherwise.
+// A revalidation asks S3 whether a stored version is still current. A HEAD returns all headers. A conditional GET has
+// the same price as a HEAD. The GET returns no headers if the version is unchanged, and the new version otherwise.
 //
 // A reader of the whole object therefore sends a GET. A reader of a range or of the info sends a HEAD, because it would
 // discard a new body. A HEAD is also used if the object has headers that can change without a new Last-Modified, or if
 // the info is partial and the reader needs a complete info. If some of the reader's bytes are not cached, the GET for
-// these bytes replaces either request (see confirmWithGet).
+// these bytes is sent instead of the HEAD or the conditional GET (see confirmWithGet).
 
 // revalidationRequest returns the kind of request with which a reader revalidates an info. Bytes without a strong ETag
 // cannot be revalidated, so a reader that needs them fetches them again.
@@ -168,8 +171,9 @@ func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind
 	return headRequest
 }
 
-// revalidate asks S3 about a stored info that cannot be used as it is. All readers that arrived before the request was
-// sent share it. A client that sent no-cache only accepts a request that is sent after its arrival.
+// revalidate asks S3 about a stored info that cannot be used without revalidation. All readers that arrived before the
+// request was sent share that request. A client that sent no-cache only accepts a request that is sent after its
+// arrival.
 func (fd *finder) revalidate(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (share, error) {
@@ -199,8 +203,8 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 }
 
 // confirmWithGet saves a HEAD by revalidating with the GET for the reader's first missing bytes, provided that no node
-// has these bytes. The GET is unconditional, so it goes to the first replica, and its response has the headers of the
-// current version.
+// has these bytes. The GET is not pinned to a version, so it goes to the bucket's first replica, and S3's response has
+// the headers of the current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
 	if err != nil || from == to || !canConfirmWithGet(fd.validity.BucketOfRead(ctx, req.Key), req, info) {
@@ -230,8 +234,9 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 	}
 }
 
-// wantsGap reports whether a part has a gap that its reader will probably reach. A client with an open-ended range
-// often stops before a later gap.
+// wantsGap reports whether a part has missing bytes that its reader will probably reach. gap is the offset of the first
+// missing byte. A client with an open-ended range often stops early, so for such a client only a gap at the start of
+// the part counts.
 func wantsGap(req *object.ReadRequest, part *flight.Part, gap int64) bool {
 	isOpenWithLaterGap := req.Range.Last == math.MaxInt64 && gap > part.From
 	return gap != part.To && !isOpenWithLaterGap

@@ -24,8 +24,8 @@ const (
 	// getRequest: the reader needs the whole object. If a HEAD is in progress, the reader joins the HEAD, and fetches
 	// the bytes afterwards.
 	getRequest
-	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD does
-	// not identify the bytes of a version without a strong ETag.
+	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD is not enough if the version
+	// has no strong ETag, because a later GET cannot be pinned to that version.
 	getOnly
 )
 
@@ -42,8 +42,8 @@ type infoNeed struct {
 	// complete: the reader does not accept a partial info.
 	complete bool
 	arrived  uint64 // requestClock when the reader arrived
-	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
-	// stored.
+	// seen is the last validation time of the stored info that the reader found but could not use. It is zero if no
+	// info was stored.
 	seen time.Time
 	// absentAt is the key's change count, read just before the reader found no info in the store. It is 0 if the reader
 	// found an info or did not look.
@@ -54,12 +54,12 @@ type infoNeed struct {
 	// afterArrival is true if the reader needs an answer that S3 gives after the reader arrived, either because this
 	// node may have missed a purge, or because the client demands it.
 	afterArrival bool
-	// takesRecord is true if the reader has no info, and accepts the info of a tier's record. The reader then checks
-	// the freshness of that info itself (see useRecord).
+	// takesRecord is true if the reader has no info, and accepts the info that a tier (such as Redis) has stored in its
+	// record. The reader then checks the freshness of that info itself (see useRecord).
 	takesRecord bool
 }
 
-// isNewer reports whether the reader can only use a request that is sent after it arrived.
+// isNewer reports whether the reader can only use a request that is sent to S3 after the reader arrived.
 func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
 
 // requestClock is a logical clock that counts requests to S3. It shows whether a reader arrived before a request was
@@ -92,7 +92,7 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 			continue
 		}
 		switch {
-		case f.joined && f.beside != nil: // the reader has waited for an aside, which is now fetching its bytes
+		case f.joined && f.beside != nil: // another reader's aside (see maxAsides) is now fetching this reader's bytes
 			need.part = object.Range{}
 		case t.isOldAbsence(key, f), f.joined && t.isOlderThanList(f.infoFetch, need.arrived):
 			need.afterArrival = true
@@ -124,7 +124,8 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 
 // isOldAbsence reports whether the fetch got a 404 or 403 that may be too old for the reader. This is the case if the
 // request was sent before the reader arrived, and either the error is not in the negative cache or the key has a part
-// number. Parts are included because lists do not mark their fetches (see markListed).
+// number. Keys with a part number are included because markListed does not record list entries in their info fetches,
+// so a list cannot reveal that the error is outdated.
 func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 	if !f.predates || !validity.IsAbsent(f.err) {
 		return false
@@ -148,7 +149,8 @@ const (
 	joinSent
 )
 
-// entryTo decides how a reader enters the key's info fetch. The caller holds infoFetches.mu.
+// entryTo decides how a reader joins the key's latest info fetch f, or whether the reader starts another fetch. The
+// caller holds infoFetches.mu.
 func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetchEntry {
 	switch {
 	case f == nil, t.isOver(f, key), need.request == getOnly && !f.isGet, need.complete && f.isPartial(),

@@ -22,7 +22,8 @@ type infoFetch struct {
 	inBackground bool
 	watch        flight.Watch
 	record       *tiers.Record // read from a tier and held for the readers; may be nil
-	// storing is held while the answer is checked against the field listed and then stored.
+	// storing is held while the fetch compares its answer with the list entry in the field listed, and then stores the
+	// answer.
 	storing sync.Mutex
 
 	// The following fields are guarded by infoFetches.mu. Once the fetch is published, readers may read the answer
@@ -56,8 +57,8 @@ type answer struct {
 	bypass *flight.Get        // a GET whose bytes must not be stored
 	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
 	readsInline bool
-	// isUnstored: the info is not in the store before the chunk fetch has ended. Until then the info fetch stays the
-	// key's latest, so that new readers can join it.
+	// isUnstored: the info is not in the store before the chunk fetch has ended. Until then the info fetch remains the
+	// key's latest info fetch, so that new readers can join it.
 	isUnstored bool
 }
 
@@ -67,7 +68,7 @@ func (a *answer) isEmpty() bool { return a.info == nil && a.err == nil }
 type infoSource uint8
 
 const (
-	// fromS3: S3 has sent the info, either to this fetch or to another fetch just before.
+	// fromS3: S3 has sent the info, either to this fetch, or to another fetch that has just stored the info.
 	fromS3 infoSource = iota
 	// fromFormer: a former owner has sent the info, which may be stale. S3 was not asked.
 	fromFormer
@@ -88,22 +89,24 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 	}
 }
 
-// follow makes a new fetch the key's latest, unless it is an aside. latest is the previous latest fetch, or nil. The
-// caller holds infoFetches.mu.
+// follow makes the new fetch f the key's latest fetch, unless f is an aside (see maxAsides). latest is the previous
+// latest fetch, or nil. The caller holds infoFetches.mu.
 func (f *infoFetch) follow(latest *infoFetch) {
 	if f.isLatest = f.beside == nil; latest != nil {
 		latest.isLatest, latest.hasAside = !f.isLatest, latest.hasAside || !f.isLatest
 	}
 }
 
-// join adds a reader. A waiting fetch is changed to meet the reader's needs. The caller holds infoFetches.mu.
+// join adds a reader. If the fetch has not sent its request yet, join adjusts that request to the reader's needs. The
+// caller holds infoFetches.mu.
 func (f *infoFetch) join(need *infoNeed) share {
 	f.refs++
 	f.takesRecord = f.takesRecord && need.takesRecord
 	if f.state != waiting {
 		return share{infoFetch: f, joined: true, predates: f.sent <= need.arrived}
 	}
-	// If the key has asides, a HEAD is preferred, because a GET would download their bytes again.
+	// If ranges of the object are being fetched in parallel (by asides), a HEAD is preferred, because a GET of the
+	// whole object would download these ranges again.
 	prefersGet := need.request == getRequest && !f.hasAside
 	f.isGet = f.isGet || need.request == getOnly || prefersGet
 	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
@@ -116,20 +119,21 @@ func (f *infoFetch) join(need *infoNeed) share {
 	return share{infoFetch: f, joined: true}
 }
 
-// joinAside adds a reader that waits for the aside to finish and then repeats its lookup. The caller holds
-// infoFetches.mu.
+// joinAside adds a reader to an aside (see maxAsides). The reader waits for the aside to finish, and then repeats its
+// lookup. The caller holds infoFetches.mu.
 func (f *infoFetch) joinAside(kind object.RequestKind) share {
 	f.refs++
 	f.watch.Priority.Raise(kind)
 	return share{infoFetch: f, joined: true}
 }
 
-// isOpenAside reports whether the fetch is an aside that is not published. The caller holds infoFetches.mu.
+// isOpenAside reports whether the fetch is an aside (see maxAsides) whose answer is not published yet. The caller holds
+// infoFetches.mu.
 func (f *infoFetch) isOpenAside() bool { return f.beside != nil && !f.isPublished() }
 
-// Hides implements flight.InfoFetch. It also makes a reader wait for a hand-over to the extent's owner, if the reader
-// would reach these bytes soon after its first byte. A reader that begins within these bytes does not wait, because
-// this node serves it directly.
+// Hides implements flight.InfoFetch. It also returns a channel while this node is handing the GET's bytes to the owner
+// of their extent, if the reader would reach these bytes soon after its own first byte. A reader that begins within
+// these bytes does not wait, because this node serves that reader directly.
 func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -147,7 +151,8 @@ func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside 
 }
 
 // gets reports whether the GET of this fetch, or of an earlier fetch that it waits for, may overlap the range r. The
-// size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller holds infoFetches.mu.
+// object's size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller holds
+// infoFetches.mu.
 func (f *infoFetch) gets(r object.Range) bool {
 	switch own := f.part; {
 	case r.Kind == object.Whole:
@@ -159,7 +164,7 @@ func (f *infoFetch) gets(r object.Range) bool {
 	return f.prev != nil && f.prev.gets(r)
 }
 
-// s3 returns the bucket's S3 client, with this fetch's watch attached.
+// s3 returns the bucket's S3 client, with this fetch's flight.Watch attached, which hedges slow requests.
 func (f *infoFetch) s3() *flight.S3 { return f.bucket.S3.Under(&f.watch) }
 
 // isPartial reports whether an info fetch is published, with a partial info. The caller holds infoFetches.mu.

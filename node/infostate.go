@@ -16,20 +16,20 @@ const (
 	// waiting: no request is sent yet, for example because the previous fetch has not finished. Every reader can join,
 	// and the fetch is adjusted to meet its needs too.
 	waiting infoState = iota
-	// askingFormer: the fetch is asking former owners. From here on, a reader that needs a later answer does not join.
-	// It starts the next fetch, which waits for this fetch.
+	// askingFormer: the fetch is asking former owners. In this state and in all later states, a reader that needs a
+	// response from after its own arrival does not join. That reader starts the next fetch, which waits for this fetch.
 	askingFormer
 	// asking: a tier or S3 is asked, with retries.
 	asking
-	// adopting: S3 has answered a GET. Its info is stored, and then its body becomes a chunk fetch. Readers that find
-	// the stored info wait for the chunk fetch.
+	// adopting: S3 has answered a GET. The fetch stores the response's info, and then the response's body becomes a
+	// chunk fetch. Readers that find the stored info wait for the chunk fetch.
 	adopting
 	// resolved: the answer is set, but the readers still wait. The body of a small object is read now.
 	resolved
 	// published: done is closed. More readers can join only while the info is not stored and the chunk fetch is
 	// running.
 	published
-	// released: the reference count has reached zero, and the info fetch has left its chunk fetch.
+	// released: the reference count has reached zero, and the info fetch is no longer a reader of its chunk fetch.
 	released
 )
 
@@ -61,8 +61,8 @@ func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 }
 
 // resolveEarly resolves the fetch with an answer that was found without S3, if the answer is not empty and suits all
-// readers. Otherwise it enters the state asking and returns false. wasGet is the value of isGet that needs returned
-// before the answer was looked up.
+// readers. Otherwise it enters the state asking and returns false. wasGet is the value that f.isGet had before the
+// answer was looked up.
 func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	t := f.table
 	t.mu.Lock()
@@ -143,8 +143,8 @@ func (f *infoFetch) retain() {
 	f.refs++
 }
 
-// release drops one reference. When the last reference is dropped, the info fetch leaves its chunk fetch, and closes a
-// bypass body that no reader took. Later readers join the chunk fetch directly.
+// release drops one reference. When the last reference is dropped, the info fetch stops being a reader of its chunk
+// fetch, and closes an uncacheable body that no reader took. Later readers join the chunk fetch directly.
 func (f *infoFetch) release() {
 	var bypass *flight.Get
 	f.table.mu.Lock()
@@ -190,7 +190,8 @@ func (f *infoFetch) needs() (need infoNeed, isGet bool) {
 	return f.infoNeed, f.isGet
 }
 
-// renewPurgeIndex gives the fetch this node's current purge index, so that readers may join it again.
+// renewPurgeIndex gives the fetch this node's current purge index, and returns that index. Readers may then join the
+// fetch again, although a purge has covered the key since the fetch began.
 func (f *infoFetch) renewPurgeIndex() object.PurgeIndex {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

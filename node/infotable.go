@@ -20,11 +20,11 @@ type infoFetches struct {
 	resolve func(f *infoFetch, key object.Key)
 
 	requests requestClock
-	mu       sync.Mutex // guards the marked fields of infoFetch
+	mu       sync.Mutex // guards the fields of infoFetch that are documented as guarded by it
 }
 
-// underWay returns the key's latest info fetch, which may be nil, and its asides that are not published. The caller
-// holds mu.
+// underWay returns the key's latest info fetch, which may be nil, and the key's asides (see maxAsides) that are not
+// published yet. The caller holds mu.
 func (t *infoFetches) underWay(key object.Key) (latest *infoFetch, asides []*infoFetch) {
 	for _, entry := range t.flights.InfoFetches(key) {
 		if f := entry.(*infoFetch); f.isLatest {
@@ -48,7 +48,8 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 	return latest != nil && latest.prev == f
 }
 
-// maxAsides limits the asides of one key. Further readers wait for the key's main info fetch.
+// maxAsides limits the number of asides, which are explained below, that one key has at a time. Further readers wait
+// for the key's main info fetch.
 //
 // An aside is an additional info fetch that lets non-overlapping ranges go to S3 in parallel. While the key's main info
 // fetch has no answer, a reader of other blocks starts an aside, whose GET requests these blocks. An aside is never the
@@ -56,9 +57,9 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 // same bytes wait for the aside, and then repeat their lookup.
 const maxAsides = 256
 
-// goesAside reports whether a reader starts an aside instead of waiting for the key's info fetch. A range that will not
-// be stored may overlap other GETs, because each reader needs its own GET anyway. Keys with a tier get no asides,
-// because the tier's record has all bytes. The caller holds infoFetches.mu.
+// goesAside reports whether a reader starts an aside (a parallel GET for its own range) instead of waiting for the
+// key's info fetch. A range that will not be stored may overlap other GETs, because each reader needs its own GET
+// anyway. Keys with a tier get no asides, because the tier's record has all bytes. The caller holds infoFetches.mu.
 func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bool {
 	needsOnlyPart := need.part.Kind != object.Whole && need.request == headRequest && !need.complete
 	if f.isPublished() || !needsOnlyPart {
@@ -76,15 +77,16 @@ func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 	return isLong && r.First >= object.ExtentBytes && !t.Rings.Owns(key, object.ExtentOf(r.First), r.First+1)
 }
 
-// listedEntry is a key's entry in the lists that arrived while an info fetch was in progress.
+// listedEntry records what S3's object listings said about a key, if they arrived while the key's info fetch was in
+// progress.
 type listedEntry struct {
 	object.ListEntry
 	at     uint64 // the requestClock's value when the first list arrived
 	varies bool   // the lists differ from each other
 }
 
-// markListed records a list entry in the key's info fetches, whose answers may be older than the list. It waits for any
-// of these fetches that is storing its answer.
+// markListed records a list entry in the key's info fetches, whose answers may be older than the list. If one of these
+// fetches is storing its answer right now, markListed waits until the answer is stored.
 func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
 	var marked []*infoFetch
 	t.mu.Lock()
@@ -99,7 +101,7 @@ func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// addListed records an entry. The caller holds infoFetches.mu.
+// addListed records the key's entry from a list that has arrived during the fetch. The caller holds infoFetches.mu.
 func (f *infoFetch) addListed(e *object.ListEntry) {
 	if f.listed == nil {
 		f.listed = &listedEntry{ListEntry: *e, at: f.table.requests.tick()}

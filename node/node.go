@@ -72,7 +72,7 @@ type Options struct {
 	OwnsNothing bool
 	// Outsiders returns how many running nodes own nothing. If it is nil, the number is 0.
 	Outsiders func() int
-	// Ring assigns objects to their owners. If each zone has its own owners, Ring has the nodes of this zone and
+	// Ring assigns objects to their owners. If each zone has its own owners, then Ring has the nodes of this zone and
 	// AllZones has the nodes of all zones. Otherwise AllZones is nil.
 	Ring, AllZones *ring.Ring
 	// SharedSize returns the size up to which an object has one owner for all zones, or math.MaxInt64 if all objects
@@ -93,8 +93,8 @@ type Options struct {
 	// when S3 has replaced a stored version. If Purge is nil, the node only drops that version locally.
 	Purge func(ctx context.Context, o purge.Order, wait time.Duration) error
 	// Changed is called when a response from S3 shows that a cached version is gone although no purge covers it. It is
-	// not called if S3 had announced the version's expiration. A zero version stands for a cached 404. Changed must not
-	// block, and may be nil.
+	// not called if the version has merely reached the expiration date that S3 had announced. A zero version stands for
+	// a cached 404. Changed must not block, and may be nil.
 	Changed func(key object.Key, old object.Version)
 	// Deprecated: Renewed is never called.
 	Renewed func(object.Key)
@@ -103,8 +103,8 @@ type Options struct {
 	Deriver Deriver
 	// FlightBytes limits the memory of fetches from S3. It must be at least one chunk.
 	FlightBytes int64
-	// DocumentBytes limits the memory of documents. Half of it is for cached lists. 0 means no
-	// limit, and no cached lists.
+	// DocumentBytes limits the memory of documents, which are S3's responses to queries such as lists. Half of this
+	// memory is for cached lists. 0 means no limit, and no cached lists.
 	DocumentBytes int64
 	// FinishBytes is how much a fetch may still read after its last reader has left.
 	FinishBytes int64
@@ -120,7 +120,8 @@ type Options struct {
 
 // Node answers reads. Safe for concurrent use.
 type Node struct {
-	// Node passes each call to one of its parts, which doc.go lists. It owns only the configuration of the buckets.
+	// Node passes each call to one of its parts, which doc.go lists. Node itself owns only the configuration of the
+	// buckets.
 	parts    base
 	lists    *lists.Cache
 	owner    *owner
@@ -184,7 +185,7 @@ func (n *Node) Flights() (count int, bytes int64) {
 // free. Background work should pause while it returns false.
 func (n *Node) HalfFree() bool { return n.parts.flights.HalfFree() && n.parts.Gate.HalfFree() }
 
-// HandOver offers the objects that this node owned, before it left the ring, to their new owners.
-// It offers the most useful ones first, in the order of store.Records. It returns when it has
-// offered all of them, or soon after ctx has ended.
+// HandOver is called after this node has left the ring. It offers the objects that the node used to own to their new
+// owners. It offers the most useful ones first, in the order of store.Records. It returns when it has offered all of
+// them, or soon after ctx has ended.
 func (n *Node) HandOver(ctx context.Context) { n.parts.remote.HandOver(ctx) }

@@ -16,7 +16,9 @@ import (
 
 // serve implements Node.OpenLocal. It is the only place where a request from another node is decoded.
 func (o *owner) serve(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	// A node that lacks a bucket is skipped only for that bucket, so its successors have none of its other objects.
+	// PassedOver means that this node was recently skipped, so its successors may have stored its objects. The node
+	// does not record this if it lacks the request's bucket. It was then skipped only for that bucket, so its
+	// successors have none of its other objects.
 	if req.PassedOver && o.validity.BucketOfRead(ctx, req.Key) != nil {
 		o.remote.NoteSelfSkipped()
 	}
@@ -77,8 +79,8 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	refusal := object.ErrNotHeld // stops the other node from trying the successors
 	isHandOver, isEarly := o.remote.IsHandOver(offered)
 	if isEarly {
-		// Until this node is the owner, its disk reserves do not apply to the object, and it waits only briefly for the
-		// bytes. The offer may therefore succeed later.
+		// The offer has arrived before this node has become the owner. Until then, this node's disk reserves do not
+		// apply to the object, and the node waits only briefly for the bytes. The offer may therefore succeed later.
 		refusal = object.ErrBusy // the other node tries again
 	}
 	chunk := object.ChunkOf(offered.Bytes.First)
@@ -92,7 +94,7 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	switch err := accept(b.Within(ctx), offered); {
 	case errors.Is(err, object.ErrBusy):
 		return nil, err
-	case err != nil: // err is not wrapped, because only one kind of error reaches the other node
+	case err != nil: // only refusal is wrapped, because the other node receives just one kind of error
 		return nil, fmt.Errorf("%w: %s", refusal, err.Error())
 	}
 	return pinnedResult(&offered.Pin), nil
@@ -108,7 +110,7 @@ func (o *owner) fetchAhead(ctx context.Context, op *peerop.FetchAhead) (*object.
 	return pinnedResult(&p.Pin), nil
 }
 
-// makeAhead starts the job for a variant, and does not wait for it.
+// makeAhead starts the job that makes a variant, and does not wait for the job to finish.
 func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Result, error) {
 	b := o.validity.BucketOfRead(ctx, op.Key)
 	if b == nil {
@@ -120,8 +122,8 @@ func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Re
 	return new(object.Result), nil
 }
 
-// confirm sends S3 the GET for the first missing bytes of a part. It looks for missing bytes in the part's first
-// extent, and then in the later extents that this node owns.
+// confirm checks that S3 still has a version, by sending the GET for the first missing bytes of a part. It looks for
+// missing bytes in the part's first extent, and then in the later extents that this node owns.
 func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.Result, error) {
 	ctx, p, err := o.resolvePart(ctx, &op.Part)
 	if err != nil {
@@ -152,7 +154,7 @@ func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result,
 	return hitOrMiss(&p.Pin, o.flights.HeldEnd(p.Key, p.Pin, p.Floor, p.From, p.To) >= p.To), nil
 }
 
-// resolvePart waits until this node has applied the purge at a part's purge mark, and converts the part to a
+// resolvePart waits until this node has applied the purge log up to the part's purge mark, and converts the part to a
 // flight.Part. The returned context carries the part's bucket.
 func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Context, *flight.Part, error) {
 	b := o.validity.BucketOfRead(ctx, part.Key)
@@ -172,7 +174,7 @@ func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Con
 	}, nil
 }
 
-// pinnedResult returns the result of a request with a pin, without bytes. Its outcome is object.Miss.
+// pinnedResult returns a result that describes the pinned version and has no body. Its outcome is object.Miss.
 func pinnedResult(pin *object.Pin) *object.Result {
 	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}
 }

@@ -23,8 +23,9 @@ type owner struct {
 	rechecks rechecks
 }
 
-// variantOwner serves the reads of variants that are not plain hits. Its implementation is in a higher layer than
-// owner, because it reads each variant's source as a client does.
+// variantOwner serves a read of a variant if the read cannot be answered at once from the hot set or the disk. Its
+// implementation is in a higher layer than owner, because it reads each variant's source object through the router, as
+// a client does.
 type variantOwner interface {
 	ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	ReadPinned(context.Context, *object.ReadRequest, object.PurgeIndex, *object.Result) (*object.Result, error)
@@ -56,7 +57,7 @@ func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*obj
 	return o.readCurrent(ctx, req)
 }
 
-// readCurrent answers a request without a Pin.
+// readCurrent serves a request without a Pin, which asks for the object's current version.
 func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	o.lists.CompareKey(&req.Key)
 	if req.Purpose == object.ToRecheck {
@@ -120,7 +121,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	return res, nil
 }
 
-// readPinned answers a request with a Pin.
+// readPinned serves a request with a Pin, which asks for bytes of one specific version.
 func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	ctx, p, err := o.resolvePart(ctx, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.Floor})
 	switch {
@@ -163,8 +164,8 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 	return res, nil
 }
 
-// Resume implements entries.Resumer. The read uses the node's context and not the client's, because the gateway reuses
-// the client's request after a hit.
+// Resume implements entries.Resumer. It opens the object's bytes from the offset from to the end. The read uses the
+// node's context and not the client's, because the gateway reuses the client's request after a hit.
 func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
 	res, err := o.readUntraced(o.Tasks.Context, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), Floor: o.validity.ReaderMark(key, info), Consumed: max(from, 1),

@@ -8,8 +8,8 @@ import (
 	"rookery/node/flight"
 )
 
-// addBody adds the requested bytes to the result, as far as this node owns them. No purge up to the info's purge index
-// covers these bytes, but a later purge may.
+// addBody adds the requested bytes to the result, as far as this node owns them. The bytes are unaffected by all purges
+// up to the info's purge index, but a later purge may cover the bytes.
 func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -41,8 +41,8 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 }
 
 // servedEnd returns the offset up to which this node, as the key's owner, serves a read of [from, to). For an uncached
-// object, the key's owner sends the first GET even if the range is in another node's extent. It therefore also serves
-// the bytes that it has of such an extent.
+// object, the key's owner sends the first GET even if the range is in another node's extent. The key's owner therefore
+// also serves the bytes that it has stored or is fetching of such an extent.
 func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found, from, to int64) int64 {
 	key, end := req.Key, o.ownedEnd(req.Key, f.Info, from, to)
 	if end < to && !req.OnlyStored() { // the owners of other extents cannot join this node's GETs
@@ -57,9 +57,9 @@ func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found
 	return o.flights.HeldEnd(key, f.Info.Pin(), o.validity.PurgeMark(key, f.Info), from, object.ExtentEnd(from, to))
 }
 
-// ownedEnd returns the offset up to which this node, as the key's owner, owns the range [from, to) without
-// interruption. It counts extent 0 and each following extent that the node owns. A version without a strong ETag is
-// never split over nodes.
+// ownedEnd returns the offset at which the range [from, to) first enters an extent that another node owns, or to if it
+// never does. Extent 0 always counts as this node's, because this node acts as the key's owner. A version without a
+// strong ETag is never split over nodes.
 func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int64 {
 	isAlone := len(o.Rings.RingOf(info.Size).Load().Members()) < 2 && o.Rings.Owns(key, 0, info.Size)
 	if !info.Strong() || isAlone {
@@ -112,10 +112,12 @@ func (o *owner) openBody(
 	return err
 }
 
-// attachBody sets a result's body, and updates the result's source and outcome from where the body's bytes come from.
+// attachBody sets a result's body, and updates the result's source and outcome to match the place that supplies the
+// body's bytes.
 func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *object.Result) {
 	res.Body, res.Source, res.Stored = b, b.Source(), false
-	// The store has refused these bytes, but the tier has them, so they count as a hit in memory.
+	// These bytes were still in memory, because the store had refused them. In a bucket with a tier, which has the
+	// bytes too, this counts as a hit in memory.
 	if b.WasKept() && o.validity.Bucket(key).HasTier(key) {
 		res.Source = object.SourceHot
 	}

@@ -17,21 +17,23 @@ import (
 // bytes go to the owners' disks, and the reader reads them in order as usual.
 
 const (
-	// lapBytes is the length of a lap: the number of bytes over which a reader's speed is measured. The reader's socket
-	// buffers take up to 4 MiB at once, so in a shorter lap a slow reader would look fast.
+	// lapBytes is the length of a lap: the number of bytes over which a reader's speed is measured. The buffers of the
+	// client's socket absorb up to 4 MiB at once, however slowly the client reads, so in a shorter lap a slow reader
+	// would look fast.
 	lapBytes = 6 << 20
-	// minLapWait is the minimum wait for S3 in one lap that triggers parallel fetches.
+	// minLapWait is how long a reader must wait for S3, while it reads lapBytes, before parallel fetches start.
 	minLapWait = lapBytes / object.ChunkBytes * flight.SlowChunk
 )
 
-// parallel compares the speed of a reader with that of one connection to S3, lap by lap.
+// parallel decides when to fetch an object's parts in parallel. It compares the speed of a reader with the speed of one
+// connection to S3, once for every lapBytes that the reader reads (a lap).
 type parallel struct {
 	parts  int           // the maximum number of concurrent parts, including the current part
 	from   int64         // the lap's first byte
 	began  time.Time     // when the lap began
 	waited time.Duration // the wait for S3 in this lap
-	// s3Lap estimates how long S3 takes for a lap. It is the longest recent wait, because parts that were fetched ahead
-	// cause no waits.
+	// s3Lap estimates how long one connection to S3 takes to deliver lapBytes. It is the longest wait of the recent
+	// laps and not the last wait, because a lap whose parts were prefetched has no wait.
 	s3Lap      time.Duration
 	inProgress atomic.Bool // the owners have not answered the last lap's requests
 	// isOpenEnded is true if the range reaches the object's end. Many clients send such ranges and read little, so the
@@ -42,7 +44,8 @@ type parallel struct {
 	kept *store.Window
 }
 
-// isReaderFaster ends a lap at the byte pos, and reports whether the reader is faster than S3.
+// isReaderFaster ends the current measuring interval (lap) at the byte pos, starts the next one, and reports whether
+// the reader is faster than S3.
 func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 	own := now.Sub(p.began) - p.waited
 	p.from, p.began, p.waited, p.s3Lap = pos, now, 0, max(p.waited, p.s3Lap-p.s3Lap/8)
@@ -57,7 +60,8 @@ func (r *router) mayFetchInParallel(
 		r.validity.BucketOfRead(ctx, req.Key).Parallel > 1
 }
 
-// fetchAhead asks for the next parts after each lap in which the reader was faster than S3.
+// fetchAhead asks the owners to prefetch the next parts. It does so each time that the reader has read lapBytes and was
+// faster than S3.
 func (b *clusterBody) fetchAhead() {
 	p := b.parallel
 	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, b.router.Now()) || p.inProgress.Swap(true) {

@@ -86,7 +86,8 @@ func assemble(o *Options) *Node {
 // byteSource opens bytes of an object from a source that is tried before S3. The part's version has a strong ETag. The
 // function may return the whole part, or only its first bytes. It returns nil if the source lacks the first byte or
 // fails, and the caller then tries the next source. Each source applies its own timeout. Several readers may wait for
-// the bytes, so the source's request is not canceled with ctx, but when the node closes. ctx is used only for tracing.
+// the bytes, so the source must cancel its request only when the node closes, and not when ctx ends. ctx is used only
+// for tracing.
 type byteSource func(ctx context.Context, p *flight.Part) *flight.Get
 
 // flightNode implements flight.Node. It forwards each call from package flight to the part that is responsible for it.

@@ -10,7 +10,7 @@ import (
 
 // Open reads an object for a client of this node. It tries, in this order:
 //
-//  1. this node's hot set and, if this node is the key's owner, a plain hit on its disk
+//  1. this node's hot set and, if this node is the key's owner, a hit on its disk that needs no request to S3
 //  2. copies of other nodes' objects on this node's disk
 //  3. the key's owner, or a successor if the owner does not answer (router.go)
 //  4. this node, if it is the owner or no other node answers (owner.go); it fetches any
@@ -43,9 +43,9 @@ func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 }
 
 // OpenLocal serves a request from this node's store or from S3. It never forwards the request to another node, so a
-// read makes at most one hop, and one more for the source of a variant. If the request has no Pin, this node acts as
-// the key's owner. The result may end before the range does, at the first extent that another node owns. If the request
-// allows referrals, the result may contain a referral to another node instead of the bytes.
+// read makes at most one hop, and one more hop if a variant's source object must be read. If the request has no Pin,
+// this node acts as the key's owner. The result may end before the range does, at the first extent that another node
+// owns. If the request allows referrals, the result may contain a referral to another node instead of the bytes.
 func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	res, err := n.owner.serve(ctx, req)
 	if err == nil && req.Tree.Role != object.NoTree {
@@ -54,8 +54,9 @@ func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	return res, err
 }
 
-// OpenHit serves another node's request without waiting. It returns a result only for a plain hit, from memory or from
-// one read of the disk, whose length does not exceed most. Otherwise it returns nil, and the caller uses OpenLocal.
+// OpenHit serves another node's request without waiting. It returns a result only for a hit that is served from memory
+// or with one read of the disk, and that has no more bytes than the argument most. Otherwise it returns nil, and the
+// caller uses OpenLocal.
 func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 	return n.owner.readHit(req, most)
 }
@@ -94,7 +95,8 @@ func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheC
 }
 
 // OwnQuery works like Query, but serves the node's own work, such as prewarming. The metrics do not count it as a
-// client's query, and its list renews no cached objects unless a client shares the request.
+// client's query, and a list that it fetches does not extend the freshness of cached objects, unless a client shares
+// the request to S3.
 func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	b, err := n.inUse.Load().placeQuery(&q)
 	if err != nil {
@@ -113,19 +115,21 @@ func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached boo
 	return n.lists.QueryAsOwner(ctx, b, &q, onlyIfCached)
 }
 
-// Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before Announce
-// returns. Callers of Query need not call Announce, because Query does so.
+// Announce makes all nodes compare a list with their caches (see ApplyListing). Call it right after S3 has returned the
+// list. No client may get the list before Announce returns. Callers of Query need not call Announce, because Query does
+// so.
 func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
 // ApplyListing compares a list with the objects that this node has cached or is fetching, partly in the background.
-// After it returns, this node serves new reads nothing that is older than the list: it first revalidates any object
-// that differs from its entry. A list that a client has requested also renews the infos that it confirms. The caller
-// must not change the entries afterwards. Safe for concurrent use.
+// After ApplyListing returns, no new read gets an object that is older than the list, because the node first
+// revalidates any object that differs from its list entry. A list that a client has requested also extends the
+// freshness of the infos that match their entries. The caller must not change the entries afterwards. Safe for
+// concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
 // Keeps reports whether this node should store a chunk of an object that has the given size. It returns true if this
-// node owns the chunk. It also returns true if this node is outside the ring, because the node then owns nothing or is
-// handing its objects over.
+// node owns the chunk. It also returns true if this node is outside the ring, because such a node either caches what
+// its own clients read (Options.OwnsNothing), or is leaving and still has to hand its objects over.
 func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
 	return !n.parts.Rings.Near.Load().Has(n.parts.Name) || n.parts.Rings.Owns(key, chunk/object.ExtentChunks, size)
 }

@@ -24,8 +24,8 @@ type recheck struct {
 	done  chan struct{}
 }
 
-// begin returns the done channel of the key's last recheck, if that recheck began recently. Otherwise it registers a
-// new recheck and sets isNew, and the caller must close done.
+// begin returns the done channel of the key's last recheck, if that recheck began less than timing.RecheckEvery ago.
+// Otherwise it registers a new recheck and sets isNew, and the caller must close done.
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,8 +37,9 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 	return done, true
 }
 
-// recheck serves a request with object.ToRecheck on the key's owner. If another recheck of the key began recently, the
-// request waits for it to finish, and is then served from the cache.
+// recheck runs on the key's owner, and serves a request whose Purpose is object.ToRecheck. It revalidates the object
+// with S3. But if another recheck of the key began less than timing.RecheckEvery ago, this request waits for that
+// recheck to finish, and is then served like an ordinary read.
 func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	own := *req
 	own.Purpose = object.ToRead

@@ -17,7 +17,8 @@ import (
 // This file purges a version on all nodes when one node finds that S3 has replaced or deleted it. Otherwise other nodes
 // could serve their copies of the old version after a client has seen the new version.
 
-// maxEnded limits the keys in replacements.ended. An entry is needed only by requests to S3 that are in progress.
+// maxEnded limits the keys in replacements.ended. A small limit is enough, because an entry is needed only by the
+// requests to S3 that are in progress when the entry is added.
 const maxEnded = 1000
 
 // replacements requests the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
@@ -99,7 +100,7 @@ func (r *replacements) await(ctx context.Context, key object.Hash) {
 }
 
 // endCopy purges the version of this node's copy if a result from the key's owner shows that S3 has replaced it. The
-// owner cannot detect the change itself if it has evicted the old version. A copy that was validated after the owner
+// owner cannot detect the change if the owner has evicted the old version. A copy that was validated after the owner
 // was asked is left alone, because it may be newer than the result.
 func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
 	old := r.copies.AnyInfo(key)
@@ -120,13 +121,13 @@ func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.
 }
 
 // needsPurge reports whether a version is replaced, and no purge has covered it yet. Variants are never purged here,
-// because a second job may produce different bytes from an unchanged source.
+// because making a variant again may produce different bytes even if its source is unchanged.
 func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err error) bool {
 	return r.purge != nil && key.Variant == "" && isReplaced(old, now, err) &&
 		!r.validity.Freshness(key).ExpiresOnly && r.validity.CheckPurges(key, old) != purge.Dead
 }
 
-// purgeIfReplaced starts the purge of a version that needs one.
+// purgeIfReplaced starts a cluster-wide purge of the version old, if needsPurge returns true for it.
 func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, err error) {
 	if !r.needsPurge(key, old, now, err) {
 		return
@@ -141,8 +142,8 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 		r.changed(key, old.Version)
 	}
 	r.entries.DropInfo(key, old.Version)
-	// The copy is dropped explicitly. No purge makes a copy from an earlier council dead, so such a copy would trigger
-	// another purge.
+	// The copy is dropped here, because the purge may not remove it. A purge does not mark a copy as dead if the copy
+	// was made under an earlier council, so such a copy would remain and trigger another purge.
 	r.copies.Drop(key)
 	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
 	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
@@ -157,9 +158,9 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 	})
 }
 
-// handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica,
-// so the info only becomes suspect: the next read revalidates it at the first replica, and purges it if it is
-// replaced. An info without a strong ETag cannot be confirmed, and is dropped.
+// handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica, so the info
+// only becomes suspect: the next read revalidates the info at the first replica, and purges the version if S3 has
+// replaced it. An info without a strong ETag cannot be confirmed, and is dropped.
 func (r *replacements) handleGone(key object.Key, v object.Version) {
 	info, ok := r.Store.Info(key)
 	if !ok || info.Version != v || !info.Strong() || r.purge == nil {

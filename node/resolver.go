@@ -23,8 +23,8 @@ type resolver struct {
 // errNoOffer fails an info fetch that a leaving node's offer has started, if that node does not send the info.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
-// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It retires
-// the fetch as soon as later readers can find the outcome in the store.
+// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It stops new readers
+// from joining the fetch as soon as later readers can find the outcome in the store.
 func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	defer r.flights.RemoveInfoFetch(key, f)
 	if f.prev != nil {
@@ -34,7 +34,8 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
-		// Readers wait only for a short range, because a longer range arrives only as fast as its reader reads it.
+		// Other readers wait for the hand-over to the extent's owner only if the range is short, because a longer range
+		// is fetched only as fast as its own reader reads it.
 		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes)
 		defer f.setHandOver(false)
 	}
@@ -87,7 +88,7 @@ func (r *resolver) publish(f *infoFetch) {
 }
 
 // withoutS3 tries to resolve an info fetch from the previous fetch, from the store, or from a former owner. If none of
-// them has an answer, it marks the fetch as sent and returns false.
+// them has an answer, it moves the fetch to the state asking and returns false.
 func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	need, isGet := f.needs()
 	var a answer

@@ -32,8 +32,8 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 	}
 }
 
-// giveUp returns the last error of an info fetch as its answer. For a 404 or 403, it also purges a deleted version and
-// caches the error.
+// giveUp returns the last error of an info fetch as its answer. It also caches a 404 or 403, and purges the stored
+// version if the error shows that the object was deleted.
 func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
@@ -182,9 +182,9 @@ func (r *resolver) mayHaveBytes(ctx context.Context, key object.Key, info *objec
 		r.remote.IsElsewhere(ctx, key, info, 0)
 }
 
-// renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. After any other 304 it sends a
-// HEAD, because the headers may have changed: copying an object onto itself changes its headers and date, but not its
-// ETag.
+// renewInfo makes the stored info fresh again after a 304 whose ETag and Last-Modified match that info. After any other
+// 304 it sends a HEAD, because the headers may have changed: copying an object onto itself changes its headers and
+// date, but not its ETag.
 func (r *resolver) renewInfo(
 	f *infoFetch, key object.Key, stored *object.Info, same *object.NotModified, purgeIndex object.PurgeIndex,
 ) (answer, error) {

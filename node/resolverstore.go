@@ -64,8 +64,8 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) {
 	hasWaited := r.awaitMain(f, key, now)
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
-	// The cached version may be newer than this response if it was requested later, or in parallel with this aside. In
-	// that case S3 is asked again.
+	// The cached version may be newer than this response if that version was requested later, or if f is an aside and
+	// the version was requested in parallel with f. In these cases S3 is asked again.
 	for old != nil && (hasWaited || r.validity.IsLater(old.Note, purgeIndex)) &&
 		r.replaced.needsPurge(key, old, now, err) {
 		hasWaited = false
@@ -85,9 +85,10 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	r.replaced.await(r.Tasks.Context, key.Hash())
 }
 
-// awaitMain makes an aside wait for the key's main info fetch, and reports whether it did. The main fetch could
-// otherwise store an older version after the aside's reader has seen a newer version. The aside does not wait if its
-// response shows the stored version, or is not cacheable. now is the aside's info, or nil for a 404.
+// awaitMain makes an aside (see maxAsides) wait for the key's main info fetch, and reports whether the aside has
+// waited. The main fetch could otherwise store an older version after the aside's reader has seen a newer version. The
+// aside does not wait if its response shows the stored version, or is not cacheable. now is the aside's info, or nil
+// for a 404.
 func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) bool {
 	if f.beside == nil {
 		return false
@@ -123,10 +124,10 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// keepAfterPurge makes a response from S3 storable again after the purge of the replaced version, which covers the new
-// response too. It does not matter which read began the purge. keepAfterPurge sends a HEAD after the purge. If the HEAD
-// returns the same version as got, keepAfterPurge returns the HEAD's info, whose new purge index lets the info and the
-// bytes of a GET be stored. Otherwise it returns got.
+// keepAfterPurge lets the node store got, the info of a new version, although this node has just purged the version
+// that got replaces. That purge, whichever read began it, covers the whole key, and so also covers got. keepAfterPurge
+// therefore sends a HEAD after the purge. If the HEAD returns the same version as got, keepAfterPurge returns the
+// HEAD's info, whose new purge index lets the info and the bytes of a GET be stored. Otherwise it returns got.
 func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info) *object.Info {
 	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.Lifetime(key, got).Keep {
 		return got

@@ -73,8 +73,9 @@ func (r *router) readWithRestarts(ctx context.Context, req *object.ReadRequest) 
 	}
 }
 
-// readOwnDiskHit serves a client from this node's disk with entries.OpenDiskHit, if this node is the key's first
-// candidate or keeps all objects. A traced read is left to owner.read, which records a span.
+// readOwnDiskHit serves a client from this node's disk with entries.OpenDiskHit, if this node would ask no other node
+// first, or if it owns nothing and caches the object for its own clients. A traced read is left to owner.read, which
+// records a span.
 func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
 	var room [host.MaxCandidates]host.Candidate
 	asksOthersFirst := !r.Rings.KeepsAll(req.Key) && len(r.Rings.Candidates(room[:0], req.Key, 0, 0)) > 0
@@ -90,7 +91,7 @@ func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *o
 // extend then reads the copy. res is nil if both the info and the bytes must come from the key's owner.
 func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	info := r.copies.Info(req.Key)
-	// The lease is checked before the purge marks.
+	// The order matters: the node must check its lease before it reads the purge marks.
 	if info == nil || r.Rings.Owns(req.Key, 0, info.Size) || !r.validity.IsLeased(req.Key) ||
 		!r.copies.HasFirstByte(req, info) {
 		return nil, "", nil
@@ -115,7 +116,7 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 // this node last. node is the name of the node that answered.
 func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	var room [host.MaxCandidates]host.Candidate
-	notShared := false // true once an owner for all zones has replied that it has no small object
+	notShared := false // set when the owner that all zones share has replied that it has no such small object
 	for _, c := range r.Rings.Candidates(room[:0], req.Key, 0, 0) {
 		own := req
 		if c.IfShared {
@@ -146,15 +147,16 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 	return res, node, err
 }
 
-// askNode sends a request to one node, which may be this one, and counts the result. If a purge that this node
-// has applied covers another node's result, it repeats the request once, with the purge mark.
+// askNode sends a request to one node, which may be this one, and counts the result. If another node returns a result
+// that this node has already purged, askNode repeats the request once, and includes the purge mark so that the other
+// node applies the purge first.
 func (r *router) askNode(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	switch {
 	case node == r.Name:
 		return r.owner.read(ctx, req)
 	case r.remote.IsAlone():
 		return nil, object.ErrUnreachable
-	case req.Pin == nil: // a pinned read continues a response, so the gate must not refuse it
+	case req.Pin == nil: // a pinned read continues a client's download, so it is exempt from MaxWaiting
 		if err := r.Gate.Enter(); err != nil {
 			return nil, err
 		}
@@ -251,8 +253,8 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	return r.keep(req, res, by)
 }
 
-// keep copies a whole object into the hot set if it is popular. A node that keeps all objects stores a small object on
-// its disk instead. On an error the result's body is closed.
+// keep copies a whole object into the hot set if it is popular. A node that owns nothing and caches objects for its own
+// clients (Rings.KeepsAll) stores a small object on its disk instead. On an error the result's body is closed.
 func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder) error {
 	if r.Rings.KeepsAll(req.Key) && res.Info.Size <= store.HotMax {
 		return r.copies.KeepSmall(req, res)

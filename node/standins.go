@@ -13,9 +13,9 @@ import (
 // This file sends an owner's misses to its successors if the owner cannot use S3, or has a slow path to it. These
 // successors are called stand-ins. The owner still serves its hits.
 
-// askOrStandIn sends a request to node with askNode. If node needs S3 for the request and cannot use it, the request
-// goes to the first stand-in that responds and is not listed in failed. from is the node whose result or error is
-// returned.
+// askOrStandIn sends a request to node with askNode. If that node would need S3 for the request but cannot use S3, the
+// request goes to a stand-in: the first successor that can use S3, responds, and is not listed in failed. from is the
+// node whose result or error is returned.
 func (r *router) askOrStandIn(
 	ctx context.Context, node string, req *object.ReadRequest, failed map[string]bool,
 ) (res *object.Result, from string, err error) {
@@ -47,9 +47,9 @@ func (r *router) askOrStandIn(
 	return res, node, err
 }
 
-// standIns returns the successors that can fetch from S3 for a request, if node cannot. It returns none if S3 merely
-// refuses one object, or if S3 is down for all nodes. A variant needs no stand-ins, because its source is read like any
-// other object.
+// standIns returns the successors that can fetch a request's object from S3, if the given node cannot use S3. It
+// returns none if S3 merely refuses one object, or if S3 is down for all nodes. A variant needs no stand-ins, because
+// its source is read like any other object.
 func (r *router) standIns(node string, req *object.ReadRequest) (names []string) {
 	if r.lacksS3 == nil || !r.lacksS3(node, req.Key.Bucket) || req.Key.Variant != "" || req.OnlyStored() {
 		return nil

@@ -12,8 +12,8 @@ import (
 
 // This file decides which objects are written to a bucket's Tier, and which results are attributed to the Tier.
 
-// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the tier's record if S3
-// sends bytes, and renews it if S3 has confirmed bytes that this node has.
+// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the object's record to
+// the tier if S3 sends bytes, and renews that record if S3 has confirmed bytes that this node has.
 func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	if !f.bucket.HasTier(key) {
 		return
@@ -36,8 +36,9 @@ func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	}
 }
 
-// applyTier sets the source of the owner's result to the tier if the result comes from a record, even if S3 has
-// revalidated the record. If S3 sends bytes separately from the info, applyTier writes the record.
+// applyTier marks a result as served by the tier if the result comes from the tier's record, even if S3 has revalidated
+// the record. If instead the bytes come from S3, in another request than the info, applyTier writes the object's record
+// to the tier.
 func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *object.Result) {
 	if f.chunks() != nil {
 		return
@@ -61,9 +62,9 @@ func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *ob
 	}
 }
 
-// askTier attaches the key's record to an info fetch, if the store lacks the info or the bytes. If all readers accept
-// the record's info, askTier resolves the fetch and returns true. Otherwise the caller asks S3, which then need not
-// send the record's bytes again.
+// askTier reads the key's record from the tier and attaches the record to an info fetch, if the store lacks the info or
+// the bytes. If all readers accept the record's info, askTier resolves the fetch and returns true. Otherwise the caller
+// asks S3, which then need not send the record's bytes again.
 func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	if f.bucket.IsUpload || !f.bucket.HasTier(key) {
 		return false
@@ -92,7 +93,8 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	return true
 }
 
-// lacksBytes reports whether the info fetch is a GET for a stored version that lacks bytes, which the tier may have.
+// lacksBytes reports whether the info fetch is a GET for a version that is not completely stored, and whose missing
+// bytes the tier may have.
 func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
 	return f.isGet && r.tiers.Takes(f.bucket, key, stored.Size) && stored.Strong() &&
 		!r.entries.IsWhollyStored(key, stored)

@@ -18,12 +18,12 @@ func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
 	return n.parts.flights.Reserve(bucket, size)
 }
 
-// StoreUpload caches an object that a client has written, on the key's owner. etag is from S3's response to the write.
-// All nodes must already have purged the object.
+// StoreUpload takes an object that a client has written, and caches it on the key's owner. etag is from S3's response
+// to the write. All nodes must already have purged the object.
 //
-// StoreUpload reads the object like any client, except that the GET is replaced with a HEAD. If the HEAD still returns
-// etag, body is used as the object's bytes. The bytes thus get the purge index from before the HEAD, and every later
-// purge covers them.
+// StoreUpload reads the object as a client would, except that the GET is replaced with a HEAD. If the HEAD still
+// returns etag, body is used as the object's bytes. The bytes thus get the purge index from before the HEAD, and every
+// later purge covers them.
 func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, body []byte) error {
 	b := n.Buckets().set.Configured(key.Bucket)
 	if b == nil {
@@ -51,9 +51,9 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	return err
 }
 
-// KeepUpload stores the bytes of an object that a client has written, on the key's owner, and sends S3 no request. In a
-// bucket with Writes.KeepsUploads, the first read then needs only a HEAD. etag is from S3's response to the write, and
-// header from the request. All nodes must have purged the object before.
+// KeepUpload takes the bytes of an object that a client has written, and stores them on the key's owner. It sends no
+// request to S3. In a bucket with Writes.KeepsUploads, the first read then needs only a HEAD. etag is from S3's
+// response to the write, and header is from the client's write request. All nodes must have purged the object before.
 func (n *Node) KeepUpload(ctx context.Context, key object.Key, etag string, header []object.Field, body []byte) error {
 	if n.Buckets().set.Configured(key.Bucket) == nil {
 		return object.ErrUnknownBucket
@@ -61,9 +61,9 @@ func (n *Node) KeepUpload(ctx context.Context, key object.Key, etag string, head
 	return n.parts.uploads.Keep(ctx, n.Placed(key), etag, header, body)
 }
 
-// BeginFill returns the function that caches S3's response to a request that a client has signed for S3 itself. It
-// returns nil for an unknown bucket. Call it before the request is sent, because the response gets the purge index from
-// the time of this call.
+// BeginFill returns the function that caches S3's response to a request that a client has signed with its own S3
+// credentials. BeginFill returns nil for an unknown bucket. Call it before the request is sent, because the response
+// gets the purge index from the time of this call.
 func (s *Buckets) BeginFill(key object.Key) object.Fill {
 	b := s.set.Configured(key.Bucket)
 	if b == nil {

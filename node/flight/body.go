@@ -22,17 +22,19 @@ type Part struct {
 	Pin      object.Pin
 	Floor    object.PurgeIndex // the purge mark: bytes with a lower purge index are dead
 	From, To int64             // the byte range [From, To)
-	// Consumed is how many bytes the reader has received before From. If it is positive, the response has begun.
+	// Consumed is how many bytes the reader has received before From. If it is positive, the response to the client has
+	// begun.
 	Consumed int64
 	// OnlyStored forbids requests to S3.
 	OnlyStored bool
 	// NoReadAhead excludes the part from the detection of sequential reads.
 	NoReadAhead bool
-	// Exact limits fetches to the part's own blocks. Open sets it while the key has asides: GETs for other ranges that
-	// run in parallel with the key's info fetch.
+	// Exact limits fetches to the part's own blocks. Open sets it while GETs for other ranges of the object (asides)
+	// are running in parallel with the key's info fetch.
 	Exact bool
 	// CallRun is the chunk fetch that the reader's info fetch started, or nil. If CallRun covered the reader's first
-	// byte and failed before it stored anything, the reader fails too, because all attempts are used up.
+	// byte and failed before it stored anything, the reader fails too, because CallRun has used up the attempts that
+	// the retry policy allows.
 	CallRun *ChunkFetch
 }
 
@@ -58,7 +60,8 @@ type Body struct {
 	tries      int           // attempts to find the chunk at pos
 	window     window
 	stall      stall // counts the waits for fetches
-	// admitted: the read has passed the gate, or its first bytes were stored.
+	// admitted: the limit on waiting reads (Gate) no longer applies, because the read has passed it, or because its
+	// first bytes were stored.
 	admitted bool
 	// unreadable: the store can open the chunk at pos, but not read it.
 	unreadable bool
@@ -67,8 +70,8 @@ type Body struct {
 	isFillFreed bool
 	// sequential: the reader has read the ranges before this one in order.
 	sequential bool
-	// openedBy records how the reader entered the fetch of its first bytes. confirmedBy records the same for the last
-	// fetch that Confirm used.
+	// openedBy records whether the reader started or joined the fetch of its first bytes. confirmedBy records whether
+	// the reader started or joined the last fetch that Confirm used.
 	openedBy, confirmedBy entry
 	onClose               *func() // may be nil; a pointer keeps the type comparable
 }
@@ -116,8 +119,9 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	return b, nil
 }
 
-// begin records that the reader's response has begun. From now on the gate does not refuse it, and if the reader is a
-// client, its fetches have priority and are retried until they stall.
+// begin records that the response to the reader has begun. From now on the limit on waiting reads (Gate) does not apply
+// to the reader. If the reader is a client, its fetches also have priority, and are retried until they have made no
+// progress for Retry.StallLimit.
 func (b *Body) begin() {
 	b.admitted, b.part.CallRun = true, nil // for later chunks the reader gets its own attempts
 	if b.kind == object.KindFirst {
@@ -129,8 +133,8 @@ func (b *Body) begin() {
 }
 
 // isFinal reports whether the error of a fetch also fails the reader's body. The reader starts another fetch instead in
-// two cases: the fetch gave up under a lower request kind than the reader now has, or it stalled while the reader was
-// not waiting.
+// two cases: the fetch gave up under the retry rules of a less urgent request kind than the reader now has, or the
+// fetch reached Retry.StallLimit but the reader itself has waited for less than that.
 func (b *Body) isFinal(err error) bool {
 	if err == nil {
 		return false
@@ -161,8 +165,8 @@ func (b *Body) IsShared() bool {
 	return b.confirmedBy != startedFetch && (b.joined || followsFetchOnDisk)
 }
 
-// RestIsStored reports whether the store's index lists all bytes after the open chunk. It reads no records, so it also
-// counts purged bytes as stored.
+// RestIsStored reports whether the store's index lists all bytes after the open chunk. It does not read the chunks'
+// headers, which hold their purge indexes, so it also counts purged bytes as stored.
 func (b *Body) RestIsStored() bool {
 	return b.table.storedEnd(&target{key: b.part.Key, pin: b.part.Pin}, b.end, b.part.To) == b.part.To
 }
@@ -211,8 +215,8 @@ func (b *Body) readFill(p []byte, off int64) (int, error) {
 // maxTries limits a reader's attempts to open a chunk that keeps being evicted before the reader reaches it.
 const maxTries = 8
 
-// locate finds the chunk at pos: in the store, among the fills that could not be stored, or in a fetch. It waits for
-// the first byte that the reader needs.
+// locate finds the chunk at pos: in the store, among the memory buffers (fills) that could not be stored, or in a
+// fetch. It waits for the first byte that the reader needs.
 func (b *Body) locate() error {
 	if b.chunk != nil || b.fill != nil || b.direct != nil {
 		return nil
@@ -265,9 +269,9 @@ func (b *Body) openStored() bool {
 	return b.chunk != nil
 }
 
-// readDiskAhead requests the next bytes from the disk if they are not in the page cache. It requests more before they
-// are used up, so that the disk works while the reader sends. The client may disconnect, so the read-ahead is limited
-// to about as many bytes as the client has consumed.
+// readDiskAhead requests the next bytes from the disk if they are not in the page cache. It requests more before the
+// requested bytes are used up, so that the disk works while the node sends data to the client. The client may
+// disconnect, so the read-ahead is limited to about as many bytes as the client has consumed.
 func (b *Body) readDiskAhead() {
 	ahead := min(b.part.Consumed+b.pos-b.part.From, maxDiskAhead-1)
 	to := object.ChunkEnd(b.pos+ahead, b.part.To)
@@ -278,8 +282,8 @@ func (b *Body) readDiskAhead() {
 	}
 }
 
-// awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none. If the fill is nil,
-// the reader must look into the store again.
+// awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none, and returns the fill that
+// contains the byte. If the fill is nil, the reader must look into the store again.
 func (b *Body) awaitFetch() (*fill, error) {
 	defer b.stall.waitedSince(time.Now())
 	p, m := &b.part, b.missingFrom(b.pos)
@@ -323,8 +327,8 @@ func (b *Body) Span(most int64) object.Span {
 	return b.chunk.Span(b.pos-b.start, min(most, b.part.To-b.pos))
 }
 
-// Blocks returns the file range of the next whole blocks and their CRC32Cs, for another node
-// that verifies them. It does not wait.
+// Blocks returns the file range of the next whole blocks and their CRC32Cs, so that another node can verify the blocks
+// itself. It does not wait.
 func (b *Body) Blocks(most int64) (object.Span, []byte) {
 	if !b.inFile() {
 		return object.Span{}, nil
@@ -332,7 +336,7 @@ func (b *Body) Blocks(most int64) (object.Span, []byte) {
 	return b.chunk.Blocks(b.pos-b.start, min(most, b.part.To-b.pos))
 }
 
-// inFile reports whether the next bytes are in a stored chunk, and opens it.
+// inFile reports whether the next bytes are in a stored chunk. If so, it opens that chunk.
 func (b *Body) inFile() bool {
 	return b.pos < b.part.To && b.fill == nil && b.direct == nil && (b.chunk != nil || b.openStored())
 }
@@ -368,7 +372,7 @@ func (b *Body) release() {
 	b.fill, b.direct = nil, nil
 }
 
-// OnClose makes the first Close call f.
+// OnClose registers f to be called when the body is first closed.
 func (b *Body) OnClose(f func()) { b.onClose = &f }
 
 // Offset returns the offset in the object of the body's next byte.

@@ -10,9 +10,9 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// maxRatio limits the bytes that a bucket holds to this multiple of the free bytes. A single bucket can thus hold four
-// fifths of the budget. Each further bucket gets less, but always something. This is the dynamic threshold of switch
-// buffers (Choudhury and Hahne, 1998).
+// maxRatio limits each bucket's use of the budget: a bucket may hold at most maxRatio times the bytes that remain free.
+// A single bucket can thus hold four fifths of the budget. Each further bucket gets less, but always something. This is
+// the dynamic threshold of switch buffers (Choudhury and Hahne, 1998).
 const maxRatio = 4
 
 // Budget limits how many bytes all buckets hold together. No bucket can hold all of them, so a
@@ -86,8 +86,8 @@ func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrge
 	return ctx.Err()
 }
 
-// Extend adds bytes to those that the bucket holds, if they are free. It ignores the limit per bucket, because a
-// refusal would discard data that has already arrived.
+// Extend gives the bucket more bytes without waiting, and returns false if the budget does not have that many free. It
+// ignores the limit per bucket, because a refusal would discard data that has already arrived.
 func (b *Budget) Extend(bucket string, bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -187,8 +187,9 @@ func (s *share) tryHold(size int64) (free func()) {
 	return s.settle(size, s.budget.Extend(s.account, size))
 }
 
-// settle finishes a reservation that has acquired size bytes of the share. If the budget has granted them too, settle
-// returns the function that frees them. Otherwise it gives them back and returns nil.
+// settle finishes a reservation that has acquired size bytes of the share. If the budget has granted the bytes too
+// (hasBudget), settle returns the function that frees them. Otherwise it gives the bytes back to the share and returns
+// nil.
 func (s *share) settle(size int64, hasBudget bool) (free func()) {
 	if !hasBudget {
 		s.free.Release(size)
@@ -201,8 +202,8 @@ func (s *share) settle(size int64, hasBudget bool) (free func()) {
 }
 
 // RecordMemory is a quarter of the budget, for the records of a tier. Reads and writes of records each have their own
-// RecordMemory, so that slow writes to a tier delay no read. The rest of the budget is left for fetches, which reads
-// and writes both depend on. Safe for concurrent use.
+// RecordMemory, so that slow writes to a tier delay no read. The rest of the budget is left for fetches, because reads
+// and writes of records both depend on fetches. Safe for concurrent use.
 type RecordMemory struct{ share }
 
 // NewRecordMemory returns a new share of the table's memory.
@@ -220,8 +221,8 @@ func (m *RecordMemory) Hold(ctx context.Context, size int64) (free func()) { ret
 // TryHold is like Hold, but does not wait.
 func (m *RecordMemory) TryHold(size int64) (free func()) { return m.tryHold(size) }
 
-// RelayMemory is a third of the budget, for bytes that a node passes on to other nodes. The share is well below half of
-// the budget, the level at which prewarming and parallel fetches pause. Safe for concurrent use.
+// RelayMemory is a third of the budget, for bytes that a node passes on to other nodes. Prewarming and parallel fetches
+// pause when half of the budget is in use, so this share is well below a half. Safe for concurrent use.
 type RelayMemory struct{ share }
 
 // NewRelayMemory returns a new share of the table's memory.

@@ -8,11 +8,12 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file checks, before a response begins, that S3 still has a version that is only partly cached. The evidence is
-// the GET for the first missing bytes, which the reader needs anyway.
+// This file checks, before the response to a client begins, that S3 still has a version that is only partly cached. The
+// evidence is the GET for the first missing bytes, which the reader needs anyway.
 
-// maxConfirmed limits how many gaps a confirmation tries. It moves on to another gap only if the previous gap is filled
-// by an older GET or by a former owner, which prove nothing about S3's current version.
+// maxConfirmed limits how many gaps (ranges of missing bytes) a confirmation tries to fetch. The confirmation moves on
+// to another gap only if the previous gap is filled by an older GET or by a former owner, because neither proves
+// anything about S3's current version.
 const maxConfirmed = 16
 
 // Confirm waits until S3 has answered a GET for bytes that the body lacks, but at most timing.PrecautionWait. It
@@ -26,7 +27,8 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
 	defer cancel()
 	m := b.missingFrom(b.pos)
-	// The response has not begun, because it waits for this GET.
+	// The response to the client has not begun, because it waits for this GET. The GET therefore has the request kind
+	// of ctx, and not the kind for a body that has begun.
 	m.kind = object.PriorityOf(ctx).Kind()
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.addFetch(f)
@@ -43,8 +45,8 @@ func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
 	return t.confirm(ctx, m, t.now(), func(f *ChunkFetch, _ entry) { f.expect() })
 }
 
-// confirm joins the fetch of the first gap and waits for S3's response. It passes each fetch that it joins to keep,
-// which becomes responsible for leaving the fetch.
+// confirm joins the fetch of the first gap and waits for S3's response. It calls the function keep with each fetch that
+// it joins, and keep becomes responsible for leaving the fetch.
 func (t *Table) confirm(
 	ctx context.Context, m missing, arrived time.Time, keep func(*ChunkFetch, entry),
 ) (asked bool, err error) {
@@ -69,7 +71,8 @@ func (t *Table) confirm(
 }
 
 // firstGap returns the offset of the first missing byte, or m.to if none is missing. Detecting purged bytes requires
-// reading each chunk's header, so after one extent's length firstGap consults only the index.
+// reading each chunk's header, so firstGap does that only for the first object.ExtentBytes. Beyond these it consults
+// only the store's index.
 func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	at, g := m.from, m.target
 	for end := at; at == end && at < m.to && ctx.Err() == nil; g.mark = (object.PurgeIndex{}) {
@@ -116,7 +119,8 @@ func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
 }
 
 // isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while a
-// rival request is pending, because the rival may find that the version is gone. The caller holds Table.mu.
+// hedged request for the same bytes is pending, because that request may find that the version is gone. The caller
+// holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
 	if f.state.isOver() || f.next > offset || f.unstored {
 		return true

@@ -7,13 +7,14 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file tracks which bytes the readers of a chunk fetch need. The fetch's next action and its end depend on that.
+// This file tracks which bytes the readers of a chunk fetch need. These needs decide whether the fetch continues or
+// pauses, and where it ends.
 
 // demand describes the readers of a fetch and the bytes that they need. Table.mu guards it.
 type demand struct {
 	readers   int       // the number of readers that have joined and not left
 	farthest  int64     // the farthest byte that a reader waits for
-	wanted    int64     // the end of the farthest window: see runsTo
+	wanted    int64     // the end of the farthest read-ahead window; see runsTo
 	expected  time.Time // when expect was called; zero if no reader is expected
 	isReached bool      // a reader has waited for the fetch's bytes
 	from, to  int64     // the smallest range that covers all readers so far
@@ -37,8 +38,8 @@ func (f *ChunkFetch) Leave() {
 	}
 }
 
-// expect keeps the caller counted as a reader, as a placeholder for a reader that will come later. The placeholder is
-// removed when a reader joins, or after timing.ExpectFor on the node's clock.
+// expect turns the caller, which is counted as a reader of the fetch, into a placeholder for a reader that will come
+// later. The placeholder is removed when a reader joins, or after timing.ExpectFor on the node's clock.
 func (f *ChunkFetch) expect() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -64,8 +65,8 @@ func (f *ChunkFetch) reach(offset int64) {
 	}
 }
 
-// want lets the fetch run up to offset to, or to the fetch's end if at most rest bytes would remain. It returns the
-// offset that it has chosen.
+// want lets the fetch run up to the offset to. If no more than rest bytes would remain after that offset, want lets the
+// fetch run to its end instead. It returns the offset that it has chosen.
 func (f *ChunkFetch) want(to, rest int64) int64 {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -98,8 +99,9 @@ type action uint8
 const (
 	// fetchNext: the fetch reads its next chunk.
 	fetchNext action = iota
-	// awaitReader: the fetch pauses, because the next chunk is in no reader's window. It also pauses if the last chunk
-	// could not be stored and no reader waits for the next chunk, which would then be lost.
+	// awaitReader: the fetch pauses, because the next chunk is in no reader's read-ahead window. The fetch also pauses
+	// if the previous chunk could not be stored and no reader waits for the next chunk, because the next chunk would
+	// probably be lost too.
 	awaitReader
 	// endFetch: the fetch has read all its chunks, or no reader needs the remaining ones.
 	endFetch
@@ -139,8 +141,8 @@ func (f *ChunkFetch) endBy(offset int64) {
 	}
 }
 
-// shorten ends the fetch before any bytes that were stored after the reader checked the store. Such bytes can exist
-// because the fetch that stored them may have left the table before this fetch was added.
+// shorten ends the fetch before any bytes that were stored after the reader checked the store. The reader may have
+// missed such bytes, because the fetch that stored them may have left the table before this fetch was added.
 func (f *ChunkFetch) shorten() {
 	if f.opened != nil || f.pin.Size <= smallBody {
 		return
@@ -156,8 +158,9 @@ func (f *ChunkFetch) shorten() {
 	f.endBy(end)
 }
 
-// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Further ahead, a new GET is
-// faster. maxPausedLead is the limit for a paused fetch, which would read the bytes in between only for this reader.
+// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. For a reader that is further
+// ahead, a new GET is faster. maxPausedLead is the limit for a paused fetch, which would read the bytes in between only
+// for this reader.
 const maxLead, maxPausedLead = 8, 1
 
 // cutBefore ends the fetch before the block at offset, if a reader at offset is too far ahead to wait for the fetch. It
@@ -173,9 +176,10 @@ func (f *ChunkFetch) cutBefore(offset int64) bool {
 	return isFar
 }
 
-// split ends a fetch at offset, so that another GET can read the rest in parallel. It reports whether it did. The
-// fetch's GET is then closed early, and any bytes that S3 has sent beyond offset are lost. A fetch is therefore split
-// only beyond the received bytes, and only while it waits for S3 or for its first reader. The caller holds Table.mu.
+// split ends a fetch at offset, so that another GET can read the rest in parallel. It reports whether it did. After a
+// split, the fetch's GET is closed early, and any bytes that S3 has sent beyond offset are lost. A fetch is therefore
+// split only beyond the received bytes, and only while it waits for S3 or for its first reader. The caller holds
+// Table.mu.
 func (f *ChunkFetch) split(offset int64) bool {
 	awaitsFirstReader := f.state.isPaused() && !f.demand.isReached
 	isWaiting := f.goneAt.IsZero() && (f.waits.isStarved() || awaitsFirstReader)
@@ -194,9 +198,9 @@ func (f *ChunkFetch) endAtBody() {
 }
 
 // abandon ends a fetch that has no readers. The fetch continues if little is left, or if it reads ahead and there is
-// enough memory. Otherwise an open GET reads one more chunk, much of which S3 has usually sent already. This margin
-// keeps a reader from hitting a gap when it repeats the read and its socket buffers take more bytes. The caller holds
-// Table.mu.
+// enough memory. Otherwise an open GET reads one more chunk, much of which S3 has usually sent already. The extra chunk
+// helps a client that repeats the read: its socket buffers may absorb more bytes than the first time, and the read
+// would then reach bytes that are not stored. The caller holds Table.mu.
 func (f *ChunkFetch) abandon() {
 	if f.isWorthFinishing() {
 		return

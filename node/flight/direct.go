@@ -11,7 +11,8 @@ import (
 // This file lets a reader stream directly from S3 when its chunks cannot be stored, for example on a full disk. A fetch
 // would run ahead of the reader, and the chunks would be dropped unread, which costs another GET each time.
 
-// directAfterTries is how often a reader may miss a fetched chunk before it reads directly from S3.
+// directAfterTries is how many times a fetched chunk may be dropped before its reader gets it. After that, the reader
+// reads directly from S3.
 const directAfterTries = 2
 
 // openDirect opens the rest of the extent at S3 if the chunk at pos was dropped before the reader got it, and reports
@@ -38,8 +39,9 @@ func (b *Body) readDirect(p []byte) (int, error) {
 	return n, err
 }
 
-// offerSlot makes the connection slot of a GET available to other requests if the GET's reader pauses for long. It
-// calls giveUp if another request needs the slot. The reader calls withdraw once, before it uses the GET again.
+// offerSlot makes the connection slot of a GET available to other requests if the GET's reader pauses for
+// timing.LongPause. It calls giveUp if another request needs the slot. The reader must call the returned function
+// withdraw once, before the reader uses the GET again.
 func offerSlot(slot object.Slot, giveUp func()) (withdraw func()) {
 	back := make(chan struct{})
 	timer := time.AfterFunc(timing.LongPause, func() {

@@ -2,23 +2,24 @@
 // Readers that need the same bytes share one GET. The package owns these chunk fetches (ChunkFetch), their retries, the
 // bound on their memory, read-ahead, and the bound on how many reads wait.
 //
-// It does not decide which version is current or which node fetches it. Package node does, with info fetches. Info
-// fetches are also registered in the Table (infofetch.go), so that readers can wait for their bytes.
+// It does not decide which version is current or which node fetches it. Package node decides that, and uses info
+// fetches to find the current version. Info fetches are also registered in the Table (infofetch.go), so that readers
+// can wait for their bytes.
 //
 // Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins a fetch or starts one
 // (join.go), whose length plan.go decides. The fetch (fetch.go) reads chunk after chunk (transfer.go) from a stream of
-// GETs (stream.go, s3.go). Its first and last chunk may be incomplete. It runs only as far as its readers' windows
-// reach (window.go, demand.go), and then pauses. state.go has its states.
+// GETs (stream.go, s3.go). Its first and last chunk may be incomplete. The fetch runs only as far as its readers'
+// read-ahead windows reach (window.go, demand.go), and then pauses. state.go has its states.
 //
-// A paused fetch keeps its GET open. S3 closes idle connections, so a break after a pause counts neither for the
-// breaker nor for the retry budget. A request that is far behind the bucket's usual speed is hedged with a second
-// request, called a rival (watch.go). A rival counts as one retry in the budget.
+// A paused fetch keeps its GET open. S3 closes idle connections, so a connection that breaks after a pause does not
+// count against the circuit breaker or the retry budget. A request that is far slower than is usual for its bucket is
+// hedged with a second request, called a rival (watch.go). A rival counts as one retry in the budget.
 //
 // A fetch has the kind (object.RequestKind) of the most urgent reader that has waited for it, and KindAhead while it
-// has no readers. Once the client's response has begun, the fetch is retried until it stalls (stall.go). Before that,
-// the number of attempts and the retry budget limit the retries (retry.go). Bodies that are not stored are resumed
-// without a fetch (resuming.go).
+// has no readers. Once the response to the client has begun, the fetch is retried until it has made no progress for
+// Retry.StallLimit (stall.go). Before that response begins, the number of attempts and the retry budget limit the
+// retries (retry.go). Bodies that are not stored are resumed without a fetch (resuming.go).
 //
-// A fetch stores one more chunk after its last reader has left. Without that margin, a tool that repeats its open
-// ranges reaches a gap in about one read of ten.
+// A fetch stores one more chunk after its last reader has left. Without that margin, a tool that repeats its requests
+// for open-ended ranges would reach bytes that are not stored in about one read of ten.
 package flight

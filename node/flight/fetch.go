@@ -18,8 +18,8 @@ type ChunkFetch struct {
 	table *Table
 	watch Watch
 	get   openGet
-	// isGivenUp is true if the fetch's only GET is far slower than usual. It is atomic because the watch, which sets
-	// it, cannot take Table.mu.
+	// isGivenUp is true if the fetch's GET cannot be resumed and is far slower than usual. The field is atomic because
+	// the Watch sets it and cannot take Table.mu.
 	isGivenUp atomic.Bool
 
 	// Guarded by Table.mu:
@@ -31,7 +31,7 @@ type ChunkFetch struct {
 	supplier   object.Source     // where the bytes come from at present
 	purgeIndex object.PurgeIndex // for the chunks; read before S3 was asked
 	next, end  int64             // the bytes that are still to be stored; demand.go moves end
-	isSplit    bool              // parts were split off its open GET
+	isSplit    bool              // other fetches have taken over the later bytes of the open GET
 	// goneAt is when another request showed that S3 no longer has the version; see outlive.
 	goneAt   time.Time
 	filling  *fill // the bytes from next on, while they arrive
@@ -66,7 +66,8 @@ type order struct {
 // openGet describes the response body that a fetch is reading. The fetch's readers may inspect it.
 type openGet struct {
 	readTo atomic.Int64 // the next byte that the fetch will read
-	// unanswered counts the rival requests for this body that S3 has not answered yet. Decrement it under Table.mu.
+	// unanswered counts the hedged requests (rivals) for this body that S3 has not answered yet. Decrement it under
+	// Table.mu.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
@@ -85,8 +86,8 @@ func (g *openGet) receivedTo() int64 {
 	return g.readTo.Load() + g.socket.Unread()
 }
 
-// newChunkFetch returns a fetch of the bytes from o.first to end. Unless it reads ahead, the caller is its first
-// reader.
+// newChunkFetch returns a fetch of the bytes from o.first to end. The caller is the fetch's first reader, unless
+// o.readAhead is set.
 func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 	wanted, purgeIndex := demand{readers: 1, farthest: o.first}, t.purges.Note()
 	if o.readAhead {
@@ -103,8 +104,8 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 	}
 }
 
-// isDead reports whether the fetch's chunks are dead under a purge mark. A reader with this mark does not
-// join the fetch. The caller holds Table.mu.
+// isDead reports whether the fetch's chunks are purged, which means that their purge index is below the given purge
+// mark. A reader with this mark does not join the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) isDead(mark object.PurgeIndex) bool { return purge.DeadUnder(f.purgeIndex, mark) }
 
 // isComing reports whether the fetch will deliver more bytes, and they are not dead under the purge mark. The caller

@@ -32,8 +32,8 @@ type fill struct {
 func (fl *fill) has(offset int64) bool { return fl.from <= offset && offset < fl.to }
 
 // newFill reserves all memory of a fill at once, so that no fetch waits for memory while it holds some. isUrgent means
-// that a response cannot begin without this fill. Such a fill goes ahead of the bodies in progress, hundreds of which
-// may be waiting for memory too.
+// that the response to a client cannot begin without this fill. An urgent fill gets memory before the fills of
+// responses that have already begun, hundreds of which may be waiting too.
 func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUrgent bool) (*fill, error) {
 	length := to - from
 	if err := t.budget.acquire(ctx, bucket, length, isUrgent); err != nil {
@@ -81,7 +81,7 @@ func (t *Table) free(fl *fill) {
 // arrived, so the buffer is not returned to the pool.
 func (t *Table) abandon(fl *fill) { t.budget.Release(fl.bucket, int64(len(fl.buf))) }
 
-// grow adds n bytes that have arrived.
+// grow records that n more bytes have arrived in the buffer, and wakes the readers.
 func (fl *fill) grow(n int) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -99,7 +99,8 @@ func (fl *fill) fail(err error) {
 	fl.changed.raise()
 }
 
-// release returns the buffer and takes it away from the readers.
+// release detaches the buffer from the fill, so that readers can no longer use it, and returns the buffer to the
+// caller.
 func (fl *fill) release() []byte {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -175,8 +176,8 @@ type unstored struct {
 }
 
 // newUnstored limits the unstored fills to a quarter of the memory for fetches. If a quarter is less than one chunk,
-// the limit is one chunk, but at most half of the memory. A chunk that does not fit is freed as soon as it is complete,
-// so its readers would fetch it again and again.
+// the limit is one chunk, but at most half of the memory. There should be room for one chunk, because a chunk that does
+// not fit is freed as soon as it is complete, and its readers would fetch it again and again.
 func newUnstored(fetchBytes int64) unstored {
 	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
 }

@@ -48,9 +48,11 @@ func (t *Table) RemoveInfoFetch(key object.Key, f InfoFetch) {
 	t.put(hash, requests{slices.Concat(r.infos[:i], r.infos[i+1:]), r.chunks})
 }
 
-// AwaitInfoFetches waits while an info fetch hides some of the bytes [from, to), so that the reader does not fetch them
-// a second time. It waits at most timing.PrecautionWait. It reports whether asides are still pending. In that case a
-// client is reading many ranges at once, and a wider fetch would duplicate the bytes of the asides.
+// AwaitInfoFetches waits while an info fetch is about to deliver some of the bytes [from, to) but has no chunk fetch
+// that the reader could join (see InfoFetch.Hides). The reader would otherwise fetch these bytes a second time. The
+// wait lasts at most timing.PrecautionWait. The result says whether parallel GETs for other ranges (asides) are still
+// pending. In that case a client is reading many ranges at once, and a wider fetch would duplicate the bytes of the
+// asides.
 func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from, to int64) (hasAsides bool) {
 	var limit <-chan time.Time
 	for _, f := range t.InfoFetches(key) {
@@ -74,8 +76,8 @@ func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from
 	return hasAsides
 }
 
-// Whole describes a GET whose response has begun and includes the object's info. The GET covers the whole object, or
-// whole blocks if the object has a strong ETag.
+// Whole describes a GET whose response has begun and includes the object's info. The GET covers the whole object. If
+// the object has a strong ETag, the GET may instead cover a range of whole blocks.
 type Whole struct {
 	Context context.Context // the request's context
 	Span    *trace.Fetch    // the request's span, or nil
@@ -91,8 +93,8 @@ type Whole struct {
 
 // Adopt turns the GET into a chunk fetch, and makes the caller a reader of it. If another fetch already covers the
 // GET's first byte, Adopt closes the GET and joins that fetch instead. With a strong ETag, a new fetch stops at the end
-// of its first extent. If inline is true, the object is small and the caller must call Fetch. Other fetches have their
-// own goroutine.
+// of its first extent. If inline is true, the object is small and the caller must call Fetch. Otherwise the fetch runs
+// in its own goroutine.
 func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
 	if w.Info.Strong() {

@@ -25,7 +25,8 @@ type missing struct {
 	readAhead bool
 	// stored holds the stored blocks of the chunk that contains from, once plan has looked them up.
 	stored blockSet
-	// stall is the reader's stall state. A new fetch inherits it if the reader's last fetch has stalled.
+	// stall records how long the reader has waited without progress. A new fetch continues this count if the reader's
+	// last fetch has reached Retry.StallLimit.
 	stall stall
 	// awaited is copied from Part.CallRun.
 	awaited *ChunkFetch
@@ -33,7 +34,7 @@ type missing struct {
 
 func (m *missing) version() versionKey { return versionKey{m.key.Hash(), m.pin.Version} }
 
-// entry is how a reader entered a fetch.
+// entry says whether a reader has started a fetch, joined one, or done neither.
 type entry uint8
 
 const (
@@ -52,7 +53,8 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
 	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
-	// The limits are taken now, because the neighbouring fetches may end before plan reads the store.
+	// The new fetch must not overlap the neighbouring fetches. Their bounds are read now, because these fetches may end
+	// before plan reads the store.
 	least, most := m.fit(t.underWay(&m), 0, m.pin.Size)
 	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
@@ -148,8 +150,8 @@ func (t *Table) Await(key object.Key, v object.Version) {
 }
 
 // joinFetch adds a reader to the fetch that will soon reach the byte at m.from, and returns the fetch or nil. If a
-// fetch is still far from this byte, joinFetch ends it there, because the reader will start its own fetch. The caller
-// holds mu.
+// fetch is still far from this byte, joinFetch makes that fetch end before the byte's block, because the reader will
+// start its own fetch. The caller holds mu.
 func (t *Table) joinFetch(m *missing) *ChunkFetch {
 	f := t.find(m.version(), func(f *ChunkFetch) bool { return f.covers(m.from, m.mark) && !f.cutBefore(m.from) })
 	if f != nil {

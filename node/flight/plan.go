@@ -3,16 +3,17 @@ package flight
 import "rookery/internal/object"
 
 // This file decides which bytes a new fetch covers. S3 bills requests, and a reader waits for bytes. So a fetch covers
-// only the reader's blocks, until the reads of a chunk prove dense or sequential. The decision is a pure function of
-// the wanted bytes, the stored bytes and the fetches in progress.
+// only the blocks that the reader needs. It covers the rest of a chunk too if that chunk has had denseMisses misses, or
+// if the reader reads sequentially. The decision is a pure function of the wanted bytes, the stored bytes and the
+// fetches in progress.
 
 const (
 	// denseMisses is the number of misses in one chunk after which the rest of the chunk is fetched. With a value of 2,
 	// reads of a table's columns or single rows would fetch several times the bytes that they need.
 	denseMisses = 3
 	// maxRefetch is the longest run of stored bytes that a fetch downloads again to avoid a separate request for the
-	// missing bytes that follow. A longer run, up to a chunk, is downloaded again if at least as many missing bytes
-	// follow.
+	// missing bytes that follow. A longer run, up to a chunk, is downloaded again only if the missing bytes that follow
+	// are at least as long as the run.
 	maxRefetch = 4 * object.BlockBytes
 )
 
@@ -25,8 +26,8 @@ type spans []span
 // blocks returns the stored blocks of a version's chunk.
 type blocks func(chunk int64) blockSet
 
-// plan returns the bytes [from, to) that a new fetch covers for a reader. They are whole blocks of one
-// extent, and include m.from. They may overlap bytes that are under way: see fit.
+// plan returns the bytes [from, to) that a new fetch covers for a reader. The range consists of whole blocks of one
+// extent, and includes m.from. It may overlap other fetches in progress, so the caller trims it with fit.
 func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	size := m.pin.Size
 	if size <= smallBody { // the hot set and the fastest disk reads need the object in one piece

@@ -14,10 +14,10 @@ import (
 const (
 	// maxReadAhead limits the bytes that are fetched ahead of one reader. Reads longer than this get no read-ahead.
 	maxReadAhead = 8 << 20
-	// sequenceReads is how many consecutive reads start the read-ahead. Two reads in a row are often
-	// neighbouring columns of a table, after which the reader jumps.
+	// sequenceReads is how many consecutive reads start the read-ahead. Two would be too few, because two consecutive
+	// reads are often neighbouring columns of a table, after which the reader jumps.
 	sequenceReads = 3
-	// maxSequences bounds the sequences that are tracked. Each needs about 150 bytes.
+	// maxSequences limits how many sequences of consecutive reads are tracked. Each needs about 150 bytes.
 	maxSequences = 4096
 )
 
@@ -34,8 +34,8 @@ type position struct {
 	offset  int64
 }
 
-// add records a read of [from, to) and returns how many bytes the reader will probably read
-// next. That is 0 for the first reads, and doubles with each further read of the sequence.
+// add records a read of [from, to) and returns how many bytes the reader will probably read next. The result is 0 until
+// the sequence has sequenceReads reads, and then doubles with each further read of the sequence.
 func (s *sequences) add(v versionKey, from, to int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,8 +123,8 @@ const (
 	// PartBytes is the size of the parts of a large object that are fetched in parallel. The size of an extent is a
 	// multiple of it.
 	PartBytes = 8 << 20
-	// SlowChunk is the time that a chunk takes at 400 MB/s. Over a faster connection, a whole part arrives before a new
-	// request would get its first byte.
+	// SlowChunk is the time that a chunk takes to arrive at 400 MB/s. Parallel fetches do not help a faster connection,
+	// because a whole part then arrives before a new request would get its first byte.
 	SlowChunk = timing.SlowChunk
 	// minSplit is how many bytes a fetch must have left before a part is split off it. Receiving this many bytes takes
 	// about as long as waiting for the new GET's response.
@@ -160,5 +160,6 @@ func (w *waits) add(took time.Duration) {
 	}
 }
 
-// isStarved reports whether the connection to S3 limits the fetch.
+// isStarved reports whether the connection to S3 is the fetch's bottleneck: at least three of the last four chunks were
+// slow to arrive.
 func (w waits) isStarved() bool { return bits.OnesCount8(uint8(w)) >= 3 }

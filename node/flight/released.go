@@ -18,9 +18,9 @@ type Run = ChunkFetch
 // Deprecated: it has nothing to do with fetches.
 func Pause(ctx context.Context, d time.Duration) error { return pause.For(ctx, d) }
 
-// HoldBody reserves memory for the body of a request. It waits for it, and returns ctx's error if ctx ends first.
-// Bodies of up to 64 KiB are not counted. Those of up to a chunk have a share of their own, and never wait behind large
-// ones. A body that is larger than its share takes all of it.
+// HoldBody reserves memory for the body of a request. It waits for the memory, and returns ctx's error if ctx ends
+// first. Bodies of up to 64 KiB are not counted. Bodies of up to a chunk have their own share of the memory, and never
+// wait behind larger bodies. A body that exceeds its share reserves the whole share.
 //
 // Deprecated: the gateway has its own memory for bodies.
 func (t *Table) HoldBody(ctx context.Context, bytes int64) (free func(), err error) {

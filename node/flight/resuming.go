@@ -11,7 +11,7 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Unstored describes a response body that has begun, and whose bytes no node stores.
+// Unstored describes the body of a response that the client has begun to receive, and whose bytes no node stores.
 type Unstored struct {
 	Key object.Key
 	Pin object.Pin // must have a strong ETag
@@ -21,8 +21,9 @@ type Unstored struct {
 	From, To  int64         // the range of the object that Body covers
 }
 
-// Resuming returns a body that reads u.Body. If u.Body breaks off, the body gets the rest from S3 with If-Match, and
-// retries until it stalls (see stall.go). The body ends with ctx. Closing it closes u.Body.
+// Resuming returns a body that reads u.Body. If u.Body breaks off, the returned body gets the rest from S3 with
+// If-Match, and retries until it has made no progress for Retry.StallLimit (see stall.go). The returned body ends with
+// ctx, and closing it closes u.Body.
 func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
 	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
@@ -40,14 +41,15 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 type resuming struct {
 	Unstored
 	reader   context.Context
-	s3       *S3 // its Context also ends when reader does
+	s3       *S3 // its Context also ends when the context in the field reader ends
 	cancel   func()
 	unwatch  func() bool
 	endGet   func() // ends the request of Body
 	watch    Watch
 	slot     object.Slot // the connection slot of Body; nil if it has none
 	withdraw func()      // the result of offerSlot, between two reads; may be nil
-	// isStopped is set when the watch gives up on the initial body, because the watch cannot cancel its request.
+	// isStopped is set when the watch gives up on the body that was passed to Resuming. The watch cannot cancel that
+	// body's request, so the next read checks this flag.
 	isStopped atomic.Bool
 	failures  int   // reset when a whole chunk arrives without a failure
 	failedAt  int64 // the offset of the last failure

@@ -22,16 +22,18 @@ type Retry struct {
 	MaxAttempts    int           // including the first; 0 means 3
 	InitialBackoff time.Duration // longest wait before the second attempt, doubled for each further one; 0 means 100 ms
 	MaxBackoff     time.Duration // longest wait; 0 means 1 s
-	// StallLimit is how long a body is retried, once its response has begun, while less than 64 KiB arrive. It should
-	// exceed the timeout of a request. 0 means DefaultStallLimit.
+	// StallLimit applies once the response to a client has begun. The node keeps retrying the GET for the body until it
+	// has waited this long without receiving 64 KiB. The limit should exceed the timeout of a request. 0 means
+	// DefaultStallLimit.
 	StallLimit time.Duration
 }
 
 const (
-	// retryShare limits a bucket's retries to this fraction of its other requests, counted over one to two periods. If
-	// S3 fails for all requests, retries only add load.
+	// retryShare limits a bucket's retries to this fraction of its other requests, counted over the current and the
+	// previous timing.RetryPeriod. The limit exists because retries only add load if S3 fails for all requests.
 	retryShare = 0.2
-	// minRetries is how many retries a bucket may always send in that time.
+	// minRetries is how many retries a bucket may send in addition to the fraction retryShare of its other requests.
+	// Retries are counted over the current and the previous timing.RetryPeriod.
 	minRetries = 10
 )
 
@@ -104,7 +106,8 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	return nil
 }
 
-// replace reports whether a request that is behind by lag should be sent again. If so, it counts a retry.
+// replace reports whether a slow request should be hedged with a second request. lag is how far the request has
+// exceeded its allowed time. A hedged request is counted as a retry.
 func (r *Retries) replace(p phase, lag time.Duration) bool {
 	if !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
 		return false
@@ -144,8 +147,8 @@ func isRetryable(err error) bool {
 	return IsTemporary(err) && !isUnsent && !errors.Is(err, ErrClosed) && !errors.Is(err, object.ErrSlowList)
 }
 
-// retryBudget limits retries to a share of the other requests. It counts in fixed periods and
-// adds up the current and the last one.
+// retryBudget limits retries to a share of the other requests. It counts requests and retries for each
+// timing.RetryPeriod, and adds up the current and the previous period.
 type retryBudget struct {
 	now func() time.Time
 
@@ -155,8 +158,8 @@ type retryBudget struct {
 	retries  [2]int
 }
 
-// countRequests adds n to the number of requests. An n of -1 cancels out the next request, which then neither counts as
-// a retry nor adds to the budget.
+// countRequests adds n to the number of requests. A caller passes -1 to offset the counting of its next request, so
+// that this request neither uses the retry budget nor increases it.
 func (b *retryBudget) countRequests(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

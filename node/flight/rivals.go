@@ -29,8 +29,8 @@ type answer[T any] struct {
 	took   time.Duration
 }
 
-// start sends a rival request, in a goroutine that run starts. The first rival wins that succeeds or whose error passes
-// accepts.
+// start sends a hedged request (a rival), in a goroutine that the function run starts. The winner is the first rival
+// that succeeds, or that fails with an error for which accepts returns true.
 func (r *rivals[T]) start(
 	ctx context.Context, run func(func()), send func(context.Context) (T, error), accepts func(error) bool,
 ) {
@@ -67,8 +67,8 @@ func (r *rivals[T]) end() *answer[T] {
 	return r.winner
 }
 
-// ask sends a request that s.watch monitors, and returns its response or the response of a faster rival. ctx must end
-// when the node closes.
+// ask sends a request that s.watch monitors, and returns its response or the response to a hedged request that was
+// faster. ctx must end when the node closes.
 func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error), discard func(T)) answer[T] {
 	ctx = object.WithPriority(ctx, &s.watch.Priority)
 	own, cancel := context.WithCancel(ctx)
@@ -97,8 +97,8 @@ func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error
 func isAnswer(err error) bool { return errors.Is(err, object.ErrNotModified) || !IsTemporary(err) }
 
 // watchBody makes the watch replace the open GET if it becomes far slower than usual. A GET without a strong ETag
-// cannot be replaced, so new readers get another fetch instead. Such a GET cannot be retried either, so it continues
-// even if it has stalled.
+// cannot be replaced, so new readers get another fetch instead. Such a GET cannot be retried either, so it is not
+// cancelled even if it reaches Retry.StallLimit.
 func (s *stream) watchBody() {
 	f := s.fetch
 	if f.singleGet {
@@ -115,8 +115,8 @@ func (s *stream) watchBody() {
 	})
 }
 
-// sendRival requests the bytes [from, to) a second time. If S3 no longer has the version, the slow GET continues for
-// its current readers.
+// sendRival hedges a slow GET by requesting the bytes [from, to) a second time. If S3 no longer has the version, the
+// slow GET continues for its current readers.
 func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error) {
 	ctx = object.WithPriority(ctx, &f.watch.Priority)
 	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin)
@@ -134,7 +134,7 @@ func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error
 	return g, err
 }
 
-// endWatch stops watching the open GET, and returns the rival GET that has replaced it, or nil.
+// endWatch stops watching the open GET, and returns the hedged GET that has replaced it, or nil.
 func (s *stream) endWatch() *Get {
 	s.fetch.watch.end(s.offset == s.end)
 	if s.rivals == nil {

@@ -26,7 +26,7 @@ type Getter interface {
 type S3 struct {
 	Getter
 	*Retries
-	// Context is the node's context. All GETs end with it.
+	// Context is the node's context. All GETs are cancelled when it ends.
 	Context context.Context
 	// FormerBytes counts the bytes that former owners sent instead of S3.
 	FormerBytes *metrics.Counter
@@ -34,8 +34,8 @@ type S3 struct {
 	watch *Watch // nil for the requests of a single reader
 }
 
-// Under returns a copy of s whose requests w monitors, for use by a shared fetch. The contexts of these requests must
-// end when the node closes, and not before.
+// Under returns a copy of s for a shared fetch. The watch w monitors the copy's requests. The contexts of these
+// requests must end when the node closes, and not before.
 func (s *S3) Under(w *Watch) *S3 {
 	own := *s
 	own.watch = w
@@ -129,7 +129,8 @@ func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	return g, nil
 }
 
-// detach returns the node's context with the trace and the motive of ctx.
+// detach returns the node's context with two values from ctx: the trace, and the reason for the request
+// (object.Motive).
 func (s *S3) detach(ctx context.Context) context.Context {
 	return object.WithMotive(trace.Detach(s.Context, ctx), object.MotiveOf(ctx))
 }

@@ -12,25 +12,27 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file retries a body whose response has begun. The client already has the status, so an error would truncate the
-// body. The GET is therefore retried until it has stalled, regardless of the number of attempts and the retry budget.
+// This file retries the GET for a body once the response to the client has begun. The client already has the status, so
+// an error would truncate the body. The GET is therefore retried until the body has stalled, which means that the node
+// has waited for Retry.StallLimit without receiving progressBytes. The retry budget and Retry.MaxAttempts do not limit
+// these retries, except that a MaxAttempts of 1 disables them.
 
 const (
 	// DefaultStallLimit is the default of Retry.StallLimit.
 	DefaultStallLimit = timing.StallLimit
-	// progressBytes is how much of a body must arrive within the stall limit.
+	// progressBytes is how many bytes of a body must arrive within Retry.StallLimit for the retries to continue.
 	progressBytes = 64 << 10
 )
 
 // stall tracks the waits and failures of a body since its last progress, which is the arrival of progressBytes. A fetch
-// and each of its readers have a separate stall, because the time for which a reader pauses is not waiting time.
+// and each of its readers track this separately, because a reader that has paused is not waiting, even if the fetch is.
 type stall struct {
 	waited    time.Duration
 	bytes     int64
 	hasFailed bool
 }
 
-// count adds bytes that have arrived.
+// count adds n bytes that have arrived, and resets s once progressBytes have arrived.
 func (s *stall) count(n int64) {
 	if s.bytes += n; s.bytes >= progressBytes {
 		*s = stall{}
@@ -40,14 +42,14 @@ func (s *stall) count(n int64) {
 // waitedSince adds a wait that has just ended.
 func (s *stall) waitedSince(began time.Time) { s.waited += time.Since(began) }
 
-// stallError is the last error of a body that has stalled.
+// stallError is the last error of a body that has made no progress for Retry.StallLimit.
 type stallError struct{ error }
 
 func (e *stallError) Unwrap() error { return e.error }
 
-// countRead adds a read of n bytes to the watch's stall. A read that succeeds after more than the stall limit resets
-// the stall: S3 must have been sending all that time, or the request would have timed out. This happens with an S3 that
-// ignores Range and first sends the preceding bytes. The caller holds mu.
+// countRead records the bytes and the duration of one read in w.stall. A read that succeeds after more than
+// Retry.StallLimit resets w.stall: S3 must have been sending all that time, or the request would have timed out. This
+// happens with an S3 that ignores Range and first sends the preceding bytes. The caller holds mu.
 func (w *Watch) countRead(n int, took time.Duration) {
 	w.stall.waited += took
 	if w.stall.count(int64(n)); n > 0 && took > w.retries.policy.StallLimit {
@@ -55,8 +57,9 @@ func (w *Watch) countRead(n int, took time.Duration) {
 	}
 }
 
-// hasStalled reports whether a body that has begun has reached the stall limit during the current wait. The current
-// wait counts only after a request has failed; until then the request's own timeout limits it. The caller holds mu.
+// hasStalled reports whether a body that the client has begun to receive has waited for Retry.StallLimit without
+// progress. The current wait counts only after a request has failed; until then the request's own timeout limits that
+// wait. The caller holds mu.
 func (w *Watch) hasStalled() bool {
 	if w.since.IsZero() || w.Priority.Kind() < object.KindRest {
 		return false
@@ -68,7 +71,8 @@ func (w *Watch) hasStalled() bool {
 	return waited >= w.retries.policy.StallLimit
 }
 
-// inherit copies a reader's stall into a new watch, if the reader's last fetch has stalled.
+// inherit makes a new watch continue a reader's count of the time without progress, if the reader's last fetch has
+// reached Retry.StallLimit.
 func (w *Watch) inherit(s stall) {
 	if s.hasFailed {
 		w.stall = s
@@ -84,8 +88,8 @@ func (w *Watch) fail(pause time.Duration) (waited time.Duration) {
 	return waited
 }
 
-// resume replaces Retry once the client's response has begun. It waits for the next attempt and returns nil, or returns
-// an error if the body must fail. w is the watch of the body's requests.
+// resume is used instead of the method Retry once the response to the client has begun. It waits for the next attempt
+// and returns nil, or returns an error if the body must fail. w is the watch of the body's requests.
 func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -128,9 +132,9 @@ func isRequestTimeout(err error) bool {
 	return ok && (refused.Status == http.StatusRequestTimeout || refused.Code == "RequestTimeout")
 }
 
-// resumeWait returns the wait before a body is resumed, and S3's Retry-After. A body may be retried many times, so,
-// unlike in wait, jitter shortens a pause by at most half. Once MaxAttempts is reached, the pauses may also grow beyond
-// a short MaxBackoff.
+// resumeWait returns the wait before a body is resumed, and S3's Retry-After. A body may be retried many times, so
+// jitter shortens each wait by at most half, and not down to zero as in the method wait. Once MaxAttempts is reached,
+// the waits may grow up to timing.LongBackoff, even if MaxBackoff is shorter.
 func (r *Retries) resumeWait(failures int, err error) (wait, retryAfter time.Duration) {
 	most := r.policy.MaxBackoff
 	if failures >= r.policy.MaxAttempts {

@@ -70,7 +70,7 @@ func (f *ChunkFetch) beginBody(supplier object.Source, to int64, socket object.S
 	f.changed.raise()
 }
 
-// endBody records that no response body is open. It leaves the state to the fetch's next step.
+// endBody records that no response body is open. It does not change f.state; the fetch's next step does.
 func (f *ChunkFetch) endBody() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -85,8 +85,8 @@ func (f *ChunkFetch) failRequest() {
 }
 
 // pauseIfAhead pauses a fetch that is ahead of its readers. It returns a channel that is closed at the fetch's next
-// change, and whether a reader is expected. If the fetch is not ahead or the node is closing, it ends the pause and
-// returns a nil channel.
+// change, and whether a future reader is expected (see expect). If the fetch is not ahead or the node is closing,
+// pauseIfAhead ends the pause and returns a nil channel.
 func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpecting bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

@@ -116,8 +116,8 @@ func (t *Table) openBlockRun(g *target, from int64) *store.Chunk {
 	return alive(c, err, g.mark)
 }
 
-// canOpen reports whether the byte at offset is stored and not dead. Unlike storedEnd it always reads
-// the record's header: the index may point to a lost record.
+// canOpen reports whether the byte at offset is stored and not dead. Unlike storedEnd, it always reads the chunk's
+// header from the disk, because the store's index may still list a chunk that is lost.
 func (t *Table) canOpen(g *target, offset int64) bool {
 	c, _ := t.open(g, offset)
 	return closed(c)

@@ -91,7 +91,7 @@ func (s *stream) dropBody(cause error) error {
 	return nil
 }
 
-// readBody reads the open body once. It returns no bytes while it skips some.
+// readBody reads the open body once. While s.skip is positive, it discards what it reads and returns no bytes.
 func (s *stream) readBody(p []byte) (int, error) {
 	s.fetch.watch.reading()
 	n, err := s.body.Body.Read(p[:min(int64(len(p)), cmp.Or(s.skip, s.end-s.offset))])
@@ -160,7 +160,7 @@ func (s *stream) retry(err error) error {
 	if s.failures, s.received = s.failures+1, 0; kind >= object.KindRest {
 		return AsOrigin(f.s3.resume(f.ctx, &f.watch, s.failures, err))
 	}
-	f.watch.fail(0) // recorded in case the client's response begins meanwhile
+	f.watch.fail(0) // recorded in case the response to the client begins meanwhile
 	err = AsOrigin(f.s3.Retry(f.ctx, s.failures, err))
 	isOutOfAttempts := err != nil && IsTemporary(err) && f.s3.policy.MaxAttempts > 1
 	if isNoSpare || isOutOfAttempts {
@@ -169,8 +169,8 @@ func (s *stream) retry(err error) error {
 	return err
 }
 
-// kindError is the error of a fetch that gave up under the retry rules for kind. A reader with a higher request kind
-// may try again.
+// kindError is the error of a fetch that gave up under the retry rules for kind. A reader with a more urgent request
+// kind may try again.
 type kindError struct {
 	error
 	kind object.RequestKind

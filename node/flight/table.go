@@ -82,12 +82,12 @@ type Table struct {
 
 	smallBodies, largeBodies share // for HoldBody
 
-	mu         sync.Mutex // guards the fields below, and the marked fields of ChunkFetch
+	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that name Table.mu as their guard
 	closed     bool
 	byKey      map[object.Hash]requests
 	unstored   unstored
 	behind     int64                            // the total weight of fills in the state leftBehind
-	herds      cache.LRU[versionKey, time.Time] // when each version last had a herd
+	herds      cache.LRU[versionKey, time.Time] // when several readers last wanted the same bytes of a version
 	skipped    cache.LRU[position, skip]        // skipped writes, by the start of their chunk
 	inProgress int
 }
@@ -220,7 +220,7 @@ func (g *Gate) HalfFree() bool {
 	return most == 0 || 2*g.waiting.Load() <= most
 }
 
-// Enter must be called by a read before it waits. If too many reads wait already, it returns
+// Enter admits a read that is about to wait for S3 or for another node. If too many reads wait already, Enter returns
 // object.ErrBusy. Otherwise the read calls Leave when it no longer waits.
 func (g *Gate) Enter() error {
 	if n, most := g.waiting.Add(1), g.max.Load(); most > 0 && n > most {

@@ -58,8 +58,8 @@ const wakeBytes = 128 << 10
 // fetchChunk reads and stores the fetch's part of the next chunk.
 func (f *ChunkFetch) fetchChunk(s *stream) error {
 	t := f.table
-	// S3 is asked before memory is reserved: the request may have to wait, and other buckets
-	// need the memory.
+	// The GET is sent before memory is reserved. S3's response may take long, and other buckets could not use the
+	// memory meanwhile.
 	if err := s.open(); err != nil {
 		return err
 	}

@@ -11,13 +11,13 @@ import (
 
 // Watch times the requests of a shared fetch, and replaces a request that is far slower than usual. Otherwise every
 // retry of a client would join the same bad connection. Only the time spent waiting for S3 counts, not pauses or waits
-// for this node's own limits. Watch also cancels the request of a body that has stalled. The zero value is ready to
-// use. Safe for concurrent use.
+// for this node's own limits. Watch also cancels the request of a body that has made no progress for Retry.StallLimit.
+// The zero value is ready to use. Safe for concurrent use.
 type Watch struct {
 	// Priority is the priority of the watched requests.
 	Priority object.Priority
-	// isOnlyGet is true if the body cannot be resumed. Its replacement is then a new fetch for new readers, which is
-	// their first attempt and not a retry.
+	// isOnlyGet is true if the body cannot be resumed. A slow request is then replaced only for new readers, who get a
+	// new fetch. That fetch is their first attempt, and not a retry.
 	isOnlyGet bool
 
 	mu       sync.Mutex
@@ -37,13 +37,14 @@ type Watch struct {
 	allowed time.Duration // see speeds.allowed
 	isKnown bool
 	since   time.Time     // when the present wait began; zero if there is none
-	lag     time.Duration // how far the request was behind before that wait
-	isAsked bool          // a reader has arrived while the request was behind
+	lag     time.Duration // the time beyond the allowed time, before the present wait began
+	isAsked bool          // a new reader has arrived while the request was overdue
 	waited  time.Duration // waiting time in the sample that is being collected
 	bytes   int64         // bytes in that sample
 }
 
-// begin starts a phase. stop and replace are called with the watch's lock held.
+// begin starts to time one phase of a request: the wait for the header, or the transfer of the body. stop and replace
+// are called with the watch's lock held.
 func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	allowed, isKnown := r.speeds.allowed(p)
 	w.mu.Lock()
@@ -60,7 +61,8 @@ func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	}
 }
 
-// end ends a phase. If S3 has answered, it records the phase's duration as a sample.
+// end stops timing the current phase of a request. If S3 has answered, end records the phase's duration as a sample of
+// the bucket's usual speed.
 func (w *Watch) end(isAnswered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -101,7 +103,8 @@ func (w *Watch) arm() {
 	}
 }
 
-// reading must be called before each read of a body, and received after it.
+// reading starts to time one read of a body. Call reading before each read, and call the method received after the
+// read.
 func (w *Watch) reading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -127,10 +130,11 @@ func (w *Watch) received(n int) {
 	}
 }
 
-// Arrive notifies the watch that a new reader has arrived.
+// Arrive notifies the watch that a new reader has arrived, which makes the watch replace a slow request sooner.
 func (w *Watch) Arrive() { w.look(true) }
 
-// look stops a request whose body has stalled, and starts a replacement if one is due and allowed.
+// look checks the request. It cancels the request if the body has made no progress for Retry.StallLimit, and starts a
+// replacement request if one is due and allowed.
 func (w *Watch) look(isArrival bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -150,7 +154,8 @@ func (w *Watch) look(isArrival bool) {
 	}
 }
 
-// replaceIfDue starts a replacement if the request is far enough behind. The caller holds mu.
+// replaceIfDue starts a replacement request if the current request has exceeded its allowed time by enough. The caller
+// holds mu.
 func (w *Watch) replaceIfDue(isArrival bool) {
 	if !w.isKnown && w.phase == headerPhase { // concurrent requests may have added samples meanwhile
 		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
@@ -166,7 +171,7 @@ func (w *Watch) replaceIfDue(isArrival bool) {
 	}
 }
 
-// lagNow returns how far the request is behind. The caller holds mu.
+// lagNow returns by how much the request has exceeded its allowed time so far. The caller holds mu.
 func (w *Watch) lagNow() time.Duration {
 	switch {
 	case w.since.IsZero():
@@ -187,9 +192,11 @@ const (
 )
 
 const (
-	// farBehind is the multiple of the usual time above which a request counts as behind.
+	// farBehind sets the time that a request is allowed: a request is overdue when it takes more than farBehind times
+	// the bucket's usual time.
 	farBehind = 8
-	// The usual time is the median of the last keptSamples samples. It is known once there are knownSamples.
+	// The usual time is the median of the last keptSamples samples. It counts as known once at least knownSamples
+	// samples exist.
 	keptSamples, knownSamples = 31, 4
 )
 
@@ -207,7 +214,8 @@ type speeds struct {
 	trialPause time.Duration // the pause after the last trial; 0 if a replacement was fast
 }
 
-// allowed returns how long a phase may take without falling behind, and whether its usual time is known.
+// allowed returns how long a phase of a request may take before the request is overdue, and whether the phase's usual
+// time is known.
 func (s *speeds) allowed(p phase) (d time.Duration, isKnown bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,8 +248,9 @@ func (s *speeds) add(p phase, took time.Duration, isReplacement bool) {
 	}
 }
 
-// mayReplace reports whether to replace a request that is behind by lag. It returns true if another request was fast in
-// the meantime. Otherwise S3 may be slow for all requests, so it only allows an occasional trial.
+// mayReplace reports whether to replace a request that has exceeded its allowed time by lag. It returns true if another
+// request was fast within the last lag/2. Otherwise S3 may be slow for all requests, so mayReplace allows only an
+// occasional replacement, as a trial.
 func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

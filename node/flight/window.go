@@ -10,7 +10,7 @@ import (
 )
 
 // This file decides how far fetches run ahead of a reader. Many readers ask for the rest of an object and use little of
-// it, so the window begins small and grows with what the reader has consumed.
+// it, so this distance, called the reader's window, begins small and grows with what the reader has consumed.
 
 const (
 	// minWindow and maxWindow limit the missing bytes that are fetched ahead of one reader.
@@ -79,7 +79,8 @@ func (w *window) close() {
 }
 
 // hesitate delays the fetch of the first gap if the reader has asked for all remaining bytes and has so far read only
-// stored bytes. These may still be in socket buffers, and the client may disconnect before it has read them.
+// stored bytes. The bytes read so far may still be in socket buffers, and the client may disconnect before it needs the
+// missing bytes.
 func (b *Body) hesitate() error {
 	p := &b.part
 	if b.window.isOpen || b.unreadable || b.tries > 0 || b.pos == p.From || p.Consumed > 0 ||
@@ -90,8 +91,9 @@ func (b *Body) hesitate() error {
 }
 
 // EndBeforeGap shortens a new body so that it ends at its first gap, if the body begins with stored bytes and the
-// reader has asked for all remaining bytes. It returns the body's end. It is meant for a reader on another node, whose
-// socket buffers take several MiB that the client may never read. That node requests the rest when it gets there.
+// reader has asked for all remaining bytes. It returns the body's end. EndBeforeGap is meant for a reader on another
+// node. The socket buffers to that node absorb several MiB that its client may never read, so the gap might be fetched
+// for nothing. The other node requests the rest when its client reaches the gap.
 func (b *Body) EndBeforeGap() int64 {
 	p := &b.part
 	if b.window.isOpen || p.Consumed > 0 {
@@ -104,8 +106,8 @@ func (b *Body) EndBeforeGap() int64 {
 	return p.To
 }
 
-// moveWindow lets the fetches for the reader's next missing bytes run. The window moves in steps of half its size, so
-// that the pauses of the fetches are few and long.
+// moveWindow advances the reader's read-ahead window, and lets fetches run up to the window's new end. The window moves
+// in steps of half its size, so that the pauses of the fetches are few and long.
 func (b *Body) moveWindow() {
 	w, p := &b.window, &b.part
 	if !w.isOpen || b.pos < w.moveAt || object.ChunkEnd(b.pos, p.To) == p.To || !p.Pin.Strong() {
@@ -128,7 +130,7 @@ func (b *Body) moveWindow() {
 }
 
 // want lets fetches deliver up to the given number of missing bytes before offset end. If a fetch would then have at
-// most rest bytes left, it reads these too.
+// most rest bytes left, that fetch reads these remaining bytes too.
 func (b *Body) want(bytes, end, rest int64) {
 	for at := b.pos; bytes > 0 && at < end; {
 		f := b.fetchAt(at)
@@ -170,8 +172,9 @@ func (b *Body) nextGap(from, to int64) int64 {
 	return min(known.to, to)
 }
 
-// joinGap returns the fetch of a gap that the reader has not reached yet. It starts none while memory is short or the
-// disk fails. The result may be nil: the reader then fetches the gap when it gets there.
+// joinGap joins or starts the fetch of missing bytes that the reader has not reached yet, and returns that fetch. It
+// starts no fetch while memory is short or the disk fails. The result may be nil: the reader then fetches the gap when
+// it gets there.
 func (b *Body) joinGap(at int64) *ChunkFetch {
 	w, t := &b.window, b.table
 	if f := b.fetchAt(at); f != nil {

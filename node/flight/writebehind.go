@@ -132,7 +132,7 @@ func (f *ChunkFetch) isReceived(fl *fill) bool {
 }
 
 // arrive records that a reader of the bytes [from, to) has joined the fetch. If these bytes overlap the range of
-// earlier readers, it records a herd.
+// earlier readers, arrive records that several readers want the same bytes (a herd).
 func (f *ChunkFetch) arrive(from, to int64) {
 	f.watch.Arrive()
 	t, d := f.table, &f.demand
@@ -154,9 +154,10 @@ type skip struct {
 }
 
 // hasHerd reports whether several readers want the same bytes of this fetch, or recently wanted the same bytes of its
-// version. The version matters because each new fetch starts with only the herd's first reader. If that reader leaves
-// before the second arrives, the write is skipped, so fetching recently skipped bytes also counts as a herd. The caller
-// holds Table.mu.
+// version. Such readers are called a herd. Herds are recorded for the whole version, because each new fetch starts with
+// only the herd's first reader. If that reader leaves before the second reader arrives, the write to the disk is
+// skipped. A fetch of bytes whose write was recently skipped therefore also counts as a herd. The caller holds
+// Table.mu.
 func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	t, now := f.table, f.table.now()
 	s, ok := t.skipped.Get(position{f.version, fl.chunkStart()})
@@ -169,11 +170,12 @@ func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	return f.demand.isHerd || hadHerdLately
 }
 
-// diskMotive is the motive of a GET for bytes whose write was skipped, or that the disk will refuse.
+// diskMotive is the reason that is counted for a GET if the disk is to blame: an earlier write of the bytes was
+// skipped, or the disk will refuse them.
 var diskMotive = &object.Motive{Cause: object.CauseDisk, Rules: new(object.Freshness)}
 
-// prewarmMotive is the motive of a GET for an object that is being prewarmed. This includes parts that are fetched
-// ahead, whose request kind does not identify them as prewarming.
+// prewarmMotive is the reason that is counted for a GET if its object is being prewarmed. This includes parts that are
+// fetched ahead, whose request kind does not identify them as prewarming.
 var prewarmMotive = &object.Motive{Cause: object.CausePrewarm, Rules: new(object.Freshness)}
 
 // motive returns the reason for a GET that begins at offset, or nil for an ordinary miss.
