@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// provedFor is how long a probe's result is cached if it allows the address, and unprovedFor how long if it refuses
-	// the address.
+	// provedFor is how long a probe's result is cached if it shows that S3 and the node resolve an address to the same
+	// bucket. unprovedFor is how long the result is cached if it does not show that.
 	provedFor, unprovedFor = time.Minute, 5 * time.Second
 	// maxAddresses limits the cached results. Clients could otherwise create any number of them, by varying the port
 	// and the letter case of the host.
@@ -43,9 +43,9 @@ func newAddresses(o *Options) *addresses {
 	})}
 }
 
-// CheckAddress returns nil if the first replica resolves an address to the same bucket as the node does. Unless the
-// client already knows that it does, CheckAddress uses a recent result of s3client.Client.ProbeAddress, and returns
-// that method's errors.
+// CheckAddress returns nil if the first replica resolves an address to the same bucket as the node does. If
+// s3client.Client.KnowsAddress cannot confirm that, CheckAddress uses a recent result of s3client.Client.ProbeAddress,
+// and returns that method's errors.
 func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error) {
 	m := o.replicas[0]
 	if m.client.KnowsAddress(a) {
@@ -64,7 +64,8 @@ func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error)
 	return err
 }
 
-// loader returns the function that probes an address. The probe must be admitted like a read.
+// loader returns the function that probes an address. The probe is subject to the replica's limits and breaker, as a
+// read is.
 func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.AddressError] {
 	return func(ctx context.Context) (result cache.Entry[*object.AddressError], _ error) {
 		ctx, cancel := context.WithTimeout(ctx, probeWait)

@@ -11,18 +11,18 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// admission is a request that a replica has admitted.
+// admission is the state of a request that has passed a replica's concurrency limit and circuit breaker.
 type admission struct {
 	*replica
-	// ctx is the request's context. If the request uses a spare slot, ctx is canceled when another request needs the
-	// slot.
+	// ctx is the request's context. For a parallel part or read-ahead, ctx is canceled when another request needs this
+	// request's slot.
 	ctx      context.Context
 	name     string // the request's key, or a list's prefix
 	class    congestion.Class
 	pass     pass
 	slot     slot                    // from the bucket's limit, or from the node's Bodies
 	took     atomic.Int64            // the time to S3's response, without the wait for the rate limit
-	withdraw func()                  // ends the offer of a spare slot
+	withdraw func()                  // stops other requests from reclaiming the slot
 	cancel   context.CancelCauseFunc // cancels ctx; nil without a spare slot
 	stall    *time.Timer             // nil unless spare requests were running when this request was sent
 }
@@ -58,7 +58,7 @@ func (m *replica) admit(ctx context.Context, name string, class congestion.Class
 
 func nothing() {}
 
-// timed records the duration of one attempt. A hedged request has two attempts, which may call it concurrently.
+// timed records the duration of one attempt. A hedged request has two attempts, which may call timed concurrently.
 func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	if a.took.Store(int64(a.now().Sub(start))); a.class < congestion.List {
 		a.timeHeader(ctx, start, err)
@@ -67,8 +67,9 @@ func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	}
 }
 
-// answered reports S3's response to the congestion controller, and returns the controller's finding. Unless this is the
-// bucket's only replica, it returns an empty finding, so that failures open the breaker soon and requests fail over.
+// answered reports S3's response to the congestion controller, and returns the controller's finding. If the bucket has
+// other replicas, answered returns an empty finding instead. Failures are then never attributed to load, so they open
+// the breaker soon and requests fail over.
 func (a *admission) answered(err error) congestion.Finding {
 	if found := a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())); a.isOnlyOne {
 		return found
@@ -76,7 +77,8 @@ func (a *admission) answered(err error) congestion.Finding {
 	return congestion.Finding{}
 }
 
-// moveToBodies exchanges the bucket's slot for a slot of the node's Bodies, if one is available.
+// moveToBodies releases the request's slot in the bucket's limit, and takes a slot in the node-wide limit for response
+// bodies (Bodies) instead. It does nothing if Bodies has no slot available.
 func (a *admission) moveToBodies() {
 	if s, ok := a.bodies.take(object.PriorityOf(a.ctx).Kind()); ok {
 		a.withdraw()
@@ -85,8 +87,8 @@ func (a *admission) moveToBodies() {
 	}
 }
 
-// explain returns the error for the caller. If the request was canceled to free its spare slot, it replaces the
-// cancellation with an error that says so.
+// explain returns the error for the caller. If the request was canceled because another request needed its slot,
+// explain replaces the cancellation with an error that says so.
 func (a *admission) explain(err error) error {
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(a.ctx), object.ErrNoSpare) {
 		return noSpare()

@@ -11,7 +11,8 @@ import (
 // trialBytes is how many bytes of a body must arrive to show that an origin can send bodies, and not only headers.
 const trialBytes = 64 << 10
 
-// watched is a response body that reports its result to the breaker once, and releases its slot when it is closed.
+// watched is a response body that reports to the breaker, once, whether the transfer has succeeded. Closing the body
+// releases the request's slot.
 type watched struct {
 	io.ReadCloser
 	admission *admission
@@ -48,8 +49,9 @@ func (w *watched) Read(p []byte) (int, error) {
 }
 
 // isFailure reports whether the error that ended the body counts as a failure of the origin. A connection that breaks
-// after it has worked counts only if another replica could send the rest. The reason is that a load balancer breaks all
-// its connections at once when it restarts. The GETs that resume the bodies then show whether the origin works.
+// after it has delivered trialBytes counts only if another replica could send the rest. Otherwise the restart of a load
+// balancer, which breaks all its connections at once, would open the breaker. The GETs that resume the broken bodies
+// then show whether the origin works.
 func (w *watched) isFailure(err error) bool {
 	if w.paused || errors.Is(err, io.EOF) {
 		return false

@@ -15,7 +15,7 @@ import (
 
 // Breaker configures when requests to a failing origin stop. Zero values are replaced by defaults.
 type Breaker struct {
-	FailureThreshold int           // how many different keys must fail in a row to open it; 0 means 5
+	FailureThreshold int           // how many different keys must fail in a row to open the breaker; 0 means 5
 	SuccessThreshold int           // how many successes close it again; 0 means 2
 	Timeout          time.Duration // how long it stays open; 0 means 60 s
 	HalfOpenRequests int           // how many trial requests may run at once while it is half open; 0 means 3
@@ -46,7 +46,7 @@ type breaker struct {
 	now    func() time.Time
 	count  breakerCounters
 
-	// doubt wakes the prober. It holds an element while a check is pending.
+	// doubt wakes the goroutine that probes the replica. The channel holds an element while a probe is pending.
 	doubt chan struct{}
 
 	mu    sync.Mutex
@@ -56,26 +56,26 @@ type breaker struct {
 	opens context.Context
 	end   context.CancelFunc
 	term  int // increases with each change of state; results of requests from an earlier term are ignored
-	// failed holds the keys and prefixes that failed since the last success. It is kept until the
-	// breaker closes.
+	// failed holds the keys and prefixes that failed since the last success. The set is kept until the breaker closes.
 	failed   map[string]struct{}
 	run      int  // successes in a row while half open
 	trials   int  // trial requests under way while half open
 	retrying bool // a request for a key in failed is under way
 	probes   int  // failed probes
 	until    time.Time
-	// If the breaker opens again soon after probes have closed it, it requires more successful probes the next time.
-	// closedAt is when it last closed, relapses is how often in a row it has reopened soon, and well is how many probes
-	// in a row have succeeded since it opened.
+	// If the breaker opens again soon after probes have closed it, it requires more successful probes before it next
+	// closes. closedAt is when the breaker last closed. relapses is how many times in a row it has reopened within
+	// relapseWithin. well is how many probes in a row have succeeded since it opened.
 	closedAt       time.Time
 	relapses, well int
 }
 
 const (
-	// relapseWithin is the time after closing within which a new opening shows that the probes were misleading. That
+	// If the breaker reopens within relapseWithin after it has closed, the probes that closed it were misleading. That
 	// can happen because probes are HEADs, and an S3 may hang only in GETs.
 	relapseWithin = time.Minute
-	// maxRelapses caps the number of successful probes that the breaker requires at 2^6, which take about a minute.
+	// maxRelapses caps how often the number of successful probes that the breaker requires can double. The maximum is
+	// thus 2^6 probes, which take about a minute.
 	maxRelapses = 6
 )
 
@@ -93,8 +93,8 @@ func newBreaker(p Breaker, now func() time.Time, c breakerCounters) *breaker {
 type pass struct {
 	term int
 	name string // the request's key, or a list's prefix
-	// again says that the breaker is half open and the key has already failed. Such a request does not use a trial
-	// slot, and its failure is ignored.
+	// again says that the breaker is half open and that this key is among those that have already failed. Such a
+	// request does not count against HalfOpenRequests, and its failure is ignored.
 	again bool
 }
 
@@ -116,7 +116,8 @@ func (b *breaker) admit(name string) (pass, error) {
 	return p, refuse(errOpen, "ServiceUnavailable", "The origin has failed too often in a row.", wait)
 }
 
-// admitAnyway lets a request through in any state. If admit would have refused it, its result is ignored.
+// admitAnyway lets a request through in any state. If admit would have refused the request, the breaker ignores the
+// request's result.
 func (b *breaker) admitAnyway(name string) pass {
 	p, _ := b.tryPass(name)
 	return p
@@ -220,7 +221,7 @@ func (b *breaker) Opening() context.Context {
 }
 
 // progress returns how many different keys have failed since the last success, and how many trials in a row have
-// succeeded while it is half open.
+// succeeded while the breaker is half open.
 func (b *breaker) progress() (failures, successes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

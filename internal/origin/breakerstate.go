@@ -60,8 +60,8 @@ func (b *breaker) become(s state) {
 	}
 }
 
-// proven counts a trial request as successful once enough of its body has arrived. It does not wait for the end,
-// because a slow reader could block other trials for hours. It returns false if the request was not a trial.
+// proven counts a trial request as successful once enough of its body has arrived. It does not wait for the end of the
+// body, because a slow reader could block other trials for hours. It returns false if the request was not a trial.
 func (b *breaker) proven(p pass) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,11 +79,12 @@ func (b *breaker) proven(p pass) bool {
 
 // probed counts the result of a probe. another says whether another replica can serve the readers.
 //
-// While the breaker is closed, a failed probe counts like the failure of one more key. If another is true and something
-// has already failed, it opens the breaker at once.
+// While the breaker is closed, a failed probe counts like the failure of one more key. If another is true and a request
+// or probe has already failed, the failed probe opens the breaker at once.
 //
 // While the breaker is not closed, a probe counts as a trial, even before the breaker's timeout is over. If another is
-// true, each recent relapse doubles the number of probes that must succeed first.
+// true, the number of probes that must succeed first doubles for each time that the breaker has recently reopened soon
+// after closing.
 func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -32,7 +32,8 @@ func (m *replica) hasRoom() bool {
 	return m.slots == nil || m.slots.isHalfFree()
 }
 
-// isHalfFree reports whether S3 shows no signs of overload, and at least half of the open slots are free.
+// isHalfFree reports whether S3 shows no signs of overload, and at least half of the slots that the congestion
+// controller currently allows are free.
 func (l *limit) isHalfFree() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,12 +8,12 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// cdnTimeout is the longest time for which the CDN's breaker stays open. A CDN accepts only signed addresses, so no
-// probe can close the breaker sooner.
+// cdnTimeout is the longest time for which the CDN's breaker stays open. The time is short because the node cannot
+// probe a CDN, which accepts only signed URLs, and so cannot close the breaker early.
 const cdnTimeout = 2 * time.Second
 
-// cdn protects the GETs that Protection.IsForCDN selects. It shares the first replica's client, and appears in the
-// metrics as the replica "cdn".
+// cdn has a separate breaker and separate limits for the GETs that Protection.IsForCDN selects. It shares the first
+// replica's client, and appears in the metrics as the replica "cdn".
 type cdn struct {
 	*replica
 	takes func(object.Fetch) bool

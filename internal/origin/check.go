@@ -6,8 +6,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Check checks the bucket's settings at each replica, in order of priority. The requests count as probes. If ctx has
-// ended, the results are not valid.
+// Check checks the bucket's settings at each replica, in order of priority. The metrics count the requests as probes.
+// If ctx has ended, the results are not valid.
 func (o *Origin) Check(ctx context.Context) []s3client.Checked {
 	all := make([]s3client.Checked, len(o.replicas))
 	for i, m := range o.replicas {
@@ -33,8 +33,8 @@ func (o *Origin) Watch(slots chan struct{}) {
 	}
 }
 
-// Faults returns the current faults of the replicas. Unless Watch is running, it only finds that S3 refuses the node's
-// signature.
+// Faults returns the current faults of the replicas. Unless Watch is running, the only fault that is detected is that
+// S3 refuses the node's signature.
 func (o *Origin) Faults() (all []s3client.Fault) {
 	for _, m := range o.replicas {
 		if f := m.client.Fault(); f != nil {

@@ -15,8 +15,9 @@ import (
 
 // This file connects a limit to its congestion.Controller.
 
-// prefixOf returns a key's name up to its last slash. This is a guess, because S3 does not say which prefixes it
-// throttles. If one of S3's prefixes covers several such prefixes, each of them is refused and slowed down separately.
+// prefixOf returns a key's name up to its last slash, as a guess at the prefix by which S3 throttles the key. S3 does
+// not reveal those prefixes. If S3 throttles a shorter prefix, each guessed prefix below it gets refusals of its own
+// and is slowed down separately.
 func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 
 // slowedDown reports whether S3 asks to slow down. Any 503 counts, since the response to a HEAD has no code.
@@ -50,8 +51,8 @@ type crowdedError struct {
 
 func (e *crowdedError) Unwrap() error { return e.error }
 
-// besideOptional calls send, and calls it once more after a crowdedError. A refusal that optional work has caused thus
-// uses up neither a client's attempts nor the retry budget.
+// besideOptional calls send, and calls it once more after a crowdedError. So if S3 refuses a request because of the
+// node's own optional requests, the repeat counts neither as one of the client's attempts nor against the retry budget.
 func besideOptional[T any](
 	ctx context.Context, m *replica, send func(context.Context, *replica) (T, error),
 ) (T, error) {
@@ -81,7 +82,7 @@ func (s slot) report(outcome congestion.Outcome, took time.Duration) congestion.
 	return found
 }
 
-// isQueued calls congestion.Controller.IsQueued for the slot's request.
+// isQueued reports whether the slot's request is probably waiting in a queue at S3 (congestion.Controller.IsQueued).
 func (s slot) isQueued() bool {
 	l := s.limit
 	l.mu.Lock()
@@ -89,7 +90,8 @@ func (s slot) isQueued() bool {
 	return l.control.IsQueued(s.ticket, l.now())
 }
 
-// onStall calls stop if congestion.Controller.Stall finds that the request has stalled.
+// onStall starts a timer that calls stop if the request is still waiting and S3 has stopped responding to other
+// requests too (congestion.Controller.Stall).
 func (s slot) onStall(stop func()) *time.Timer {
 	l := s.limit
 	l.mu.Lock()
@@ -131,8 +133,8 @@ func (l *limit) requestOf(n need) congestion.Request {
 	}
 }
 
-// controlAllows reports whether the controller allows the request now. If the controller is pacing requests, it starts
-// a timer that admits the next one.
+// controlAllows reports whether the controller allows the request now. If the controller is pacing requests,
+// controlAllows starts a timer that admits the next request.
 func (l *limit) controlAllows(n need) bool {
 	if l.control == nil {
 		return true

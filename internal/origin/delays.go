@@ -12,8 +12,8 @@ import (
 const LongDelay = 500 * time.Millisecond
 
 const (
-	// Each late response raises the score of a replica, up to maxDelayScore, and each prompt response lowers it. The
-	// replica counts as delayed while its score is at least delayedScore.
+	// Each response that takes LongDelay or more raises the score of a replica, up to maxDelayScore, and each faster
+	// response lowers the score. The replica counts as delayed while its score is at least delayedScore.
 	delayedScore, maxDelayScore = 3, 4
 	// delayedFor is how long a replica can count as delayed after its last late response.
 	delayedFor = 30 * time.Second

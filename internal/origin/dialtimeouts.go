@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// cutOffFor is how long a replica counts as unreachable after a connection attempt has timed out. Requests and probes
-// try to connect again before that time is over.
+// cutOffFor is how long a replica counts as unreachable after a connection attempt has timed out. If the replica stays
+// unreachable, further requests and probes time out and renew that period before it ends.
 const cutOffFor = 10 * time.Second
 
 type dial = func(ctx context.Context, network, address string) (net.Conn, error)

@@ -22,8 +22,8 @@
 //     bounds the requests per second (rate.go).
 //
 // A request's context carries its kind (object.Priority). One table has the rules for each kind (kinds.go), and the
-// limit and the rate limit share the code of the queue. A request for the rest of a body that has begun goes first and
-// is never refused. Parallel parts and read-ahead never wait.
+// limit and the rate limit share the code of the queue. A request for the remainder of a partly delivered body goes
+// first and is never refused. Parallel parts and read-ahead never wait.
 //
 // When a protection refuses a request, the error is a 503 with object.OriginError.Unsent, which is not retried. Cache
 // hits never reach the protections, and stale-if-error treats a refusal like a failure of S3. Package flight decides
@@ -38,5 +38,5 @@
 // replica is healthy, a replica has at most 2 s to respond. After that its breaker opens, and the request goes to the
 // next replica. A timeout in a body also opens the breaker, and the next replica sends the rest. After a failure a
 // replica is probed every second, and two successful probes close its breaker (probe.go). Metadata and error responses
-// from any replica but the first are marked, and nodes use them for 30 s at most.
+// from any replica but the first are marked as possibly out of date, and nodes use them for 30 s at most.
 package origin

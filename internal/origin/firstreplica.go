@@ -84,7 +84,8 @@ func (m *replica) writeInTurn(ctx context.Context, w *object.Write) (*object.Wri
 	return written, err
 }
 
-// Permit calls s3client.Client.Permit on the first replica. The request must be admitted like a read.
+// Permit calls s3client.Client.Permit on the first replica. The request is subject to the replica's limits and breaker,
+// as a read is.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
 	a, err := m.admitAlone(ctx, w.Key.Name, congestion.Head)

@@ -17,7 +17,7 @@ const (
 	silent healthSignal = iota // no information about the origin
 	good
 	bad
-	hung // a timeout while another replica is healthy; it opens the breaker at once
+	hung // a timeout while another replica is healthy; such a timeout opens the breaker at once
 )
 
 // signalOf returns what the outcome of a request says about the origin's health.

@@ -20,11 +20,11 @@ type Hedge struct {
 const (
 	hedgeSamples    = 128 // number of recent response times that are kept
 	hedgeMinSamples = 20  // no hedging with fewer samples
-	hedgeMaxCredit  = 5   // how many unused second requests can be saved up
+	hedgeMaxCredit  = 5   // the largest burst of second requests that credit can allow
 )
 
-// hedge sends a second request if the header of the first is late, and uses the first response. The other request is
-// cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
+// hedge sends a second request if the header of the first is late, and uses the first useful response. The other
+// request is cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
 type hedge struct {
 	policy Hedge
 	slots  *limit // second requests are only sent if there is a free slot; nil: no limit
@@ -126,8 +126,8 @@ func decide[T any](ctx context.Context, h *hedge, laps <-chan lap[T], drop func(
 	return won
 }
 
-// begin counts a request, and returns the delay after which to hedge it. known is false while there are too few
-// samples.
+// begin adds one request's share to the credit for second requests, and returns how long to wait before sending a
+// second request. known is false while there are too few samples.
 func (h *hedge) begin() (delay time.Duration, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -140,7 +140,7 @@ func (h *hedge) begin() (delay time.Duration, known bool) {
 	return sorted[int(float64(len(sorted))*h.policy.Quantile)], true
 }
 
-// took records the time of a successful answer.
+// took records how long a request has taken, unless the request has failed.
 func (h *hedge) took(start time.Time, err error) {
 	if err != nil {
 		return
@@ -170,7 +170,7 @@ func (h *hedge) reserve() (s slot, ok bool) {
 	return s, ok
 }
 
-// close waits for the requests that lost a race. Later requests are not hedged.
+// close waits for the hedged requests that are still running. Later requests are not hedged.
 func (h *hedge) close() {
 	h.mu.Lock()
 	h.closed = true

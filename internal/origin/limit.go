@@ -42,8 +42,8 @@ func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
 	return &limit{base: slots, max: slots, maxWaiting: waitersPerSlot * slots, now: now, count: c, patience: maxWait}
 }
 
-// half returns a limit with half as many slots as l. Long requests enter it before they enter l, so that they cannot
-// occupy all of l.
+// half returns a limit with half as many slots as l. Long-running requests need a slot in the returned limit before
+// they take one in l, so that they cannot occupy all slots of l.
 func (l *limit) half(patience time.Duration) *limit {
 	return &limit{halfOf: l, maxWaiting: l.maxWaiting, patience: patience, now: l.now, count: l.count}
 }
@@ -58,8 +58,8 @@ type need struct {
 // anyRead returns the need of a GET that belongs to no particular prefix.
 func anyRead(kind object.RequestKind) need { return need{kind, congestion.AnyPrefix, congestion.Get} }
 
-// isWrite reports whether the request is a write. Writes have their own pools, so this limit only applies its
-// controller to them.
+// isWrite reports whether the request is a write. Writes take their slots from separate pools, so the limit for reads
+// applies only its congestion controller to writes.
 func (n need) isWrite() bool { return n.class == congestion.Write }
 
 // slot is one request's share of a limit. A nil limit returns the zero slot.

@@ -89,8 +89,8 @@ func (o *Origin) HasLiteralNames() bool {
 // Healthy reports whether at least one replica has a closed breaker.
 func (o *Origin) Healthy() bool { return slices.ContainsFunc(o.replicas, (*replica).isHealthy) }
 
-// IsReachable reports whether at least one replica responds to the node, and accepts its credentials. The findings of
-// Watch do not count, because they may be out of date.
+// IsReachable reports whether at least one replica responds to the node, and accepts its credentials. The faults that
+// Watch has found are ignored, because they may be out of date.
 func (o *Origin) IsReachable() bool {
 	return slices.ContainsFunc(o.replicas, func(r *replica) bool {
 		responds := r.isHealthy() || r.client.ReportsOutage()
@@ -129,9 +129,8 @@ func (o *Origin) Hide() {
 	}
 }
 
-// Close stops the probes, waits for requests that lost a race, and closes idle connections. Open
-// bodies stay readable. Requests that already use this origin may go on using it, without probes
-// and hedging.
+// Close stops the probes, waits for hedged requests that are still running, and closes idle connections. Open bodies
+// stay readable. Requests that already use this origin may go on using it, without probes and hedging.
 func (o *Origin) Close() {
 	o.cancel()
 	o.probers.Wait()

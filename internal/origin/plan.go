@@ -15,14 +15,15 @@ type plan struct {
 	order   []int // indices of the replicas
 	healthy int   // number of healthy replicas, which come first in order
 	// pinned means that the request names a version, so that any replica may send the bytes. If a replica other than
-	// the first refuses the request, its replication may just be lagging, so the other replicas are tried too.
+	// the first refuses the request, that replica may not have received the version yet, so the remaining replicas are
+	// tried too.
 	pinned bool
 	// explores means that the replica at the front was chosen in order to measure its speed.
 	explores bool
 }
 
-// byPriority returns the replicas in the order of their priority. Healthy ones come first. The others
-// are tried when these fail, if their breakers allow it.
+// byPriority returns the replicas in the order of their priority. Healthy replicas come first. The unhealthy replicas
+// are tried only after all healthy ones have failed, and only if their own breakers allow it.
 func (o *Origin) byPriority() plan {
 	order := make([]int, 0, len(o.replicas))
 	var rest []int
@@ -43,8 +44,8 @@ func (o *Origin) forBytes() plan {
 	return p
 }
 
-// forMetadata returns the plan for all requests that forBytes does not cover. They go to the first replica as long as
-// it is healthy, because the others may lag behind.
+// forMetadata returns the plan for all requests that forBytes does not cover. Those requests go to the first replica as
+// long as it is healthy, because the others may lag behind.
 func (o *Origin) forMetadata() plan {
 	p := o.byPriority()
 	if p.order[0] != 0 {
@@ -96,8 +97,9 @@ func (o *Origin) capRetryAfter(err error) error {
 	return err
 }
 
-// behind marks the errors and 304s of any replica but the first, because that replica may lag behind. If such a replica
-// returns 404 for a pinned version, it may not have received the version yet, so behind returns a 503 instead.
+// behind sets the Replica flag in an error or a 304 from any replica but the first, because such a replica may lag
+// behind. If such a replica returns 404 for a request that names a version (pinned), it may not have received the
+// version yet, so behind returns a 503 instead.
 func (o *Origin) behind(by int, err error, pinned bool) error {
 	var refused *object.OriginError
 	var same *object.NotModified

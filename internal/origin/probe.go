@@ -82,8 +82,9 @@ func (o *Origin) Responds(ctx context.Context) bool {
 // an S3 may respond to probes and fail all other requests.
 const maxPardons = 20
 
-// checkByProbe sends a probe before a failure opens the breaker, and returns the result that the breaker should count
-// instead of that failure. If the probe succeeds, only some objects are broken, and the others must stay readable.
+// checkByProbe is called when a failure is about to open the breaker. It sends a probe, and returns the result that the
+// breaker should count instead of that failure. If the probe succeeds, only some objects are broken, so the breaker
+// must stay closed to keep the other objects readable.
 func (m *replica) checkByProbe(ctx context.Context, failure error) error {
 	if m.pardons.Load() >= maxPardons {
 		return failure

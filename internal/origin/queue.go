@@ -15,11 +15,11 @@ import (
 const (
 	// maxWait is how long a request may wait for a slot.
 	maxWait = 10 * time.Second
-	// maxLongWait replaces maxWait for lists and copies if the pool can grow, because the requests ahead of them may
-	// take that long.
+	// maxLongWait replaces maxWait for lists and copies if the pool can grow, because the lists and copies that hold
+	// the slots may run for that long.
 	maxLongWait = 10 * time.Minute
-	// recheckEvery is how often a waiting request looks for a slot. Slots can become available through the passage of
-	// time alone.
+	// recheckEvery is how often a waiting request looks for a slot. Slots can become available even if no request ends,
+	// for example when a pause of the congestion controller expires.
 	recheckEvery = time.Second
 )
 

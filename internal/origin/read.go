@@ -33,7 +33,7 @@ func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 	return document, nil
 }
 
-// Get calls s3client.Client.Get on one of the replicas. With IfMatch, it uses the replica that the routing prefers.
+// Get calls s3client.Client.Get on one of the replicas. With f.IfMatch, it uses the replica that the routing prefers.
 // Without IfMatch, the response also determines the current version, for which only the first replica is authoritative.
 // If the routing then prefers another replica, Get sends requests to both at once: see getConfirmed.
 func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
@@ -116,7 +116,8 @@ func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 	return next
 }
 
-// answered records that m has responded, and counts a lag for each replica that lacked the version.
+// answered records that m has responded, and records for each replica that lacked the requested version that it is
+// lagging behind.
 func (t *tries) answered(m *replica) {
 	if t.pinned {
 		m.lag.ended()
@@ -166,7 +167,7 @@ type headed struct {
 }
 
 // headFirst sends a HEAD to the first replica in the background. If the HEAD fails and failover would not help, as for
-// a missing object, it calls none().
+// a missing object, headFirst calls the function none.
 func (o *Origin) headFirst(ctx context.Context, key object.Key, none func()) <-chan headed {
 	answer := make(chan headed, 1)
 	go func() {

@@ -11,16 +11,17 @@ import (
 // offer is a GET that gives up its slot if another request needs it.
 type offer struct {
 	slot slot
-	// spare is the priority of a GET that uses a spare slot. Such a slot can no longer be reclaimed once a reader waits
-	// for the GET. spare is nil for a GET whose reader has paused.
+	// spare is the priority of a GET for a parallel part or for read-ahead. Once a reader waits for that GET, its
+	// priority rises and its slot can no longer be reclaimed. spare is nil if the slot is offered because the GET's
+	// reader has paused.
 	spare *object.Priority
 	// giveUp makes the GET end soon. It is called with the limit's mutex held.
 	giveUp func()
 }
 
-// offer lets other requests reclaim the slot of a GET, until withdraw is called. Spare slots are reclaimed first,
-// beginning with the newest GET because its bytes are needed last. Paused GETs follow, beginning with the one that has
-// been paused longest.
+// offer lets other requests reclaim the slot of a GET, until withdraw is called. The slots of parallel parts and
+// read-ahead are reclaimed first, beginning with the newest GET because its bytes are needed last. Paused GETs follow,
+// beginning with the one that has been paused longest.
 func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	l := s.limit
 	if l == nil {

@@ -27,8 +27,8 @@ type replica struct {
 	bodies    *Bodies // nil: a GET keeps its slot until its body is closed
 	uploads   *limit  // for writes, so that slow ones do not delay reads; nil: no limit
 	bodiless  *limit  // for writes without a body; the same as uploads unless the limits grow
-	lists     *limit  // lists enter it before their regular limit; nil: no limit
-	copies    *limit  // copies enter it before bodiless; nil: no limit
+	lists     *limit  // a list needs a slot here before it takes its regular slot; nil: no limit
+	copies    *limit  // a copy needs a slot here before it takes one in bodiless; nil: no limit
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
@@ -59,8 +59,8 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 		return nil, err
 	}
 	if protection.MaxRequests > 0 && options.MaxConns > 0 {
-		// The limit bounds the requests, so connections must not run out first. A read may need a second request to
-		// interpret its response, and would deadlock if all connections were held by such reads. So allow two
+		// The limit bounds the requests, so connections must not run out first. A read may need a second request, for
+		// example to find the object's size. If such reads held all connections, they would deadlock. So allow two
 		// connections for each read slot, one for each write slot, and one for a probe.
 		options.MaxConns = 3*max(options.MaxConns, protection.MaxRequests) + 1
 		if protection.Bodies != nil {
@@ -80,7 +80,8 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 	return m, nil
 }
 
-// protect returns a replica without a name and a client.
+// protect returns a replica with the breaker, limits and hedge that protection configures. The caller sets the
+// replica's name and client.
 func protect(s3 source, protection Protection, now func() time.Time, label s3client.Labels) *replica {
 	// Create the counters even if limits or hedging are off, so that the metrics always exist.
 	limits, hedges := newLimitCounters(label), newHedgeCounters(label)
@@ -148,7 +149,8 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 	return roundTrip(a, nil, func(ctx context.Context) (*object.Document, error) { return m.s3.Query(ctx, q) })
 }
 
-// roundTrip sends a request whose response is complete when send returns.
+// roundTrip sends an admitted request and releases its slot. It is for requests whose whole response has been read when
+// send returns.
 func roundTrip[T any](a *admission, h *hedge, send func(context.Context) (T, error)) (T, error) {
 	answer, cancel, err := race(a.ctx, h, attempts(a, send), func(T) {})
 	cancel()
@@ -192,7 +194,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 }
 
 // timeHeader records the time until S3's response header. The router uses these times to choose between replicas, and
-// IsDelayed uses them for the comparison with other nodes.
+// IsDelayed uses them to detect that this node's path to S3 may be slow.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
 	now, signal := m.now(), signalOf(ctx, err)
 	if m.delays.count(start, now, signal); m.isTimed && signal == good {

@@ -27,9 +27,9 @@ const (
 	measureEvery = 5 * time.Second
 	// exploring is the largest fraction of reads that are sent to a slower replica in order to measure it.
 	exploring = 0.05
-	// maxLags is how many reads in a row may find that a replica's version differs from the first replica's. The
-	// replica then gets no reads for lagFor. Some S3s give each copy of an object its own ETag, so their versions
-	// always differ.
+	// If maxLags reads in a row find that a replica's version differs from the first replica's, the router ranks that
+	// replica last for the duration lagFor. Some S3s give each copy of an object its own ETag, so their versions always
+	// differ.
 	maxLags = 3
 	lagFor  = time.Minute
 )
@@ -61,7 +61,7 @@ type rank struct {
 	cost     float64
 }
 
-// The groups of replicas that work.
+// Healthy replicas are ranked in these groups: near replicas first, then the others, and lagging replicas last.
 const (
 	nearGroup = iota
 	otherGroup
@@ -70,7 +70,7 @@ const (
 
 // order sorts the indices of the healthy replicas, which the caller passes in order of priority, so that the best
 // source of bytes comes first. If read is true, it also counts a read, and may move another replica to the front in
-// order to measure it. explores reports whether it has done so.
+// order to measure that replica's speed. explores reports whether a replica was moved for that purpose.
 func (r *router) order(healthy []int, read bool) (explores bool) {
 	if !r.chooses || len(healthy) < 2 {
 		return false
@@ -114,8 +114,8 @@ func (r *router) rank(i int, now time.Time) rank {
 	return is
 }
 
-// choose moves the replica for the next read to the front. Usually the routing selects it. explores is true if choose
-// has instead picked a replica that has not been read from for a while. The caller holds mu.
+// choose moves the replica for the next read to the front. Usually that is the replica that r.routing prefers. explores
+// is true if choose has instead picked a replica whose speed has not been measured for a while. The caller holds mu.
 func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	same := slices.IndexFunc(ranks, func(o rank) bool { return o.group != ranks[0].group })
 	if same < 0 {

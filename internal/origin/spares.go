@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// spares tracks a replica's running GETs that began without a reader: parallel parts and read-ahead. Their bodies can
-// occupy all the workers of a small store. Safe for concurrent use.
+// spares tracks a replica's running GETs that were sent before any reader needed their bytes: parallel parts and
+// read-ahead. Their bodies can occupy all the workers of a small store. Safe for concurrent use.
 type spares struct {
 	mu      sync.Mutex
 	running map[*admission]bool
@@ -34,7 +34,7 @@ func (s *spares) areRunning() bool {
 	return len(s.running) > 0
 }
 
-// cancel ends the GETs that no reader has reached yet, and reports whether there were any.
+// cancel ends the GETs whose bytes no reader is waiting for yet, and reports whether there were any.
 func (s *spares) cancel() (found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

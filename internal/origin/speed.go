@@ -20,8 +20,8 @@ const (
 )
 
 // speed estimates how long a replica takes to deliver a body. It keeps moving averages of the time until the header and
-// of the time for each byte. Both come from real reads, and the time until the header also from probes. Safe for
-// concurrent use.
+// of the time for each byte. Real reads update both averages, and probes update only the time until the header. Safe
+// for concurrent use.
 type speed struct {
 	mu      sync.Mutex
 	header  average // seconds
@@ -44,7 +44,7 @@ func (a *average) add(value float64, now time.Time) {
 	a.at = now
 }
 
-// answered counts the time until a header.
+// answered records how long the replica has taken to send a response header.
 func (s *speed) answered(took time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

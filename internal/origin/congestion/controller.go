@@ -6,11 +6,13 @@ import (
 )
 
 const (
-	// longestCount is how long a write or a list counts in the windows.
+	// longestCount is the longest time for which a write or a list occupies a place in the congestion windows. After
+	// that it no longer holds other requests back, even if it is still running.
 	longestCount = time.Second
 	// recentSuccess is how long after a success the store counts as working, even if it refuses other requests.
 	recentSuccess = time.Second
-	// sparesPause is how long spare requests are held back after a Finding with StopsSpares.
+	// sparesPause is how long spare requests (see Request.IsSpare) are held back after End has returned a Finding with
+	// StopsSpares set.
 	sparesPause = 10 * time.Second
 	// movingQueue is the longest gap between two responses at which the store's queue still counts as moving.
 	movingQueue = 5 * time.Second
@@ -37,8 +39,8 @@ const AnyPrefix = "*"
 type Request struct {
 	Prefix string
 	Class  Class
-	// IsOptional says that no client waits for the request. IsSpare says that such a request is for a parallel part of
-	// a large object.
+	// IsOptional says that no client waits for the request. IsSpare says that an optional request is for a parallel
+	// part of a large object.
 	IsOptional, IsSpare bool
 	// ReadsWait says that reads are waiting in the caller's queue. Writes may then use only half of the window.
 	ReadsWait bool
@@ -49,7 +51,7 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Unknown  Outcome = iota // it says nothing about the store's load
+	Unknown  Outcome = iota // the outcome says nothing about the store's load
 	Accepted                // any response that shows that the store works
 	Refused                 // 503 or 429
 	TimedOut
@@ -73,23 +75,27 @@ type totals struct{ successes, timeouts uint64 }
 
 // Finding is what a Controller has concluded from the end of a request.
 type Finding struct {
-	// IsOverloaded says that the window has shrunk because of the delay.
+	// IsOverloaded says that the window has shrunk because the store's response times have risen.
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store is overloaded, and not because the store is broken.
 	IsOfLoad bool
 	// MeetsOptional says that the refused request was optional, or ran at the same time as optional requests. The
 	// controller now holds optional requests back.
 	MeetsOptional bool
-	// StopsSpares says that the store keeps refusing although the request was the only one for its prefix. The bodies
-	// of spare requests may be occupying the store, so the caller should cancel them.
+	// StopsSpares says that the store keeps refusing requests, although the refused request was the only one in
+	// progress for its prefix. Downloads of parallel parts (see Request.IsSpare) may be occupying the store, so the
+	// caller should cancel those downloads.
 	StopsSpares bool
-	// RoundTrip is how long to wait until the store has finished the requests that were stopped.
+	// RoundTrip is the store's average response time. The caller should wait this long before it repeats the refused
+	// request, so that the store can finish the optional requests that it has already received.
 	RoundTrip time.Duration
 }
 
-// Controller has the windows of one store. It is not safe for concurrent use.
+// Controller holds the congestion windows of one store, which limit how many requests may await a response at once. It
+// is not safe for concurrent use.
 type Controller struct {
-	// Every request passes c.all. Writes also pass c.writes, because a store may limit writes separately.
+	// all has the windows that apply to every request. writes has additional windows that apply only to writes, because
+	// a store may limit writes separately.
 	all, writes   *lane
 	readRefusedAt time.Time
 	overload      overload
@@ -112,8 +118,8 @@ func New(initial, ceiling int) *Controller {
 	return &Controller{all: all, writes: newLane(unlimited, unlimited, outageSize), mostOptional: all.bucket.ceiling}
 }
 
-// Allows reports whether a request may be sent now. If not, it records that a request is waiting. retryIn is positive
-// if the caller should ask again after that time, instead of when another request ends.
+// Allows reports whether a request may be sent now. If not, it records that a request is waiting, so that the window
+// may grow. retryIn is positive if the caller should ask again after that time, instead of when another request ends.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
 	if r.IsOptional && (c.isDelayRising(now) || float64(c.optional) >= c.mostOptional) {
@@ -232,8 +238,10 @@ func (c *Controller) refused(t *Ticket, e event) Finding {
 	return f
 }
 
-// timedOut counts a timeout, unless the request was sent before the last cut for delay. A timeout reflects the load of
-// some time ago, so timedOut compares the timeouts with the successes over the request's whole lifetime.
+// timedOut counts a timeout. If the window has shrunk because of long response times since the request was sent,
+// timedOut instead returns true, because the overload that caused the timeout has already been handled. A timeout
+// reflects the load of some time ago, so timedOut compares the timeouts with the successes over the request's whole
+// lifetime.
 func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	if c.overload.precedesCut(t.serial) {
 		return true
@@ -294,8 +302,8 @@ func (c *Controller) IsCalm(now time.Time) bool {
 	return !c.all.bucket.isStrained(now) && !c.isDelayRising(now)
 }
 
-// ForgetFailures undoes the cuts that refusals and timeouts have caused. Call it when an outage has turned out to be
-// their cause.
+// ForgetFailures restores the windows that refusals and timeouts have shrunk. Call it when those failures turn out to
+// have come from an outage, and not from overload.
 func (c *Controller) ForgetFailures() {
 	c.all.forget()
 	c.writes.forget()

@@ -6,19 +6,22 @@ import (
 )
 
 const (
-	// slack is the largest increase in delay that is ignored.
+	// slack is an allowance for jitter. A response time must exceed its threshold by more than slack to count as an
+	// increase.
 	slack = 10 * time.Millisecond
 	// A response is late if it takes lateFactor times as long as usual, and slow if it takes slowFactor times as long.
 	lateFactor, slowFactor = 1.25, 2
-	// lateInARow late responses in a row indicate strain, and slowInARow slow responses in a row indicate overload.
+	// lateInARow late responses in a row indicate a short queue at the store, which pauses optional work. slowInARow
+	// slow responses in a row indicate overload, which shrinks the window.
 	lateInARow, slowInARow = 8, 5
-	// A slow store sends few responses. So fewestLate late responses also indicate strain, if the last of them is slow
-	// and they have arrived over at least sparseFor.
+	// A slow store would take a long time to send lateInARow responses. So as few as fewestLate late responses in a row
+	// also pause optional work, if they are spread over at least sparseFor and the last one takes slowFactor times as
+	// long as usual.
 	fewestLate, sparseFor = 3, 500 * time.Millisecond
-	// After such a sparse streak, optional work pauses so that the store's queue can drain. The pause is drainFactor
-	// times the duration of the last response, and at most longestDrain.
+	// When a slow store has sent late responses for at least sparseFor, optional work pauses so that the store's queue
+	// can drain. The pause is drainFactor times the duration of the last response, and at most longestDrain.
 	drainFactor, longestDrain = 4, 10 * time.Second
-	// risingFor is how long a sign of strain lasts without further responses.
+	// risingFor is how long optional work stays paused after lateInARow late responses, if no further response arrives.
 	risingFor = time.Second
 	// firstBatch is the number of samples in the first median. It is small, because later samples may already include
 	// queueing that the node itself has caused.
@@ -52,7 +55,7 @@ func (m *medians) add(took time.Duration) time.Duration {
 }
 
 // usualTime is the baseline response time: the lowest median so far. Only requests that were sent under light load can
-// raise it, because sending fewer requests would not have made those any faster.
+// raise the baseline, because their response times do not include any queueing that the node has caused.
 type usualTime struct {
 	lowest     time.Duration // 0 until the first median
 	all, light medians
@@ -102,19 +105,19 @@ func (s *streak) showsQueue(responses int) bool {
 type lateness struct {
 	usual [Get + 1]usualTime
 	late  streak
-	until time.Time // the end of the pause after a sparse streak
+	until time.Time // optional work pauses until this time, so that the store's queue can drain
 }
 
-// beginLike copies the usual time from other if l has none yet. The first optional requests come in a burst, so their
-// own queueing would otherwise become the baseline.
+// beginLike initializes l's baseline response time for a class from other, unless l already has a baseline. The first
+// optional requests come in a burst, so their own queueing would otherwise become the baseline.
 func (l *lateness) beginLike(other *lateness, class Class) {
 	if l.usual[class].lowest == 0 {
 		l.usual[class].lowest = other.usual[class].lowest
 	}
 }
 
-// observe records a successful request. optional is the number of optional requests that were in progress when it was
-// sent.
+// observe records a successful request. optional is the number of optional requests that were in progress when the
+// request was sent.
 func (l *lateness) observe(class Class, optional int, e event) {
 	usual := &l.usual[class]
 	usual.add(e.took, optional == 0)
@@ -131,15 +134,15 @@ func (l *lateness) isRising(now time.Time) bool {
 	return now.Before(l.until) || l.late.showsQueue(lateInARow) && now.Sub(l.late.last) < risingFor
 }
 
-// overload detects a long queue at the store, which shrinks the window.
+// overload detects from the response times that the store has a long queue. The controller then shrinks the window.
 type overload struct {
 	usual    [Get + 1]usualTime
 	slow     streak
-	cutAfter uint64 // serial number of the last request before the last cut
+	cutAfter uint64 // serial number of the last request sent before an overload last shrank the window
 }
 
-// observe records a successful request. others is the number of reads that were in progress when it was sent. If the
-// store is overloaded, observe returns the new size of the window.
+// observe records a successful request. others is the number of reads that were in progress when the request was sent.
+// If the store is overloaded, observe returns the new size of the window.
 func (o *overload) observe(class Class, others int, e event) (size float64, isOverloaded bool) {
 	if o.precedesCut(e.serial) {
 		return 0, false
@@ -152,11 +155,12 @@ func (o *overload) observe(class Class, others int, e event) (size float64, isOv
 	}
 	perSecond := float64(o.slow.count) / e.now.Sub(o.slow.first).Seconds()
 	o.slow, o.cutAfter = streak{}, e.newest
-	// By Little's law, the store can process this many requests at once without queueing. A smaller window would leave
-	// it partly idle.
+	// working is the number of requests that the store can process at once without queueing, by Little's law. A smaller
+	// window would leave the store partly idle.
 	working := min(perSecond*usual.lowest.Seconds(), float64(others)/slowFactor)
 	return max(working, min(max(smallestJudged, perSecond*longestQueue.Seconds()), gentleSize)), true
 }
 
-// precedesCut reports whether a request was sent before the last cut, and so has waited in the queue that caused it.
+// precedesCut reports whether a request was sent before an overload last shrank the window. Such a request has waited
+// in the long queue to which the controller has already reacted.
 func (o *overload) precedesCut(serial uint64) bool { return serial <= o.cutAfter }

@@ -2,21 +2,22 @@
 // control: a window bounds the requests that wait for a response, and nodes that share a store converge on fair shares
 // as TCP flows do.
 //
-// The package is pure. It has no lock, no timer and no clock, and its caller owns the queue.
+// The package only computes decisions. It has no lock, no timer and no clock, and its caller keeps the queue of waiting
+// requests.
 //
 // # The window
 //
-// The window grows in rounds while requests wait (growth.go). At first it doubles in each round. If the delay grows
-// with a step, the store's throughput has not risen, so the window takes the step back in proportion to the added
-// delay.
+// The window grows in rounds while requests wait (growth.go). At first it doubles in each round. If the response time
+// rises as the window grows, the store has reached its maximum throughput. The window then takes back its last growth,
+// in proportion to the added delay.
 //
 // Two signals shrink the window, which is called a cut:
 //
 //   - More than about one request in twenty is refused or times out (window.go). The window then falls just below the
-//     number of concurrent requests that the store has accepted. It stays there for a while, and then grows in small
-//     steps that double.
+//     number of concurrent requests that the store has accepted. The window stays there for a while, and then grows in
+//     steps that start small and double.
 //   - All HEADs and GETs take twice as long as usual (delay.go). The window then falls to 50 or less, unless the store
-//     processes more requests than that at once. It grows again as long as that raises the throughput.
+//     processes more requests than that at once. The window grows again as long as its growth raises the throughput.
 //
 // Both signals can have causes other than load, and should then cost clients little. So a mix of slow and fast objects
 // does not count as overload, and the delay that is measured with a small window becomes the new usual delay. A

@@ -8,8 +8,8 @@ import (
 const (
 	// A step is the share by which a window grows in one round. It doubles with each round, up to fullStep.
 	cautiousStep, fullStep = 1.0 / 32, 1.0
-	// shortestRound is the minimum duration of a round, so that brief noise does not decide a round with a nearby
-	// store.
+	// shortestRound is the minimum duration of a round of growth. With a nearby store, a round would otherwise be so
+	// short that a brief fluctuation of the response time could decide whether the window grows.
 	shortestRound = 20 * time.Millisecond
 	// judgedGrowth is the smallest factor by which a window must grow to have a measurable effect on the delay.
 	judgedGrowth = 1.25
@@ -19,16 +19,16 @@ const (
 	// of several nodes adds only a small fraction to the store's queue, so with a relative limit alone they would all
 	// keep doubling.
 	mostAddedDelay = 100 * time.Millisecond
-	// Growth pauses after a cut. The pause begins at shortestRest, and quadruples up to longestRest whenever growth
-	// fails again.
+	// Growth pauses after the window has had to shrink. The pause begins at shortestRest, and quadruples up to
+	// longestRest whenever growth fails again.
 	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
 	// restOfWrites is the pause after the growth of a large window has made a write fail. It is long, because the node
 	// cannot retry a write that S3 has refused.
 	restOfWrites = 8 * time.Second
 )
 
-// growth enlarges a window in rounds. A round ends after one window's worth of responses, counting only requests that
-// were sent during the round.
+// growth enlarges a window in rounds. A round ends when as many requests as the window's size have been sent and have
+// succeeded since the round began.
 type growth struct {
 	isWanted bool // a request has waited in this round
 	step     float64
@@ -60,16 +60,16 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	if len(g.times) < int(size) || e.now.Sub(g.from) < shortestRound {
 		return size
 	}
-	// Use the second half of the round, because the queue is still building up during the first. Use the minimum,
-	// because a queue delays even the fastest request, whereas slow objects, hanging requests and new connections do
-	// not.
+	// Take the round's delay from the second half of its responses, because the store's queue is still building up
+	// during the first half. Use the minimum, because a queue delays even the fastest request, whereas slow objects,
+	// hanging requests and new connections delay only some requests.
 	delay, isWanted := slices.Min(g.times[len(g.times)/2:]), g.isWanted
 	if g.shortest == 0 || delay < g.shortest {
 		g.shortest = delay
 	}
 	if g.onlyQueues(size, delay) {
-		// By Little's law, the store processes this many requests at once. That may be more than the window before the
-		// step.
+		// Shrink the window to the number of requests that the store processes at once, by Little's law. That number
+		// may exceed the window's size before it grew.
 		size = max(g.before, size*float64(g.shortest)/float64(delay))
 		g.rest(e, fullStep)
 		g.hasMetQueue = true
@@ -102,7 +102,8 @@ func (g *growth) beginRound(e event) {
 	g.isWanted, g.from, g.newest, g.times = false, e.now, e.newest, g.times[:0]
 }
 
-// rest pauses the growth after a failure, and sets its next step.
+// rest pauses the growth after the window has turned out to be too large. step is the fraction by which the window
+// first grows after the pause.
 func (g *growth) rest(e event, step float64) {
 	if g.hasGrown {
 		g.restFor = min(4*g.restFor, longestRest)
@@ -111,7 +112,7 @@ func (g *growth) rest(e event, step float64) {
 	g.from, g.step, g.hasGrown, g.before = e.now.Add(g.restFor), step, false, 0
 }
 
-// restart resumes growth at once, with full steps.
+// restart resumes growth at once, at the full rate, which doubles the window in each round.
 func (g *growth) restart(e event) {
 	g.beginRound(e)
 	g.step, g.before = fullStep, 0

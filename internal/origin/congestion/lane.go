@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// unlimited is the size of a window that only refusals shrink.
+	// unlimited is the initial size of a window that imposes no limit until the store refuses requests.
 	unlimited = math.MaxInt32
 	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
 	maxIdlePrefixes = 1000
@@ -67,9 +67,9 @@ func (l *lane) refused(prefix string, e event) {
 	l.lastRefused = &prefix
 }
 
-// leave deletes the window of a prefix after its last request, unless the window has shrunk, is strained, or is holding
-// back spare requests. If too many idle windows remain, it deletes those that have not shrunk. If that is not enough,
-// it deletes all idle windows.
+// leave deletes the window of a prefix after its last request, unless the window has shrunk, has seen recent failures,
+// or is holding back spare requests. If too many idle windows remain, it deletes those that have not shrunk. If that is
+// not enough, it deletes all idle windows.
 func (l *lane) leave(prefix string, now time.Time) {
 	p := l.prefixes[prefix]
 	if p.tickets--; p.tickets > 0 {

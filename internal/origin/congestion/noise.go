@@ -3,31 +3,33 @@ package congestion
 import "time"
 
 const (
-	// Failures may be noise if their ratio to successes is between rareShare and mildShare. A lower ratio causes few
-	// cuts anyway, and retries could not hide a higher ratio from clients.
+	// The window may ignore failures as unrelated to the load if their ratio to successes is between rareShare and
+	// mildShare. Below rareShare, failures seldom shrink the window anyway. Above mildShare, retries could not hide the
+	// failures from clients.
 	rareShare, mildShare = 0.025, 0.2
-	// judgedAfter is how long failures must persist despite cuts before they can count as noise.
+	// judgedAfter is how long failures must continue, although the window has shrunk, before they may be ignored as
+	// unrelated to the load.
 	judgedAfter = 4 * time.Second
-	// fewFailures is how many failures beyond mildShare are put down to chance. With more, failures stop counting as
-	// noise.
+	// fewFailures is a tolerance for chance while the window ignores failures. If the failures exceed mildShare of the
+	// successes by more than this number, the window stops ignoring them.
 	fewFailures = 8
-	// doubtFor is how long failures cannot count as noise again after they have exceeded fewFailures. Failures that the
-	// load of other nodes causes look like noise at first.
+	// doubtFor is how long the window reacts to every failure after it has had to stop ignoring failures. Failures that
+	// are caused by the load of other nodes look unrelated to the load at first.
 	doubtFor = 5 * time.Minute
 )
 
 // noise detects failures that do not depend on the load, such as those of one broken object or of one machine behind a
-// store's load balancer. Each cut would otherwise lead to the next, until clients got nothing.
+// store's load balancer. Such failures would otherwise shrink the window again and again, until clients got nothing.
 //
-// If a moderate failure rate persists despite cuts, the window ignores those failures and grows again. When the window
-// reaches a real limit, the failure rate rises and failures count again.
+// If a moderate failure rate persists although the window has shrunk, the window ignores those failures and grows
+// again. When the window reaches a real limit, the failure rate rises and failures count again.
 type noise struct {
 	series            series
-	excess            float64 // recent failures beyond mildShare, while failures count as noise
+	excess            float64 // recent failures beyond mildShare, while the window ignores failures
 	until, doubtUntil time.Time
 }
 
-// series has the statistics for the time since a cut.
+// series has the statistics that noise.judge evaluates. A series begins at a moment when failures shrink the window.
 type series struct {
 	began               time.Time
 	size                float64 // the largest window whose requests have succeeded
@@ -42,10 +44,11 @@ func (n *noise) succeeded() {
 	n.excess = max(0, n.excess-mildShare)
 }
 
-// failedAtRest counts a failure that the last cut should have prevented, because the window has not grown since.
+// failedAtRest counts a failure that has occurred although the window has shrunk and has not grown again since.
 func (n *noise) failedAtRest() { n.series.failures++ }
 
-// explains reports whether a failure counts as noise. sent is the number of concurrent requests.
+// explains reports whether a failure should be ignored as unrelated to the load. sent is the number of concurrent
+// requests.
 func (n *noise) explains(sent float64, now time.Time) bool {
 	if !now.Before(n.until) {
 		return false
@@ -59,8 +62,9 @@ func (n *noise) explains(sent float64, now time.Time) bool {
 	return true
 }
 
-// judge is called at each cut, and decides whether the failures are noise. If so, it returns the window's size from
-// before the recent cuts. Otherwise it returns 0.
+// judge decides whether the recent failures are unrelated to the load. It is called whenever failures shrink the
+// window. If the failures are unrelated, judge returns the size that the window had before those failures. Otherwise it
+// returns 0.
 func (n *noise) judge(now time.Time) (restored float64) {
 	s := n.series
 	if now.Sub(s.began) < judgedAfter {

@@ -6,25 +6,26 @@ import (
 )
 
 const (
-	// Each failure adds one to a window's strain, and each success takes away toleratedShare. So the strain rises while
-	// more than one request in twenty fails. It also falls by one each second.
+	// A window's strain is a score of its recent failures. Each failure adds one, and each success subtracts
+	// toleratedShare, so the strain rises while more than one request in twenty fails. The strain also falls by one
+	// each second.
 	toleratedShare = 1.0 / 20
-	// A window shrinks when its strain reaches shrinkingStrain, which rare failures hardly ever cause. A large window
-	// also tolerates toleratedShare of the requests in flight, because refusals arrive sooner than successes. A cut
-	// lowers the strain to strainAfterCut.
+	// A window shrinks when its score of recent failures (its strain) reaches shrinkingStrain, which rare failures
+	// hardly ever cause. For a large window the threshold is toleratedShare of the requests in flight, because refusals
+	// arrive sooner than successes. After the window has shrunk, the score is lowered to strainAfterCut.
 	shrinkingStrain, strainAfterCut = 3.5, 2
 
-	// belowLevel sets the size of a window after failures, as a fraction of the number of concurrent requests at which
-	// they occurred.
+	// belowLevel sets the size of a window after failures, as a fraction of the number of requests that were in flight
+	// when the failures occurred.
 	belowLevel = 0.9
-	// calmAfter is how long a shrunk window must go without a cut, or without a waiting request, to return to its
-	// initial size.
+	// calmAfter is the time after which a shrunk window returns to its initial size, if in that time it has not shrunk
+	// again or no request has had to wait for it.
 	calmAfter = 30 * time.Second
 
 	// smallBelow is the size below which a window counts as small. A small window sends few requests per round trip, so
 	// it reacts to single failures.
 	smallBelow = 16
-	// A window smaller than one leaves a gap between requests. longestGap caps that gap.
+	// A window whose size is below one paces its requests, by leaving a pause between them. longestGap caps that pause.
 	longestGap = 250 * time.Millisecond
 
 	// Optional requests may use optionalShare of a window, or shrunkOptionalShare if the window has shrunk.
@@ -44,8 +45,8 @@ type event struct {
 type window struct {
 	initial, ceiling, size float64
 	outageSize             float64 // the minimum size while all requests fail
-	// firstCut is the value of cut.newest at the first cut of a series. takesSome says that a request sent after that
-	// cut has succeeded.
+	// firstCut is the serial number of the last request that was sent before failures first shrank the window.
+	// takesSome says that a later request has succeeded, so the store is not completely down.
 	firstCut    uint64
 	takesSome   bool
 	succeededAt time.Time
@@ -64,8 +65,8 @@ type window struct {
 	noise    noise
 	wantedAt time.Time
 
-	// The bodies of spare requests load the store, but do not count in the window. So all spare requests pause until
-	// sparesFrom after two of them in a row have been refused.
+	// Downloads for spare requests (see Request.IsSpare) load the store, but do not count in the window. So when the
+	// store has refused two spare requests in a row, no spare request is sent until the time sparesFrom.
 	refusedSpares int
 	sparesFrom    time.Time
 
@@ -78,9 +79,10 @@ type cut struct {
 	at     time.Time
 	newest uint64 // requests up to this serial number were sent before the cut
 	// level is the number of concurrent requests at which failures occurred, and before is the window's size at that
-	// time. Both are 0 if only delay has caused cuts.
+	// time. Both are 0 if only long response times have shrunk the window.
 	level, before float64
-	// isSlight says that a small window was only a little too large. level is too coarse a measure for such a window.
+	// isSlight says that a small window was only a little too large. The new size is then derived from before, because
+	// level is a whole number and too coarse for a small window.
 	isSlight   bool
 	hasSuccess bool // a request has succeeded since the cut
 }
@@ -91,7 +93,8 @@ func newWindow(initial, ceiling, outageSize float64) *window {
 	}
 }
 
-// hasShrunk reports whether the last cut still applies. If the cut has expired, it reopens the window.
+// hasShrunk reports whether the window is still reduced. If the reduction has expired (see calmAfter), hasShrunk first
+// restores the window to at least its initial size.
 func (w *window) hasShrunk(now time.Time) bool {
 	if !w.cut.at.IsZero() && min(now.Sub(w.cut.at), now.Sub(w.wantedAt)) >= calmAfter {
 		w.reopen()
@@ -125,9 +128,9 @@ func (w *window) used(now time.Time) int {
 	return w.reads()
 }
 
-// free returns how many more requests fit in the window. If the store queues requests and writes are not limited, each
-// write in progress allows one more read. Writes would otherwise get a larger share of the store's time than they would
-// without the proxy.
+// free returns how many more requests fit in the window. If the store queues requests and the window does not limit
+// writes, each write in progress allows one more read. Otherwise only reads would be held back, and writes would get a
+// larger share of the store's time than they would without the proxy.
 func (w *window) free(now time.Time) int {
 	if w.hasLevel(now) || !w.growth.hasMetQueue {
 		return w.places() - w.used(now)
@@ -169,8 +172,8 @@ func (w *window) hasRoomForOptional(now time.Time) bool {
 
 func (w *window) isSmall(now time.Time) bool { return w.hasLevel(now) && w.size < smallBelow }
 
-// add counts a request. If the window is smaller than one, it also schedules the next request. Timers fire late, so it
-// shortens the next gap by this request's lateness, up to half of the gap.
+// add counts a request. If the window's size is below one, add also sets the time at which the next request may be
+// sent. Timers fire late, so add shortens that pause by the time that this request is overdue, up to half of the pause.
 func (w *window) add(r Request, now time.Time) {
 	if w.awaiting++; r.Class == Write {
 		w.writes++
@@ -217,8 +220,8 @@ func (w *window) succeeded(e event) {
 	if size < w.size {
 		w.cut.at, w.cut.newest = e.now, e.newest
 	}
-	// Each request beyond the store's limit fails. So stop growing at the level of the last cut, and exceed it only in
-	// small steps.
+	// Each request beyond the store's limit fails. So stop growing at the number of concurrent requests at which
+	// failures last occurred, and exceed that number only in small steps.
 	if level := w.cut.level; w.size >= smallBelow && w.size < level && size > level {
 		size, w.growth.step = level, cautiousStep
 	}
@@ -238,9 +241,9 @@ func (w *window) smallest() float64 {
 	return min(1, float64(w.roundTrip)/float64(longestGap))
 }
 
-// failed counts a refusal or a timeout, and cuts the window if the strain is high enough. The first failure of a round
-// trip sets the cut's level. Each further failure lowers the level by one, because the store has accepted one request
-// fewer.
+// failed counts a refusal or a timeout, and shrinks the window if there have been enough recent failures. The first
+// failure of a round trip sets cut.level, the estimate of how many concurrent requests the store accepts. Each further
+// failure lowers that estimate by one, because the store has accepted one request fewer.
 func (w *window) failed(e event) {
 	sent := float64(max(1, w.accepted))
 	w.accepted--
@@ -256,8 +259,8 @@ func (w *window) failed(e event) {
 			w.sparesFrom = e.now.Add(calmAfter)
 		}
 	}
-	// A small window that has grown since its last cut shrinks at the first failure, because it sends too few requests
-	// to wait for more.
+	// A small window that has grown since it last shrank reacts to the first failure. It sends so few requests that
+	// waiting for more failures would take too long.
 	hasOutgrown := w.growth.hasGrown && w.isSmall(e.now)
 	switch isRepeat := w.hasLevel(e.now) && e.serial <= w.cut.newest; {
 	case isRepeat:
@@ -285,8 +288,9 @@ func (w *window) failed(e event) {
 	}
 }
 
-// rest pauses the growth after a cut. If this window had not grown, the growth of another node has caused the failures.
-// Both nodes then cut, which leaves a small store partly idle, so a small window pauses only half as long.
+// rest pauses the growth after failures have shrunk the window. If this window had not grown before the failures, the
+// growth of another node's window has caused them. Both nodes then shrink their windows, which leaves a small store
+// partly idle, so a small window pauses only half as long.
 func (w *window) rest(e event) {
 	wasProbe, isSmall := w.growth.hasGrown, w.size < smallBelow
 	w.growth.rest(e, cautiousStep)
@@ -301,8 +305,8 @@ func (w *window) rest(e event) {
 // works reports whether a request has succeeded lately.
 func (w *window) works(now time.Time) bool { return now.Sub(w.succeededAt) < recentSuccess }
 
-// largestUseful returns the window's size as the basis for a cut. A prefix's window is unlimited before its first cut,
-// so an assumed size replaces it.
+// largestUseful returns the size from which the window shrinks after failures. That is normally its current size. A
+// prefix's window is unlimited until it first shrinks, so largestUseful then returns an assumed size.
 func (w *window) largestUseful(sent float64) float64 {
 	const assumed = 64
 	if w.size < unlimited {
@@ -311,8 +315,8 @@ func (w *window) largestUseful(sent float64) float64 {
 	return max(sent, assumed)
 }
 
-// size returns the window's size after the cut. If all requests have failed, the level does not show the store's limit,
-// so the window is halved.
+// size returns the size to which the window shrinks. If all requests have failed, c.level does not show the store's
+// limit, so the window is halved.
 func (c *cut) size() float64 {
 	switch {
 	case c.isSlight:
@@ -323,8 +327,8 @@ func (c *cut) size() float64 {
 	return c.before / 2
 }
 
-// shrinkTo cuts the window because of delay. The window may grow again at once, because load may not have caused the
-// delay.
+// shrinkTo shrinks the window because responses have become slow. The window may grow again at once, because the
+// slowness may have a cause other than load.
 func (w *window) shrinkTo(size float64, e event) {
 	w.size, w.cut.at, w.cut.newest = min(w.size, size), e.now, e.newest
 	w.growth.restart(e)

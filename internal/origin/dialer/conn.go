@@ -13,9 +13,9 @@ const (
 	// minLifetime is the minimum age at which a connection is retired. Each connection gets a random lifetime of up to
 	// twice this value, so that connections that were opened together are not all renewed together.
 	minLifetime = time.Minute
-	// silentAfter is the wait after which a request without a response counts as a failure of the address, even if its
-	// caller has cancelled it. Cancellations must count, because a node replaces a slow request long before its
-	// timeout.
+	// A request that has waited silentAfter without a response counts as a failure of the address, even if its caller
+	// then cancels it. Cancellations must count, because a node cancels and repeats a slow request long before the
+	// request would time out.
 	silentAfter = time.Second
 )
 
@@ -49,8 +49,8 @@ func ConnOf(conn net.Conn) *Conn {
 }
 
 // IsRetired reports whether the connection should get no further requests. That is true if it is old or has failed, or
-// if its address has failed since it was opened and the host has a better address. The caller closes a retired
-// connection between two requests.
+// if its address has failed since it was opened and the host has another address that has not failed recently. The
+// caller closes a retired connection between two requests.
 func (c *Conn) IsRetired() bool {
 	if c == nil {
 		return false
@@ -97,9 +97,9 @@ func (x Exchange) Responded(status int) (hasFailed bool) {
 	return false
 }
 
-// Aborted records that the exchange, which ran with ctx, has ended without a response. An end before silentAfter does
-// not count as a failure if the caller has cancelled ctx, or if the connection was reused, because servers close idle
-// connections at any time.
+// Aborted records that the exchange, which ran with ctx, has ended without a response. That counts as a failure of the
+// address, unless the exchange has lasted less than silentAfter and either the caller has cancelled ctx or the
+// connection was reused. Reused connections are excused because servers may close an idle connection at any time.
 func (x Exchange) Aborted(ctx context.Context) {
 	if x.conn == nil {
 		return

@@ -1,9 +1,9 @@
 // Package dialer spreads TCP connections over all addresses of a host, and avoids those that have just failed.
 //
 // A net.Dialer tries addresses in the resolver's order, so all its connections go to one server. This package owns the
-// choice of the address, and decides when a connection is retired and whether its close discards unsent bytes. It keeps
-// no connections, and uses former DNS results only while the name server fails. It leaves the check of each address to
-// the Control function of the net.Dialer.
+// choice of the address, and decides when a connection is retired and whether closing a connection discards its unsent
+// bytes. It keeps no connections, and uses former DNS results only while the name server fails. It leaves the check of
+// each address to the Control function of the net.Dialer.
 package dialer
 
 import (
@@ -85,7 +85,8 @@ func (d *Dialer) resolve(ctx context.Context, address string) (preferred, other 
 }
 
 // order returns the addresses in the order in which to try them. The IP families alternate, so that a broken family
-// costs only one attemptDelay (RFC 8305 §4). Within a family the order is random, with the avoided addresses last.
+// costs only one attemptDelay (RFC 8305 §4). Within a family the order is random, and addresses that have failed
+// recently come last.
 func (d *Dialer) order(preferred, other []string) []string {
 	avoided := d.failures.avoided(slices.Concat(preferred, other), d.now())
 	preferred, other = d.shuffled(preferred, avoided), d.shuffled(other, avoided)
@@ -104,7 +105,7 @@ func (d *Dialer) order(preferred, other []string) []string {
 	return all
 }
 
-// shuffled returns the addresses in random order, with the avoided ones last.
+// shuffled returns the addresses in random order, except that those in avoided come last.
 func (d *Dialer) shuffled(addresses, avoided []string) []string {
 	var good, bad []string
 	for _, i := range d.random.Perm(len(addresses)) {

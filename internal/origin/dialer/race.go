@@ -62,7 +62,8 @@ func (r *race) startNext(ctx context.Context) {
 	}()
 }
 
-// failOvertaken records a failure for each attempt that started before the winner's and still runs.
+// failOvertaken records a failure for each address whose connection attempt is still running although it started before
+// the attempt that has succeeded.
 func (r *race) failOvertaken(winner int) {
 	for i, err := range r.errs[:winner] {
 		if err == nil {

@@ -17,8 +17,8 @@ import (
 // would wait for the Hub, and cause even more refused requests.
 
 const (
-	// refreshTime limits the wait for an object that may be cached. The node can then serve the stale object before the
-	// Python client gives up, which it does after 10 s.
+	// refreshTime limits the wait for the Hub when the node may have a stale copy of the object. The node can then
+	// serve that copy before Hugging Face's Python client gives up, which that client does after 10 s.
 	refreshTime = 6 * time.Second
 	// maxRest is the longest pause of a repository's refreshes.
 	maxRest = 10 * time.Second
@@ -43,7 +43,7 @@ func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity,
 	found, err := find(limited)
 	switch refused, _ := errors.AsType[*object.OriginError](err); {
 	case refused != nil && refused.Status == http.StatusTooManyRequests:
-		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // so long that the node does not retry
+		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // too long a wait for the node to retry
 		h.resting.Add(repo, cache.Entry[int]{Value: refused.Status, Until: h.o.Now().Add(rest)})
 	case err != nil && limited.Err() != nil && ctx.Err() == nil:
 		h.resting.Add(repo, cache.Entry[int]{Value: http.StatusServiceUnavailable, Until: h.o.Now().Add(rest)})

@@ -12,20 +12,21 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// ofRefusal is the Cache-Control of a refusal. The lifetime is short, because a repository may be created or made
-// public at any time.
+// ofRefusal is the Cache-Control with which the node caches the Hub's refusal of a request. The lifetime is short,
+// because a repository may be created or made public at any time.
 const ofRefusal = "max-age=10"
 
 // untilRefresh returns the Cache-Control for an object that can change. It replaces the Hub's own Cache-Control.
 func (h *Hub) untilRefresh() string { return hubname.CacheControl(h.o.Refresh, hubname.WhileFailing) }
 
-// lifetimeOf returns the lifetime of a document.
+// lifetimeOf returns the Cache-Control for one of the Hub's API documents.
 func (h *Hub) lifetimeOf(n hubname.Name) string {
 	switch {
 	case !n.CanChange():
 		return hubname.AtCommit
 	case n.Subject.HasRevision():
-		// While the Hub is down, a pinned commit can be loaded for as long as its files are cached.
+		// Allow the stale document for a year while the Hub is down, so that clients that name a commit can still load
+		// it as long as its files are cached.
 		return hubname.CacheControl(h.o.Refresh, hubname.Year)
 	}
 	return h.untilRefresh()
@@ -82,7 +83,8 @@ func (e *entity) respond(ctx context.Context, method string, f object.Fetch) (*h
 	case f.IfNoneMatch == etag:
 		res.StatusCode = http.StatusNotModified
 	case method == http.MethodHead, e.size == 0 && f.To == 0:
-		// A refusal is an empty object, whose fields are returned for any range.
+		// Return a 200 for an empty object whatever the range, because a refusal by the Hub is encoded in the header
+		// fields of an empty object.
 		return res, nil
 	case err != nil:
 		res.StatusCode = http.StatusRequestedRangeNotSatisfiable

@@ -13,8 +13,8 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// file locates a file. It uses a cached location only if the request continues a known version (IfMatch), so that the
-// node asks the Hub again after a purge.
+// file locates a file. It uses a cached location only if the request names a version with IfMatch. Other requests ask
+// the Hub, so that the node gets a fresh location after a purge.
 func (c *call) file(ctx context.Context) (*entity, error) {
 	var at *location
 	var err error

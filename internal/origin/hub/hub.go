@@ -34,7 +34,8 @@ type Options struct {
 	Refresh time.Duration
 	// Timeout limits the search for a file's location, which several requests may share.
 	Timeout time.Duration
-	// Memos shares the locations of large files with other nodes. It is nil if the Hub is used outside a running node.
+	// Memos shares the locations of large files with other nodes. It is nil if this package is used outside a running
+	// node.
 	Memos Memos
 	// AllowLinkLocal has the same meaning as in s3client.Options.
 	AllowLinkLocal bool
@@ -76,8 +77,8 @@ func IsForCDN(f object.Fetch) bool {
 // Section implements s3client.Dialect.
 func (*Hub) Section() string { return "huggingface" }
 
-// Probe implements s3client.Dialect. It does not count against the Hub's limit for its API. With a token it asks for a
-// missing file in one of Options.Repos, so that the Hub checks the token.
+// Probe implements s3client.Dialect. Its request does not count against the Hub's rate limit for API calls. If a token
+// is configured, Probe requests a nonexistent file in one of Options.Repos, so that the Hub checks the token.
 func (h *Hub) Probe(ctx context.Context, via s3client.Transport) (*http.Response, error) {
 	c, target := &call{hub: h, via: via}, h.o.Endpoint+"/"
 	if h.o.Token != "" && len(h.o.Repos) > 0 {

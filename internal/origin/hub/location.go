@@ -31,8 +31,8 @@ type Memos interface {
 // fileVersion is the key of a location.
 type fileVersion struct{ name, etag string }
 
-// location says where the bytes of a file are. It is cached, because each part of 8 MiB would otherwise cost a request
-// to the Hub. Immutable.
+// location says where the bytes of a file are. It is cached, because each 8 MiB range of the file would otherwise cost
+// a request to the Hub. Immutable.
 type location struct {
 	url               string // a secret, if it is signed
 	etag, contentType string
@@ -58,8 +58,8 @@ func expiryOf(signed string, now time.Time) time.Time {
 	return now.Add(min(max(left, minLocationTime), maxLocationTime)).Round(0) // wall-clock time, for other nodes
 }
 
-// remembered returns a location that expires later than beyond, from the cache if possible. Concurrent calls for the
-// parts of a file share one request to the Hub.
+// remembered returns a location of the file that is still valid after the time beyond, from the cache if possible.
+// Concurrent calls for the parts of a file share one request to the Hub.
 func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*location, error) {
 	load := func(ctx context.Context) (cache.Entry[*location], error) {
 		ctx, cancel := context.WithTimeout(ctx, c.hub.o.Timeout)
@@ -93,8 +93,8 @@ func (c *call) locationKey() object.Key {
 	return key
 }
 
-// share publishes a file's location for the owners of its other extents, so that a download can continue while the Hub
-// is down.
+// share publishes a file's location for the nodes that own the other extents (ranges) of the file, so that a download
+// can continue while the Hub is down.
 func (c *call) share(ctx context.Context, at *location) {
 	if c.hub.o.Memos == nil || at.size <= object.ExtentBytes {
 		return

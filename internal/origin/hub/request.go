@@ -21,7 +21,7 @@ const maxRedirects = 5
 func newRequest(ctx context.Context, method, target, form string) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(form))
 	if err != nil {
-		return nil, broken("an invalid URL") // err could reveal a signature
+		return nil, broken("an invalid URL") // err could reveal the URL's signature
 	}
 	r.Header.Set("User-Agent", "rookery")
 	r.Header.Set("Accept-Encoding", "identity") // otherwise the Hub sends no length, and a weak ETag
@@ -74,7 +74,7 @@ func (c *call) follow(r *http.Request, isLast func(redirect *http.Response) bool
 	return nil, broken("more than %d redirects", maxRedirects)
 }
 
-// send sends one request, with the token if it is for the call's repository at the Hub.
+// send sends one request. It adds the token only if the URL is at the Hub and belongs to the call's repository.
 func (c *call) send(r *http.Request) (*http.Response, error) {
 	r.Header.Del("Authorization")
 	if repo, ok := c.hub.repoOf(r.URL); ok && repo == c.name.Repo && c.hub.o.Token != "" {

@@ -78,7 +78,8 @@ func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	return res, nil
 }
 
-// send writes head, or r if head is nil, and waits for the first byte of the response.
+// send writes the request, and waits for the first byte of the response. head is the request in encoded form; if it is
+// nil, send encodes r.
 func (c *conn) send(r *http.Request, head []byte) (err error) {
 	if head != nil {
 		_, err = c.top.Write(head)
@@ -93,7 +94,8 @@ func (c *conn) send(r *http.Request, head []byte) (err error) {
 	return err
 }
 
-// receive reads the header of the final response. The headers of 1xx responses count against the same size limit.
+// receive reads the header of the final response. The headers of 1xx responses count against MaxResponseHeaderBytes
+// together with the final header.
 func (c *conn) receive(r *http.Request) (*http.Response, error) {
 	if res := readPlain(c.in, r); res != nil {
 		c.limited.N = math.MaxInt64

@@ -29,8 +29,8 @@ type Pool struct {
 	mu      sync.Mutex
 	idle    map[endpoint][]*conn // most recently used last
 	sweeper *time.Timer          // nil while no connection is idle
-	// closing is true from CloseIdleConnections until the next request. Connections are not kept for reuse in that
-	// time.
+	// closing is true from CloseIdleConnections until the next request. While closing is true, connections are not kept
+	// for reuse.
 	closing bool
 }
 
@@ -56,9 +56,9 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	return p.SendHead(r, nil)
 }
 
-// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r. If head is not nil,
-// SendHead writes those bytes instead of r, and r only provides the context, the method, the scheme and the host. head
-// is not used after SendHead returns.
+// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r. head may hold the encoded
+// request line and header. If head is not nil, SendHead writes those bytes instead of r, and r only provides the
+// context, the method, the scheme and the host. head is not used after SendHead returns.
 func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	ctx := r.Context()
 	if err := p.enter(ctx); err != nil {

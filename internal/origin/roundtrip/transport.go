@@ -41,7 +41,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		writing.FinishWrite()
 	}
 	switch {
-	case err != nil && isRead(r): // a write can also fail because of its client
+	case err != nil && isRead(r): // only reads count, since a client can make its own write fail
 		exchange.Aborted(ctx)
 	case err == nil && exchange.Responded(res.StatusCode):
 		res.Body = failedBody{res.Body, t}
@@ -49,9 +49,9 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// retire takes a connection out of use after net/http has assigned it to r, and before r is written. For a read, it
-// closes a reused connection, and net/http repeats the read on another. net/http would not repeat a write, so a write
-// is sent with "Connection: close" instead.
+// retire takes a connection out of use after net/http has assigned it to r, and before r is written. If r is a read and
+// the connection is reused, retire closes the connection, and net/http repeats the read on another connection. net/http
+// would not repeat a write, so a write is sent with "Connection: close" instead.
 func retire(got httptrace.GotConnInfo, r *http.Request) {
 	switch {
 	case isRead(r) && got.Reused:

@@ -54,7 +54,8 @@ func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	if unproved, ok := errors.AsType[*object.AddressError](err); !ok || unproved.IsRefuted || !one.isOther {
 		return err
 	}
-	// The node may not list a bucket for which it only relays requests, so probe with one of the node's own buckets.
+	// The node may lack permission to list a bucket for which it only relays requests, so probe with one of the node's
+	// own buckets.
 	names, _ := c.Buckets(ctx) // if this fails, return the first result
 	if len(names) == 0 {
 		return err
@@ -64,7 +65,7 @@ func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 }
 
 // probeVirtualHost probes a virtual-hosted address, whose host begins with the bucket. A store that ignores the host
-// responds with a list of all buckets instead.
+// responds with a list of all buckets, instead of a list of the bucket's objects.
 func (c *Client) probeVirtualHost(ctx context.Context, a object.Address) error {
 	got, err := c.listAt(ctx, a.Host, "/")
 	switch {
@@ -191,8 +192,8 @@ func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Re
 	return d.http.Do(q)
 }
 
-// readProbedList parses the body of a 200. A response with an ETag is an object or a website's page, so it gives an
-// empty result.
+// readProbedList parses the body of a 200. A response with an ETag is an object or a website's page, and not a list, so
+// readProbedList returns an empty result for it.
 func readProbedList(res *http.Response, prefix string) (*probed, error) {
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
 	if err != nil || res.Header.Get("ETag") != "" {

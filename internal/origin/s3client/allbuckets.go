@@ -22,16 +22,16 @@ const (
 	// renewed once it is older than bucketsAgain.
 	bucketsFor   = 5 * time.Minute
 	bucketsAgain = 5 * time.Second
-	// maxNamed is how many clients of single buckets are kept.
+	// maxNamed limits how many per-bucket Clients the Client for object.Every keeps.
 	maxNamed = 1000
 	// bucketsPerPage is the page size for ListBuckets. AWS only paginates if the request gives a size, and requires
 	// pagination for accounts that may have more than 10,000 buckets.
 	bucketsPerPage = 1000
 )
 
-// every is the state of the Client for object.Every. It creates a Client for each single bucket, and these share its
-// connections, credentials and counters. Only buckets that S3 lists for the credentials get a Client. Otherwise users
-// could read every public bucket of AWS through the node.
+// every is the state of the Client that serves all buckets (object.Every). It creates a Client for each single bucket,
+// and all these Clients share the connections, credentials and counters. Only buckets that S3 lists for the credentials
+// get a Client. Otherwise users could read every public bucket of AWS through the node.
 type every struct {
 	options Options
 	lock    chan struct{} // allows one list at a time
@@ -71,8 +71,8 @@ func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
 	return nil, noBucket()
 }
 
-// forWrite returns the Client for a write, as Client.of does. A request that its client has signed with AnyBucket may
-// also go to a bucket that S3 does not list.
+// forWrite returns the Client for a write, as Client.of does. If the request carries a client's own signature and
+// w.Signed.AnyBucket is set, the request may also go to a bucket that is not in S3's list of buckets.
 func (c *Client) forWrite(ctx context.Context, w *object.Write) (*Client, error) {
 	if c.every == nil || w.Signed == nil || !w.Signed.AnyBucket {
 		return c.of(ctx, w.Key.Bucket)
@@ -192,7 +192,8 @@ func (c *Client) listBuckets(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-// bucketsRefused returns the error for a failed list. Clients cannot do anything about it.
+// bucketsRefused returns the error for a failed ListBuckets. It reports a refusal by S3 as a 5xx, because clients
+// cannot fix the cause.
 func (x *exchange) bucketsRefused(err error) error {
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok {

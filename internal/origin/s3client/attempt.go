@@ -10,8 +10,8 @@ import (
 
 var errAttemptEnded = errors.New("the connection to S3 has ended")
 
-// The states of an attempt. It goes from attemptUnread to attemptReading with the first Read, and from either to
-// attemptEnded.
+// The states of an attempt. An attempt goes from attemptUnread to attemptReading with the first Read, and from either
+// to attemptEnded.
 const (
 	attemptUnread int32 = iota
 	attemptReading
@@ -49,8 +49,9 @@ func (a *attempt) observe(ctx context.Context) context.Context {
 	})
 }
 
-// gotConn runs after the waits for a slot, for the credentials and for the connection, so it is the last chance to
-// withhold a write. For a request with content it runs only once, because net/http cannot repeat such a request.
+// gotConn aborts the write if it may no longer begin, and otherwise prepares the connection for the upload. It runs
+// after the waits for a slot, for the credentials and for the connection, so it is the last chance to keep the write
+// from S3. For a request with content it runs only once, because net/http cannot repeat such a request.
 func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	if err := a.upload.w.CheckBegin(); err != nil {
 		a.cancel(err)
@@ -65,8 +66,8 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	}
 }
 
-// Read passes the client's body to net/http. The silence timer runs only between calls, so that the wait for the client
-// does not count against S3.
+// Read passes the client's body to net/http. The timeout for S3 runs only between calls of Read, so that the wait for
+// the client does not count against S3.
 func (a *attempt) Read(p []byte) (int, error) {
 	if a.state.Load() == attemptUnread && a.answered.Load() && !a.continued.Load() {
 		a.awaitEnd()

@@ -17,8 +17,8 @@ import (
 // bundleVariable is the environment variable that names the CA file for all AWS tools.
 const bundleVariable = "AWS_CA_BUNDLE"
 
-// authorities are the CA certificates of a CAFile. The file is read again for each new connection, so
-// changes apply without a reload. If it is being written or holds no valid certificate, the old ones stay in
+// authorities are the CA certificates of a CAFile. The file is read again for each new connection, so changes apply
+// without a reload. While the file is being written or holds no valid certificate, the previous certificates stay in
 // use. Safe for concurrent use.
 type authorities struct {
 	path string
@@ -84,8 +84,8 @@ func parseAuthorities(text []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// bundle returns the file that AWS_CA_BUNDLE names; nil if there is none. The SDK reads it too and
-// reports errors.
+// bundle returns the contents of the file that AWS_CA_BUNDLE names, or nil if there is no readable file. It reports no
+// errors, because the SDK reads the same file and reports them.
 func bundle() []byte {
 	path := os.Getenv(bundleVariable)
 	if path == "" {

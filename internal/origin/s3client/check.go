@@ -25,15 +25,15 @@ type Checked struct {
 	Fault *Fault
 	// Warning is a wrong setting that the node works around; nil if there is none.
 	Warning *Fault
-	// Denied says that S3 has responded only with 403. That is not a fault, because S3 also responds so to credentials
-	// that may read objects but not list them.
+	// Denied says that S3 has responded only with 403. That is not a fault, because S3 also responds with 403 if the
+	// credentials may read objects but may not list them.
 	Denied bool
 	// Unreadable says why CheckReads could not read a listed object, or is nil. Other objects may be readable.
 	Unreadable *Fault
 }
 
-// Check sends requests to S3 to find wrong settings of the bucket. The requests count as probes. If ctx has ended, the
-// result is not valid.
+// Check sends requests to S3 to find wrong settings of the bucket. The metrics count the requests as probes. If ctx has
+// ended, the result is not valid.
 func (c *Client) Check(ctx context.Context) (found Checked) {
 	switch other, isDialect := c.objects.(byDialect); {
 	case isDialect:
@@ -50,7 +50,7 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 }
 
 // checkBucket sends a HeadBucket. That request needs permission to list the whole bucket, and its errors have no body.
-// So if it fails, checkBucket decides with a GET below the bucket's prefix.
+// So if HeadBucket fails, checkBucket decides with a GET below the bucket's prefix.
 func (c *Client) checkBucket(ctx context.Context) Checked {
 	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
 		return c.sendHeadBucket(ctx, "")
@@ -157,8 +157,8 @@ func (c *Client) warning(h http.Header) *Fault {
 	return nil
 }
 
-// checkEvery lists one bucket and then checks that bucket. The list alone is not enough, because some S3s accept a
-// signature for any region in ListBuckets.
+// checkEvery gets one bucket's name from ListBuckets, and then checks that bucket. ListBuckets alone is not enough,
+// because some S3s accept a signature for any region in that request.
 func (c *Client) checkEvery(ctx context.Context) Checked {
 	names, fault := c.listOneBucket(ctx)
 	if fault != nil || len(names) == 0 {

@@ -51,7 +51,7 @@ func readSample(ctx context.Context, c *Client) (isRead bool, fault *Fault) {
 		case e == nil, e.Status == http.StatusRequestedRangeNotSatisfiable: // an empty object has no first byte
 			return true, nil
 		case e.Status == http.StatusNotFound, e.Code == "InvalidObjectState":
-			continue // it has just been deleted, or is archived although the list does not say so
+			continue // the object has just been deleted, or is archived although the list does not say so
 		}
 		fault = c.standing.advisor.ofRead(get.refused, c.view.Bucket+"/"+key)
 		if fault.Cause == WrongCredentials {

@@ -43,7 +43,7 @@ type Options struct {
 	// of a body. 0 means DefaultTimeout.
 	Timeout time.Duration
 	// LongTimeout limits the wait for the response to a list, a copy, CompleteMultipartUpload or DeleteObjects, if it
-	// exceeds Timeout. It starts when the request has been sent.
+	// exceeds Timeout. The wait is measured from when the request has been sent.
 	LongTimeout time.Duration
 	MaxConns    int // limit of concurrent connections; 0: none
 	// BoundsOnlyIdle applies MaxConns only to idle connections. It is for callers that limit the active requests
@@ -64,13 +64,14 @@ type Options struct {
 	Log     *slog.Logger // the SDK's warnings; nil discards them
 	Metrics *metrics.Set // nil: a new Set
 	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as
-	// clients see them. It must be safe for concurrent use and not block. nil: none.
+	// clients see them. Used must be safe for concurrent use and not block. nil: none.
 	Used func(bucket, name string, u Usage)
 	// Explain returns why a read or a query was sent, and how avoidable it was, from 0 to 1. The results are passed to
 	// Used. Explain must be safe for concurrent use, and must not keep the reply. If it is nil, such requests count as
 	// object.CauseUncached.
 	Explain func(*object.Reply) (cause object.Cause, avoidable float64)
-	// Timed is called with each value of rookery_origin_request_duration_seconds; it may be nil.
+	// Timed is called with each request duration that is recorded in rookery_origin_request_duration_seconds. It may be
+	// nil.
 	Timed func(took time.Duration)
 	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is
 	// no room, and must be safe for concurrent use. nil: there is never room.
@@ -210,8 +211,8 @@ func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *ob
 	return info, err
 }
 
-// Get gets an object or a range of it. To read a part of a multipart upload, use the range in the part's Head. The
-// caller closes the Body of the response; ctx also applies to reading it.
+// Get gets an object or a range of it. To read a part of a multipart upload, use the range that Head returns for that
+// part. The caller closes the Body of the response; ctx also applies to reading it.
 //
 // Errors are those of Head, and object.ErrGone if S3 has replaced the version in f.IfMatch.
 func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {

@@ -12,9 +12,9 @@ import (
 const earlyAnswer = time.Second
 
 // lenientConn lets http.Transport read a response that S3 has sent before it stopped reading the request. Some servers
-// refuse an upload and close the connection while the body is still being sent. Transport would report the write error
-// if that came first. So a failed Write waits until Transport closes the connection, which it does once it has read the
-// response or has failed to.
+// refuse an upload and close the connection while the body is still being sent. Transport would then report the write
+// error instead of S3's response, if it saw the error first. So a failed Write waits until Transport closes the
+// connection, which Transport does once it has read the response or has failed to read it.
 type lenientConn struct {
 	net.Conn
 	closing sync.Once
@@ -22,7 +22,7 @@ type lenientConn struct {
 	large   largeUploads // shared by the Client's connections
 
 	mu      sync.Mutex
-	uploads int // may be 2, since Transport reuses a connection before the former request has returned
+	uploads int // may be 2, since Transport reuses a connection before the previous request has returned
 }
 
 type dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -80,8 +80,8 @@ func (c *lenientConn) isClosed() bool {
 	}
 }
 
-// beginUpload suspends ackTimeout until endUpload. The kernel would apply that limit even to a live peer whose receive
-// window is full (tcp(7), TCP_USER_TIMEOUT). Options.Timeout limits such a pause instead.
+// beginUpload suspends ackTimeout until endUpload. The kernel would otherwise end the connection even if S3 is alive
+// and has merely stopped reading for a while (tcp(7), TCP_USER_TIMEOUT). Options.Timeout limits such a pause instead.
 func (c *lenientConn) beginUpload() { c.countUploads(1) }
 
 func (c *lenientConn) endUpload() { c.countUploads(-1) }

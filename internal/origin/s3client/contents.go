@@ -52,8 +52,8 @@ func (s *scanner) entries(view *object.View) []object.ListEntry {
 	return entries
 }
 
-// decodeKey decodes a key as the SDKs do, with "+" for a space. It goes by the EncodingType in the document, because
-// some servers ignore the one in the request.
+// decodeKey decodes a key as the SDKs do, with "+" for a space. It undoes URL encoding only if the document's
+// EncodingType says so, because some servers ignore the encoding-type of the request.
 func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
 	key, ok = unescape(string(text))
 	if !ok || !s.urlEncoded {

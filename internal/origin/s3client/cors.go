@@ -134,7 +134,8 @@ func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) [
 }
 
 // fetchCORS returns S3's CORS fields and how long to cache them. That time is normally corsFor, and corsRetry if S3 has
-// failed. It is 0 for a 4xx to a read without CORS fields, because some S3s omit those fields from errors.
+// failed. The time is 0 if S3 responds to a read with a 4xx that has no CORS fields, because some S3s omit those fields
+// from errors.
 func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
 	defer cancel()
@@ -190,7 +191,7 @@ func (c *Client) sendPreflight(ctx context.Context, q object.CORSQuery, _ string
 	return d.http.Do(r)
 }
 
-// readAsPage sends a signed read with the page's origin.
+// readAsPage sends a signed read of an object, with the web page's origin in the Origin header.
 func (c *Client) readAsPage(ctx context.Context, q object.CORSQuery, name string) (res *http.Response, err error) {
 	defer noPanic(&err)
 	from := s3.WithAPIOptions(smithyhttp.SetHeaderValue("Origin", q.Origin))

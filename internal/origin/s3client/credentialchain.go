@@ -14,15 +14,15 @@ import (
 const (
 	// renewEvery is the shortest interval between two renewals in the background, and between two loads of the chain.
 	renewEvery = time.Second
-	// renewAhead is how long before they expire credentials are renewed. Short-lived credentials are renewed after half
-	// of their remaining lifetime.
+	// Credentials are renewed renewAhead before they expire. Short-lived credentials are renewed after half of their
+	// remaining lifetime.
 	renewAhead = 10 * time.Minute
 	// renewalTimeout limits one renewal, and the pause after one that has failed.
 	renewalTimeout = 30 * time.Second
 )
 
 // keys holds the credentials of the default chain, and renews them in the background before they expire. Only one
-// renewal runs at a time. Requests wait for it only if there are no valid credentials. Safe for concurrent use.
+// renewal runs at a time. Requests wait for a renewal only if there are no valid credentials. Safe for concurrent use.
 type keys struct {
 	find func(context.Context) (aws.CredentialsProvider, error) // loads the chain
 	now  func() time.Time
@@ -138,7 +138,7 @@ func (k *keys) renew() {
 }
 
 // reload reloads the credential chain, and reports whether it has done so. The SDK reads credential files only once, so
-// it would miss a replaced file.
+// without a reload it would miss a replaced file.
 func (k *keys) reload() bool {
 	k.mu.Lock()
 	isDue := k.loaded.IsZero() || k.now().Sub(k.loaded) >= renewEvery

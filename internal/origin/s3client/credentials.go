@@ -11,12 +11,12 @@ import (
 	"rookery/internal/object"
 )
 
-// ErrCredentials is wrapped in errors that are caused by the node's own credentials or clock.
-// Clients cannot do anything about them.
+// ErrCredentials is wrapped in errors that are caused by the node's own credentials or clock. Clients cannot fix such
+// errors.
 var ErrCredentials = errors.New("S3 refuses this node's credentials")
 
-// ownFaults are S3's codes for invalid signatures or credentials (S3 API reference, "Error
-// responses"). The node signs each request itself, so the client never causes them.
+// ownFaults are S3's codes for invalid signatures or credentials (S3 API reference, "Error responses"). The node signs
+// each request itself, so a client never causes these errors.
 var ownFaults = map[string]bool{
 	"AuthorizationHeaderMalformed": true, // usually another region
 	"ExpiredToken":                 true,

@@ -93,7 +93,7 @@ func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, erro
 	return v.ownRequest(ctx, v.w, v.to, a)
 }
 
-// dropExpect sends this write and all later ones to the bucket without the node's Expect.
+// dropExpect stops the node from adding "Expect: 100-continue" to this write and to all later writes to the bucket.
 func (v *delivery) dropExpect() {
 	v.expects = false
 	v.refusesExpect.Store(true)

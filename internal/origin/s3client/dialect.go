@@ -14,7 +14,8 @@ type Dialect interface {
 	// Send returns the response that S3 would give to a HEAD or GET. It may send any number of requests through via.
 	// The caller closes the body. An *object.OriginError reaches the Client's caller unchanged.
 	Send(ctx context.Context, via Transport, method string, f object.Fetch) (*http.Response, error)
-	// Probe sends a request that shows whether the origin responds. A 401 says that it refuses the node's token.
+	// Probe sends a request that shows whether the origin responds. A 401 says that the origin refuses the node's
+	// token.
 	Probe(ctx context.Context, via Transport) (*http.Response, error)
 	// Section returns the name of the configuration section that has the keys endpoint, ca_file and token. Faults use
 	// it to name the wrong key.
@@ -25,7 +26,8 @@ type Dialect interface {
 // the file's address. Such a failure does not count against the CDN.
 var ErrNoAddress = errors.New("look up the file's address")
 
-// Transport sends one request, and follows no redirect. It has the Client's CAs, proxy and address guard.
+// Transport sends one request, and follows no redirect. It uses the Client's CA certificates and proxy, and refuses the
+// same network addresses as the Client.
 type Transport interface {
 	Do(r *http.Request) (*http.Response, error)
 }

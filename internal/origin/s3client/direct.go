@@ -35,9 +35,8 @@ const (
 	requestPayer = "X-Amz-Request-Payer"
 )
 
-// direct signs requests and sends them itself, which takes a quarter of the
-// SDK client's time. It copies the endpoint, the region, the addressing style and the constant
-// headers from a sample request of the SDK.
+// direct signs and sends requests without the SDK's client, which would take four times as long. It copies the
+// endpoint, the region, the addressing style and the constant headers from one sample request that the SDK has built.
 type direct struct {
 	http        wire
 	pool        *roundtrip.Pool // for GET and HEAD of objects
@@ -45,7 +44,7 @@ type direct struct {
 	credentials aws.CredentialsProvider // nil: requests are not signed
 	signer      *v4.Signer
 	readSigner  readSigner
-	plainForm   *plainForm // nil if no read is plain
+	plainForm   *plainForm // nil if no read can use the fast path in plainread.go
 
 	at            atomic.Pointer[target]
 	service       string      // the service name in the scope of signatures
@@ -54,12 +53,14 @@ type direct struct {
 	// inRegion returns the target for the same bucket in another AWS region, or nil if there is none. The field is nil
 	// if an endpoint is configured.
 	inRegion func(ctx context.Context, region string) *target
-	// anyRegion says that the bucket is one of object.Every, so the operator cannot configure its region.
+	// anyRegion says that the bucket is served through the entry for all buckets (object.Every), so the operator cannot
+	// configure its region.
 	anyRegion bool
 	// refusesExpect says that S3, or a proxy in front of it, has responded to the node's Expect with a 417.
 	refusesExpect atomic.Bool
 
-	// countRepeated counts a request whose response was dropped, because it had to be sent again in another form.
+	// countRepeated counts a request whose response was dropped, because the request had to be repeated with another
+	// Accept-Encoding.
 	countRepeated func(r *request)
 
 	front front
@@ -92,8 +93,8 @@ func newSender(ctx context.Context, client *s3.Client, o *Options, via connectio
 
 const sampleKey = "k"
 
-// sample returns the request that the SDK would send for an object; nil if it fails. Nothing is
-// sent, and the node's credentials are not used. If region is "" the client's is used.
+// sample returns the request that the SDK would send for an object; nil if it fails. Nothing is sent, and the node's
+// credentials are not used. If region is "", sample uses the client's region.
 func sample(ctx context.Context, client *s3.Client, bucket, region string) *http.Request {
 	r := &capture{}
 	_, _ = client.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: aws.String(sampleKey)}, func(o *s3.Options) {
@@ -151,7 +152,8 @@ func newDirect(o s3.Options, sample *http.Request) *direct {
 	return d
 }
 
-// targetOf returns the target of a sample; nil if its path does not end with the object's name.
+// targetOf returns the URL and region for a bucket's requests, taken from a sample request of the SDK. It returns nil
+// if the sample's path does not end with the object's name.
 func targetOf(sample *http.Request, region string) *target {
 	if sample == nil || !strings.HasSuffix(sample.URL.EscapedPath(), "/"+sampleKey) {
 		return nil
@@ -169,7 +171,8 @@ func targetOf(sample *http.Request, region string) *target {
 	}
 }
 
-// send sends the request, and repeats it once if the response requires another target or encoding.
+// send sends the request, and repeats it once if the response shows that another URL or another Accept-Encoding is
+// needed.
 func (d *direct) send(ctx context.Context, r *request) (*http.Response, error) {
 	at, encodings := d.at.Load(), d.front.encodings()
 	res, err := d.once(ctx, r, at, encodings)

@@ -21,7 +21,7 @@ var roots = [...]string{
 	object.GetObjectTagging:    "Tagging",
 }
 
-// maxDepth limits the nesting of elements. No document of S3 is nested that deeply.
+// maxDepth limits the nesting of elements. No document of S3 is nested as deeply as this limit.
 const maxDepth = 16
 
 // shortObjectBytes is roughly the minimum size of an object's entry in a list.
@@ -41,10 +41,10 @@ func readDocument(text []byte, q *object.Query, view *object.View) (*object.Docu
 	return &object.Document{Text: text, Entries: s.entries(view)}, nil
 }
 
-// rewrite returns a copy of the document with the names that clients see. It replaces the keys, and each Name directly
-// below the root, which is a list's bucket. All other bytes stay as S3 wrote them. It returns an error if the document
-// is not of the type that the query requests. It also returns an error if a list has a key outside the query's prefix,
-// because the reader is only authorised for that prefix.
+// rewrite returns a copy of the document with the names that clients see. It replaces the keys. It also replaces each
+// Name element directly below the root, because in a list that element names the bucket. All other bytes stay as S3
+// wrote them. It returns an error if the document is not of the type that the query requests. It also returns an error
+// if a list has a key outside the query's prefix, because the reader is only authorised for that prefix.
 //
 // encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML 1.0 does not allow.
 // S3 clients accept them, but encoding/xml refuses them. It also would not reproduce the input exactly.
@@ -88,8 +88,8 @@ func edited(text []byte, edits []edit) []byte {
 	return append(out, text[from:]...)
 }
 
-// namesOf returns the edits that replace all keys in a document by the names that clients see. A key that the view
-// does not show is an error.
+// namesOf returns the edits that replace all keys in a document by the names that clients see. A key outside the view's
+// prefix is an error.
 func (s *scanner) namesOf(view *object.View, urlEncoded bool) (edits []edit, err error) {
 	if view.Prefix == "" {
 		return nil, nil
@@ -126,7 +126,7 @@ type scanner struct {
 // span is a part of a document.
 type span struct {
 	from, to int
-	isListed bool // it is a name or a common prefix in a list
+	isListed bool // the span is a name or a common prefix in a list
 }
 
 // scan parses a document.

@@ -22,9 +22,10 @@ var (
 // stored gzip unless gzip is accepted, and R2 does both. Safe for concurrent use.
 type front struct {
 	prefersPlain atomic.Bool // the last object arrived unchanged only when gzip was not accepted
-	// variesAnyway and isVagueAnyway record false alarms, so that the same sign does not cause a second request again.
-	// variesAnyway says that an unchanged object has come with Vary: Accept-Encoding. isVagueAnyway says that isVague
-	// was true for a response with both encodings.
+	// Some headers suggest that a proxy has changed the body. variesAnyway and isVagueAnyway record that such a hint
+	// has proved false, so that it no longer causes a request to be repeated. variesAnyway says that an unchanged
+	// object has come with Vary: Accept-Encoding. isVagueAnyway says that a response lacked a length or a strong ETag
+	// whether or not gzip was accepted.
 	variesAnyway, isVagueAnyway atomic.Bool
 }
 
@@ -49,7 +50,8 @@ func (f *front) mayHaveChanged(res *http.Response, acceptsGzip bool) bool {
 	return looksPacked(res) && (isVague(res) || !f.variesAnyway.Load())
 }
 
-// isVague reports whether a response lacks a length or a strong ETag, which suggests that a front end has changed it.
+// isVague reports whether a response lacks a length or a strong ETag, which suggests that a proxy in front of S3 has
+// changed the body.
 func isVague(res *http.Response) bool {
 	etag := res.Header.Get("ETag")
 	return res.ContentLength < 0 || !object.StrongETag(etag) || strings.HasSuffix(etag, `-gzip"`)
@@ -71,8 +73,8 @@ func looksPacked(res *http.Response) bool {
 		strings.Contains(strings.ToLower(strings.Join(res.Header.Values("Vary"), ",")), "accept-encoding")
 }
 
-// asStored repeats a request with the other Accept-Encoding, and returns the response that has the stored bytes. Later
-// requests use the encoding that has worked.
+// asStored repeats a request with the opposite Accept-Encoding (gzip instead of identity, or the reverse), and returns
+// the response that has the object's bytes as they are stored. Later requests use the encoding that has worked.
 func (d *direct) asStored(
 	ctx context.Context, r *request, at *target, first *http.Response, acceptedGzip bool,
 ) (*http.Response, error) {
@@ -101,8 +103,8 @@ func (d *direct) asStored(
 	return d.once(ctx, r, at, acceptPlain)
 }
 
-// choose compares two responses to the same request, plain without gzip accepted and packed with it. It returns the
-// response that has the stored bytes.
+// choose compares two responses for the same object: plain is from a request that did not accept gzip, and packed is
+// from a request that did. choose returns the response that has the stored bytes.
 func (f *front) choose(plain, packed *http.Response) *http.Response {
 	hasLostLength := plain.ContentLength < 0 && packed.ContentLength >= 0
 	isUnpacked := looksUnpacked(plain) && (hasLostLength || !isVague(packed))

@@ -154,8 +154,8 @@ func retryAfter(h http.Header, now time.Time) int {
 }
 
 // sendError returns the error for a request that got no response. The wrapped OriginError is for clients. The cause may
-// contain addresses, so it is only for logs. The cause is included as text and not wrapped, because this package's
-// timeout would otherwise look like a cancelled context.
+// contain addresses, so it is only for logs. The cause is included as text and not wrapped, because this package
+// implements its timeout by cancelling a context, and callers would mistake that for their own cancellation.
 func sendError(err error, silenced bool) error {
 	failed := &object.OriginError{Status: http.StatusBadGateway, Message: "The origin could not be reached."}
 	var netErr net.Error

@@ -17,7 +17,7 @@ type exchange struct {
 	request context.Context // is canceled with the caller's context, or when S3 is silent for too long
 	cancel  context.CancelCauseFunc
 	silence silence
-	ignore  func() bool // see silenceLimit
+	ignore  func() bool // after a call, the request goes on even if the breaker opens
 	client  *Client
 	kind    kind
 	name    string // the object's name as clients see it; "" if there is no object
@@ -44,7 +44,7 @@ func (c *Client) begin(ctx context.Context, k kind, name string) (context.Contex
 	return x.request, x
 }
 
-// silenced reports whether the origin's silence ended the request.
+// silenced reports whether the request was canceled because the origin sent nothing for too long.
 func (x *exchange) silenced() bool { return errors.Is(context.Cause(x.request), ErrSilent) }
 
 // unanswered ends an exchange without a response, and returns its error.
@@ -96,8 +96,8 @@ func (x *exchange) receive(n int) {
 	x.client.used(x.client.view.Name, x.name, x.bytesUsage(int64(n)))
 }
 
-// reserveRoom waits for memory for a document that S3 has begun to send. It stops the silence timer, so that the wait
-// does not count against S3.
+// reserveRoom waits for memory for a document that S3 has begun to send. It suspends the timeout for S3, so that the
+// wait for memory cannot make the request time out.
 func (x *exchange) reserveRoom() error {
 	x.silence.disarm()
 	return object.ReserveDocumentRoom(x.caller)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// FailoverAfter is how long a replica may be silent while another is healthy.
+// FailoverAfter is how long a request waits for further bytes from a replica if another replica is healthy.
 const FailoverAfter = 2 * time.Second
 
 // Breaker is the circuit breaker of the replica that gets a request.
@@ -27,8 +27,8 @@ func WithFailover(ctx context.Context, b Breaker) context.Context {
 // HasFailover reports whether ctx is from WithFailover.
 func HasFailover(ctx context.Context) bool { return ctx.Value(failoverKey{}) != nil }
 
-// silenceLimit returns how long S3 may be silent. With WithFailover, it also arranges for stop to be called when the
-// breaker opens. Call ignore to undo that once S3 has responded.
+// silenceLimit returns how long S3 may be silent. If ctx is from WithFailover, silenceLimit also arranges for stop to
+// be called when the breaker opens. Call ignore once S3 has responded, so that stop is no longer called.
 func silenceLimit(ctx context.Context, timeout time.Duration, stop func()) (limit time.Duration, ignore func() bool) {
 	b, ok := ctx.Value(failoverKey{}).(Breaker)
 	if !ok {

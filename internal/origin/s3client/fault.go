@@ -40,7 +40,7 @@ type Fault struct {
 // NoTLS is the symptom if an https endpoint responds in plain text.
 const NoTLS = "the server does not use TLS"
 
-// noCredentials is the symptom if the default chain finds none.
+// noCredentials is the symptom if the default credential chain finds no credentials.
 const noCredentials = "no credentials"
 
 // advisor turns the failures of one replica into faults.

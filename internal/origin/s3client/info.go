@@ -13,7 +13,7 @@ import (
 
 // ours lists the header fields that are left out of Info.Header: fields that Info stores separately, fields that
 // describe the server or a single response, and hop-by-hop fields (RFC 9110 §7.6.1). All other fields are kept, because
-// the cache may need them for tags. The gateway passes only known fields to clients.
+// the cache may derive an object's tags from them. The gateway passes only known fields to clients.
 var ours = map[string]bool{
 	"Content-Length": true, "Content-Range": true, "Accept-Ranges": true, "Etag": true, "Last-Modified": true,
 	"Date": true, "Server": true, "Via": true, "Alt-Svc": true, "Set-Cookie": true,
@@ -73,8 +73,8 @@ func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field,
 	return append(fields, object.Field{Name: "Age", Value: strconv.Itoa(int(age / time.Second))}), sent.Add(-age)
 }
 
-// renewedFields are the fields of a 304 that replace the cached entry's fields. They either control freshness, or can
-// change at S3 without a new Last-Modified. The other fields of a 304 describe only that response.
+// renewedFields are the fields of a 304 that replace the cached entry's fields. These fields either control freshness,
+// or can change at S3 without a new Last-Modified. The other fields of a 304 describe only that response.
 var renewedFields = []string{
 	"Cache-Control", "Cdn-Cache-Control", "Date", "Expires", "Vary",
 	"X-Amz-Tagging-Count", "X-Amz-Replication-Status", "X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date",

@@ -10,8 +10,8 @@ import (
 	"rookery/internal/object"
 )
 
-// isUnder reports whether a name in a list begins with the list's prefix. It calls beginsWith, but avoids that copy in
-// the usual case of a name without XML references.
+// isUnder reports whether a name in a list begins with the list's prefix. It calls beginsWith only if necessary, which
+// avoids converting the name to a string in the usual case of a name without XML references.
 func isUnder(text []byte, l *object.List) bool {
 	begins := len(text) >= len(l.Prefix) && string(text[:len(l.Prefix)]) == l.Prefix
 	beginsLiterally := begins && bytes.IndexByte(text, '&') < 0
@@ -20,8 +20,8 @@ func isUnder(text []byte, l *object.List) bool {
 
 // beginsWith reports whether a name in the XML of a list begins with the list's prefix. With encoding-type=url it
 // accepts three forms, because servers write a space as "+" or as %20, and versitygw ignores encoding-type. Without URL
-// encoding it does not check a prefix that has control characters: XML cannot represent them, and servers write them in
-// different ways.
+// encoding it does not check a prefix that has control characters: XML cannot represent those characters, and servers
+// write them in different ways.
 func beginsWith(text string, l *object.List) bool {
 	name, ok := unescape(text)
 	switch {

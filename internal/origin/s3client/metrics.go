@@ -90,8 +90,8 @@ func (x *exchange) countAccess(err error) {
 	}
 	isRead := x.reply != nil && x.kind != probeKind
 	failsCheck := x.kind == probeKind && ownFaults[refused.Code]
-	// A refused HEAD has no error code. Client.explain repeats it as a GET, and only that GET is counted, as bad
-	// credentials.
+	// A refused HEAD has no error code, so Client.explain repeats it as a GET. If S3 refuses the node's credentials,
+	// count only that GET and not the HEAD.
 	isRepeated := refused.Status != 0 && refused.Code == "" && x.client.Refused() != ""
 	switch c := &x.client.count; {
 	case errors.Is(err, ErrCredentials), failsCheck:

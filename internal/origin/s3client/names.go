@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// outside returns the error for a name that could lead out of the bucket's view.
+// outside returns the error for a name that could refer to something outside the configured bucket and prefix.
 func outside() error {
 	return &object.OriginError{
 		Status: http.StatusBadRequest, Code: "InvalidURI", Message: "Couldn't parse the specified URI.",
@@ -27,7 +27,8 @@ type view struct {
 	pathHost string
 }
 
-// newView returns the view of a client. endpoint is the one in use, which may come from the environment.
+// newView returns the view of a client. endpoint is the URL that the SDK actually uses, which may come from the
+// environment.
 func newView(o *Options, endpoint string) view {
 	isAWS := object.StoreOf(endpoint) == object.AWS
 	isLiteral := o.LiteralNames || o.Dialect != nil || isAWS
@@ -70,7 +71,7 @@ func (v *view) toS3(q *object.Query) (err error) {
 
 // listAtS3 translates a list's prefix and start key into S3 keys. Many tools create an empty object such as "team-a/"
 // for a folder. If that key is the view's own prefix, clients have no name for it, so a list of the whole view starts
-// after it.
+// after that key.
 func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
 	if !v.isLiteral && !object.StaysInside(prefix) {
 		return "", "", outside()

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// ownerFor is how long the response for an account is cached.
+	// ownerFor is how long the node caches whether an account owns the bucket.
 	ownerFor  = 5 * time.Minute
 	maxOwners = 1000
 )
@@ -72,7 +72,7 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 		return is, nil
 	}
 	status, err := c.headBucket(ctx, account)
-	if err == nil && status == http.StatusForbidden { // the account is the cause if a request without it succeeds
+	if err == nil && status == http.StatusForbidden { // wrong account, if S3 accepts a request that names none
 		status, err = c.headBucket(ctx, "")
 		if err == nil && status == http.StatusOK {
 			c.owners.put(account, false, c.now().Add(ownerFor))

@@ -44,8 +44,8 @@ func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	return x.permission(res, w)
 }
 
-// permission checks the response to a request that a client has signed. It ends the exchange unless the result has an
-// Object.
+// permission checks S3's response to a request that a client has signed. It closes the response, unless it returns the
+// body in the result's Object.
 func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Permission, err error) {
 	c := x.client
 	if res.StatusCode != http.StatusNotModified {

@@ -24,14 +24,15 @@ type plainRead struct {
 	fields              []signedField
 }
 
-// plainForm holds the header fields that all plain reads of a bucket share.
+// plainForm holds the header fields that are the same in all of a bucket's reads on the fast path (see sendPlain).
 type plainForm struct {
 	fields      []signedField
 	payloadHash string
 	lines       string // the fields that are not signed
 }
 
-// newPlainForm returns nil if the constant fields are not in canonical form.
+// newPlainForm prepares a bucket's constant header fields for sendPlain. It returns nil if the signed fields are not
+// already in the canonical form that the signature needs.
 func newPlainForm(signed, unsigned http.Header) *plainForm {
 	form := &plainForm{payloadHash: signed.Get(payloadHash)}
 	for name, values := range signed {
@@ -57,14 +58,16 @@ func isVisible(text string) bool {
 	return true
 }
 
-// hostOf returns the value of Host for a target. isPlain is false if net/http or the SDK's signer would change it.
+// hostOf returns the value of Host for a target. isPlain is false if net/http or the SDK's signer would change that
+// value.
 func hostOf(at *target) (host string, isPlain bool) {
 	host = cmp.Or(at.request.Host, at.request.URL.Host)
 	hasDefaultPort := strings.HasSuffix(host, ":80") || strings.HasSuffix(host, ":443") || strings.HasSuffix(host, ":")
 	return host, isVisible(host) && !strings.Contains(host, "%") && !hasDefaultPort
 }
 
-// isPlain reports whether a read is plain. It does not check the node's credentials, which appendPlain does.
+// isPlain reports whether sendPlain can encode a read itself, without net/http and the SDK's signer. The node's
+// credentials must also be suitable, but appendPlain checks those.
 func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 	_, isPlainHost := hostOf(at)
 	return d.plainForm != nil && isPlainHost && !at.exact &&
@@ -77,7 +80,8 @@ const headBytes = 8 << 10
 
 var headBuffers = sync.Pool{New: func() any { return new([headBytes]byte) }}
 
-// sendPlain sends a read if it is plain. Otherwise it returns neither a response nor an error.
+// sendPlain is the fast path that encodes, signs and sends a read without net/http's request writer and the SDK's
+// signer. If the read does not qualify (see isPlain), sendPlain returns neither a response nor an error.
 func (d *direct) sendPlain(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
 	if !d.isPlain(ctx, r, at) {
 		return nil, nil //nolint:nilnil // see above

@@ -48,7 +48,7 @@ func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, e
 	return document, err
 }
 
-// query sends a query with the names at S3, and ends its exchange.
+// query sends a query whose names have already been translated into S3 keys, and ends its exchange.
 func (c *Client) query(ctx context.Context, q *object.Query, x *exchange) (*object.Document, error) {
 	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return c.send(ctx, q) })
 	if err != nil {

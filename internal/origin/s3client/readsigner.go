@@ -14,8 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// readSigner signs plain reads with Signature Version 4. The SDK's signer gives the same result, but must first bring
-// any request into its canonical form. Safe for concurrent use.
+// readSigner signs the reads of sendPlain with Signature Version 4. The SDK's signer gives the same result, but is
+// slower because it first converts each request into canonical form. Safe for concurrent use.
 type readSigner struct {
 	last atomic.Pointer[signingKey]
 }
@@ -32,7 +32,8 @@ type signingKey struct {
 // signedField is a header field with its name in lower case, and without blanks in its value.
 type signedField struct{ name, value string }
 
-// appendSigned appends the lines of a read's signed fields and of its signature to a head.
+// appendSigned signs a read, and appends the signed header fields and the Authorization field to head, the encoded
+// request.
 func (s *readSigner) appendSigned(
 	head []byte, r *plainRead, keys *aws.Credentials, scope signingScope, now time.Time,
 ) []byte {

@@ -59,8 +59,8 @@ func isRedirect(status int) bool {
 }
 
 // moved handles a response in which AWS says that the bucket is in another region. It returns the target in that
-// region, and directs later requests there. For any other response it returns nil. AWS responds with a 400 instead of a
-// redirect if the request has reached the bucket with a signature for the wrong region.
+// region, and directs later requests there. For any other response it returns nil. AWS names the region in a 400
+// instead of a redirect if the request has reached the bucket with a signature for the wrong region.
 func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *target {
 	mayNameRegion := isRedirect(res.StatusCode) || res.StatusCode == http.StatusBadRequest
 	if d.inRegion == nil || !mayNameRegion {

@@ -14,8 +14,8 @@ import (
 )
 
 // RightsOf returns the IAM actions that AWS requires for a write, as text such as "s3:PutObject and s3:PutObjectAcl"
-// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for operations that a bucket with
-// writes enabled does not support.
+// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for operations that the node does
+// not forward even if the bucket has writes enabled.
 func RightsOf(w *object.Write) string {
 	query, _ := url.ParseQuery(w.Query) // ParseQuery returns the valid parameters despite an error
 	right := rightOfOperation(w, query)
@@ -100,7 +100,8 @@ func rightsOfContent(w *object.Write) (rights []string) {
 	return rights
 }
 
-// IsDenied reports whether S3 has accepted the credentials of a request, but has not allowed it.
+// IsDenied reports whether S3 has accepted the credentials of a request, but has refused the request for lack of
+// permission.
 func IsDenied(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && refused.Status == http.StatusForbidden && (refused.Code == "AccessDenied" || refused.Code == "")
@@ -128,7 +129,7 @@ func (d *deniedRights) isDue(rights string, now time.Time) bool {
 }
 
 // logDenial logs which IAM actions a write needs, if S3 has denied the write to the node. The client only gets a 403,
-// and cannot tell whether S3 or the node has denied it. DeleteObjects reports its denials in the body of a 200.
+// and cannot tell whether S3 or the node has denied the write. DeleteObjects reports its denials in the body of a 200.
 func (s *standing) logDenial(w *object.Write, written *object.Written, err error) {
 	if w.Signed != nil {
 		return

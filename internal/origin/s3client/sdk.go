@@ -127,7 +127,7 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 	if o.Region != "" {
 		with = append(with, config.WithRegion(o.Region))
 	}
-	if text := bundle(); text != nil { // bundle handles the encodings in which editors save text
+	if text := bundle(); text != nil { // unlike the SDK, bundle accepts the encodings in which editors save text
 		with = append(with, func(l *config.LoadOptions) error { l.CustomCABundle = bytes.NewReader(text); return nil })
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, with...)
@@ -189,8 +189,9 @@ func omitOperationName(stack *middleware.Stack) error {
 	}), middleware.After)
 }
 
-// payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. The requests that this
-// package sends itself copy it from their sample.
+// payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. Requests that bypass
+// the SDK's client get the header too, because direct copies its constant headers from a request that the SDK has
+// built.
 func payAsRequester(stack *middleware.Stack) error {
 	if emptyResult(stack.ID()) == nil {
 		return nil

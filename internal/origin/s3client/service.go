@@ -9,8 +9,8 @@ import (
 	"rookery/internal/origin/roundtrip"
 )
 
-// Access provides the credentials and the guarded connections for an AWS service other than S3. Safe for concurrent
-// use.
+// Access provides the credentials and the HTTP client for an AWS service other than S3. The HTTP client refuses the
+// same network addresses as a Client does. Safe for concurrent use.
 type Access struct {
 	Region      string
 	Credentials aws.CredentialsProvider

@@ -24,7 +24,8 @@ var errKeyInClear = &object.OriginError{
 	Message: "Customer-provided keys are not passed on, because the cache's connection to S3 has no TLS.",
 }
 
-// checkFraming refuses a request that a client has signed if S3 and the node would disagree on where its body ends.
+// checkFraming checks the signed Content-Length and Transfer-Encoding of a client's request. It returns an error if S3
+// and the node would disagree on where the body ends.
 func checkFraming(w *object.Write) error {
 	h := headerOf(w)
 	length, encoding := h["Content-Length"], h["Transfer-Encoding"]
@@ -37,7 +38,7 @@ func checkFraming(w *object.Write) error {
 	return nil
 }
 
-// signedRequest returns a request as its client has signed it. checkFraming must have accepted it.
+// signedRequest builds the request to S3 exactly as the client has signed it. checkFraming must have accepted w.
 func signedRequest(ctx context.Context, w *object.Write, at *target, content io.Reader) (*http.Request, error) {
 	if w.Signed.HasCustomerKey && at.request.URL.Scheme != "https" {
 		return nil, errKeyInClear
@@ -67,8 +68,8 @@ func signedRequest(ctx context.Context, w *object.Write, at *target, content io.
 	return q, nil
 }
 
-// sendVerbatim converts the named header fields to lower case, so that net/http sends them unchanged. net/http only
-// drops or interprets fields whose names are in canonical form.
+// sendVerbatim converts the names of the given header fields to lower case, so that net/http sends those fields
+// unchanged. net/http only drops or interprets fields whose names are in canonical form.
 func sendVerbatim(h http.Header, names ...string) {
 	for _, name := range names {
 		if values := h[name]; values != nil {

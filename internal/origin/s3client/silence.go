@@ -68,8 +68,8 @@ func (s *silence) leaveQueue() {
 func (s *silence) arm()    { s.timer.Reset(max(s.limit, time.Duration(s.long.Load()))) }
 func (s *silence) disarm() { s.timer.Stop() }
 
-// allowLong returns a context that raises the timeout to long once the request has been sent. Until then the normal
-// timeout applies, so an unreachable S3 is detected as quickly as for other requests.
+// allowLong returns a context that raises the timeout to the duration long once the request has been sent. Until then
+// the normal timeout applies, so an unreachable S3 is detected as quickly as for other requests.
 func (s *silence) allowLong(ctx context.Context, long time.Duration) context.Context {
 	if long <= s.limit || HasFailover(ctx) {
 		return ctx

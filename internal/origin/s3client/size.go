@@ -31,8 +31,8 @@ func setSize(info *object.Info, size int64) {
 	}
 }
 
-// measure finds the object's size when the response to a GET does not give it. It reads a short body to its end. For a
-// longer body it requests the size separately, and checks that the version is the same.
+// measure finds the object's size when the response to a GET does not give it. If the body is short, measure reads all
+// of it to find its length. For a longer body it requests the size separately, and checks that the version is the same.
 func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
 	whole := f.Info != nil
 	// Without chunked encoding, a truncated body would look complete.

@@ -31,7 +31,7 @@ type standing struct {
 	doubts chan struct{}         // signals that a check is needed; capacity 1
 }
 
-// newStanding returns the standing of a client that signs for a region.
+// newStanding returns the initial standing of a client. region is the region for which the client signs its requests.
 func newStanding(o Options, region string, found *keys) *standing {
 	o.Region = region
 	return &standing{
@@ -131,8 +131,8 @@ func (c *Client) Refused() string {
 	return ""
 }
 
-// ReportsOutage reports whether S3's latest response said that S3 itself is failing or overloaded. In that case other
-// nodes would get the same response. That is not true of a failure of the network or of a proxy.
+// ReportsOutage reports whether S3's latest response said that S3 itself is failing or overloaded. Other nodes would
+// then get the same response, whereas a failure of the network or of a proxy may affect only this node.
 func (c *Client) ReportsOutage() bool { return c.standing.outage.Load() }
 
 // noteOutage updates the result of ReportsOutage. It ignores an error without a code, because errors for a HEAD never

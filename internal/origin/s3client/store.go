@@ -30,14 +30,15 @@ func NewStore(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Some S3s refuse the SDK's checksums. Buckets with Object Lock want one, and accept Content-MD5.
+	// Some S3s refuse the SDK's checksums. Buckets with Object Lock require a checksum, but they accept the Content-MD5
+	// that Put sends.
 	cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 	return &Store{
 		client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout,
 	}, nil
 }
 
-// Put stores an object, or replaces it. It ends after Options.Timeout.
+// Put stores an object, or replaces it. It gives up after Options.Timeout.
 func (s *Store) Put(ctx context.Context, name, contentType string, body []byte) (err error) {
 	defer noPanic(&err)
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// traced sends a request with a span, which ends with the response's body. The request itself is not changed: S3 does
-// not continue traces.
+// traced sends a request and records it in span, which ends when the response's body is closed. It adds no trace header
+// to the request, because S3 does not take part in traces.
 func (w wire) traced(r *http.Request, span *trace.Span) (*http.Response, error) {
 	span.Text("http.request.method", r.Method)
 	span.Text("server.address", r.URL.Hostname())

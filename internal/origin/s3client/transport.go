@@ -17,9 +17,9 @@ import (
 	"rookery/internal/origin/roundtrip"
 )
 
-// ackTimeout is how long S3's host may take to acknowledge sent data or a new connection. Without it, TCP's exponential
-// backoff would delay recovery: after a network outage, requests could stay stuck for up to twice the length of the
-// outage. Uploads suspend this limit: see lenientConn.beginUpload.
+// ackTimeout is how long S3's host may take to acknowledge sent data or a new connection. Without this limit, TCP's
+// exponential backoff would delay recovery: after a network outage, requests could stay stuck for up to twice the
+// length of the outage. Uploads suspend this limit: see lenientConn.beginUpload.
 const ackTimeout = 3 * time.Second
 
 // dialer returns the net.Dialer that connects to a single IP address of S3.
@@ -36,7 +36,8 @@ func (o *Options) dialer() *net.Dialer {
 	}
 }
 
-// newTransport uses HTTP/1.1, so that each body has its own connection and a slow one blocks no other.
+// newTransport returns the transport for requests to S3. The transport uses HTTP/1.1, so that each body has its own
+// connection and a slow body blocks no other.
 func newTransport(o *Options) (*roundtrip.Transport, error) {
 	idle := o.MaxConns
 	if idle == 0 {
@@ -57,7 +58,7 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 		t.MaxConnsPerHost = 0
 	}
 	// Each client has its own TLS session cache. crypto/tls resumes a session only if the current RootCAs still include
-	// its CA.
+	// the CA of the server's certificate, so the cache cannot bypass a change of the CA file.
 	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 	var trusted *authorities
 	if o.CAFile != "" {

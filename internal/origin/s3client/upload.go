@@ -26,15 +26,17 @@ var (
 	}
 )
 
-// upload is the body of a write, shared by all attempts to send it. It holds back the last bytes until the client's
-// body has ended without an error and at its announced length. S3 therefore never receives all of a faulty body.
+// upload is the body of a write, shared by all attempts to send it. It withholds the last bytes from S3 until the
+// client's body has ended without an error and at its announced length. S3 therefore never receives all of a faulty
+// body.
 type upload struct {
 	w     *object.Write
 	keeps bool // every attempt can read the body from its start
 	// failure wraps object.ErrUpload. It is atomic because RoundTrip may return while another goroutine still reads.
 	failure atomic.Pointer[error]
 
-	// lock guards the fields below. An attempt that has ended may still hold it while it waits for the client.
+	// lock guards the fields below. An attempt that has ended may still hold the lock while waiting for the client's
+	// next bytes.
 	lock  chan struct{}
 	from  io.Reader
 	left  int64 // -1 if unknown
@@ -88,7 +90,7 @@ func (u *upload) readAhead() error {
 	return u.failed()
 }
 
-// failed returns the error of the client's body; nil if there was none so far.
+// failed returns the error that has occurred in reading the client's body, or nil if there has been none so far.
 func (u *upload) failed() error {
 	if err := u.failure.Load(); err != nil {
 		return *err

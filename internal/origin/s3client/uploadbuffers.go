@@ -17,8 +17,8 @@ const (
 	largePiece = 256 << 10
 	// largePieceRecords is the size of a large piece plus the headers and tags of its TLS records.
 	largePieceRecords = largePiece + 4<<10
-	// maxLargeUploads limits how many uploads of one Client use large buffers, which then take 8 MiB in all with TLS.
-	// Further uploads use small buffers.
+	// maxLargeUploads limits how many uploads of one Client use large buffers, which keeps their total at about 8 MiB
+	// with TLS. Further uploads use small buffers.
 	maxLargeUploads = 16
 )
 

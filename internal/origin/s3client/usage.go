@@ -13,7 +13,7 @@ type Usage struct {
 	// Requests is 1 if the Usage reports a request of any kind, and 0 if it reports bytes of a response body.
 	Requests int
 	Cause    object.Cause
-	// Avoidable is the second result of Options.Explain.
+	// Avoidable says how avoidable the request was, from 0 to 1, as reported by Options.Explain.
 	Avoidable   float64
 	Gets, Heads int
 	Documents   int // lists, attributes and tags
@@ -41,7 +41,7 @@ func usageOf(k kind, err error) (u Usage) {
 	case headKind, probeKind:
 		u.Heads = 1
 	default:
-		if k != writeKind { // a write costs the same without a cache
+		if k != writeKind { // writes are left out, since they cost the same without a cache
 			u.Documents = 1
 		}
 	}
@@ -51,8 +51,8 @@ func usageOf(k kind, err error) (u Usage) {
 	return u
 }
 
-// usageOfRepeated returns the usage of a read whose response was dropped, because the read had to be repeated in
-// another form.
+// usageOfRepeated returns the usage of a read whose response was dropped, because the read had to be repeated with
+// another Accept-Encoding.
 func usageOfRepeated(r *request) Usage {
 	u := usageOf(getKind, nil)
 	if r.method == http.MethodHead {
@@ -98,8 +98,9 @@ func (x *exchange) bytesUsage(n int64) Usage {
 	return Usage{Cause: x.cause, Bytes: n, IsOfClient: x.isOfClient, Client: x.clientName}
 }
 
-// explainPermission sets the cause of a request that a client has signed. If the request delivers the object, it does
-// not count as avoidable, because the node would have needed a request with any credentials.
+// explainPermission sets the cause of a request that a client has signed. If S3's response also delivers the object,
+// the request does not count as avoidable, because the node would otherwise have had to fetch the object with its own
+// credentials.
 func (x *exchange) explainPermission(u *Usage) {
 	if !x.bringsObject {
 		u.Cause, u.Avoidable = object.CausePermission, 1

@@ -72,8 +72,9 @@ func newWritten(res *http.Response) *object.Written {
 	return w
 }
 
-// mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen. These are an annotation,
-// or the object itself if the store does not support the sub-resource.
+// mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen, instead of a document of
+// S3. A GET of an object's sub-resource can return an annotation of the object, or the object itself if the store does
+// not support the sub-resource.
 func mayBeContent(write *object.Write) bool {
 	query, _ := url.ParseQuery(write.Query) // ParseQuery returns the valid parameters despite an error
 	return write.Method == http.MethodGet && write.Key.Name != "" && !query.Has("uploadId")
@@ -140,7 +141,7 @@ func isProlog(text []byte) bool {
 	return len(text) == 0
 }
 
-// watchedBody restarts the silence timer before each read of a response body.
+// watchedBody restarts the timeout for S3 before each read of a response body.
 type watchedBody struct {
 	io.ReadCloser
 	silence *silence
@@ -159,7 +160,7 @@ type streamedBody struct {
 
 func (b *streamedBody) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p)
-	b.exchange.silence.disarm()      // the time of a slow client does not count
+	b.exchange.silence.disarm()      // waiting for a slow client must not time S3 out
 	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is no regular end
 		err = sendError(err, b.exchange.silenced())
 	}

@@ -1,9 +1,9 @@
 // Package writecheck finds out whether a node's credentials may write to a bucket, for rookery check. It uploads one
 // small object with a random name, and tries the operations that applications use around an upload.
 //
-// Before it creates an object or a multipart upload, it tests that it may remove it, so that nothing stays in the
-// bucket. The exception is a bucket with versioning whose versions the credentials may not delete. The result then
-// lists the leftovers.
+// Before the check creates an object or a multipart upload, it tests that the credentials may remove such an item, so
+// that nothing stays in the bucket. The exception is a bucket with versioning whose versions the credentials may not
+// delete. The result then lists the leftovers.
 package writecheck
 
 import (
@@ -121,7 +121,7 @@ func (c *check) delete(ctx context.Context) bool {
 
 // deleteMarkers removes the delete markers that the check has created. versioning is S3's response to
 // GetBucketVersioning; nil if that has failed. While versioning is suspended, MinIO creates markers without naming
-// them. Their id is "null".
+// them. The id of such a marker is "null".
 func (c *check) deleteMarkers(ctx context.Context, versioning *object.Written) {
 	for _, id := range slices.Compact(c.markers) {
 		switch {
@@ -211,7 +211,7 @@ func (c *check) ofBucket(query string) *object.Write {
 }
 
 // upload returns the PUT of the test object. Its Content-MD5 is computed from summed, which may differ from the
-// content. Buckets with object lock require that field.
+// content. Buckets with object lock require Content-MD5.
 func (c *check) upload(summed string) *object.Write {
 	sum := md5.Sum([]byte(summed)) //nolint:gosec // see the import
 	w := withBody(c.request(http.MethodPut, ""), content)
