@@ -16,21 +16,23 @@ import (
 
 // A batch combines the requests that a busy client sends to one node at the same moment. The requests share one
 // connection and one write, and their responses share writes too. The goroutine of the first request yields so that
-// other requests can join, and then does the exchange for all of them. The owner returns only small hits. The client
-// resends every other request separately. It also resends all remaining requests if the batch fails or is late. A batch
-// therefore needs no keep-alives and no flow control, and does not affect a node's liveness. Batching pauses while few
-// requests are hits, and while packets are lost.
+// other requests can join, and then does the exchange for all of them. The node that receives the batch returns only
+// cache hits with small bodies. The client resends every other request separately. It also resends all remaining
+// requests if the batch fails or is late. A batch therefore needs no keep-alives and no flow control, and does not
+// affect a node's liveness. Batching pauses while few requests are hits, and while packets are lost.
 
 const (
-	// skipsForRefusal sets the pause after a batch with more misses than hits. For each excess miss, this many requests
-	// bypass batching. A workload of misses or large objects therefore wastes few attempts.
+	// skipsForRefusal sets the pause after a batch with more misses than hits. For each miss beyond the number of hits,
+	// this many later requests are sent separately. A workload of misses or large objects therefore wastes few
+	// attempts.
 	skipsForRefusal = 16
-	// skipsForFailure is how many requests bypass batching after a batch has failed or was late, as on a long link. The
-	// number doubles with each further failure, up to maxFailures times.
+	// skipsForFailure is how many requests bypass batching after a batch has failed or timed out, as it does on a link
+	// with a long round trip. The number doubles with each further failure, up to maxFailures times.
 	skipsForFailure = 512
 	maxFailures     = 4
-	// skipsForLoss is how many requests bypass batching after a lost packet. Such a loss delays all later hits of its
-	// batch, and this pause keeps the delayed hits far below 1 % of all requests.
+	// skipsForLoss is how many requests bypass batching after a lost packet. TCP delivers in order, so a lost packet
+	// delays all later hits of its batch. Pausing for this many requests keeps the delayed hits far below 1 % of all
+	// requests.
 	skipsForLoss = 16 << 10
 )
 
@@ -64,8 +66,9 @@ func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
 	return !isLong && observedBy(ctx).remote == trace.Remote{} // a hit has no waits for S3 to report
 }
 
-// enter counts a request, and adds it to a batch if batching is likely to help. Otherwise b is nil. The caller calls
-// leave once the head of the response has arrived.
+// enter counts a request as under way. If batching is likely to help, it adds the request to the batch that is being
+// formed, and returns that batch and the request's index in it. Otherwise b is nil. The caller calls leave once the
+// head of the response has arrived.
 func (q *batcher) enter(req *object.ReadRequest) (b *batch, index int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -174,11 +177,14 @@ func (c *Client) exchangeBatch(conn *conn, b *batch) error {
 	if !conn.batches {
 		return nil
 	}
-	// A batch has no bytes outside of TLS, so TLS may read several records at once.
+	// TLS normally gets only one record at a time from the socket, because body bytes that bypass TLS may follow a
+	// record. The responses to a batch are sent entirely in TLS, so lift that restriction while reading them.
 	defer conn.records.passAll()()
 	conn.link.extendRead(time.Now().Add(promptTime), promptTime)
 	sent, err := c.sendBatch(conn, b.requests)
-	defer conn.link.flush() // sends the held batch, in case a stray frame was buffered and no read has sent it
+	// The link normally writes the batch with the next read from the socket. That read does not happen if an unexpected
+	// frame was already buffered, so flush in any case.
+	defer conn.link.flush()
 	for i := 0; i < sent && err == nil; i++ {
 		b.results[i], err = c.readHit(conn, b.requests[i])
 	}
@@ -248,8 +254,8 @@ func (c *Client) resultOfHit(node string, h *head, req *object.ReadRequest, byte
 	return res
 }
 
-// readPromptly fills p. It continues after the deadline only if the socket has unread bytes, because then this node was
-// late and the other node was not.
+// readPromptly fills p. If the read deadline passes while the socket has unread bytes, the other node has responded in
+// time and only this goroutine ran late. readPromptly then extends the deadline and continues.
 func (c *conn) readPromptly(p []byte) error {
 	for {
 		n, err := io.ReadFull(c, p)

@@ -8,10 +8,12 @@ import (
 	"rookery/internal/object"
 )
 
-// This file has the frames of a batch, and the server's side of it. batch.go has the client's.
+// This file encodes and decodes the frames of a batch, and has the server's code for responding to one. The client's
+// code is in batch.go.
 
 const (
-	// maxBatch limits the requests in a batch. That also limits how long the first hit is delayed by the others.
+	// maxBatch limits the requests in a batch. The responses are written together, so this also limits how long the
+	// first response waits for the others.
 	maxBatch = 32
 	// maxHitBytes is the length of the longest body in a batch. Longer bodies are cheaper to send outside of TLS.
 	maxHitBytes      = 32 << 10
@@ -25,7 +27,8 @@ func withLength(dst []byte, start int) []byte {
 	return dst
 }
 
-// appendToBatch appends a request to the payload of a batch. It returns false if the request cannot be sent in it.
+// appendToBatch appends a request to the payload of a batch. It returns false if the request cannot be encoded or does
+// not fit into the frame.
 func appendToBatch(frame []byte, req *object.ReadRequest) ([]byte, bool) {
 	longer, err := appendRequest(append(frame, 0, 0), request{read: req, partial: true})
 	if err != nil || len(longer)-headerBytes > maxRequestBytes {

@@ -10,9 +10,9 @@ import (
 // recordHeaderBytes is the length of a TLS record's header: type, version and length (RFC 8446 §5.1).
 const recordHeaderBytes = 5
 
-// recordReader sits between TLS and the socket on a client that accepts body bytes outside of TLS. It gives TLS only
-// one record at a time, and buffers any further bytes that it has received, because they may not belong to TLS. Only
-// one goroutine may read at a time.
+// recordReader sits between TLS and the socket on a client that accepts body bytes outside of TLS. The bytes after a
+// TLS record may be such body bytes, which TLS must not consume. So recordReader gives TLS only one record at a time,
+// and buffers any further bytes that it has received. Only one goroutine may read at a time.
 type recordReader struct {
 	net.Conn
 	header [recordHeaderBytes]byte // of the current record
@@ -59,7 +59,8 @@ func (r *recordReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// passAll makes Read ignore record boundaries until end is called. Both calls must happen between two records.
+// passAll makes Read pass all received bytes to TLS, instead of one record at a time, until the returned function is
+// called. Both calls must happen between two records.
 func (r *recordReader) passAll() (end func()) {
 	was := r.off
 	r.off = true
@@ -76,7 +77,7 @@ func (r *recordReader) readClear(p []byte) (int, error) {
 	return n, nil
 }
 
-// took removes the first n kept bytes.
+// took removes the first n bytes from the buffer r.kept, and frees the buffer once it is empty.
 func (r *recordReader) took(n int) {
 	if r.from += n; r.from == r.to {
 		keptBuffers.Put(r.kept)

@@ -6,9 +6,10 @@ import (
 	"rookery/internal/object"
 )
 
-// Frames of blocks let an owner send stored bytes without reading them: the kernel sends them from its page cache, and
-// the client verifies them with the CRCs from the owner's store. Blocks are larger than the pieces of other frames, so
-// a slow reader needs a larger buffer for them.
+// A frame of type frameBlocks lets an owner send stored bytes without reading them: the kernel sends the bytes from its
+// page cache, and the client verifies them with the CRCs from the owner's store. Each of those CRCs covers a whole
+// block, which is more than a CRC covers in other frames. The client must buffer a block to verify it, so a slow reader
+// needs a larger buffer.
 
 // blockBody is a body that can locate its next bytes in a file, as whole blocks of object.BlockBytes.
 type blockBody interface {
@@ -21,8 +22,8 @@ type blockBody interface {
 	Skip(n int64)
 }
 
-// distrustTime is how long the client refuses frames of blocks after it has received a corrupt block. Owners then
-// verify the bytes themselves, and so detect the damage when the object is read again.
+// distrustTime is how long the client refuses frames of blocks after it has received a corrupt block. During that time
+// owners must read and verify the stored bytes themselves, and so detect the damage when the object is read again.
 const distrustTime = time.Minute
 
 // acceptBlocks decides whether a response may contain blocks. If so, it counts the response in blockReaders.

@@ -21,8 +21,8 @@ const (
 
 var errBodyClosed = errors.New("read of a closed body")
 
-// body is the client's side of one exchange. It owns the connection until the response is
-// complete, and holds a small buffer only while there are unread bytes in it.
+// body is the client's side of one request and its response. It owns the connection until the response is complete, and
+// holds a small buffer only while there are unread bytes in it.
 type body struct {
 	client *Client
 	node   string
@@ -38,7 +38,8 @@ type body struct {
 
 	pauses readerPauses
 	meter  *meter // nil unless the body is measured
-	// unchecked says that the body may have unchecked frames. splices says that Span may splice them.
+	// unchecked is set if the body may arrive in frames without CRCs. splices is set if Span may move the bytes of such
+	// frames into a pipe without copying them.
 	unchecked, splices bool
 	piped              piped
 	// mayResend says that the request may be sent again if the connection is stuck. It is cleared when the head
@@ -50,7 +51,7 @@ type body struct {
 	err     error  // returned after the pending bytes
 }
 
-// start begins an exchange on conn.
+// start returns the state for one request on conn. The connection is closed if ctx ends before the response does.
 func (c *Client) start(ctx context.Context, conn *conn) *body {
 	return &body{
 		client: c, node: conn.node, conn: conn, ctx: ctx,
@@ -99,9 +100,10 @@ func (b *body) Close() error {
 	return nil
 }
 
-// receive reads the next bytes of the body. If at least one piece of the data frame fits into p, it reads as many whole
-// pieces as fit, and returns the number of bytes. Otherwise it reads one piece into b.pending, and returns 0. The rest
-// of the frame stays in the connection. An error is also stored in b.err.
+// receive reads the next bytes of the body. A data frame is verified in pieces, each of which has its own CRC or tag.
+// If at least one piece fits into p, receive reads as many whole pieces as fit, and returns the number of bytes.
+// Otherwise it reads one piece into b.pending, and returns 0. The rest of the frame stays in the connection. An error
+// is also stored in b.err.
 //
 // After the last data frame, receive also reads the end frame. That way a body that fails at its end is never mistaken
 // for complete, and the connection is free before the caller gets the last bytes.

@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// usualHeadBytes is the size of the largest head frame that is sent together with the first bytes of the body.
+	// usualHeadBytes is the size limit for a head frame that is written together with the first bytes of the body. A
+	// larger head is written separately.
 	usualHeadBytes = 4 << 10
-	// bufferBytes is large enough for any frame. It also holds a usual head, a full data frame and an end frame
-	// together, so that a small response is sent in one write.
+	// bufferBytes is large enough for any frame. It also holds a head of usualHeadBytes, a full data frame and an end
+	// frame together, so that a small response is sent in one write.
 	bufferBytes = usualHeadBytes + headerBytes + frameTags + maxDataBytes + maxEndBytes
-	// bulkBufferBytes is large enough for a usual head, a full sealed frame and an end frame.
+	// bulkBufferBytes is large enough for a head of usualHeadBytes, a frameSealed of the maximum size and an end frame.
 	bulkBufferBytes = usualHeadBytes + headerBytes + frameTags + maxBulkBytes + maxEndBytes
-	// smallBufferBytes is large enough for the frames of one TLS record, or for one piece.
+	// smallBufferBytes is large enough for the frames of one TLS record, or for the bytes that one CRC covers
+	// (pieceBytes).
 	smallBufferBytes = recordBytes
 )
 

@@ -41,12 +41,13 @@ type ClientOptions struct {
 	IdleTimeout    time.Duration // how long an unused connection is kept; 0: 1 min
 	MaxIdlePerNode int           // how many unused connections are kept; 0: 64
 
-	// ClearBodies requests the bytes of objects outside of TLS, for use on a network that is already encrypted. It
-	// takes effect only if the other node has set it too.
+	// ClearBodies asks other nodes to send the bytes of objects unencrypted, outside of TLS. It is meant for a network
+	// that is already encrypted. It takes effect only if the other node has set it too.
 	ClearBodies bool
-	// UncheckedAbove lets other nodes omit the CRCs for objects that are larger than this size, if the request is
-	// Relayed and the bytes are sent outside of TLS. It must be at least the size of the largest object that this node
-	// may keep from such a read. 0 means that CRCs are never omitted.
+	// UncheckedAbove is an object size in bytes. For larger objects, other nodes may omit the CRCs, provided that the
+	// request is Relayed and the bytes are sent outside of TLS. This node must not cache unverified bytes, so the value
+	// must be at least the size of the largest object that it may cache from a relayed read. 0 means that CRCs are
+	// never omitted.
 	UncheckedAbove int64
 	BufferBytes    int64 // limits the memory of the large buffers that slow readers hold; 0: no limit
 	// Received is called after each response with a body, with the number of bytes that arrived. It must be safe for
@@ -55,9 +56,10 @@ type ClientOptions struct {
 	// Speeds receives the measured speeds of the other nodes. If it is nil, nothing is measured and PassesOver is not
 	// called.
 	Speeds *slowpeers.Detector
-	// PassesOver reports whether a node is too slow for a read. The read then fails with ErrSlow, even in the middle of
-	// a body if another node can continue the body. isForCopy is true if the node is asked only for data that it
-	// already has, as a former owner or as a parent in a tree. PassesOver must be safe for concurrent use and must not
+	// PassesOver reports whether a node is too slow for a read. If so, the read fails with ErrSlow. A body that is
+	// already being received fails too, provided that another node can send the rest. isForCopy is true if the node is
+	// asked only for data that it has already cached, because it is a former owner of the object or this node's parent
+	// in a tree of nodes that pass the object on to each other. PassesOver must be safe for concurrent use and must not
 	// block.
 	PassesOver func(node, bucket string, isForCopy bool) bool
 
@@ -79,8 +81,8 @@ type Client struct {
 	pipes    *pipePool
 	batchers sync.Map    // maps a node's name to its *batcher
 	pings    chan string // the nodes whose round trips are to be measured
-	// blockReaders is the number of responses that may contain blocks. No new response may contain blocks before the
-	// time blocksAgain, in nanoseconds since 1970.
+	// blockReaders is the number of responses that may contain blocks. blocksAgain is the time, in Unix nanoseconds,
+	// until which new requests do not accept blocks.
 	blockReaders atomic.Int64
 	blocksAgain  atomic.Int64
 
@@ -224,7 +226,8 @@ func (c *Client) openAlone(
 		if reused {
 			c.reused.Inc()
 		}
-		// Only the first attempt abandons a connection that seems stuck, because the node may merely be busy.
+		// Only the first attempt gives up early on a connection that seems stuck. Later attempts keep waiting, because
+		// the node may merely be busy.
 		result, err := c.exchange(ctx, conn, req, reused && tries == 1)
 		if err == nil {
 			result.Owner = node
@@ -236,9 +239,9 @@ func (c *Client) openAlone(
 	}
 }
 
-// maxTries is 3 because the second attempt can fail in the same way as the first. It asks for a new connection, but
-// under load it may get a connection that another request has just released, and the other node may have closed that
-// connection too.
+// maxTries limits how often a request is sent when pooled connections turn out to be closed or stuck. Two attempts are
+// not enough. The second attempt asks the pool for a new connection, but under load it may get one that another request
+// has just released, and the other node may have closed that connection too.
 const maxTries = 3
 
 // exchange sends a request and reads the head of the response. If the response has a body, the body takes over the
@@ -300,7 +303,9 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 		return head{}, err
 	}
 	t, length, err := b.header(time.Time{})
-	b.conn.link.flush() // sends the held request, in case the header was buffered and no read has sent it
+	// The link normally writes the request with the next read from the socket. That read does not happen if the header
+	// was already buffered, so flush in any case.
+	b.conn.link.flush()
 	if err != nil {
 		return head{}, silence(err)
 	}
@@ -320,7 +325,8 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 	return h, err
 }
 
-// sendRequest sends a request. The link holds a short request back, and writes it when the response is first read.
+// sendRequest sends a request. A short request is only buffered here: conn.link writes it when the client starts to
+// read the response.
 func (c *Client) sendRequest(b *body, r request) error {
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)

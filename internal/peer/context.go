@@ -8,10 +8,10 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// responseContext is the context of one response. It ends when the client disconnects, when the server closes, or when
-// the response is complete. Detecting a disconnect needs another goroutine that reads from the connection. That
-// goroutine starts only with the first call of Done, so cache hits, which never wait, do not pay for it. Safe for
-// concurrent use.
+// responseContext is the context that the server passes to the handler for one request. It ends when the client
+// disconnects, when the server closes, or when the response is complete. Detecting a disconnect needs another goroutine
+// that reads from the connection. That goroutine starts only with the first call of Done, so cache hits, which never
+// wait, do not pay for it. Safe for concurrent use.
 type responseContext struct {
 	session *session
 	client  payer
@@ -97,8 +97,8 @@ func (c *responseContext) Value(key any) any {
 	return c.waited.Value(key)
 }
 
-// ending is called before the last frames are sent. It reports whether the watch goroutine is running. After this call,
-// Done no longer starts that goroutine.
+// ending is called before the last frames are sent. It records that the response is ending, and reports whether the
+// goroutine that watches for a disconnect is running. After this call, Done no longer starts that goroutine.
 func (c *responseContext) ending() (watched bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 // because nodes whose rings or read protocols differ must still agree on purges.
 //
 // A connection begins with the caller's name, prefixed by its length in two bytes. The name is needed because a
-// certificate may name several nodes. The council defines the rest.
+// certificate may name several nodes. Package council defines everything that follows the name.
 const councilALPN = "rookery-council/1"
 
 var errNotServed = errors.New("this node does not serve the protocol")
@@ -100,8 +100,9 @@ func readName(conn *tls.Conn) (string, error) {
 	return string(name), nil
 }
 
-// handOver passes a connection to the council or to the HTTP server, and returns when serve
-// does. The connection is closed when the server drains. serve may be nil.
+// handOver reads the caller's name and passes the connection to serve, which is the council's or the HTTP server's
+// handler. It returns when serve returns, or with errNotServed if serve is nil. The connection is closed when the peer
+// server shuts down.
 func (s *session) handOver(serve func(net.Conn, string)) error {
 	name, err := readName(s.secure)
 	if err != nil {

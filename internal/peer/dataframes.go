@@ -8,8 +8,8 @@ import (
 
 // This file chooses the frames in which an owner sends a body.
 
-// minClearBytes is the smallest piece that is sent outside of TLS. For fewer bytes, encrypting them costs less than the
-// additional read that the client would need.
+// minClearBytes is the smallest amount of data in one frame that is sent outside of TLS. For fewer bytes, encrypting
+// them costs less than the additional read that the client would need.
 const minClearBytes = 16 << 10
 
 // fileBody is a body whose bytes the kernel can send directly from a file.
@@ -18,8 +18,9 @@ type fileBody interface {
 	object.SpanReader
 }
 
-// chooseFrames decides how the bytes of a result are sent. The kernel can only send a file unencrypted, so that is done
-// only if the session allows unencrypted bodies, whatever the request asks for.
+// chooseFrames decides how the bytes of a result are sent. The kernel can send bytes directly from a file only if they
+// stay unencrypted. So that method is chosen only if the session allows unencrypted bodies, even if the request asks
+// for it.
 func (w *reply) chooseFrames(a *object.Result, r *request) {
 	s := w.session
 	w.pos = a.Offset
@@ -37,8 +38,9 @@ func sizeOf(info *object.Info, req *object.ReadRequest) int64 {
 	return info.Size
 }
 
-// next appends a frame with the next bytes of the body, and returns their number. The frame has either a piece of a
-// file or the result of a single Read, so that the owner sends bytes as soon as it has them.
+// next appends a frame with the next bytes of the body, and returns their number. The frame carries either a range of a
+// file or the bytes from a single call of body.Read. It does not wait to fill the frame, so that the owner sends bytes
+// as soon as it has them.
 func (w *reply) next(body io.Reader, left int64) (int64, error) {
 	w.begin()
 	if w.file != nil {
@@ -70,7 +72,8 @@ func (w *reply) spanFrame() frameType {
 	return frameBlocks
 }
 
-// appendSpan appends the beginning of a frame and sets w.span, if the kernel may send the next bytes from their file.
+// appendSpan checks whether the kernel can send the next bytes directly from their file. If so, it appends the frame's
+// header and any CRCs to w.out, and stores the range of the file in w.span.
 func (w *reply) appendSpan(left int64) {
 	if !w.unchecked {
 		if at, sums := w.file.Blocks(left); at.Length >= minClearBytes {
@@ -87,7 +90,8 @@ func (w *reply) appendBulk(body io.Reader, left int64, t frameType, tags int) (i
 	if left > maxDataBytes && w.session.link.socket != nil {
 		w.out = w.session.server.buffers.enlarge(w.out)
 	}
-	if cap(w.out) < bulkBufferBytes { // whole blocks are cheaper to read
+	// Without a bulk buffer, read at most one block, because the store reads whole blocks more cheaply than parts.
+	if cap(w.out) < bulkBufferBytes {
 		left = min(left, maxDataBytes)
 	}
 	start := len(w.out)

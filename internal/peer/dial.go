@@ -14,7 +14,7 @@ import (
 
 // A link that many concurrent readers have saturated drops some packets, including connection attempts. Giving up on an
 // owner is costly, because its successor would fetch the bytes from S3 again. So the client dials up to longDials times
-// for a range of at least longRange bytes, and for a report in a tree.
+// for a range of at least longRange bytes, and for a request with the role object.TreeReport.
 const longDials, longRange = 3, 2 << 20
 
 // dialsFor returns how often a node is dialed for a request before it counts as silent. A probe gets one attempt.
@@ -26,9 +26,9 @@ func dialsFor(req *object.ReadRequest, isProbe bool) int {
 	return 1
 }
 
-// dial opens a TCP connection, and repeats an attempt that exceeds ConnectTimeout. It goes beyond the given number of
-// attempts if the node has shown a sign of life during the last one. It starts no attempt after maxSilences times
-// FirstByte.
+// dial opens a TCP connection, and repeats an attempt that exceeds ConnectTimeout. It normally makes the given number
+// of attempts, but keeps trying if the node has responded on another connection during the last attempt. It starts no
+// further attempt once maxSilences times FirstByte has passed.
 func (c *Client) dial(ctx context.Context, node, addr string, attempts int) (net.Conn, error) {
 	for first := time.Now(); ; attempts-- {
 		began := c.opts.Now()
@@ -47,7 +47,8 @@ func (c *Client) dial(ctx context.Context, node, addr string, attempts int) (net
 // asks the kernel whether the socket is connected. Package net's own timeout could close an established connection,
 // because with thousands of runnable goroutines the dialing one may be scheduled late.
 func dialTCP(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
-	// Remove the deadline, because package net would apply it slightly before ctx is done.
+	// Dial with a context that ends with ctx but has no deadline. Package net would apply ctx's deadline itself, and
+	// fail slightly before ctx reports that it is done.
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, func() { cancel(ctx.Err()) })()

@@ -33,8 +33,9 @@
 // # Small responses
 //
 // A response that fits into one TLS record costs one write and one read on each side, and one goroutine does all the
-// work. Three things start only when a response is late: the owner's watch for a disconnect (context.go), the owner's
-// keep-alives (keepalive.go), and the client's watch of its context (smallresponse.go).
+// work. Three mechanisms cost timers or goroutines, and so start only when a response is late: the owner's watch for a
+// disconnect (context.go), the owner's keep-alives (keepalive.go), and the client's watch of its context
+// (smallresponse.go).
 //
 // A busy client combines simultaneous requests for the same node into a batch (batch.go, batchframes.go):
 //

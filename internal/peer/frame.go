@@ -89,8 +89,8 @@ func maxPayload(t frameType) int {
 	return -1
 }
 
-// parseHeader decodes a frame's header. It checks the length against the type's maximum,
-// so the payload fits into a buffer unless it contains bytes of an object.
+// parseHeader decodes a frame's header. It checks the length against the type's maximum, so that the payload fits into
+// one large buffer. Only frames with the bytes of an object may be longer than that.
 func parseHeader(h *[headerBytes]byte) (t frameType, length int, err error) {
 	n, t := binary.LittleEndian.Uint32(h[:]), frameType(h[4])
 	if limit := maxPayload(t); limit < 0 || int64(n) > int64(limit) {

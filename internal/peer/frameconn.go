@@ -26,7 +26,8 @@ type frameConn struct {
 	header [headerBytes]byte
 }
 
-// data is the state of a data frame that is being read piece by piece.
+// data is the state of a data frame that is being read. The frame is verified in pieces, each of which has its own CRC
+// or tag.
 type data struct {
 	kind  frameType
 	sums  [blockSums]byte
@@ -102,7 +103,8 @@ func (w *frameConn) beginData(d *data, t frameType, length int, most int64) (sum
 	return sums, nil
 }
 
-// channel says how bytes of a frame are sent. Only the data of a frame may be outside of TLS.
+// channel says whether some bytes of a frame travel in TLS or outside of it. Only the object's bytes may be outside;
+// headers, CRCs and tags are always in TLS.
 type channel int
 
 const (
@@ -156,8 +158,8 @@ func (w *frameConn) send(frames []byte, within time.Duration) error {
 	return err
 }
 
-// abort closes the connection without a TLS close_notify. None is needed, because the
-// frames say what is complete.
+// abort closes the connection without a TLS close_notify. None is needed, because the other side can tell from the
+// frames whether a message was cut short.
 func (w *frameConn) abort() { w.raw.Close() }
 
 // noEOF turns io.EOF into io.ErrUnexpectedEOF, for a connection that is closed in the

@@ -22,8 +22,8 @@ type head struct {
 	offset    int64
 	length    int64
 	referral  object.Referral
-	// info has only the version and the purge index if the request was pinned. The client already has the rest, so a
-	// chunk is sent without the object's headers.
+	// info describes the object. If the request was pinned to a version, info has only the version and the purge index:
+	// the client already has the other fields, so the object's headers are not repeated with every chunk.
 	info object.Info
 	full bool // info is complete
 	waits
@@ -53,8 +53,8 @@ func forwardFlags(status int) byte {
 	return 3 << headForward
 }
 
-// appendHead encodes the head of a successful response. If full is true, it includes the whole info. w is nil unless
-// the request was timed.
+// appendHead encodes the head of a successful response. If full is true, it includes the whole info. w holds the time
+// spent waiting for S3, and is nil unless the client has asked for that time.
 func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, error) {
 	var flags byte
 	if a.Collapsed {
@@ -85,8 +85,8 @@ func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, erro
 	return a.Info.Note.Append(append(dst, a.Info.Version[:]...)), nil
 }
 
-// decodeHead decodes the head of a response. timed says whether the request has asked for the waits. The result shares
-// no memory with b.
+// decodeHead decodes the head of a response. timed says whether the request has asked how long the owner waited for S3.
+// The result shares no memory with b.
 func decodeHead(b []byte, timed bool) (head, error) {
 	f := fieldsOf(b)
 	referral := f.referral()
@@ -127,8 +127,8 @@ func decodeHead(b []byte, timed bool) (head, error) {
 }
 
 // fits reports whether the head matches the request: it has the pinned version, starts at the first requested byte, and
-// is not too long. A head may also announce no bytes if the first requested byte belongs to another node's extent. The
-// key's owner then returns just the info.
+// is not too long. A head may also announce an empty body if the first requested byte is in an extent (a part of a
+// large object) that another node owns. The node that owns the object's key then returns only the object's info.
 func (h *head) fits(req *object.ReadRequest) bool {
 	size := h.info.Size
 	if req.Pin != nil {

@@ -51,8 +51,8 @@ type credentials struct {
 
 // DeriveIdentity creates a node's identity from the cluster's gossip keys. From each gossip key it derives the Ed25519
 // key of a CA with HKDF-SHA256 (RFC 5869), so every node gets the same CAs. The CA of the first key signs a certificate
-// for node, with a new private key. The CAs of all keys are trusted. For label see NewIdentity. now is the clock with
-// which TLS checks certificates and tickets.
+// for node, with a new private key. The CAs of all keys are trusted. label names the cluster; nodes with different
+// labels refuse each other. now is the clock with which TLS checks certificates and tickets.
 //
 // The certificates do not expire (RFC 5280 §4.1.2.5). Expiry would not add security, because anyone with the gossip key
 // can sign new certificates, and it would make the cluster stop on a fixed date. To exclude a node, change the key.
@@ -117,8 +117,8 @@ func NewIdentity(
 	return id, nil
 }
 
-// Refuse installs an additional check for the certificate chains of other nodes, which runs after the roots have
-// verified them. It must be called before the identity is used or adopted.
+// Refuse installs an additional check for the certificate chains of other nodes. The check runs after a chain has been
+// verified against the trusted CAs. Refuse must be called before the identity is used or adopted.
 func (id *Identity) Refuse(check func(chain []*x509.Certificate) error) { id.latest().refuse = check }
 
 // Adopt replaces the certificate and the roots with those of other, which must be an identity of the same node. New
@@ -193,7 +193,8 @@ func (id *Identity) base(p *credentials, protocols ...string) *tls.Config {
 		Certificates: []tls.Certificate{p.cert},
 		NextProtos:   protocols,
 		Time:         id.now,
-		// Small first records help browsers; here they only cost system calls.
+		// By default, TLS starts a connection with small records. That helps browsers, but between nodes it only costs
+		// system calls.
 		DynamicRecordSizingDisabled: true,
 	}
 }

@@ -3,8 +3,8 @@ package peer
 import "time"
 
 // keepalive is the state of a session's keep-alive frames. Most responses end long before the first frame is due, so
-// they do not stop or reset the timer. Instead, the timer stops when it fires while no response is in progress.
-// session.writing guards the fields.
+// the timer is not stopped and restarted for each response. It keeps running, and is switched off only if it fires
+// while no response is in progress. session.writing guards the fields.
 type keepalive struct {
 	timer *time.Timer
 	armed bool      // the timer will call sendKeepalive
@@ -33,14 +33,16 @@ func (s *session) stopKeepalive() {
 
 func (s *session) written() { <-s.writing }
 
-// sendKeepalive sends a keep-alive frame if one is due. It sends none while other frames are being written, because
-// those serve the same purpose.
+// sendKeepalive sends a keep-alive frame if one is due. It sends none while other frames are being written, because any
+// frame shows the client that this node is alive.
 func (s *session) sendKeepalive() {
 	k, interval := &s.keepalive, s.server.opts.keepalive
 	select {
 	case s.writing <- struct{}{}:
 	default:
-		s.writing <- struct{}{} // wait for the write without a timer; it blocks while the client pauses
+		// Another write is in progress, and stays blocked for as long as the client does not read. Wait for its end
+		// before restarting the timer.
+		s.writing <- struct{}{}
 		s.written()
 		k.timer.Reset(interval)
 		return

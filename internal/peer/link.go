@@ -11,8 +11,8 @@ import (
 	"rookery/internal/lib/sockets"
 )
 
-// maxHeldBytes is the length of the longest message that a link holds back. With its overhead, the
-// message's TLS record fits into a small buffer.
+// maxHeldBytes is the length of the longest message that a link buffers until its next Read. It leaves room for TLS
+// overhead, so that the encrypted message fits into a small buffer.
 const maxHeldBytes = smallBufferBytes - 64
 
 // link is the socket below TLS. It makes an exchange of short messages cost only one write and one read system call.
@@ -27,8 +27,9 @@ type link struct {
 	socket  syscall.RawConn // nil if the connection has none; the link then holds nothing back
 	buffers *buffers
 	stall   time.Duration // limits the write of a held message
-	// If slow is not nil, its watch method is called when a Read reaches the deadline or the send buffer is full. That
-	// method must set a new read deadline, and set slow to nil. The Read then continues.
+	// slow is notified when an exchange turns out to be slow, and may be nil. Its watch method is called when a Read
+	// reaches the deadline or the socket's send buffer is full. watch must set a new read deadline, and set slow to
+	// nil. The Read then continues.
 	slow interface{ watch() }
 
 	held      []byte    // nil if nothing is held
@@ -87,7 +88,7 @@ func (l *link) release() {
 	l.held, l.heldSent = nil, 0
 }
 
-// Read writes a held message, and returns the next bytes.
+// Read first writes the message that hold has buffered, if there is one, and then reads from the socket.
 func (l *link) Read(p []byte) (int, error) {
 	if l.socket == nil || len(p) == 0 {
 		return l.Conn.Read(p)
@@ -113,7 +114,7 @@ func (l *link) Read(p []byte) (int, error) {
 // then whenever bytes arrive, until it returns true.
 func (l *link) transfer(fd uintptr) bool {
 	if l.held != nil {
-		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // flush gets the error again
+		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // on an error, Read calls flush, which handles it
 		if l.heldSent += max(n, 0); l.heldSent < len(l.held) {
 			return true
 		}
@@ -166,8 +167,8 @@ func (l *link) SetReadDeadline(t time.Time) error {
 	return l.Conn.SetReadDeadline(t)
 }
 
-// extendRead makes sure that the read deadline is not before need. When it has to move the deadline, it adds slack, so
-// that most calls do not touch the timer.
+// extendRead makes sure that the read deadline is not before need. When it has to move the deadline, it sets it to need
+// plus slack, so that most of the following calls do not have to reset the timer.
 func (l *link) extendRead(need time.Time, slack time.Duration) {
 	if l.readUntil.Before(need) {
 		l.readUntil = need.Add(slack)

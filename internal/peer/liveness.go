@@ -11,17 +11,18 @@ import (
 	"rookery/internal/object"
 )
 
-// silenceMemory is how long no request is sent to a node after it was silent. Then one
-// request is sent as a probe, and the others skip the node until the probe has ended. So
-// a hung node delays one request at a time instead of all.
+// silenceMemory is how long the client sends no requests to a node that has stopped responding. Then one request is
+// sent as a probe, and the others skip the node until the probe has ended. So a hung node delays one request at a time
+// instead of all.
 const silenceMemory = time.Second
 
 // errSilent is returned for a node that was recently found to be silent.
 var errSilent = fmt.Errorf("%w: the node was silent a moment ago", object.ErrUnreachable)
 
 // liveness records each node's last sign of life, and which nodes are silent. A sign of life is a frame that proves
-// that the node is running now: a welcome, a head, or any other frame that the client had to wait for. A frame that was
-// available at once may have been in the socket for a long time. liveness is safe for concurrent use.
+// that the node is running now: a welcome, a head, or any other frame that the client had to wait for. A frame that
+// could be read without waiting proves nothing, because it may have been in the socket for a long time. liveness is
+// safe for concurrent use.
 type liveness struct {
 	now func() time.Time
 	log *slog.Logger
@@ -85,7 +86,7 @@ func (v *liveness) probed(node string) {
 	v.of(node).probing = false
 }
 
-// heard records a sign of life. The node gets all requests again.
+// heard records that a node has just responded. If the node was marked as silent, requests are sent to it again.
 func (v *liveness) heard(node string) {
 	now := v.now()
 	v.mu.Lock()

@@ -6,11 +6,12 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// maxClientBytes limits a client's name in a request. It exceeds the longest name that gets its own row in the bill.
+// maxClientBytes limits a client's name in a request. Longer names are truncated, which does no harm: the cost report
+// lists only shorter names individually.
 const maxClientBytes = 512
 
-// payer is the client to whom the owner charges the S3 requests of a read. The zero payer means that a node reads for
-// itself.
+// payer identifies the S3 client on whose behalf a read is made, so that the owner can charge the read's S3 requests to
+// that client. The zero payer means that a node reads for itself.
 type payer struct {
 	name     trace.Named
 	isClient bool

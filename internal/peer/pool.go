@@ -28,11 +28,10 @@ type conn struct {
 	idleSince   time.Time
 }
 
-// pool keeps a client's connections: all of them, so that close can close them, and the
-// idle ones by node. It limits how many connections to a node are opened at once. Without
-// the limit, a thousand simultaneous requests would cause a thousand simultaneous
-// handshakes, which can slow both nodes down until each considers the other dead.
-// Requests beyond the limit wait for the first free connection, new or used.
+// pool holds a client's connections. It keeps the idle ones by node for reuse, and also tracks those in use, so that
+// close can close them. It limits how many connections to a node are opened at once. Without the limit, a thousand
+// simultaneous requests would cause a thousand simultaneous handshakes, which can slow both nodes down until each
+// considers the other dead. Requests beyond the limit wait for the first free connection, new or used.
 type pool struct {
 	maxIdle int           // for each node
 	maxAge  time.Duration // how long a connection may be idle
@@ -56,8 +55,8 @@ type queue struct {
 	waiting []chan grant // oldest first; each has room for one
 }
 
-// grant is the outcome of a wait for a connection: a connection, an error, or neither. With neither, the request must
-// dial itself and then call dialed.
+// grant is the outcome of a wait for a connection: a connection, an error, or neither. If both fields are nil, the
+// request must open a connection itself, and then call dialed.
 type grant struct {
 	conn *conn
 	err  error

@@ -9,12 +9,13 @@ import (
 const (
 	// shortestPause is the least time between two reads that counts as a pause.
 	shortestPause = 100 * time.Millisecond
-	// backoffFrom is the total pause time from which the sender's TCP backoff may exceed resumeAfter.
+	// backoffFrom is a threshold for the total time that a body's reader has paused. From this total on, the sender's
+	// TCP retransmission delay may have grown beyond resumeAfter.
 	backoffFrom = time.Second
 	// maxBackoff is the longest time that TCP waits before it sends a packet again.
 	maxBackoff = 2 * time.Minute
-	// resumeAfter is how long a connection may be silent after its reader has paused. The body then continues on
-	// another connection.
+	// resumeAfter is how long the client waits for more bytes of a body once the body's reader has paused for
+	// backoffFrom in total. If none arrive, the rest of the body is requested on another connection.
 	resumeAfter = 2 * keepaliveInterval
 )
 

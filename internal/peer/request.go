@@ -25,16 +25,16 @@ const (
 	requestPassedOver   = 1 << 3
 	requestCacheControl = 1 << 4 // nodes of releases without this flag reject the request
 	requestOffer        = 1 << 5
-	requestSpare        = 1 << 6 // without requestOffer, this flag means Prewarm; releases up to 0.4.0 ignore that
+	requestSpare        = 1 << 6 // Spare with requestOffer, otherwise Prewarm (ignored up to release 0.4.0)
 	requestBlocks       = 1 << 7
 
-	// These flags share a byte with the kind of the range. They are sent only to nodes whose hello announces support
-	// for them.
+	// These flags are stored in the same byte as the request's object.RangeKind. They are sent only to nodes whose
+	// hello announces support for them.
 	requestMaxSize = 1 << 7
 	requestPartial = 1 << 6
 	requestAhead   = 1 << 5
 	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead; sent only to nodes that support variants
-	// The two bits above the range's kind hold the object.Purpose.
+	// The object.Purpose is stored in the two bits above the object.RangeKind.
 	purposeShift   = 2
 	requestPurpose = 3 << purposeShift
 )
@@ -42,19 +42,19 @@ const (
 // request is an object.ReadRequest together with the other fields of its frame.
 type request struct {
 	read    *object.ReadRequest
-	batch   []*object.ReadRequest // replaces all other fields in a frameBatch
+	batch   []*object.ReadRequest // the requests of a frameBatch; the other fields are then unused
 	budget  time.Duration         // how long the client waits for the whole response; 0: no limit
 	blocks  bool                  // the response may contain whole blocks, which the client verifies
 	partial bool                  // the other node supports object.ReadRequest.AcceptsPartial and Purpose
-	// progress: the other node supports object.ReadRequest.Consumed and Confirm.
+	// progress is set if the other node supports object.ReadRequest.Consumed and Confirm.
 	progress bool
 	trees    bool // the other node supports object.TreeRequest
 	// uncheckedAbove allows frames without CRCs for objects that are larger than this size; 0 never allows them. It is
 	// sent only to nodes that have enabled such frames.
 	uncheckedAbove int64
-	// client is only sent to nodes whose hello says that they support it.
+	// client is the S3 client to charge for the read. It is sent only to nodes whose hello announces support for it.
 	client payer
-	// observed is only sent to nodes whose hello says that they support it.
+	// observed holds the tracing options. They are sent only to nodes whose hello announces support for them.
 	observed
 }
 
@@ -125,7 +125,8 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 }
 
 // Each of these bytes begins an optional part of a request: Consumed (without or with Confirm), uncheckedAbove, the
-// Tree and the client. These parts cannot be confused with the trace, which comes last and begins with 0 or 1.
+// Tree and the client. The tracing options, which are optional too and come last, begin with 0 or 1, so a decoder can
+// tell all parts apart by their first byte.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81

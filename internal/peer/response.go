@@ -60,9 +60,10 @@ func (w *reply) open(r *request) bool {
 	return w.send(a, r)
 }
 
-// failBody handles an error from reading the body, usually by calling fail. There is one exception: if the first stored
-// bytes were damaged and the object has been replaced at S3, the handler has the newer version by now. failBody then
-// asks the handler once more.
+// failBody handles an error from reading the body, usually by calling fail. The exception is object.ErrGone for an
+// unpinned request, before any frame has been sent. That error means that the first cached bytes were damaged, and that
+// the object has been replaced in S3. The handler has the newer version by then, so failBody asks the handler again,
+// but only once.
 func (w *reply) failBody(err error, r *request) bool {
 	if !errors.Is(err, object.ErrGone) || w.left || w.req.Pin != nil || w.isSecond {
 		return w.fail(err)
@@ -71,7 +72,8 @@ func (w *reply) failBody(err error, r *request) bool {
 	return w.open(r)
 }
 
-// gatedBytes is the minimum length of a body that must wait at the send gate while the CPUs are busy.
+// gatedBytes is the body length from which a response waits at ServerOptions.SendGate, which limits how many large
+// bodies are sent at once while the CPUs are busy.
 const gatedBytes = 256 << 10
 
 // reply writes one response. It collects frames in out, so that one write carries as many
@@ -85,7 +87,7 @@ type reply struct {
 	out      []byte       // nil until the first frame
 	left     bool         // a frame has been sent, so an error can no longer go into the head
 	times    *trace.Times // nil unless the client wants the waits for S3
-	isSecond bool         // failBody has dropped a first result
+	isSecond bool         // failBody has already retried the request once
 
 	// These fields are used when the object's bytes are sent outside of TLS.
 	clearFrom, clearTo int              // range of such bytes in out
@@ -116,7 +118,9 @@ func (w *reply) send(a *object.Result, r *request) bool {
 		w.session.server.opts.SendGate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
-		w.own.ending() // call it now, because w.head may send a long head at once
+		// Mark the response as ending before w.head, which may send a long head at once. Without a body, the head is
+		// the last frame, so the client's next request may follow it.
+		w.own.ending()
 	}
 	if sent, err := w.head(a); err != nil {
 		return w.fail(err)
@@ -151,8 +155,8 @@ func (w *reply) send(a *object.Result, r *request) bool {
 	return w.flushLast()
 }
 
-// head appends the head frame to w.out. A head that would leave no room for data is sent at once, from its own buffer.
-// sent is false if the connection must be closed.
+// head appends the head frame to w.out. A head that is longer than usualHeadBytes would leave no room for data in
+// w.out, so it is sent at once instead. sent is false if the connection must be closed.
 func (w *reply) head(a *object.Result) (sent bool, err error) {
 	w.begin()
 	buf := w.session.server.buffers.get()
@@ -161,7 +165,9 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if w.times != nil {
 		waited = new(waitsOf(w.times))
 	}
-	if !w.session.partial { // an older node would reject Partial, which only remains if S3 could not complete the info
+	// An older node would reject the flag Partial, so clear it. The flag is still set here only if the missing fields
+	// of the info could not be fetched from S3.
+	if !w.session.partial {
 		a.Info.Partial = false
 	}
 	if a.Source == object.SourceRedis && !w.session.redis {
@@ -185,13 +191,14 @@ func (w *reply) end(err error) {
 	w.out = endFrame(appendFailure(beginFrame(w.out, frameEnd), err), start)
 }
 
-// fail sends an error instead of the rest of the response. Unless the error comes from the origin, only its number is
-// sent, and the owner's log has the details.
+// fail sends an error instead of the rest of the response. An error from S3 is sent with its status and message. For
+// most other errors only a numeric code is sent, and this node's log has the details.
 func (w *reply) fail(err error) bool {
 	s := w.session
 	switch {
 	case errors.Is(err, errFileChanged) || !w.sent.AreIntact():
-		// Any other error would let the client resume the body on another node.
+		// The client may already have received wrong bytes, so it must not resume the body on another node. Only
+		// errFileChanged prevents that.
 		err = errFileChanged
 	case errors.Is(w.ctx.Err(), context.DeadlineExceeded):
 		err = errTimeUp

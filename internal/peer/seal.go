@@ -22,8 +22,8 @@ const (
 	piecesPerKey = 1 << 18
 
 	sealLabel = "EXPORTER-rookery-sealed-frames"
-	// toClient identifies the direction of the frames in the context of the TLS key exporter. Only servers send sealed
-	// frames.
+	// toClient is the first byte of the context from which TLS exports the keys, and stands for the direction from
+	// server to client. There is no other direction, because only servers send sealed frames.
 	toClient = 1
 )
 
@@ -80,7 +80,7 @@ func (s *sealer) seal(frame []byte) error {
 			return err
 		}
 		n := min(len(data), pieceBytes)
-		after := (*[tagBytes]byte)(data[n : n+tagBytes]) // GCM writes the tag there
+		after := (*[tagBytes]byte)(data[n : n+tagBytes]) // GCM writes the tag after the piece
 		saved := *after
 		s.aead.Seal(data[:0], s.nonce[:], data[:n], header)
 		copy(tags, after[:])
@@ -101,7 +101,7 @@ func (s *sealer) open(data []byte, first int, spare []byte) (err error) {
 			withTag := append(append(spare[:0], data[:n]...), tags[:tagBytes]...)
 			_, err = s.aead.Open(data[:0], s.nonce[:], withTag, s.header[:])
 		} else {
-			after := (*[tagBytes]byte)(data[n:]) // GCM reads the tag there
+			after := (*[tagBytes]byte)(data[n:]) // GCM expects the tag after the piece
 			saved := *after
 			copy(after[:], tags)
 			_, err = s.aead.Open(data[:0], s.nonce[:], data[:n+tagBytes], s.header[:])

@@ -26,14 +26,14 @@ func socketOf(conn net.Conn) syscall.RawConn {
 	return socket
 }
 
-// flushWith writes the gathered bytes, and then either more bytes or a span of a file. The caller may then reuse the
-// buffer.
+// flushWith writes the bytes that s.below has buffered, followed by either the slice more or a span of a file.
+// Afterwards the caller may reuse the buffer that it gave to s.below.
 func (s *session) flushWith(more []byte, span object.Span, within time.Duration) error {
 	return s.below.FlushBy(func(waiting []byte) error { return s.link.writeAll(waiting, more, span, within) })
 }
 
-// writeAll writes two byte slices and then a span of a file to the socket. The timeout within applies to each wait for
-// the other side to accept more bytes.
+// writeAll writes two byte slices and then a span of a file to the socket. The argument within is a timeout that
+// applies to each wait for the other side to accept more bytes.
 func (l *link) writeAll(waiting, more []byte, span object.Span, within time.Duration) error {
 	var failed error
 	err := l.socket.Write(func(fd uintptr) bool {
@@ -63,7 +63,8 @@ func (l *link) writeAll(waiting, more []byte, span object.Span, within time.Dura
 	return errors.Join(err, failed)
 }
 
-// sendSome makes one system call. It sends from the first of its three sources that is not empty.
+// sendSome makes one system call. It sends bytes from waiting, or from more if waiting is empty, or from span if both
+// slices are empty.
 func sendSome(fd uintptr, waiting, more []byte, span object.Span) (int, error) {
 	if len(waiting) > 0 { // the kernel may combine these bytes with the next in one packet
 		return sockets.WriteMore(fd, waiting)

@@ -17,8 +17,7 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Handler answers requests from other nodes with this node's own data or from S3. It
-// never asks a third node.
+// Handler serves the requests of other nodes, using this node's own cache or S3. It never asks a third node.
 type Handler interface {
 	// OpenLocal returns a result as object.Result describes; the server closes the Body. ctx ends when the
 	// client disconnects or its time limit is over, or when the server closes. A blocked OpenLocal and a
@@ -47,8 +46,8 @@ type ServerOptions struct {
 	Hit func(req *object.ReadRequest, most int64) *object.Result
 	// Council serves a connection of the council's protocol, and closes it. node is the caller's name, which the server
 	// has checked against its certificate; the council must check that it is a member. While Council runs, the server
-	// watches the connection and closes it at shutdown. Council must return when it no longer needs that, or soon after
-	// the connection is closed. If Council is nil, the server closes such connections.
+	// watches the connection and closes it at shutdown. Council must return when the server no longer needs to watch
+	// the connection, or soon after the connection is closed. If Council is nil, the server closes such connections.
 	Council func(conn net.Conn, node string)
 	// HTTP serves a connection for HTTP requests, with the same contract as Council.
 	HTTP func(conn net.Conn, node string)
@@ -85,7 +84,7 @@ type Server struct {
 	refusals  *refusals
 	buffers   *buffers
 	responses atomic.Int64 // in progress
-	// maxConns and maxResponses are the current bounds, see Bound.
+	// maxConns and maxResponses are the current limits on connections and on concurrent responses. Bound changes them.
 	maxConns, maxResponses atomic.Int64
 	counters               *counters
 	full                   *metrics.Counter
@@ -251,8 +250,8 @@ func (s *Server) admit(one *session) bool {
 	return true
 }
 
-// authenticated counts a session whose other side has a valid certificate. It returns
-// false if there are too many.
+// authenticated records that a session's client has presented a valid certificate. It returns false if the limit on
+// authenticated connections has been reached.
 func (s *Server) authenticated(session *session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"rookery/internal/object"
 )
 
-// session is the server's side of one connection. One goroutine reads the requests and answers them. A second one
-// reads only while a response waits; see responseContext.
+// session is the server's side of one connection. One goroutine reads the requests and answers them. While a response
+// is blocked, responseContext starts a second goroutine, which reads from the connection to detect a disconnect.
 type session struct {
 	server    *Server
 	frameConn frameConn
@@ -110,7 +110,9 @@ func (s *session) serve() {
 	for ok := true; ok && s.setIdle(true); {
 		if next == nil {
 			ok = s.readRequest(&r)
-			s.link.flush() // the response is still held if the request had already arrived
+			// The link normally writes the previous response with the next read from the socket. That read does not
+			// happen if this request was already buffered, so flush in any case.
+			s.link.flush()
 		} else if read := <-next; read != nil {
 			r = *read
 		} else {
@@ -291,8 +293,9 @@ type parcel struct {
 	beforeRead         bool        // the same goroutine reads the next request afterwards
 }
 
-// send writes whole frames, with one system call where TLS would need several. If it fails, it closes the connection at
-// once, because a keep-alive frame could otherwise block for another StallTimeout.
+// send writes whole frames. It combines their TLS records into one system call, whereas crypto/tls would make one call
+// per record. If the write fails, send closes the connection at once; otherwise the next keep-alive frame could block
+// on it for another StallTimeout.
 func (s *session) send(p parcel) (err error) {
 	s.writing <- struct{}{}
 	defer s.written()
@@ -301,7 +304,8 @@ func (s *session) send(p parcel) (err error) {
 			s.abort()
 		}
 	}()
-	// Seal frames only when they are sent, because a frame that is dropped after an error must not use up nonces.
+	// Encrypt a frame only now that it is certain to be sent. Both sides derive the nonces by counting, so a frame that
+	// was encrypted and then dropped after an error would put them out of step.
 	if s.sealer != nil && p.clearTo > 0 {
 		if err := s.sealer.seal(p.frames[p.clearFrom-frameTags-headerBytes : p.clearTo]); err != nil {
 			return err
@@ -322,8 +326,8 @@ func (s *session) send(p parcel) (err error) {
 	return s.sendGathered(p, within)
 }
 
-// sendGathered sends frames that fit into a large buffer. It collects their TLS records and their bytes outside of TLS
-// in that buffer, and writes them together.
+// sendGathered sends frames that fit into a large buffer. It copies both the TLS records and the bytes that bypass TLS
+// into that buffer, and then writes the buffer at once.
 func (s *session) sendGathered(p parcel, within time.Duration) error {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)

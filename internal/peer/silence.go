@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// maxSilences limits how long a connection may be silent while its node shows signs of life on other connections, as a
-// multiple of FirstByte. Such a node is busy, not dead.
+// maxSilences times FirstByte is the longest time that the client waits on a silent connection while the same node
+// keeps responding on other connections. The client waits beyond FirstByte because such a node is busy, not dead.
 const maxSilences = 5
 
 // silenceLeft returns how much longer to wait on a connection that has been silent since began. The wait ends FirstByte
@@ -28,10 +28,10 @@ var errStuck = errors.New("the connection is silent while the node answers on ot
 
 // shouldResend reports whether to send the request again because its connection is stuck. A connection counts as stuck
 // if it has been silent since began, and the node has responded on another connection more than FirstByte/2 after
-// began. An earlier response proves nothing, because the node may have stopped since.
+// began. A response before that time does not count, because the whole node may have stopped after sending it.
 //
 // Connections that survive a network fault can get stuck: TCP mistakes the fault's duration for a round-trip time, and
-// may then delay a response for even longer.
+// may then wait longer than the fault lasted before it retransmits a lost packet.
 func (b *body) shouldResend(began time.Time) bool {
 	c := b.client
 	return b.mayResend && c.liveness.alive(b.node, began.Add(c.opts.FirstByte/2))

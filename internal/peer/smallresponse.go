@@ -7,11 +7,13 @@ import (
 	"rookery/internal/object"
 )
 
-// promptTime is how long an exchange waits for its response before it starts to watch its context. The actual wait may
-// be up to twice as long. Watching a context costs timers and allocations, which hits avoid because they arrive sooner.
+// promptTime is how long the client waits for a response before it starts to watch the request's context for
+// cancellation. The actual wait may be up to twice as long. Watching a context costs timers and allocations, and cache
+// hits avoid that cost because they arrive within promptTime.
 const promptTime = 20 * time.Millisecond
 
-// startPrompt begins an exchange on conn that watches ctx only if the response is late or long.
+// startPrompt returns the state for one request on conn, as start does. Unlike start, it watches ctx for cancellation
+// only once the response is late or turns out to be long.
 func (c *Client) startPrompt(ctx context.Context, conn *conn) *body {
 	if conn.link.socket == nil {
 		return c.start(ctx, conn)
@@ -73,8 +75,9 @@ func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	return a
 }
 
-// newResult returns the result for a head, without a body. isInMemory says that the body has already arrived. If it
-// has, and is a hit for a whole object, the result is stored in the request's Lent.
+// newResult returns the result for a head, without a body. isInMemory says that the body has already arrived. If the
+// body is in memory and is a whole object from the owner's cache, newResult avoids an allocation by using the space
+// that the caller has provided in req.Lent.
 func (h *head) newResult(req *object.ReadRequest, isInMemory bool) (res *object.Result) {
 	if isInMemory && h.outcome == object.Hit && req.Pin == nil && h.length == h.info.Size && h.length > 0 {
 		res = req.NewAnswer()
@@ -108,5 +111,5 @@ func (b *body) receiveWhole() []byte {
 	return whole
 }
 
-// Release implements object.Lender for the bytes of receiveWhole.
+// Release implements object.Lender. It frees the buffer that holds the bytes that receiveWhole has returned.
 func (b *body) Release() { b.release() }

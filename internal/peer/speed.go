@@ -10,7 +10,8 @@ import (
 
 // This file measures how fast other nodes send, and ends transfers from nodes that are skipped for being slow.
 
-// sampleEvery is how much time a body must have spent waiting for its node before a sample is recorded.
+// sampleEvery is the interval between the speed samples of one body. It counts only the time spent waiting for the
+// sending node.
 const sampleEvery = 250 * time.Millisecond
 
 // openMeasured calls open, and measures the response and its body. It returns object.ErrSlow instead if the node is
@@ -51,7 +52,8 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	return res, nil
 }
 
-// hasOtherSource reports whether a read could be served from another source if this request's node were skipped.
+// hasOtherSource reports whether the requested bytes could come from elsewhere, such as S3, if the client skipped the
+// node that req is meant for.
 func hasOtherSource(req *object.ReadRequest) bool {
 	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
 	return !forbidsS3 && !req.IsOnlySource
@@ -85,8 +87,8 @@ type meter struct {
 	sample     slowpeers.Sample // the measurements since the last call of record
 }
 
-// countResponse adds a late response to the first sample. It counts the time beyond slowpeers.S3Response, and only if
-// the node has the body in its cache.
+// countResponse adds the delay of the response's head to the body's first sample. Only the time beyond
+// slowpeers.S3Response counts, and only if the node has served the body from its cache.
 func (m *meter) countResponse(took time.Duration, concurrent int64) {
 	if late := took - slowpeers.S3Response; m.isStored && late > 0 {
 		m.sample.Late, m.sample.Share = late, late/time.Duration(concurrent)
@@ -101,7 +103,8 @@ func (m *meter) beginWait() {
 	}
 }
 
-// beginGap begins a wait for the next frame.
+// beginGap starts timing the wait for the next frame. It does so only if the node has the body in its cache, because
+// otherwise the node may be waiting for S3.
 func (m *meter) beginGap() {
 	if m != nil && m.isStored {
 		m.beginWait()

@@ -11,9 +11,10 @@ import (
 	"rookery/internal/object"
 )
 
-// This file has the client's side of unchecked frames. The kernel splices their bytes from the owner's connection to
-// the reader's connection. The owner checks afterwards that its files were unchanged, and reports the result in the end
-// frame. So the last byte of a body is never spliced: Read returns it after the end frame has arrived.
+// This file receives frames without CRCs (frameUnchecked). The kernel splices their bytes from the connection to the
+// owner into the connection of the client that this node serves. After sending, the owner checks that its files were
+// unchanged, and reports the result in the end frame. So that a bad body never looks complete, its last byte is not
+// spliced: Read returns that byte only after the end frame has arrived.
 
 // piped holds the bytes of a body that have been received into a pipe.
 type piped struct {
@@ -21,8 +22,8 @@ type piped struct {
 	length int
 }
 
-// beginSplicing allows Span to splice the body, if the response is a hit. Other bodies may wait for S3, and go through
-// Read, which measures those waits.
+// beginSplicing allows Span to splice the body, if the response is a hit. The body of any other response may have to
+// wait for S3, so it must go through Read, where such waits are measured.
 func (b *body) beginSplicing(h *head) {
 	if b.unchecked && h.outcome == object.Hit && b.conn != nil && b.conn.link.socket != nil {
 		b.splices, b.conn.records.sparing = true, true
@@ -50,7 +51,8 @@ func (b *body) Skip(n int64) {
 	}
 }
 
-// receivePiped moves the next bytes into a pipe, if they are unchecked and still in the socket, and a pipe is free.
+// receivePiped moves the next bytes into a pipe, for splicing. It does nothing if the bytes belong to a frame with
+// CRCs, if some have already been read from the socket, or if no pipe is free.
 func (b *body) receivePiped() error {
 	if err := b.nextFrame(time.Time{}); err != nil {
 		return err

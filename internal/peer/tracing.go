@@ -8,7 +8,7 @@ import (
 )
 
 // observed holds a request's tracing options: the trace that it belongs to, and whether the client wants to know how
-// long the response has waited for S3. It is the last part of a request, and is omitted if it is zero.
+// long the owner has waited for S3. The options are encoded last in a request, and are omitted if none is set.
 type observed struct {
 	remote trace.Remote
 	timed  bool // the head must include the waits
@@ -53,8 +53,8 @@ func (f *fields) observed() (o observed) {
 	return o
 }
 
-// waits reports how long the owner's response has waited for S3. slot is the part of that time that it waited for a
-// slot in the limit of requests to S3.
+// waits says how long the owner has waited for S3 before it could respond. The field slot is the part of that time that
+// was spent queueing because of the limit on concurrent requests to S3.
 type waits struct{ s3, slot time.Duration }
 
 func waitsOf(t *trace.Times) waits { return waits{t.Of(trace.S3), t.Of(trace.Slot)} }
@@ -67,8 +67,8 @@ func (f *fields) waits() waits {
 	return waits{time.Duration(f.size()), time.Duration(f.size())}
 }
 
-// addTo adds the owner's waits to the times of a read. It subtracts them from the wait for the peer, which would
-// otherwise include them.
+// addTo adds the owner's waits to the times of a read. It subtracts the owner's wait for S3 from this node's wait for
+// the owner, so that the time is not counted twice.
 func (w waits) addTo(t *trace.Times) {
 	t.Add(trace.Peer, -w.s3)
 	t.Add(trace.S3, w.s3)

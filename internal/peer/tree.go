@@ -6,7 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// This file encodes the parts of requests and heads that are only sent if the other node's hello has the flag trees.
+// This file encodes the parts of requests and heads that were added for trees, in which nodes pass an object on to each
+// other. These parts are sent only if the other node's hello has the flag trees.
 
 // The byte after partTree has the role in its lowest three bits, and these flags in the other bits.
 const (

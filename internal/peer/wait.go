@@ -41,11 +41,11 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 // awaitFrame reads the first bytes of the next frame's header. It returns their number, and the time at which the
 // successful read began.
 //
-// Without a deadline, it waits for b.patience, and then marks the node as silent. If the node has shown a sign of life
-// on another connection in that time, the node is busy or packets were lost, so awaitFrame waits longer. If those signs
-// stop too, it gives up the connection. It does not mark the node as silent then, because the node may simply have had
-// no other requests. If the connection is stuck and the request may be sent again, awaitFrame returns errStuck instead
-// of waiting.
+// Without a deadline, it waits for b.patience, and then marks the node as silent. If the node has responded on another
+// connection during the wait, the node is busy or packets were lost, so awaitFrame waits longer. If the node then stops
+// responding on the other connections too, awaitFrame gives up this connection. In that case it does not mark the node
+// as silent, because the node may simply have had no other requests. If this connection is stuck and the request may be
+// sent again, awaitFrame returns errStuck instead of waiting longer.
 func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	c := b.client
 	began, left := c.opts.Now(), b.patience()
@@ -88,7 +88,7 @@ func (b *body) payload(want, t frameType, length int, buf []byte, deadline time.
 	return buf[:length], b.fill(buf[:length], inTLS, deadline)
 }
 
-// fill fills p with the next bytes of a frame. The same limit on silence applies within a frame as between frames.
+// fill fills p with the next bytes of a frame. It waits for more bytes as long as it would wait for a new frame.
 func (b *body) fill(p []byte, from channel, deadline time.Time) error {
 	for len(p) > 0 {
 		n, err := b.readSome(p, from, deadline)

@@ -30,24 +30,25 @@ const (
 	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore. It is
 	// sent only to nodes whose hello says that they support it.
 	failedMarked failure = 11
-	// These two occur only in responses to requests for variants, which older nodes do not send.
+	// failedDerive and failedCannotDerive occur only in responses to requests for variants, which older nodes do not
+	// send.
 	failedDerive       failure = 12 // followed by an *object.DeriveError
 	failedCannotDerive failure = 13
-	// failedChanged only follows unchecked frames.
+	// failedChanged is the code for errFileChanged. It is sent only after frames without CRCs.
 	failedChanged failure = 14
-	// These two are sent only to nodes that support trees. failedReferred is not an error: it is followed by an
-	// object.Referral and the head of a result. failedIndexed is followed by a purge index and the cached error to
-	// which the index belongs.
+	// failedReferred and failedIndexed are sent only to nodes that support trees. failedReferred is not an error: it is
+	// followed by an object.Referral and the head of a result. failedIndexed is followed by a purge index and the
+	// cached error to which the index belongs.
 	failedReferred failure = 15
 	failedIndexed  failure = 16
 )
 
-// errFileChanged ends a body after the client may have forwarded wrong bytes of it. No other node may continue such a
-// body.
+// errFileChanged means that the owner's cache file changed while it was being sent, so the client may already have
+// forwarded wrong bytes. The client must not resume such a body from another node.
 var errFileChanged = errors.New("a file of the owner's cache was changed while its bytes were sent")
 
-// errTimeUp means that the owner had no response when the client's time limit ended. The
-// client may receive it just before its own timer fires.
+// errTimeUp means that the owner had not finished its response when the client's time limit ended. The client may
+// receive this error just before its own timer fires.
 var errTimeUp = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 
 // wireErrors lists the sentinel errors that cross the wire, so that the client returns the same error as the server
@@ -216,7 +217,8 @@ func kindOf(err error) string {
 			return t.kind
 		}
 	}
-	silent := errors.Is(err, object.ErrUnreachable) // may wrap a timeout, but not the caller's
+	// ErrUnreachable may wrap a timeout of the connection, which must not count as a cancellation by the caller.
+	silent := errors.Is(err, object.ErrUnreachable)
 	if !silent && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
 		return "canceled"
 	}

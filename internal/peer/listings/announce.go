@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// maxWait is how long the response to a list waits for the other nodes to receive its entries.
+	// maxWait is how long a node delays its response to a client's list request, so that the other nodes can receive
+	// the listed entries first.
 	maxWait = 250 * time.Millisecond
-	// maxDelivery is the timeout for delivering a message. Delivery continues after the list has stopped waiting.
+	// maxDelivery is the timeout for delivering a message. Delivery continues in the background after Announce has
+	// returned.
 	maxDelivery = 10 * time.Second
 	// maxSending is how many messages are sent to one node at once.
 	maxSending = 8
@@ -104,8 +106,9 @@ func (c *Client) startDeliveries(m *message) (started int) {
 	return started
 }
 
-// deliver sends a message to a node, and returns when the node has applied it. For a repeated page it tries the digest
-// first. For a new page it does not, because that would only add a round trip.
+// deliver sends a message to a node, and returns when the node has applied it. If the same page was announced recently,
+// deliver first sends only the page's digest. For a new page it sends the entries at once, because the node would not
+// recognize the digest.
 func (c *Client) deliver(p *peer, m *message) error {
 	ctx, cancel := context.WithTimeout(c.ctx, maxDelivery)
 	defer cancel()

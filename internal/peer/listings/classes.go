@@ -13,7 +13,8 @@ const (
 	// classesHeader carries the storage classes of a listing's entries, run-length encoded as in "998: 2:GLACIER". The
 	// classes are not in the body, so that bodies and digests stay compatible with nodes of release 0.5.0.
 	classesHeader = "Rookery-Classes"
-	// maxClassesBytes limits the header, and is enough for a page of 1,000 objects. A longer header is omitted.
+	// maxClassesBytes limits the length of classesHeader, and is enough for a page of 1,000 objects. A longer header is
+	// omitted.
 	maxClassesBytes = 32 << 10
 )
 

@@ -33,8 +33,8 @@ type Options struct {
 	Members func() []Member
 	// Dial opens a connection to the node whose name is the host in address.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Timeout is how long an owner may take to accept a request. An owner that does not respond is skipped for the same
-	// time.
+	// Timeout is how long an owner may take to accept a request. An owner that does not respond is then skipped for
+	// another Timeout.
 	Timeout time.Duration
 	// Transferred counts the bytes of a message to a node, or of a page from it.
 	Transferred func(node, bucket string, bytes int64)
@@ -124,7 +124,8 @@ func (c *Client) peer(name string) *peer {
 
 var errOldRelease = errors.New("the node's release does not have this request about lists")
 
-// post sends the parts as one body. It returns a 200, whose body the caller closes, or an error.
+// post sends a POST request whose body is the concatenation of parts. If the status is 200, it returns the response,
+// and the caller closes its body. Any other status is an error.
 func (c *Client) post(
 	ctx context.Context, p *peer, path string, header http.Header, parts ...[]byte,
 ) (*http.Response, error) {
@@ -163,8 +164,8 @@ func (c *Client) post(
 }
 
 // markMissing records that the node's release does not serve a path. A release without digestPath or scopedPath may
-// still serve the other paths. A missing scopedPath is not recorded, because that only happens during an upgrade that
-// also changes a bucket's profile.
+// still serve the other paths. A missing scopedPath is not recorded, because the case is rare: it arises only during an
+// upgrade that also changes a bucket's profile.
 func (p *peer) markMissing(path string) {
 	switch path {
 	case digestPath:

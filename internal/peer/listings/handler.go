@@ -24,7 +24,7 @@ const statusUnknownDigest = http.StatusPreconditionFailed
 
 var errUnknownDigest = errors.New("the node has no page with this digest")
 
-// Node is the node that receives the requests of the others. Safe for concurrent use.
+// Node is the local node, to which the handlers pass the requests of other nodes. Safe for concurrent use.
 type Node interface {
 	ApplyListing(l *object.Listing)
 	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error)
@@ -75,8 +75,8 @@ func (c *Client) applyEntries(n Node, r *http.Request) error {
 	return nil
 }
 
-// applyDigest looks up the page with the given digest, and applies it again with the time of the new list. That is
-// needed because the node may have cached an older version of an object since it last applied the page.
+// applyDigest looks up the page with the given digest, and applies it again with the time of the new list. Applying the
+// page again is needed because the node may have cached an older version of an object since it last applied the page.
 func (c *Client) applyDigest(n Node, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)
@@ -100,7 +100,8 @@ func (c *Client) applyDigest(n Node, r *http.Request) error {
 	return nil
 }
 
-// decodeHeader sets the fields of a listing that are outside its body and its digest.
+// decodeHeader sets the fields of a listing that travel in HTTP headers. These fields are not part of the message's
+// body, and so do not affect its digest.
 func decodeHeader(from http.Header, l *object.Listing) {
 	l.Page = decodePageID(from)
 	decodeClasses(from, l)

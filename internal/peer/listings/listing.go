@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxEntries is the largest number of entries that fits into a document. object.MaxListKeys is not a safe bound,
-	// because some stores exceed it.
+	// maxEntries is the largest number of entries that fits into a list response of object.MaxDocumentBytes.
+	// object.MaxListKeys is not a safe bound, because some stores exceed it.
 	maxEntries = object.MaxDocumentBytes / len("<Contents><Key>k</Key></Contents>")
 	// minEntryBytes is the size of an entry with four empty fields.
 	minEntryBytes = 4
@@ -39,8 +39,8 @@ func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err er
 	return now.Add(-age).Add(-transit), r.Rest(), nil
 }
 
-// pageHeader carries a listing's Page. It is outside the body, so older nodes ignore it, and different requests with
-// the same entries share a digest.
+// pageHeader is the HTTP header that carries a listing's Page. Keeping that field out of the body lets older nodes
+// ignore it, and gives different list requests with the same entries the same digest.
 const pageHeader = "Rookery-Page"
 
 func encodePageID(id object.PageID) http.Header {
@@ -56,7 +56,7 @@ func decodePageID(h http.Header) (id object.PageID) {
 }
 
 // appendListing appends all fields but Sent, Scope, Page and the classes. Times are in milliseconds, as in S3's lists.
-// Replica and IsOwn share one flag (requester.go).
+// A single flag is set if either Replica or IsOwn is set; requesterHeader tells the receiver which.
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
 	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica || l.IsOwn)

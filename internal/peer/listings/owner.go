@@ -14,8 +14,8 @@ import (
 	"rookery/internal/object"
 )
 
-// maxPageWait is how long an owner may take to send a page after it has accepted the request. If the owner still
-// responds to other requests, it is waiting for S3, and the timeout restarts.
+// maxPageWait is how long an owner may take to send a page after it has accepted the request. The timeout restarts
+// whenever the owner responds to a probe, because the owner is then alive and only waiting for S3.
 const maxPageWait = 10 * time.Second
 
 var errNoPage = errors.New("the owner has no page to send")

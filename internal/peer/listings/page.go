@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// maxFields exceeds the number of header fields that a list has.
+// maxFields limits the HTTP header fields of a decoded page. A response to a list request has fewer than this.
 const maxFields = 16
 
 // encodeQuery encodes the request for a page of a list.

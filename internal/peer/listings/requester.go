@@ -6,18 +6,18 @@ import (
 	"rookery/internal/object"
 )
 
-// Nodes up to release 0.6.0 renew cached objects from every list, unless the list is flagged as coming from a replica.
-// A list that a node has requested for itself must not renew objects, so its body carries the replica flag too. Such a
-// list still invalidates the cached versions that it contradicts. requesterHeader tells later releases what the flag
-// really means.
+// requesterHeader says whether a client or a node has requested a list. A list that a node has requested for itself
+// must not renew cached objects, although it still invalidates the cached versions that it contradicts. Nodes up to
+// release 0.6.0 renew objects from every list unless its body has the replica flag, so the flag is set on such a list
+// too. The header lets later releases tell the two uses of the flag apart.
 const (
 	requesterHeader = "Rookery-Requester"
 	byClient        = "client"
 	byNode          = "node" // with this value, the body's flag means IsOwn instead of Replica
 )
 
-// encodeRequester sets requesterHeader. It omits the header if a node has requested the list for itself from a replica,
-// so that the receiver sets both IsOwn and Replica.
+// encodeRequester sets requesterHeader. It omits the header if the list has both IsOwn and Replica set, because a
+// receiver interprets the replica flag without the header as both.
 func encodeRequester(to http.Header, l *object.Listing) {
 	switch {
 	case !l.IsOwn:

@@ -32,7 +32,7 @@ func (m *Members) Set(list []cluster.Member) {
 }
 
 // Address returns the address at which a node serves other nodes. It also returns the address of a failed member. Such
-// a node is in no ring, but may still be running and have its former objects in its cache.
+// a node is in no ring, but may still be running and still have the objects that it used to own in its cache.
 func (m *Members) Address(name string) (string, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

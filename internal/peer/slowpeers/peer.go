@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// Each late transfer adds its waiting time to the node's debt, and the node is skipped when the debt reaches
-	// maxDebt. One sample adds at most maxStep, so that a single pause is not enough.
+	// A node's debt is the accumulated time that reads have waited for its slow transfers. Reads skip the node when its
+	// debt reaches maxDebt. One sample adds at most maxStep, so that a single pause cannot get a node skipped.
 	maxDebt, maxStep = 3 * time.Second, 750 * time.Millisecond
-	// trialDebt is a node's debt when its back-off ends. It is close to maxDebt, so that few reads wait if the node is
-	// still slow.
+	// trialDebt is the debt (accumulated waiting time) with which a node starts when reads stop skipping it. It is
+	// close to maxDebt, so that a node that is still slow is skipped again after it has delayed only a few reads.
 	trialDebt = maxDebt - 500*time.Millisecond
 	// A slow node is skipped for the duration of its back-off. The back-off begins at firstBackOff and doubles each
-	// time, up to longestBackOff. It resets after the node has not been skipped for quietTime.
+	// time, up to longestBackOff. The back-off returns to firstBackOff after the node has not been skipped for
+	// quietTime.
 	firstBackOff, longestBackOff, quietTime = 10 * time.Second, 160 * time.Second, 10 * time.Minute
 	// A node gets at most one ping in pingEvery. After a slow ping, the node counts as distant for distantFor, or until
 	// the next ping.
@@ -89,7 +90,8 @@ func (p *Peer) IsPassedOver(now time.Time) bool {
 	return until != nil && now.Before(*until)
 }
 
-// isSlow reports whether the node is in its back-off, or has recently left it and still has a large debt.
+// isSlow reports whether the node is in its back-off, or has recently left it and its accumulated waiting time (debt)
+// is still above maxStep.
 func (p *Peer) isSlow(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +123,8 @@ func (p *Peer) pace(of Kind, now time.Time) (pace float64, isRecent bool) {
 	return paces[len(paces)/2], true
 }
 
-// record adds a sample, and reports whether the node's debt has reached maxDebt, so that it should be skipped.
+// record adds a sample, and reports whether the accumulated waiting time for the node has reached maxDebt, so that
+// reads should skip the node.
 func (p *Peer) record(s *Sample, isLate bool, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,7 +149,7 @@ func (p *Peer) record(s *Sample, isLate bool, now time.Time) bool {
 	return h.debt == maxDebt
 }
 
-// passOver begins a back-off. cause is the kind of sample in which the node was slow.
+// passOver begins a back-off, during which reads skip the node. cause is the kind of sample in which the node was slow.
 func (p *Peer) passOver(cause Kind, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,24 +19,28 @@ import (
 )
 
 const (
-	// slowFactor is how many times faster most peers must be before a node counts as slow. It is multiplied by the
-	// number of further nodes that may read from that node, up to a total of mostFactor. The factor is high because
-	// clients read ten ranges at once, and TCP shares a saturated link unevenly.
+	// A node counts as slow only if most of its peers are several times faster. The required factor is slowFactor times
+	// the number of nodes, other than this one, that may also be reading from that node, but at most mostFactor.
+	// slowFactor is high because clients read ten ranges at once, and TCP shares a saturated link unevenly.
 	slowFactor, mostFactor = 10, 100
 	// S3Response is the assumed time to the first byte of a slow request to S3.
 	S3Response = 150 * time.Millisecond
 	// s3BytesPerSecond is the assumed throughput of a slow request to S3. A node counts as being as fast as S3 if it
-	// delivers this rate multiplied by the number of other nodes, or by mostReaders if that is less.
+	// delivers this rate to each of its possible readers. Those are all other nodes, but at most mostReaders are
+	// counted.
 	s3BytesPerSecond, mostReaders = 16 << 20, 16
-	// crowdedPace is 8 MB/s, in nanoseconds per byte. Slower peers do not count as faster than a suspected node: on
-	// saturated links, any single connection may stall for seconds after it has lost packets.
+	// crowdedPace is 8 MB/s, expressed in nanoseconds per byte. When a node is compared with its peers, a peer below
+	// this speed never counts as faster than the node. Such a speed suggests saturated links, on which any single
+	// connection may stall for seconds after it has lost packets.
 	crowdedPace = 125
-	// stalledFor is how long after a stall a peer does not count as faster than a suspected node. If all links lose
-	// packets, each has some fast transfers and some that take seconds.
+	// stalledFor is how long a peer's speed is distrusted after one of its transfers has stalled. During that time the
+	// peer never counts as faster than another node. The reason is that when all links lose packets, every node has
+	// some fast transfers and some that take seconds.
 	stalledFor = 5 * time.Second
 	// recentFor is how long the samples of a node stay valid.
 	recentFor = 30 * time.Second
-	// nearby is the largest difference between round-trip times that is ignored.
+	// nearby is the tolerance in deciding whether one node is much nearer than another: smaller differences between
+	// their round-trip times are ignored.
 	nearby = 2 * time.Millisecond
 )
 
@@ -59,15 +63,15 @@ type Sample struct {
 	// Waited is the waiting time that only the node or the link to it can have caused. Share is the same time, but with
 	// each wait divided by the number of concurrent waits.
 	Waited, Share time.Duration
-	// Late is how much longer than S3Response the head of a Stream took to arrive. It is included in Share, but not in
-	// Waited.
+	// Late is how much longer than S3Response the head of a Stream took to arrive. Share includes this delay, but
+	// Waited does not.
 	Late time.Duration
-	// Elapsed is the time that the units took, whatever the cause.
+	// Elapsed is the total time that the transfer of Units took, including delays that the node did not cause.
 	Elapsed time.Duration
 }
 
-// charge returns how much of the sample's time counts against the node, and the factor by which its peers may be faster
-// before it counts as slow.
+// charge returns how much of the sample's time counts against the node, and how many times faster the node's peers must
+// be for the node to count as slow.
 func (s *Sample) charge(nodes int64, isDistant bool) (blamed time.Duration, factor int64) {
 	if isDistant {
 		return s.Waited + s.Late, slowFactor
@@ -87,8 +91,8 @@ func (s *Sample) isSlowerThanS3(nodes int64, blamed time.Duration) bool {
 type Detector struct {
 	peers sync.Map     // of *Peer, by name
 	nodes atomic.Int64 // in the cluster
-	// judging is held while a node is marked as slow, so that concurrent decisions cannot exceed the limit of one
-	// third.
+	// judging is held while a node is marked as slow, so that concurrent decisions cannot mark more than a third of the
+	// nodes.
 	judging sync.Mutex
 }
 
@@ -158,7 +162,8 @@ func (d *Detector) isOutpaced(p *Peer, of Kind, fastPace float64, now time.Time)
 	return 2*faster > compared
 }
 
-// Slow returns the sorted names of the nodes that are being skipped, or are on trial after a back-off.
+// Slow returns the sorted names of the nodes that are being skipped, or were skipped recently and have not yet shown
+// that they are fast again.
 func (d *Detector) Slow(now time.Time) (names []string) {
 	for p := range d.all {
 		if p.isSlow(now) {

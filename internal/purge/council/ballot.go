@@ -109,8 +109,8 @@ func (p *proposer) attempt() (founder string, err error) {
 	return next.Founder, nil
 }
 
-// collect sends a proposal to all nodes, and returns the votes that agree to it. If this node's own acceptor refuses
-// the proposal, collect sends nothing and returns no votes.
+// collect sends a proposal to all nodes, and returns the votes of those that have promised its ballot. If this node's
+// own acceptor refuses the proposal, collect sends nothing and returns no votes.
 func (p *proposer) collect(next proposal) (agreed []vote, err error) {
 	own, err := p.own.receive(next)
 	if err != nil || own.Promised != next.Ballot {

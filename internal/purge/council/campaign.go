@@ -24,8 +24,9 @@ type campaigns struct {
 	count int
 }
 
-// RequestVote implements raft.Transport. It repeats a failed request as long as the election lasts, because a slow
-// voter can respond to a repeated request without another write to its disk.
+// RequestVote implements raft.Transport. It repeats a failed request as long as the election lasts, because the request
+// may have timed out while a slow voter was syncing its vote. Once the vote is on its disk, that voter can respond to
+// the repeated request at once.
 func (c caller) RequestVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse,
 ) error {
@@ -41,8 +42,8 @@ func (c caller) RequestVote(
 }
 
 // RequestPreVote implements raft.WithPreVote. If this node has failed to win an election and has just voted for another
-// candidate, it first waits as long as it would wait for its own election. Otherwise two candidates would keep
-// interrupting each other's elections.
+// candidate, it delays the request until that candidate has had the time that campaigns.patience allows for an
+// election. Otherwise two candidates would keep interrupting each other's elections.
 func (c caller) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse,
 ) error {

@@ -15,7 +15,8 @@ import (
 func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
 
 // commit sends a batch to the leader, and retries until the batch is committed, even if the leader changes. It tries
-// for at least commitTimeout. While gossip lists a quorum as running, it continues until wait has passed.
+// for at least commitTimeout. While gossip lists a quorum as running, it keeps trying beyond that, until the duration
+// wait has passed.
 func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*response, error) {
 	began := s.o.Now()
 	ctx, cancel := context.WithTimeout(ctx, max(wait, s.o.commitTimeout()))
@@ -23,7 +24,9 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
 	q := &request{Op: opPurge, Entries: [][]byte{encodeOrders(batch)}}
-	if hold := s.o.Heartbeat / 20; wait > 2*hold { // a short hold usually lets the response carry all confirmations
+	// Ask the leader to delay its response briefly, so that the response can usually report that all members have
+	// applied the purge.
+	if hold := s.o.Heartbeat / 20; wait > 2*hold {
 		q.Wait = hold
 	}
 	if details := encodeDetails(batch, s.o.HasEvents); details != nil {
@@ -129,8 +132,8 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 		defer cancel()
 		s.awaitConfirmations(holding, f, last)
 	}
-	// Read the members after the commit: a node that joins later applies these
-	// orders before it can get a lease.
+	// Read the list of members only after the commit. A node that joins later is missing from the list, but the purge
+	// need not wait for it, because it must apply these orders before it can get a lease.
 	var err error
 	a.Standing, err = s.standing(f)
 	return a, err

@@ -41,7 +41,8 @@ func (l *logs) growth() int64 {
 	return l.grown
 }
 
-// shortened subtracts the growth that triggered a successful compaction.
+// shortened is called after a successful compaction. It subtracts the bytes that had been written before the compaction
+// from the count of bytes that triggers the next one.
 func (l *logs) shortened(by int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,7 +22,7 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
-	// Let the leader do the waiting, so that all nodes share one wait.
+	// Ask the leader to wait for completion, so that the index is tracked only once even if many nodes wait for it.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
 	if errors.Is(err, errEntry) { // a leader that runs 0.2.0 does not support opComplete
 		err = s.awaitComplete(ctx, upTo.Applied)

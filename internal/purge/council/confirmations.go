@@ -22,7 +22,8 @@ type confirmation struct {
 func (o *Options) confirmEvery() time.Duration { return 2 * o.Heartbeat }
 
 // responded records that a member has responded to raft. It also starts a goroutine that receives the member's
-// confirmations, unless one is running. Starting it only here keeps the leader from dialing members that are gone.
+// confirmations, unless one is running. The goroutine starts only after a response, so that the leader does not dial
+// members that are gone.
 func (s *replica) responded(id string, took time.Duration, hadEntries bool) {
 	f := s.leadership.Load()
 	if f == nil {
@@ -68,7 +69,8 @@ func (s *replica) follow(f *leadership, id string) error {
 }
 
 // collect waits until each member has confirmed the index q.Number or can no longer hold a lease, but at most for
-// q.Wait. It then returns the standing. It returns errNotLeader unless this node is the leader.
+// q.Wait. It then returns the standing, which lists each member's confirmation and remaining lease time. It returns
+// errNotLeader unless this node is the leader.
 func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
 	f, err := s.leads()
 	if err != nil {

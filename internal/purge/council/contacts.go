@@ -67,12 +67,14 @@ func (c *contacts) recordAddition() {
 type silence struct {
 	lasts time.Duration
 	// isUnproven is set if the member has never responded to this leader, or has not responded since the leader last
-	// added a member. Such a member may be down, because a new machine often replaces one that has just failed.
+	// added a member. The addition matters because a new machine often replaces one that has just failed, so any member
+	// that has not responded since may be down.
 	isUnproven bool
 	unasked    time.Duration // time since the member's last lease request
 }
 
-// silences returns the silence of each member except this node. It also drops the records of former members.
+// silences returns, for each member except this node, how long it has not responded to raft. It also drops the records
+// of former members.
 func (c *contacts) silences(members []raft.Server, self string) map[string]silence {
 	c.mu.Lock()
 	defer c.mu.Unlock()

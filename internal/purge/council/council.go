@@ -65,7 +65,9 @@ func Open(o Options) (*Council, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
-	o.State.Join([16]byte{}) // discards an earlier disk's purge marks, which would be ahead of the log
+	// Reset the purge state. It may hold purge marks from a disk that the node used earlier, and their indexes would be
+	// ahead of this disk's log.
+	o.State.Join([16]byte{})
 	c := &Council{
 		o: o, id: id, process: rand.Text(), own: own,
 		acceptor: acceptor{disk: o.Disk, key: voteKey}, recoverer: acceptor{disk: o.Disk, key: recoveryKey},
@@ -212,7 +214,7 @@ func (c *Council) resolve(id string) (node, address string, err error) {
 	return "", "", fmt.Errorf("gossip does not list %s", name)
 }
 
-// directory returns the nodes that gossip lists. A node without peers lists itself.
+// directory returns the nodes that gossip lists. On a node without peers, it returns only that node.
 func (c *Council) directory() []Member {
 	if c.o.Alone {
 		c.mu.Lock()

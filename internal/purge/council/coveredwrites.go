@@ -12,9 +12,10 @@ import (
 )
 
 // PurgeWritten purges the objects of a write that S3 has completed, as Council.PurgeMany does. Claim must have
-// succeeded for the buckets before the write. isCovered is true if no node with a lease can serve the buckets' state
-// from before the write, which may hold even if the reports are not complete. Reaching that state without complete
-// reports takes 14.3 s, or almost three leases if that is longer, so the call may take longer than wait.
+// succeeded for the buckets before the write. isCovered is true if no node with a lease can still serve what it cached
+// from the buckets before the write. That is the case once all reports are complete. Without complete reports, it can
+// also be reached by waiting for 14.3 s, or for almost three leases if that is longer, so the call may take longer than
+// wait.
 func (r Register) PurgeWritten(
 	ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
 ) (reports []*Report, isCovered bool, err error) {
@@ -29,8 +30,10 @@ func (r Register) PurgeWritten(
 	if err != nil {
 		return nil, false, err
 	}
-	// The order of these steps matters. The purge must hold back this node's horizon before the wait begins. The lease
-	// is checked before the claims, because a node with a lease has applied any drop of its claims.
+	// The order of these steps matters. First, count the purge as uncommitted before the wait begins, so that the
+	// horizon that this node reports to the leader cannot advance until the purge is committed. Second, check the lease
+	// before the claims: if the leader has dropped this node's claims, a node with a lease is certain to have applied
+	// that change.
 	remove := c.uncommitted.add()
 	canCover := c.o.State.Leased(c.o.Now()) && s.machine.facts().hasClaims(s.id, buckets) && c.leadersObeyHorizons(s)
 	_, largest := s.machine.leases()
@@ -50,9 +53,9 @@ func (r Register) PurgeWritten(
 	return reports, canCover && c.pauseUntil(ctx, began.Add(covering)) == nil && c.leadersObeyHorizons(s), nil
 }
 
-// leadersObeyHorizons reports whether, according to gossip, every node that may grant leases respects this node's
-// horizon. The leader of a second council does not, because it has none of this node's claims, and neither does a
-// leader that runs 0.6.0.
+// leadersObeyHorizons reports whether, according to gossip, every possible leader takes this node's unpurged writes
+// into account when it grants leases (see horizon.go). Two kinds of leader do not: the leader of a second council,
+// which has no record of this node's claims, and a leader that runs 0.6.0.
 func (c *Council) leadersObeyHorizons(s *replica) bool {
 	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
 		return false

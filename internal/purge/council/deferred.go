@@ -33,8 +33,8 @@ func newDeferringDisk(d Disk) *deferringDisk {
 }
 
 // takeEntriesOf makes a replica write its log entries in the background. The replica's raft must have started. Entries
-// are still written synchronously while the node is a voter: a node that was just configured not to vote remains one
-// until the leader has replaced it.
+// are still written synchronously while the node is a voter. That can happen because a node that was just configured
+// with NoVote stays a voter until the leader has replaced it.
 func (d *deferringDisk) takeEntriesOf(s *replica) {
 	s.logs.deferred.Store(new(func(entries []*raft.Log, set [][2][]byte) bool {
 		return !s.votes() && !givesVote(entries, s.id) && d.tryDefer(set)

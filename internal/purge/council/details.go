@@ -22,8 +22,8 @@ func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b 
 		for j, scope := range orders[i].Scopes {
 			d := orders[i].DetailsOf(j)
 			if d != (purge.Details{}) && d.Cause != purge.Quiet && !hasEvents(scope.Bucket) {
-				// Keep only the origin. Another node may have events for this bucket name, but use it for other
-				// objects.
+				// This node has no events for the bucket, so drop all details but the origin ID. The ID is still needed
+				// because another node may have events for a bucket of the same name that holds different objects.
 				d = purge.Details{Origin: d.Origin}
 			}
 			if d != (purge.Details{}) {

@@ -90,8 +90,8 @@ func (a *membership) succeeds(other [16]byte) bool {
 	return false
 }
 
-// after returns the membership that a node gets when it moves from old to a. Its predecessors include the old council
-// and the predecessors of both councils.
+// after returns the membership that a node stores when it moves from the council old to the receiver's council. The
+// result's predecessors include the old council and the predecessors of both councils.
 func (a *membership) after(old membership) membership {
 	to := membership{council: a.council}
 	for _, id := range slices.Concat([][16]byte{old.council}, a.before, old.before) {

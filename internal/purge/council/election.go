@@ -38,10 +38,10 @@ func (e *election) isWon() bool {
 	return founder == e.c.id
 }
 
-// isDue reports whether this node should run a ballot now. It affects only how soon the nodes agree; they agree on one
-// founder in any case. The default founder proposes at once. If gossip does not list it, the other nodes begin in the
-// order of their names, so that they rarely compete. A node that has accepted a proposal naming itself also runs a
-// ballot at once, to find out whether it was chosen.
+// isDue reports whether this node should run a ballot now. The timing affects only how soon the nodes agree on a
+// founder, not whether they choose the same one. The default founder proposes at once. If gossip does not list it, the
+// other nodes begin in the order of their names, so that they rarely compete. A node that has accepted a proposal
+// naming itself also runs a ballot at once, to find out whether it was chosen.
 func (e *election) isDue(now time.Time) bool {
 	o := &e.c.o
 	if now.Before(e.next) {
@@ -108,8 +108,8 @@ func (c *Council) requestVote(id string, q *request) *vote {
 	case err != nil:
 		return nil
 	case a.err() != nil && c.o.Founder && q.Op == opPropose:
-		// The node takes no part in ballots, for example because it runs 0.3.0. No other proposer can count its vote,
-		// so the default founder may count it as agreeing.
+		// The other node takes no part in ballots, for example because it runs 0.3.0. It will never vote for a
+		// competing proposer, so this node, which is the default founder, may safely count it as agreeing.
 		return &vote{Promised: q.Proposal.Ballot}
 	}
 	return a.Vote

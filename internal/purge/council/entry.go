@@ -49,7 +49,8 @@ func encodeTick(lease time.Duration) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{entryTick}, uint64(lease))
 }
 
-// encodeHorizon returns the Extensions of a tick: the leader's term, and a horizon that is valid for all members.
+// encodeHorizon returns the value for the raft.Log.Extensions of a tick. It holds the leader's term and a horizon (a
+// log index, see horizon.go) that is valid for all members.
 func encodeHorizon(term, horizon uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, term), horizon)
 }

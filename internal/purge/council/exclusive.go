@@ -13,11 +13,11 @@ import (
 	"rookery/internal/purge"
 )
 
-// ErrOldLeader means that the leader runs release 0.5.0 or older, which has no register.
+// ErrOldLeader means that the leader runs release 0.5.0 or older, which keeps no records about exclusive buckets.
 var ErrOldLeader = errors.New("the leader is of an older release")
 
-// maxMerges limits how many buckets get a merged mark of their own at once, because each mark takes a log entry. Above
-// the limit, a single merged mark covers all buckets.
+// maxMerges limits how many buckets are marked for revalidation individually in one step, because each bucket's merged
+// mark takes a log entry. Above the limit, a single merged mark covers all buckets.
 const maxMerges = 64
 
 // ExclusiveBucket identifies a configured bucket that has the "exclusive" profile, by its name and its origin ID.
@@ -35,7 +35,7 @@ type Register struct {
 
 // Claim records that this node may have writes to a bucket in progress. If the node then loses its lease, the leader
 // makes all nodes revalidate the bucket's cached responses with S3. Claim does nothing on a node without peers, or if
-// the leader's release has no register.
+// the leader's release is too old to record claims.
 func (r Register) Claim(ctx context.Context, bucket string) error {
 	s, err := r.replica()
 	if err != nil || s.o.Alone {
@@ -92,9 +92,9 @@ func (r Register) HasLostWriter(bucket string) bool {
 	return false
 }
 
-// SetExclusive records which buckets are exclusive. It first commits a merged mark for each bucket that was not
-// recorded yet, or whose value in the map is true. The node must have a lease, so that its copy of the register is
-// current.
+// SetExclusive records which buckets are exclusive. For each bucket that was not recorded yet, or whose value in the
+// map is true, it first commits a merged mark, which makes all nodes revalidate what they have cached from that bucket.
+// The node must have a lease, so that its copy of the register is current.
 func (r Register) SetExclusive(ctx context.Context, buckets map[ExclusiveBucket]bool) error {
 	s, err := r.replica()
 	if err != nil {
@@ -149,8 +149,9 @@ func (r Register) commit(ctx context.Context, merges []string, edits ...edit) er
 // applyFunc is the type of the method replica.apply.
 type applyFunc func(context.Context, raft.Log) (number uint64, response any, err error)
 
-// proposeEdits commits a merged mark for each bucket in merges, which covers everything that is cached from the bucket.
-// It then commits the edits, if there are any, and returns the index of the last entry. It works only on the leader.
+// proposeEdits commits a merged mark for each bucket in merges. Such a mark makes the nodes revalidate everything that
+// they have cached from the bucket. proposeEdits then commits the edits of the register, if there are any, and returns
+// the index of the last entry. It works only on the leader.
 func proposeEdits(ctx context.Context, apply applyFunc, merges []string, edits []byte) (number uint64, err error) {
 	if merges = slices.Compact(slices.Sorted(slices.Values(merges))); len(merges) > maxMerges {
 		merges = []string{object.Every}

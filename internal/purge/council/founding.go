@@ -86,7 +86,8 @@ func (c *Council) Found(ctx context.Context) error {
 		return err
 	}
 	a := c.successorOf(own)
-	// If one of the earlier councils still has a leader, it invites this node during the pause.
+	// A node without a replica cannot see whether an earlier council still has a leader. It pauses for one lease, so
+	// that such a leader has time to invite it.
 	if s == nil && len(a.before) > 0 && pause.For(ctx, margin(c.o.Lease)) != nil {
 		return ctx.Err()
 	}
@@ -109,8 +110,9 @@ func (c *Council) Found(ctx context.Context) error {
 	return nil
 }
 
-// successorOf returns a new council that succeeds this node's council. If the node has no council, it may have lost its
-// disk, so the councils that gossip lists become the predecessors.
+// successorOf returns the membership of a new council, with this node's current council as its predecessor. A node
+// without a council may have had one before it lost its disk, so in that case the predecessors are all councils that
+// gossip lists.
 func (c *Council) successorOf(own membership) membership {
 	a := membership{}
 	rand.Read(a.council[:]) // never fails
@@ -123,8 +125,8 @@ func (c *Council) successorOf(own membership) membership {
 }
 
 // replacedVoters returns the names of the voters that gossip lists with a different disk. isLost reports whether the
-// council has no leader, and has lost so many voters in this way that it can never elect one. Voters that are only down
-// do not count, because they may return.
+// council has no leader, and so many of its voters have lost their disks that it can never elect one. Voters that are
+// only down do not count, because they may return.
 func (s *replica) replacedVoters() (names []string, isLost bool) {
 	nodes, voters := s.host.directory(), 0
 	for _, m := range s.members() {

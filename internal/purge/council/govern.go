@@ -133,8 +133,9 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 		return err
 	}
 	// raft (v1.8) does not count the new voter's acknowledgement if it arrives before raft has registered the member as
-	// a voter. If the quorum needs that acknowledgement, nothing is committed until another entry is proposed, and the
-	// ticks for leases are blocked too. So propose an extra tick if the promotion takes longer than a heartbeat.
+	// a voter. If the quorum needs that acknowledgement, nothing is committed until another entry is proposed. The
+	// regular ticks for leases cannot be that entry, because they are blocked too. So propose an extra tick if the
+	// promotion takes longer than a heartbeat.
 	nudge := time.AfterFunc(s.o.Heartbeat, func() {
 		s.spawn(func() { s.raft.Apply(encodeTick(s.o.Lease), s.o.Heartbeat) })
 	})
@@ -142,8 +143,8 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	return s.raft.AddVoter(id, raft.ServerAddress(id), prev, s.o.Heartbeat).Error()
 }
 
-// transferLeadership makes another voter the leader. raft may never answer if it shuts
-// down meanwhile, so the wait also ends with s.ctx.
+// transferLeadership makes another voter the leader. If raft shuts down meanwhile, it may never report a result, so
+// transferLeadership also returns when s.ctx ends.
 func (s *replica) transferLeadership(begin func() raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- begin().Error() }()

@@ -19,7 +19,7 @@ type holding struct {
 // grants records which members may hold a lease, during one leadership. The leadership's mu
 // guards it.
 type grants struct {
-	// inherited is an upper bound on the request time of every lease that an earlier leader granted.
+	// inherited is the latest time at which a member can have requested a lease that an earlier leader granted.
 	inherited time.Time
 	members   map[string]*memberGrants // by raft id
 }
@@ -65,8 +65,9 @@ func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 	}
 }
 
-// remaining returns how much longer a member may hold a lease that was granted with a tick already in the log. The
-// duration includes a margin, so it is valid on every node's clock.
+// remaining returns how much longer a member may hold a lease. It considers only the leases whose ticks are already in
+// the log, because a lease from a later tick starts only after the member has applied all current entries. The duration
+// includes a margin, so it is valid on every node's clock.
 func (g *grants) remaining(id string, now time.Time, largest time.Duration) time.Duration {
 	m := g.members[id]
 	var left time.Duration

@@ -9,13 +9,14 @@ import (
 	"rookery/internal/purge"
 )
 
-// A member's horizon is a log index. With it, the member makes a promise about each write that it acknowledges without
-// a complete purge: either a purge or merged mark for the write is committed, or the member began to wait for the purge
-// only after it had applied that index. A leader grants no lease that could outlast such a wait. docs/dev/purge.md has
-// the proof.
+// A member may acknowledge a write to its client although the write's purge is not complete, but only after a fixed
+// wait (writerWait). The member's horizon is a log index that tells the leader how early such waits can have begun. For
+// each such write, the member promises one of two things: a purge or merged mark that covers the write is committed, or
+// the wait began only after the member had applied the horizon. The leader grants no lease that could outlast such a
+// wait. docs/dev/purge.md has the proof.
 
-// shortestWait is the minimum of writerWait, which applies to the default lease and all shorter leases. Every writer
-// waits at least this long, so a leader can rely on it whichever lease lengths the writer has seen.
+// shortestWait is the smallest result of writerWait. It is the result for the default lease length and all shorter
+// ones. Every writer waits at least this long, so a leader can rely on it whichever lease lengths the writer has seen.
 const shortestWait = 13 * time.Second
 
 // writerWait returns how long a writer waits before it acknowledges a write without a complete purge. The wait is one
@@ -47,8 +48,9 @@ func (u *uncommitted) add() (remove func()) {
 	}
 }
 
-// horizon returns this node's horizon in a council. It returns 0 while purges are queued, because they may belong to
-// writes that the node acknowledged before a restart.
+// horizon returns this node's horizon in a council: the index that the node had applied when its oldest uncommitted
+// purge began, or its current applied index if there is no such purge. It returns 0 while purges are queued, because
+// they may belong to writes that the node acknowledged before a restart.
 func (u *uncommitted) horizon(council [16]byte) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -72,8 +74,8 @@ type tickTimes struct {
 	ticks []timedTick
 }
 
-// timedTick records that a writer that began to wait after applying the tick at index keeps waiting at least until
-// waitsEnd.
+// timedTick translates the log index of a tick into a time. A writer that starts its wait (writerWait) after it has
+// applied that index is still waiting until at least waitsEnd.
 type timedTick struct {
 	index    uint64
 	waitsEnd time.Time
@@ -85,7 +87,8 @@ func (t timedTick) lastsUntil(end time.Time) bool {
 	return !t.waitsEnd.Before(end) && t.waitsEnd.UnixNano() >= end.UnixNano()
 }
 
-// record stores a tick that was proposed no earlier than the time after, and drops the ticks whose waits have ended.
+// record stores a tick. The argument after is a lower bound on the time at which the tick was proposed. record also
+// drops the ticks whose waitsEnd is before that time.
 func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

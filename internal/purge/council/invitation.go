@@ -16,8 +16,8 @@ import (
 // RecoverAfter it also invites the nodes of all other councils, and each of them decides whether to join.
 //
 // It waits for the first invitation of each node to finish, so that nodes that start together are added in the order of
-// their ordinals, and reports whether it waited for any. Repeated invitations run in the background, so that an
-// unreachable node delays nothing.
+// the numbers in their names. hasWaited is true if there was such an invitation. Repeated invitations run in the
+// background, so that an unreachable node delays nothing.
 func (s *replica) inviteOthers(f *leadership, v *view) (hasWaited bool) {
 	var first sync.WaitGroup
 	defer first.Wait()
@@ -104,9 +104,9 @@ func (c *Council) prefers(other, own membership) bool {
 	return c.o.RecoverAfter > 0 && (bytes.Compare(other.council[:], own.council[:]) < 0 || c.isStranded())
 }
 
-// yield leaves a working council and joins another. It first waits until the leases that this node may have helped to
-// grant have ended. Until then the node keeps announcing the old council, so that no purge of the new council can
-// complete.
+// yield leaves a working council and joins another. It stops its replica, and then waits until every lease has ended
+// that the old council may have granted with this node's help. Until then the node keeps announcing the old council, so
+// that no purge of the new council can complete.
 func (c *Council) yield(s *replica, to membership) {
 	defer c.isYielding.Store(false)
 	c.o.Log.Warn("two councils have met: this node leaves its own", "council", fmt.Sprintf("%x", to.council))
@@ -126,7 +126,7 @@ func (c *Council) yield(s *replica, to membership) {
 	missed := purge.Order{ID: rand.Text(), Soft: true, Scopes: []purge.Scope{{Kind: purge.All}}}
 	if err := c.queue.add([]purge.Order{missed}); err != nil {
 		c.diskFails(err)
-		to = s.own // the next invitation tries again
+		to = s.own // stay in the old council until the next invitation
 	}
 	if err := c.move(s.own.council, to.after(s.own), false); err != nil {
 		c.o.Log.Error("joining the other council failed", "err", err)

@@ -18,9 +18,10 @@ const purgesMatterFor = 10 * time.Minute
 // lagAfter is how long a member may take to apply a log entry, not counting round trips, before it counts as late.
 func (o *Options) lagAfter() time.Duration { return o.Heartbeat / 2 }
 
-// lag measures whether a member keeps up with the log. Each late entry adds its duration to a debt, and each timely
-// entry reduces the debt a little. So a single pause does not make a member count as lagging, and a lagging member
-// needs six timely entries to recover.
+// lag measures whether a member keeps up with the log. When the member applies an entry late, the time that it took is
+// added to a running total, the debt. Each timely entry reduces the debt a little. A member starts to count as lagging
+// when its debt is high, and stops when the debt is zero. So a single pause does not make a member count as lagging,
+// and a lagging member needs six timely entries to recover.
 type lag struct {
 	process   string       // a restarted node starts without debt
 	tick      confirmation // the tick that is being measured, and when it was committed; zero if there is none
@@ -54,7 +55,7 @@ func (m *contact) endMeasurement(now time.Time, o *Options) {
 }
 
 // measure starts to measure how long a member takes to confirm a tick that was just committed for its lease request.
-// Only such ticks are measured, so a member that is down or cut off builds up no debt.
+// Only such ticks are measured, so a member that is down or cut off, and requests no leases, does not count as lagging.
 func (c *contacts) measure(id string, tick uint64, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,8 +111,8 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	return lagging
 }
 
-// fasterVoters returns the voters that stored their latest entries in less than a quarter of write, which is the
-// duration of the leader's own last write.
+// fasterVoters returns the voters that stored their latest entries more than four times as fast as the leader. The
+// argument write is the duration of the leader's own last disk write.
 func (c *contacts) fasterVoters(voters []string, write time.Duration, o *Options) (faster []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,7 +15,8 @@ import (
 type leadership struct {
 	id string // random
 	// open is set once this node has applied an entry of its own term, and with it all entries that earlier leaders
-	// committed. Only then can it be sure of the longest lease that those leaders may have granted.
+	// committed. Only then does the state machine have the length of the longest lease that those leaders may have
+	// granted.
 	open atomic.Bool
 
 	term  uint64
@@ -57,9 +58,10 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 	}
 }
 
-// newLeadership returns the record of a leadership that has just begun. The term that it reads may already be later
-// than the term that this node won. That is safe, because this node cannot be the leader in that later term: raft would
-// first wait for watchLeadership to receive the end of this leadership.
+// newLeadership returns the record of a leadership that has just begun. It reads raft's current term, which may already
+// be higher than the term of the election that this node has just won. Recording that higher term is safe, because this
+// node cannot be acting as the leader in it: before raft could start another leadership, it would have to notify
+// watchLeadership that this one has ended, and watchLeadership is still busy with this call.
 func (s *replica) newLeadership() *leadership {
 	f := &leadership{
 		id: rand.Text(), term: s.raft.CurrentTerm(), began: s.o.Now(),
@@ -77,7 +79,8 @@ func (s *replica) newLeadership() *leadership {
 	return f
 }
 
-// leaseLeft returns how much longer a member may hold a lease that was granted with a tick already in the log.
+// leaseLeft returns how much longer a member may hold a lease. It considers only the leases whose ticks are already in
+// the log.
 func (f *leadership) leaseLeft(id string, now time.Time, largest time.Duration) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -35,8 +35,8 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 		return tick{}, errNotLeader
 	}
 	if s.lagging(f)[h.member] {
-		// Wait for a tick before refusing. By then most other members may have turned out to lag too, and this member
-		// then gets its lease.
+		// Wait for a tick before refusing. The tick may show that most other members lag too. In that case no member is
+		// refused, and this one gets its lease.
 		if got := s.measuredTick(ctx, f, h); got.err != nil || s.lagging(f)[h.member] {
 			return tick{}, cmp.Or(got.err, errLagging)
 		}

@@ -23,10 +23,12 @@ func sumOfMember(id string) memberSum {
 }
 
 // appendLeaseless appends to a tick the leader's term and the list of members without a lease. A listed member holds no
-// lease from this tick or an earlier one, and will never get one from them. Older releases ignore these bytes.
+// lease from this tick or an earlier one, and will never be granted one on the basis of those ticks. Older releases
+// ignore these bytes.
 //
-// Only the goroutine that proposes the ticks for leases may call it, and only after it has taken the waiting requests.
-// That ensures that no lease is granted later with an earlier tick.
+// appendLeaseless may be called only by the goroutine that proposes the ticks for leases, and only after that goroutine
+// has dequeued the lease requests that this tick serves. All requests that arrive afterwards are then served by later
+// ticks, so the list stays true.
 func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest time.Duration) []byte {
 	tick = binary.LittleEndian.AppendUint64(tick, f.term)
 	for _, m := range members {

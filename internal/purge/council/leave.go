@@ -17,7 +17,7 @@ func (c *Council) Leave(ctx context.Context) error {
 	for {
 		s, err := c.present()
 		if err != nil {
-			return nil // no vote
+			return nil // a node without a replica has no vote to hand over
 		}
 		if !s.votes() {
 			return nil

@@ -172,9 +172,9 @@ func (l *logs) writeEntries(entries []*raft.Log, drop, set [][2][]byte) error {
 	return l.watchSlow(func() error { return l.disk.Write(drop, set) })
 }
 
-// DeleteRange implements raft.LogStore. It ignores a request to delete the tail of the log, and leaves that to
-// StoreLogs. raft deletes a tail only in order to write a new one. If that write failed after the deletion, raft would
-// have a wrong last index until it restarts.
+// DeleteRange implements raft.LogStore. raft deletes the newest entries only in order to replace them, so DeleteRange
+// ignores such a request, and StoreLogs deletes and replaces the entries in one write. With two writes, a failure of
+// the second would leave raft with a wrong last index until it restarts.
 func (l *logs) DeleteRange(from, to uint64) error {
 	l.mu.Lock()
 	first, last := l.first, l.last
@@ -272,8 +272,8 @@ func (l *logs) watchSlow(do func() error) error {
 }
 
 // persist repeats do until it succeeds. Meanwhile the node stops its raft traffic, because raft's heartbeats would
-// otherwise keep a blocked leader in office for ever. If the council closes first, persist ends raft's goroutine:
-// returning an error would make raft panic, and returning success would be wrong.
+// otherwise keep the other nodes from replacing a leader that is blocked. If the council closes first, persist ends
+// raft's goroutine: returning an error would make raft panic, and returning success would be wrong.
 func (l *logs) persist(do func() error) {
 	err := l.watchSlow(do)
 	if err == nil {

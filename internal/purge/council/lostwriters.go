@@ -11,13 +11,15 @@ import (
 	"time"
 )
 
-// LateWrites lists the delays after which the objects of a write are purged again if the write's response was lost. S3
-// may keep working on a request for minutes, especially on a copy or on the completion of a multipart upload.
+// LateWrites lists the delays after which the objects of a write are purged again if S3's response to the write never
+// arrived. S3 may keep working on a request for minutes, especially on a copy or on the completion of a multipart
+// upload.
 var LateWrites = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
 
 var errAwaitsHorizons = fmt.Errorf("%w yet: the writers have not sent their horizons", errNotLeader)
 
-// writers is a leader's record of the members that may have claims. It is not passed on to the next leader.
+// writers is a leader's record of the members that may have claims, that is, writes to exclusive buckets in progress.
+// It is not passed on to the next leader.
 type writers struct {
 	lost     map[fact]*lostClaim // used only by the goroutine that proposes ticks
 	isUrgent atomic.Bool         // a member's lease is about to end, so no tick may wait for horizons
@@ -46,8 +48,8 @@ func (w *writers) recordRequest(from string, q *request, applied uint64) {
 	}
 }
 
-// raiseHorizon records a member's horizon, and returns the member's highest horizon so far. A horizon never becomes
-// invalid, so horizons may arrive in any order.
+// raiseHorizon records a member's horizon, and returns the member's highest horizon so far. What a member has promised
+// with a horizon stays true, so the highest one can be kept whatever the order of arrival.
 func (w *writers) raiseHorizon(member string, horizon uint64) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -55,14 +57,16 @@ func (w *writers) raiseHorizon(member string, horizon uint64) uint64 {
 	return w.horizons[member]
 }
 
-// tickTerms are the lease length and the horizon that the next tick may carry, given the members' claims.
+// tickTerms holds the values for the next tick: the length of the leases that it grants, and the horizon that it
+// records. Both depend on the writes that members may have in progress.
 type tickTerms struct {
 	lease   time.Duration
 	horizon uint64 // valid for all members
 }
 
-// cover commits merged marks for writes whose purges may be missing. Only the leader's goroutine that proposes ticks
-// may use it, and only after it has taken the waiting lease requests.
+// cover protects against writes whose purges may be missing from the log. It commits merged marks, which make all nodes
+// revalidate the affected buckets. Only the leader's goroutine that proposes ticks may use it, and only after that
+// goroutine has dequeued the waiting lease requests.
 type cover struct {
 	*leadership
 	o         *Options
@@ -71,9 +75,11 @@ type cover struct {
 	apply     applyFunc
 }
 
-// commit commits the merged marks that must precede the next tick for leases, and returns the terms for that tick.
+// commit commits the merged marks that must precede the next tick for leases, and returns the lease length and the
+// horizon for that tick.
 func (c cover) commit(ctx context.Context) (tickTerms, error) {
-	applied := c.o.State.Note().Applied // read first, so that any claim that is missed below has a higher index
+	// Read the applied index before the claims, so that any claim that is missing from the list has a higher index.
+	applied := c.o.State.Note().Applied
 	claims, now := c.machine.facts().claims(), c.o.Now()
 	isNew := now.Sub(c.began) < c.o.Lease/2 // members need time to request leases again after an election
 	if !isNew {
@@ -84,7 +90,8 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	horizon := applied
 	var overdue []string
 	for claim := range claims {
-		// The member has had no lease since its merged mark, and its next lease will come from a later tick.
+		// This member has lost its lease, and a merged mark already covers its writes. It has had no lease since that
+		// mark, and its next lease will come from a later tick, so its horizon can advance to the applied index.
 		if c.writers.lost[claim] != nil {
 			c.writers.raiseHorizon(claim.member, applied)
 			continue
@@ -98,18 +105,21 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	if len(overdue) == 0 {
 		return tickTerms{c.o.Lease, horizon}, nil
 	}
-	if isNew && !c.writers.isUrgent.Load() { // new horizons usually arrive soon, and make the marks unnecessary
+	// A new leader usually receives the members' horizons soon, with their lease requests, and then needs no merged
+	// marks. So it waits, unless a member's lease is about to end.
+	if isNew && !c.writers.isUrgent.Load() {
 		return tickTerms{}, errAwaitsHorizons
 	}
 	c.o.Log.Warn("a node's writes may lack their purges: S3 confirms the cached responses once", "buckets", overdue)
 	_, err := proposeEdits(ctx, c.apply, overdue, nil)
-	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err // S3 may complete a write after these marks
+	// Grant no lease longer than shortestWait, because S3 may still complete a write after these marks.
+	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err
 }
 
-// lostWriters commits merged marks in place of the purges of members that lost their lease while they were writing. The
-// names of the written objects are only on those members' disks, so each claimed bucket gets a merged mark: at once,
-// and again after each delay in LateWrites. Then the claim is dropped. A member that regains its lease purges the
-// objects itself.
+// lostWriters handles the members that lost their lease while they were writing, and so may not have purged the written
+// objects. The names of those objects are only on the members' own disks. So lostWriters commits a merged mark for each
+// claimed bucket, which makes all nodes revalidate the whole bucket. It does so at once, and again after each delay in
+// LateWrites. Then the claim is dropped. A member that regains its lease purges the objects itself.
 func (c cover) lostWriters(ctx context.Context, claims register) error {
 	now := c.o.Now()
 	_, largest := c.machine.leases()
@@ -135,8 +145,9 @@ func (c cover) lostWriters(ctx context.Context, claims register) error {
 	return nil
 }
 
-// lostClaims returns the claims of the members that have no lease, each with the leader's record of it. A claim that
-// was renewed after its record was made survives the drop, and gets a new record.
+// lostClaims returns the claims of the members that have no lease, each with the leader's record of it. lostWriters
+// drops a claim after its last merged mark, but the drop has no effect if the member has renewed the claim meanwhile.
+// Such a claim gets a new record, so that its merged marks start again.
 func (f *leadership) lostClaims(claims register, now time.Time, largest time.Duration) map[fact]*lostClaim {
 	// Check all members first, so that a concurrent lease request cannot make only some of a member's claims count as
 	// lost.

@@ -124,7 +124,8 @@ func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.endStep(step)
 }
 
-// beginStep returns a step that leads from the state's current index to the given index. The caller holds mu.
+// beginStep returns a purge.Step, which tells Options.Observe what happened between the state's current index and the
+// given index. The caller holds mu.
 func (m *machine) beginStep(number uint64) *purge.Step {
 	now := m.state.Note()
 	return &purge.Step{Council: now.Council, After: now.Applied, Number: number}
@@ -159,14 +160,15 @@ func (m *machine) lastPurge() time.Time {
 	return m.purgedAt
 }
 
-// facts returns the register, which the caller must not change.
+// facts returns the records about exclusive buckets, which the caller must not change.
 func (m *machine) facts() register {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.register
 }
 
-// commonHorizon returns a horizon that is valid for all members.
+// commonHorizon returns the highest horizon (see horizon.go) that any applied tick has carried. It is valid for all
+// members.
 func (m *machine) commonHorizon() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

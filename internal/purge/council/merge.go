@@ -2,8 +2,8 @@ package council
 
 import "github.com/hashicorp/raft"
 
-// mergeMarks merges the oldest purge marks into one if there are more than MaxMarks. It merges half of the
-// marks of the bucket that has the most, so that the next merge is not due soon.
+// mergeMarks merges the oldest purge marks into one if there are more than MaxMarks. It picks the bucket with the most
+// marks and merges half of them, so that the next merge is not due soon.
 func (s *replica) mergeMarks() {
 	state := s.o.State
 	if state.AllFloors() <= s.o.MaxMarks {

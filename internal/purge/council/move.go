@@ -2,9 +2,9 @@ package council
 
 import "errors"
 
-// move takes the node out of the council with the id from, and into the council of to. It fails if the node no longer
-// belongs to the first council. move is the only way to change councils, and a node never returns to a council that it
-// has left.
+// move makes the node leave its council and join the council that the argument to describes. It fails unless the node's
+// current council has the id in the argument from. move is the only way to change councils, and a node never returns to
+// a council that it has left.
 func (c *Council) move(from [16]byte, to membership, found bool) error {
 	c.moving <- struct{}{}
 	defer func() { <-c.moving }()
@@ -20,8 +20,8 @@ func (c *Council) move(from [16]byte, to membership, found bool) error {
 	return c.startReplica(to)
 }
 
-// stopReplica stops this node's replica, provided that the node's council still has the id from. The caller holds
-// moving.
+// stopReplica stops this node's replica, provided that the id of the node's council still equals the argument from. The
+// caller holds the lock c.moving.
 func (c *Council) stopReplica(from [16]byte) (own membership, err error) {
 	c.mu.Lock()
 	old, own := c.replica, c.own
@@ -41,8 +41,7 @@ func (c *Council) stopReplica(from [16]byte) (own membership, err error) {
 	return own, nil
 }
 
-// startReplica starts this node's replica of a council that is saved on the disk.
-// The caller holds moving.
+// startReplica starts this node's replica of a council that is saved on the disk. The caller holds the lock c.moving.
 func (c *Council) startReplica(a membership) error {
 	if a.council == ([16]byte{}) {
 		return nil

@@ -23,7 +23,7 @@ type Member struct {
 	Failed      bool     // gossip gets no response from it
 	NoVote      bool     // it must not become a voter
 	// IgnoresHorizons is set for a node that runs release 0.6.0 or older. As the leader, such a node would grant leases
-	// without regard to horizons.
+	// even while a member has writes whose purges are not committed (see horizon.go).
 	IgnoresHorizons bool
 }
 
@@ -94,8 +94,8 @@ type Options struct {
 	// objects do not count. Default 200,000.
 	MaxMarks int
 
-	// Observe is called after each step of the State, in order. After a restart it receives earlier steps again. It
-	// must not block. Default: none.
+	// Observe is called each time that State advances to a new log index, in the order of the log. After a restart it
+	// is called again for entries that it has already seen. It must not block. Default: none.
 	Observe func(*purge.Step)
 	// HasEvents reports whether the log should carry the details of a bucket's purges. Default: false for all buckets.
 	HasEvents func(bucket string) bool

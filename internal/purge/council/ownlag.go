@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// ownLag is a node's record of its own lag. The node reports the lag to each new leader, which would otherwise grant it
-// leases until it has measured the lag itself. It is safe for concurrent use.
+// ownLag is a node's record of its own lag. The node reports the lag to each new leader, because a new leader has no
+// measurements yet, and would grant the node leases until it had some. It is safe for concurrent use.
 type ownLag struct {
 	mu         sync.Mutex
 	disk       lag

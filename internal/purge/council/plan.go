@@ -71,7 +71,8 @@ func (v *view) slowLeader() memberChange {
 }
 
 // unreachableLeader transfers the leadership if most members respond to raft but their lease requests do not arrive.
-// Raft does not notice when only the leader's own port is blocked, because the leader opens all of raft's connections.
+// That happens when incoming connections to the leader are blocked. Raft does not notice such a fault, because its
+// replication uses only connections that the leader opens.
 func (v *view) unreachableLeader() memberChange {
 	var responding, cutOff []string
 	for id, silence := range v.silent {
@@ -89,8 +90,8 @@ func (v *view) unreachableLeader() memberChange {
 	return memberChange{relieve, slices.MinFunc(voters, byOrdinal)}
 }
 
-// newcomers adds a node that has joined this council but is not a member yet. That includes a former member that has
-// returned with a new disk. Nodes that may vote are added first.
+// newcomers plans the addition of a node that has joined this council but is not a member yet. That includes a former
+// member that has returned with a new disk. Nodes that may vote are added first.
 func (v *view) newcomers() memberChange {
 	var voting, others []string
 	for name, n := range v.nodes {
@@ -111,8 +112,8 @@ func (v *view) newcomers() memberChange {
 	return memberChange{}
 }
 
-// lostDisks removes a member whose node has returned with another disk. It demotes the member at once, and removes it
-// once the member can no longer hold a lease.
+// lostDisks plans the removal of a member whose node has returned with another disk. The member is demoted at once, and
+// removed once it can no longer hold a lease.
 func (v *view) lostDisks() memberChange {
 	for _, m := range v.members {
 		id := string(m.ID)
@@ -141,7 +142,7 @@ func (v *view) here(id string) bool {
 	return ok && n.RaftID == id && n.Council == v.council && !n.Failed && !n.Draining
 }
 
-// forgotten removes a member that has been gone for longer than ForgetAfter.
+// forgotten plans the removal of a member that has been gone for longer than ForgetAfter.
 func (v *view) forgotten() memberChange {
 	for _, m := range v.members {
 		id := string(m.ID)
@@ -149,7 +150,7 @@ func (v *view) forgotten() memberChange {
 			continue
 		}
 		if m.Suffrage == raft.Voter {
-			continue // it is demoted first
+			continue // a voter must be demoted before it is removed
 		}
 		if v.stopLeases(id) {
 			return memberChange{remove, id}

@@ -27,11 +27,12 @@ type idle struct {
 }
 
 const (
-	// maxIdle limits the idle connections to one member. It is high because each concurrent write needs a connection,
-	// and a handshake costs more than all the rest of a write.
+	// maxIdle limits the idle connections to one member. It is high because each concurrent S3 write needs a connection
+	// for its purge, and a handshake costs more than all the other work for that write.
 	maxIdle = 128
-	// maxDoubtful is how many idle connections to a member are kept after a request to it has failed. They may be stuck
-	// too, and each stuck connection makes one request time out.
+	// maxDoubtful is how many idle connections to a member are kept after a request to it has failed. The number is low
+	// because the idle connections may be stuck like the failed one, and each stuck connection makes one request time
+	// out.
 	maxDoubtful = 4
 	// idleFor is how long a connection may stay idle. The limit closes the connections to removed members.
 	idleFor = time.Minute

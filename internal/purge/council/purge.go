@@ -66,8 +66,8 @@ func (c *Council) submit(
 	return reports, conflict
 }
 
-// awaitReports waits until the committed orders are complete, or until wait has passed since the time asked. It updates
-// their reports in place.
+// awaitReports waits until the committed orders are complete, but no longer than wait, counted from the argument asked.
+// It updates the orders' reports in place.
 func (c *Council) awaitReports(ctx context.Context, reports []*Report, asked time.Time, wait time.Duration) {
 	for i, r := range reports {
 		if r != nil && r.Number > 0 {
@@ -126,9 +126,9 @@ func (s *replica) commitQueued() {
 	}
 }
 
-// trackCommitted starts to track the queued purges that have just been committed. If another purge has used an id in
-// the meantime, it returns the queued purge under a new id, to be queued again, because the purge's client was promised
-// that it would be carried out.
+// trackCommitted starts to track the queued purges that have just been committed. A queued purge has no effect if
+// another purge has used its id in the meantime. Its client was promised that it would be carried out, so
+// trackCommitted returns it with a new id, and the caller queues it again.
 func (s *replica) trackCommitted(batch []purge.Order, a *response) (again []purge.Order) {
 	for i, o := range a.Outcomes {
 		if !o.Conflict {

@@ -12,8 +12,8 @@ import (
 // queue holds the purges that wait for a quorum, on the disk and in memory.
 type queue struct {
 	disk Disk
-	// waiting is the number of queued purges, for /health and the metrics. It is atomic so that these need not wait for
-	// mu, which is held during disk writes.
+	// waiting is the number of queued purges, for /health and the metrics. It is atomic so that reading it need not
+	// wait for mu, which is held during disk writes.
 	waiting atomic.Int64
 
 	mu     sync.Mutex
@@ -98,7 +98,8 @@ func (k *queue) add(orders []purge.Order) error {
 	return nil
 }
 
-// remove deletes the committed orders from the queue, and queues the orders in again in the same write.
+// remove deletes the committed orders from the queue, and adds the orders of the argument again to the queue. It does
+// both in one disk write.
 func (k *queue) remove(orders, again []purge.Order) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

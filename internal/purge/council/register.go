@@ -8,8 +8,9 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// fact is an entry of the register. If member is set, the fact is a claim: that member may have writes to the bucket in
-// progress. Otherwise the fact records that the bucket has had a merged mark since it became exclusive.
+// fact is one record about an exclusive bucket. If member is set, the fact is a claim: that member may have writes to
+// the bucket in progress. Otherwise the fact records that the bucket is exclusive, and that a merged mark has made the
+// nodes revalidate what they had cached from it before.
 type fact struct {
 	member string // raft id
 	bucket string
@@ -19,8 +20,8 @@ type fact struct {
 // register maps each fact about exclusive buckets to the index of the log entry that last set it. It is a part of the
 // state machine.
 //
-// Nodes that run 0.5.0 must be able to ignore the register. So its edits travel in the Extensions of entries without
-// data, and a snapshot stores it disguised as the oldest purge id.
+// Nodes that run 0.5.0 must be able to ignore the register. So changes to the register are stored in the Extensions of
+// log entries that have no data. In a snapshot, the encoded register is stored as if it were the oldest purge id.
 type register map[fact]uint64
 
 // registerID is the prefix that marks the register among a snapshot's purge ids. No real id begins with this byte,
@@ -85,7 +86,8 @@ func (r register) hasClaims(member string, buckets []string) bool {
 	return !slices.ContainsFunc(buckets, func(b string) bool { return r[fact{member: member, bucket: b}] == 0 })
 }
 
-// before returns the purge ids for a snapshot: ids, preceded by the encoded register unless the register is empty.
+// before returns the list of purge ids to store in a snapshot. It encodes the register as one extra id and puts it
+// before the given ids. An empty register adds nothing.
 func (r register) before(ids []string) []string {
 	if len(r) == 0 {
 		return ids

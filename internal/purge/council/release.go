@@ -78,8 +78,8 @@ func (c *Council) Release(ctx context.Context) error {
 }
 
 // reportRelease tells the leader that this process holds no lease. The message includes the id of the current
-// leadership, which proves that the process was still running after the election. So no later process of this member
-// can have a lease from an earlier leader.
+// leadership, which proves that the process was still running after the election. Any later process of this member
+// therefore starts after the election, and cannot have a lease from an earlier leader.
 func (s *replica) reportRelease(ctx context.Context) error {
 	st, err := s.fetchStanding(ctx)
 	if err != nil || st.Leadership == "" {
@@ -89,8 +89,8 @@ func (s *replica) reportRelease(ctx context.Context) error {
 	return err
 }
 
-// recordRelease records that a process holds no lease, and waits for the next tick, which passes this on to later
-// leaders. It returns errNotLeader if the message was meant for another leadership.
+// recordRelease records that a process holds no lease, and waits for the next tick, because ticks tell later leaders
+// which members hold no lease. It returns errNotLeader if the message was meant for another leadership.
 func (s *replica) recordRelease(ctx context.Context, h holder, leadership string) error {
 	f := s.leadership.Load()
 	if f == nil || f.id != leadership {

@@ -121,7 +121,8 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config.HeartbeatTimeout, config.ElectionTimeout = o.Heartbeat+electionSlack, o.Heartbeat+electionSlack
 	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late responses from a busy machine
 	// An idle leader sends each member a request after CommitTimeout, which costs CPU time on both sides. The timeout
-	// can be long, because notices tell the members of commits, and the request matters only if a notice was lost.
+	// can be long, because the type notices tells the members about each commit at once. raft's request matters only if
+	// such a notice was lost.
 	config.CommitTimeout = o.Heartbeat / 2
 	config.ShutdownOnRemove = false // a node that was removed in error is added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
@@ -132,7 +133,8 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	return config
 }
 
-// electionSlack is added to raft's election timeout, so that campaignNow can shorten it.
+// electionSlack is added to raft's election timeout, so that campaignNow can subtract it again. Shortening the timeout
+// makes raft check at once whether to start an election.
 const electionSlack = time.Millisecond
 
 // soleVoter reports whether this node is the only voter.
@@ -167,7 +169,8 @@ func (s *replica) bootstrap(config *raft.Config, log *logs, snaps *snapshots, t 
 	if list, err := snaps.List(); err != nil || len(list) > 0 {
 		return err
 	}
-	// An earlier attempt may have left a term without a log.
+	// An interrupted earlier attempt may have stored raft's term but no log entry. Delete the term, because raft
+	// refuses to bootstrap over existing state.
 	if err := log.disk.Write([][2][]byte{span(stableKeys)}, nil); err != nil {
 		return fmt.Errorf("found the council: %w", err)
 	}
@@ -224,7 +227,8 @@ func (s *replica) spawn(do func()) bool {
 	return true
 }
 
-// members returns the newest configuration on this node, committed or not.
+// members returns the members in the newest raft configuration that this node has, even if that configuration is not
+// committed yet.
 func (s *replica) members() []raft.Server {
 	return s.raft.GetConfiguration().Configuration().Servers
 }

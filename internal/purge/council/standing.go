@@ -44,12 +44,15 @@ func (st *standing) wait(id string) time.Duration {
 	return margin(st.Largest)
 }
 
-// standing returns the current standing as leader. It returns errNotLeader if the leadership f has ended.
+// standing returns the leader's current list of members, with the confirmation and the remaining lease time of each. It
+// returns errNotLeader if the leadership f has ended.
 func (s *replica) standing(f *leadership) (*standing, error) {
 	st := &standing{
 		Applied: s.o.State.Note().Applied, Leader: s.id, Leadership: f.id, Waits: make(map[string]time.Duration),
 	}
-	if s.raft.State() != raft.Leader || s.leadership.Load() != f { // Applied may cover ticks of a later leader
+	// Check the leadership after reading the applied index. If this node is no longer the leader, the index may include
+	// ticks of a later leader, whose leases f has no record of.
+	if s.raft.State() != raft.Leader || s.leadership.Load() != f {
 		return nil, errNotLeader
 	}
 	_, st.Largest = s.machine.leases()
@@ -69,9 +72,9 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	return st, nil
 }
 
-// ownStanding builds a standing from this node's own state, without asking a leader. It is sufficient for a purge that
-// this node has applied: every node that might have served the purged objects was a member at that index, and the log
-// up to it has the length of every earlier lease.
+// ownStanding builds a standing from this node's own state, without asking a leader. That is sufficient for a purge
+// that this node has applied, for two reasons. Every node that might have served the purged objects was a member at the
+// purge's index. And the log up to that index records the length of every lease that was granted before the purge.
 func (s *replica) ownStanding() *standing {
 	_, largest := s.machine.leases()
 	st := &standing{Largest: largest}

@@ -141,16 +141,16 @@ type address string
 func (a address) Network() string { return "council" }
 func (a address) String() string  { return string(a) }
 
-// caller is raft's transport with a shorter retry delay. raft doubles its own delay after every failed call, up to ten
-// seconds, which is too long because a returning member gets no lease until the leader calls it. caller also reports
-// the members' responses to notices and contacts.
+// caller wraps raft's transport, and retries failed calls itself after a short delay. raft would double its delay after
+// every failed call, up to ten seconds. That is too long, because a member that returns gets no lease until the leader
+// calls it. caller also passes the members' responses on to replica.notices and leadership.contacts.
 type caller struct {
 	*raft.NetworkTransport
 	s *replica
 }
 
-// AppendEntries implements raft.Transport. It retries until the member answers, leaves,
-// or this node is no longer the leader. Members accept repeated entries.
+// AppendEntries implements raft.Transport. It retries until the member responds or is removed, or until this node is no
+// longer the leader. Retrying is safe, because members accept entries that they already have.
 func (c caller) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
 ) error {
@@ -174,7 +174,7 @@ func (c caller) AppendEntries(
 }
 
 // delayHeartbeat delays a heartbeat to a non-voter, which is safe because a non-voter starts no election. raft sends
-// each member up to ten heartbeats a second, and they are most of the work of an idle leader with many members.
+// each member up to ten heartbeats a second, and sending those is most of the work of an idle leader with many members.
 func (s *replica) delayHeartbeat(id string) {
 	f := s.leadership.Load()
 	if f == nil || !slices.Contains(s.members(), raft.Server{

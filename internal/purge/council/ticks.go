@@ -81,7 +81,9 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	if f == nil {
 		return tick{err: errNotLeader}
 	}
-	if !f.open.Load() { // the claims and the longest lease are certain only after the leader's first tick
+	// A new leader may not have applied all earlier entries yet. Commit a first tick, so that the state machine has all
+	// claims and the longest lease length.
+	if !f.open.Load() {
 		first := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
 		if first.err != nil || len(s.machine.facts().claims()) == 0 {
 			return first
@@ -100,7 +102,8 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	return s.proposeTick(ctx, f, entry)
 }
 
-// proposeTick proposes a tick and waits until this node has applied it. It then marks the leadership as open.
+// proposeTick proposes a tick and waits until this node has applied it. It then sets f.open, because this node has now
+// applied all entries of earlier leaders.
 func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log) tick {
 	before := s.o.Now()
 	number, response, err := s.apply(ctx, entry)

@@ -15,7 +15,8 @@ func (f *tracker) collect() {
 		if number == 0 {
 			return
 		}
-		// avoid a busy loop: the leader does not wait for a member that it has removed
+		// Pause before asking for the same index again. The leader responds at once if the only missing member is one
+		// that it has removed, so this loop would otherwise spin.
 		if err == nil && number == last {
 			err = pause.For(f.closing, f.o.Heartbeat/100)
 		}
@@ -46,8 +47,8 @@ func (f *tracker) nextToCollect(s *replica) (lowest uint64) {
 	return lowest
 }
 
-// collectOnce asks the leader once for the confirmations of an index. It lets the leader wait only briefly, because a
-// member may release its lease meanwhile, which a new standing would show.
+// collectOnce asks the leader once for the confirmations of an index. It lets the leader delay its response only
+// briefly: an awaited member may release its lease meanwhile, and this node learns of that only from a response.
 func (f *tracker) collectOnce(s *replica, number uint64) error {
 	ctx, cancel := context.WithTimeout(s.ctx, f.o.Heartbeat)
 	defer cancel()
@@ -72,8 +73,8 @@ func (f *tracker) pollInstead() {
 	}
 }
 
-// recordStanding updates the tracked entries from a newer standing. It records the confirmations, and shortens each
-// wait that ends sooner according to st.
+// recordStanding updates the tracked entries from a newer standing. It records the confirmations, and shortens the wait
+// for a member if st shows that the member's lease ends sooner.
 func (f *tracker) recordStanding(s *replica, st *standing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -16,7 +16,7 @@ func (f *tracker) startPolls(p *trackedIndex) {
 	}
 }
 
-// poll asks one member for its applied index until no tracked purge waits for it.
+// poll asks one member for its applied index until no tracked purge waits for that member.
 func (f *tracker) poll(id string) {
 	for {
 		s, err := f.host.present()

@@ -60,9 +60,10 @@ func (v *view) votersWithout(except func(id string) bool) int {
 	return len(slices.DeleteFunc(v.voters(), except))
 }
 
-// targetVoters returns how many voters there should be: one, three or five. A failed voter still counts, so that a
-// failure does not lower the target, but only healthy members can raise it. Otherwise the quorum would grow to depend
-// on failed members, and one more failure could lose it.
+// targetVoters returns how many voters there should be: one, three or five. A failed voter still counts towards the
+// current target, so that a failure does not lower it. But only healthy members count towards a higher target.
+// Otherwise the larger quorum would depend on failed members, and one more failure could leave the council without a
+// quorum.
 func (v *view) targetVoters() int {
 	candidates := len(v.candidates())
 	healthy, staying := v.votersWithout(v.isInDoubt)+candidates, v.votersWithout(v.leaves)+candidates
@@ -75,8 +76,9 @@ func (v *view) targetVoters() int {
 	return 1
 }
 
-// firstVoters promotes a member if fewer than three voters are healthy. plan tries this before it adds further members,
-// because adding all of them takes long in a large cluster.
+// firstVoters promotes a member if fewer than three voters are healthy. plan tries this step before it adds further
+// members, because a large cluster would otherwise have too few voters during the long time that it takes to add all
+// nodes.
 func (v *view) firstVoters() memberChange {
 	if v.votersWithout(v.spent) >= 3 {
 		return memberChange{}

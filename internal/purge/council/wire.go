@@ -39,8 +39,9 @@ type request struct {
 	// Lags is set, for opLease, if the sender's disk is slow or an earlier leader has refused it a lease.
 	Lags       bool   `json:",omitempty"`
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
-	// Horizon is the sender's horizon, for opLease. Nodes that run 0.6.0 do not send it; they never acknowledge a write
-	// before its purge is complete.
+	// Horizon is sent with opLease. It is the log index that the sender had applied when its oldest uncommitted purge
+	// began, or lower (see horizon.go). Nodes that run 0.6.0 do not send it and need none, because they never
+	// acknowledge a write before its purge is complete.
 	Horizon *uint64 `json:",omitempty"`
 	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
 
