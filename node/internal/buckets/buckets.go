@@ -42,12 +42,13 @@ type Bucket struct {
 	Tiers             object.Tiers
 	Writes            object.WritePolicy
 
-	// Home identifies the bucket's node. Several nodes in one process may pass contexts to each other.
+	// Home identifies the node that this bucket belongs to. Several nodes in one process may pass contexts to each
+	// other, so a bucket found in a context may belong to another node.
 	Home      *host.Tasks
 	S3        *flight.S3
 	Count     *Counters
 	TierCount *TierCounters // nil without a Tier
-	// IsRemoved: the bucket is no longer configured. Reads that began before may continue.
+	// IsRemoved is true if the bucket is no longer configured. Reads that began before the removal may continue.
 	IsRemoved bool
 	// IsUpload is true if Origin serves the bytes of an object that a client has just written.
 	IsUpload bool
@@ -55,9 +56,10 @@ type Bucket struct {
 	WarnOriginID *sync.Once
 }
 
-// HasTier reports whether the bucket's tier may hold the key. It holds no variants: S3 could not confirm them for
-// another council, so they are made again from their source. It holds no keys with a part number either, because these
-// have no bytes. b may be nil.
+// HasTier reports whether the bucket has an external tier that may hold the key. b may be nil. A tier holds no
+// variants: after a change of the council each record must be revalidated at S3, which has no variants, so a variant is
+// made again from its source instead. A tier holds no keys with a part number either, because no bytes are cached under
+// such keys.
 func (b *Bucket) HasTier(key object.Key) bool {
 	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
 }
@@ -79,7 +81,7 @@ func Of(ctx context.Context) *Bucket {
 	return b
 }
 
-// Set has the buckets of one configuration by name, including removed ones. Immutable.
+// Set maps names to the buckets of one configuration, including the buckets that a reload has removed. Immutable.
 type Set map[string]*Bucket
 
 // Configured returns the bucket of that name, or else the wildcard bucket (object.Every), or nil.
@@ -111,8 +113,8 @@ func (s Set) TiersForStore() func(object.Key) object.Tiers {
 	return nil
 }
 
-// tiers returns the tiers of a key. A read that began before its bucket was removed keeps that bucket's tiers, even if
-// the name now falls under the wildcard bucket.
+// tiers returns whether a key may be cached in memory and on disk. A read that began before its bucket was removed
+// keeps the removed bucket's setting, even if the bucket's name now falls under the wildcard bucket.
 func (s Set) tiers(key object.Key) object.Tiers {
 	b := s[key.Bucket]
 	if b == nil || b.Place != key.Place {

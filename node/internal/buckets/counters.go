@@ -50,11 +50,12 @@ func NewCounters(set *metrics.Set, name string) *Counters {
 // Result counts a result from this node's memory or disk, or from S3.
 func (b *Counters) Result(res *object.Result) {
 	switch {
-	case res.Info.Unchanged: // the source is read next, and that read is counted
+	// The variant equals its source object. The source is read next, and that read is counted instead.
+	case res.Info.Unchanged:
 		return
 	case res.Outcome == object.Bypass:
 		b.Bypassed.Inc()
-	case res.Outcome == object.Miss: // even if its first bytes were stored
+	case res.Outcome == object.Miss: // even if the object's first bytes were cached
 		b.Misses.Inc()
 	case res.Source == object.SourceHot:
 		b.Hot.Inc()
@@ -86,7 +87,8 @@ func (b *Counters) Document(res *object.Result) {
 
 // PeerResult counts another node's result.
 func (b *Counters) PeerResult(res *object.Result) {
-	if res.Info.Unchanged { // the source is read next, and that read is counted
+	// The variant equals its source object. The source is read next, and that read is counted instead.
+	if res.Info.Unchanged {
 		return
 	}
 	if res.Outcome == object.Miss || res.OwnerSource == object.SourceOrigin || res.OwnerSource == object.SourceNone {

@@ -12,14 +12,16 @@ import (
 
 // This file keeps copies of popular responses that have no body: the infos for HEADs, empty objects, and 404s.
 
-// whole records that an owner has answered a client's HEAD from its cache, without a recent confirmation by S3. This
-// implies that the owner has all bytes of the version, or that the bucket needs no confirmations.
+// whole records that an owner has answered a client's HEAD from its cache, although S3 had not confirmed the version
+// recently. An owner does that only if it has all bytes of the version, or if the bucket never requires S3 to confirm a
+// HEAD.
 type whole struct {
 	version object.Version
 	asked   time.Time
 }
 
-// KeepInfo keeps a result that has no bytes, if the key is popular. asked is when the owner was asked.
+// KeepInfo caches the info from an owner's result that has no body, if the key is popular. asked is when the owner was
+// asked.
 func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.Time) {
 	key, info := req.Key, &res.Info
 	if res.Source != object.SourcePeer || !c.isReusable(key, res) || !c.isPopular(req) {
@@ -35,8 +37,8 @@ func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.T
 	}
 }
 
-// isWhole reports whether all bytes of a version are cached, so that a client's HEAD needs no confirmation by S3. The
-// owner may evict bytes, so its response counts only for timing.JustConfirmed, like a confirmation by S3.
+// isWhole reports whether all bytes of a version are cached, here or on the owner, so that a client's HEAD needs no
+// confirmation by S3. The owner may evict bytes, so an entry in Set.wholes is trusted only for timing.JustConfirmed.
 func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 	c.mu.Lock()
 	w, _ := c.wholes.Get(key.Hash())
@@ -54,8 +56,9 @@ func (c *Set) isPopular(req *object.ReadRequest) bool {
 		c.popularKeys.countSmall(req.Key.Hash(), maxHeaderBytes, c.hotBytes) >= popularFrom
 }
 
-// KeepAbsence keeps a 404 that the key's owner has cached, for the rest of its lifetime, if the key is popular. before
-// is this node's purge index from before the request, and asked is when the request was sent.
+// KeepAbsence copies a 404 that the key's owner has cached into this node's negative cache, if the key is popular. The
+// copy expires with the owner's entry. before is this node's purge index from before the request to the owner, and
+// asked is when that request was sent.
 func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.PurgeIndex, asked time.Time) {
 	key := req.Key
 	absent, ok := errors.AsType[*object.OriginError](err)
@@ -66,7 +69,8 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 	c.hasAbsences.Store(true)
 	left := min(absent.Remembered, c.validity.Freshness(key).NotFound) - c.Now().Sub(asked)
 	c.entries.Negative.Put(key, absent, purge.Lower(*absent.PurgeIndex, before), left)
-	// This check follows Put, because a list is recorded in Listed before it is compared with the cache.
+	// This check must follow Put. A list is recorded in Listed before it is compared with the cache, so either this
+	// check finds a concurrent list, or the list's comparison finds the 404.
 	if c.entries.Listed.MayHave(key, asked) {
 		c.entries.Negative.Remove(key)
 	}
@@ -75,7 +79,8 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 // Absence returns the 404 that KeepAbsence has kept, or nil if the key's owner must be asked.
 func (c *Set) Absence(req *object.ReadRequest) error {
 	isDemanding := req.Wish.Strict() || req.Purpose == object.ToRecheck || req.Suspect != object.Version{}
-	if !c.hasAbsences.Load() || isDemanding || !c.validity.IsLeased(req.Key) { // the lease is checked before the marks
+	// The lease must be checked before the purge marks are read.
+	if !c.hasAbsences.Load() || isDemanding || !c.validity.IsLeased(req.Key) {
 		return nil
 	}
 	absent, index := c.entries.Negative.Get(req.Key)

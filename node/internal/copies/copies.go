@@ -1,8 +1,10 @@
-// Package copies keeps popular objects that other nodes own: small ones in the hot set (popular.go), chunks of large
-// ones on the disk (copying.go), and the responses to HEADs and for missing objects (bodiless.go). A read through
-// another node costs two to three times the CPU of a hit in memory, and one popular key would overload its owner.
+// Package copies keeps local copies of popular objects that other nodes own: small objects in the hot set (popular.go),
+// chunks of large objects on the disk (copying.go), and the results of HEADs and 404s (bodiless.go). Copies help
+// because a read through another node costs two to three times the CPU of a hit in memory, and because one popular key
+// would overload its owner.
 //
-// A node that owns nothing keeps every object from its first read on, and has the infos in its store (keep.go).
+// A node that owns nothing (weight 0) copies every object at its first read, and keeps the infos in its store instead
+// of only in memory (keep.go).
 package copies
 
 import (
@@ -27,9 +29,10 @@ const (
 	maxHeaderBytes = 2 << 10
 )
 
-// Set manages a node's copies. Their chunks are in the store like all others, under their version. For each large
-// object, Set keeps the last info that the owner sent. While this info is fresh, the node serves the copy without
-// asking the owner. Afterwards it asks the owner, but only for the info. Safe for concurrent use.
+// Set manages a node's copies of objects that other nodes own. Copied chunks are in the store like all other chunks,
+// under their version. For each large object, Set keeps the last info that the owner sent. While this info is fresh,
+// the node serves the copy without asking the owner. Once the info is stale, the node asks the owner for a new info,
+// but not for the bytes. Safe for concurrent use.
 type Set struct {
 	host.Host
 	// Copying has the versions whose chunks are being copied.
@@ -43,17 +46,17 @@ type Set struct {
 
 	hotBytes, diskBytes int64 // the store's capacities
 
-	popularKeys   popular // for the hot set
-	popularBlocks popular // for the disk, by block of a version
+	popularKeys   popular // counts reads of objects that may be copied to the hot set
+	popularBlocks popular // counts reads of blocks that may be copied to the disk
 	disk          diskShare
 
-	infoCount atomic.Int64 // the length of infos; usually 0, which saves the lookup
+	infoCount atomic.Int64 // the length of infos; usually 0, which lets Info skip the lock and the lookup
 	mu        sync.Mutex
 	infos     cache.LRU[object.Hash, *copiedInfo]
 	// wholes lists the objects whose owner has recently answered a client's HEAD without asking S3.
 	wholes cache.LRU[object.Hash, whole]
 
-	hasAbsences atomic.Bool // the negative cache may have another node's 404
+	hasAbsences atomic.Bool // true once a 404 from another node has been put in the negative cache
 }
 
 // copiedInfo is the owner's last info of an object. Immutable.
@@ -81,8 +84,8 @@ func (c *Set) HasFirstByte(req *object.ReadRequest, info *object.Info) bool {
 	return err == nil && from < to && c.entries.HasBytes(req.Key, info, from, from+1)
 }
 
-// Result builds a result from the owner's last info. It returns nil if the info is stale or may have been purged. The
-// caller has checked the lease.
+// Result builds a cache hit from this node's copy of the owner's info. It returns nil if the info is stale or may have
+// been purged. The caller must have checked that this node holds a lease.
 func (c *Set) Result(req *object.ReadRequest, info *object.Info) *object.Result {
 	ttl := c.validity.FreshFor(req, info, c.Now(), req.Purpose == object.ToOpen && c.isWhole(req.Key, info))
 	if ttl <= 0 || c.validity.CheckPurges(req.Key, info) != purge.Alive {
@@ -131,7 +134,8 @@ func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	// The count is updated before the check, because ApplyListing records a list before it reads infoCount.
+	// infoCount must be updated before Listed is checked. ApplyListing records a list in Listed and then reads
+	// infoCount, so either this check finds a concurrent list, or ApplyListing finds this info.
 	c.infoCount.Store(int64(c.infos.Len()))
 	if c.entries.Listed.MayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
@@ -139,8 +143,8 @@ func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	}
 }
 
-// Update updates or drops this node's copies of an object, in the hot set and on the disk, after its owner has
-// answered.
+// Update renews or drops this node's copies of an object, in the hot set and on the disk, according to the result or
+// the error that the object's owner has just returned.
 func (c *Set) Update(key object.Key, res *object.Result, err error, asked time.Time) {
 	if err != nil && !validity.IsAbsent(err) {
 		return
@@ -175,8 +179,8 @@ func (c *Set) Drop(key object.Key) {
 }
 
 // isReusable reports whether later readers may use the info of an owner's result. A stale result is not reusable,
-// because its age is unknown. A node that keeps all objects also keeps objects that are never fresh; it then asks the
-// owner only for the info.
+// because its age is unknown. A result without a TTL is reusable only on a node that keeps all objects (see
+// Rings.KeepsAll). Such a node asks the owner for the info on each read, and serves the bytes from its own copy.
 func (c *Set) isReusable(key object.Key, res *object.Result) bool {
 	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.Info.Strong() &&
 		(res.TTL > 0 || c.Rings.KeepsAll(key))

@@ -11,8 +11,8 @@ import (
 	"rookery/store"
 )
 
-// maxCopying limits how many objects are copied at the same time. Others are copied when they
-// are read again.
+// maxCopying limits how many objects are copied at the same time. An object that finds the limit reached is not copied
+// until it is read again.
 const maxCopying = 4
 
 var errNoRoom = errors.New("the disk has no room for more copies")
@@ -46,8 +46,8 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	}
 }
 
-// blockHash returns a hash that identifies the block at offset at of a version. Reads are counted by their first block,
-// not by chunk, so that one client that reads a chunk in pieces does not make it popular.
+// blockHash returns a hash that identifies the block at offset at of a version. A read is counted under its first block
+// instead of its chunk, so that a single client does not make a chunk popular by reading the chunk in pieces.
 func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	block := uint32(at / object.BlockBytes)
 	for i := 0; i < len(h); i += 4 {
@@ -76,8 +76,8 @@ func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	}
 }
 
-// copyBlocks copies blocks of one chunk from node. The purge mark in the request becomes the purge index of the blocks,
-// so every later purge covers the copy.
+// copyBlocks copies blocks of one chunk from node. It stores them with the purge mark that it sent in the request
+// (p.Floor) as their purge index, so every later purge of the object also invalidates the copy.
 func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	if !c.hasRoom(p, p.To-p.From) {
 		return errNoRoom
@@ -95,8 +95,8 @@ func (c *Set) hasRoom(p *flight.Part, bytes int64) bool {
 		(c.Rings.OwnsNothing || c.disk.used(c.Store.Stats())+bytes <= c.MaxBytes.Load())
 }
 
-// diskParts is the number of parts that the disk's capacity is divided into, to tell old bytes
-// from new ones.
+// diskParts is the number of equal parts into which diskShare divides the disk's capacity. diskShare counts copied
+// bytes separately for each part, so that it can stop counting the bytes that have been overwritten.
 const diskParts = 64
 
 // diskShare estimates how much disk space copies use. The store evicts the oldest bytes first, so a copy is assumed to
@@ -107,7 +107,8 @@ type diskShare struct {
 	parts [diskParts]diskPart
 }
 
-// diskPart counts the bytes of copies among a run of consecutive writes. Each run is 1/diskParts of the capacity long.
+// diskPart counts how many bytes of copies were among a sequence of consecutive writes to the disk. Each sequence is
+// 1/diskParts of the disk's capacity long, and number identifies the sequence.
 type diskPart struct{ number, bytes int64 }
 
 // currentPart returns the number of the part that is being written.

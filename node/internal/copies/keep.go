@@ -9,14 +9,16 @@ import (
 	"rookery/store"
 )
 
-// This file stores copies of bytes that are passing through to a reader, which needs no extra request.
+// This file stores copies of the bytes that this node is already receiving from other nodes for its own readers. Making
+// these copies needs no extra request.
 
-// Keeper returns a function that stores whole blocks of a part, each call within one chunk. It returns nil if the part
-// must not be stored. p.Info comes from the key's owner, and asked is when the owner was asked. The bytes must have
-// been requested with the purge mark p.Floor, which becomes their purge index.
+// Keeper returns a function that stores copies of a part's bytes. Each call of that function must pass whole blocks of
+// a single chunk. Keeper returns nil if the part must not be stored. p.Info comes from the key's owner, and asked is
+// when the owner was asked. The bytes must have been requested with the purge mark p.Floor, which becomes their purge
+// index.
 //
-// An object that is larger than the space for copies is not stored. It would take the place of owned bytes, and still
-// have to be read from other nodes.
+// An object that is larger than the disk space for copies is not stored. Its copy would evict bytes that this node
+// owns, and part of the object would still have to be read from other nodes.
 func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []byte) error {
 	isTooLarge := !c.Rings.OwnsNothing && p.Pin.Size > c.MaxBytes.Load()
 	if p.Info == nil || isTooLarge || c.validity.Bucket(p.Key).Tiers.NoDisk {
@@ -31,7 +33,7 @@ func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []
 		case !c.hasRoom(p, length):
 			return errNoRoom
 		case purge.DeadUnder(p.Floor, c.validity.PurgeMark(p.Key, p.Info)):
-			return flight.ErrPurged // dead bytes must not replace newer ones
+			return flight.ErrPurged // purged bytes must not replace newer ones
 		}
 		if err := c.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, offset, p.Floor, data); err != nil {
 			return err
@@ -44,8 +46,8 @@ func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []
 	}
 }
 
-// KeepSmall stores a whole small object from another node, if this node keeps all objects. Like KeepHot it reads the
-// body before the client gets any of it. On an error the body is closed.
+// KeepSmall stores a whole small object from another node, if this node keeps all objects (see Rings.KeepsAll). It
+// reads the whole body before the client gets any bytes. On an error it closes the body.
 func (c *Set) KeepSmall(req *object.ReadRequest, res *object.Result) error {
 	key, info := req.Key, &res.Info
 	isWhole := res.Length == info.Size && res.Length > 0 && res.Length <= store.HotMax
@@ -73,9 +75,9 @@ func (c *Set) storedInfo(key object.Key) *object.Info {
 func (c *Set) storeInfo(key object.Key, info *object.Info, asked time.Time) {
 	own := *info
 	if c.entries.Listed.MayContradict(key, info, asked) {
-		own.Validated = time.Time{} // suspect, so the next read asks the owner again
+		own.Validated = time.Time{} // marks the info as suspect, so the next read asks the owner again
 	}
 	if c.entries.PutInfo(key, &own) && c.entries.Listed.MayContradict(key, info, asked) {
-		c.entries.MarkSuspect(key, info.Version) // a list has arrived meanwhile
+		c.entries.MarkSuspect(key, info.Version) // a list has arrived since the check above
 	}
 }

@@ -22,10 +22,11 @@ const (
 	// The counts of small objects are halved after popularHotSets times the hot set's size has been read. The hot set
 	// would evict most objects that are read less often than this before their next read.
 	popularHotSets = 4
-	// maxPopularWeight limits how much one small read advances the aging, because halving all counts is expensive.
+	// maxPopularWeight limits how many reads one read of a small object may count as toward popularAge. Halving all
+	// counts is expensive, so it must not happen too often.
 	maxPopularWeight = 32
-	// leastReadsPerAge is the minimum number of chunk reads between two agings. It is low because a chunk read is
-	// expensive itself.
+	// leastReadsPerAge is the minimum number of chunk reads between two halvings of the counts. It can be low, because
+	// a chunk read is itself expensive compared with a halving.
 	leastReadsPerAge = 16
 )
 
@@ -36,21 +37,22 @@ type popular struct {
 	counts [popularRows][popularColumns]atomic.Uint32
 }
 
-// countLarge adds one read of length bytes that may be copied to a disk of diskBytes, and returns the new count. The
-// counts are halved at the latest when half of the disk's size was read. So a repeated scan over more data than the
-// disk holds makes nothing popular.
+// countLarge counts one read of length bytes that may be copied to a disk of diskBytes, and returns the new count. The
+// counts are halved at the latest when the counted reads add up to half of the disk's size. So a repeated scan over
+// more data than the disk holds makes nothing popular.
 func (p *popular) countLarge(h object.Hash, length, diskBytes int64) uint32 {
 	return p.add(h, uint64(min(max(1, popularAge*length/max(1, diskBytes/2)), popularAge/leastReadsPerAge)))
 }
 
-// countSmall is like countLarge, for an object of length bytes that may be copied to a hot set of hotBytes. The smaller
-// the hot set is, the faster the counts age.
+// countSmall counts one read of an object of length bytes that may be copied to a hot set of hotBytes, and returns the
+// new count. The smaller the hot set is, the more often the counts are halved.
 func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
 	weight := popularAge * length / max(1, popularHotSets*hotBytes)
 	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))
 }
 
-// add counts one read of a key, and returns the new count. For aging, the read counts as weight reads.
+// add counts one read of a key, and returns the key's new count. The read counts as weight reads toward popularAge, the
+// number of reads at which all counts are halved.
 func (p *popular) add(h object.Hash, weight uint64) uint32 {
 	if p.reads.Add(weight)%popularAge < weight {
 		p.age()
@@ -77,7 +79,7 @@ func (p *popular) age() {
 // KeepHot copies another node's object into the hot set if the object is popular or the hot set has room, so that a
 // popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. KeepHot reads the whole
 // body before the client gets any of it, so a failure can still become an error response. asked is when the owner was
-// asked, and shows whether a list is newer than the result.
+// asked; no copy is kept if a list from around that time or later shows another version.
 func (c *Set) KeepHot(req *object.ReadRequest, res *object.Result, asked time.Time) error {
 	if !c.isWorthHot(req, res) {
 		return nil

@@ -16,7 +16,7 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// maxNewer limits the keys in Cache.newer. Each needs about 100 bytes.
+// maxNewer limits the number of keys in Cache.newer. Each key needs about 100 bytes.
 const maxNewer = 10_000
 
 // Cache keeps the hot set consistent with the stored infos. Safe for concurrent use.
@@ -28,13 +28,15 @@ type Cache struct {
 	// These tables synchronise themselves, so mu does not guard them.
 	Negative *Negative
 	Listed   *Listed
-	// Unstorable has the keys whose latest info forbade storing. Reads of their ranges are not widened to whole blocks.
+	// Unstorable holds the keys whose latest info forbade storing the object. A range read of such a key fetches only
+	// the requested bytes, instead of the whole blocks that storing would need.
 	Unstorable    host.KeySet
-	changes       [4096]atomic.Uint64 // keys share these counters; see Changes
+	changes       [4096]atomic.Uint64 // the change counts, each shared by many keys; see Changes
 	readingForHot sync.Map            // has the object.Hash of each large object that is being read into the hot set
 
 	mu sync.Mutex
-	// newer records when S3 last responded about each key. An older info from a former owner is outdated.
+	// newer records when S3 last responded about each key. If a former owner sends an info that was validated before
+	// that time, the info is outdated.
 	newer cache.LRU[object.Hash, time.Time]
 }
 
@@ -57,8 +59,8 @@ func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool)
 	return e.Store.Info(key)
 }
 
-// PutInfo replaces the key's stored info, and reports whether it did. Even if a new version must not or cannot be
-// stored, it drops the info of the old one.
+// PutInfo replaces the key's stored info, and reports whether it did. If info describes a new version that must not or
+// cannot be stored, PutInfo still drops the old version's info.
 func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
 	if e.AdmitInfo(key, info) {
 		_, isStored = e.ReplaceInfo(key, info, 0)
@@ -66,8 +68,8 @@ func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
 	return isStored
 }
 
-// AdmitInfo is the first step of PutInfo. It drops a cached 404 or 403, and reports whether the info may be stored.
-// If not, it drops the stored info.
+// AdmitInfo is the first step of PutInfo. It drops the key's cached 404 or 403, and reports whether info may be stored.
+// If info may not be stored, AdmitInfo also drops the info that the store has for the key.
 func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
 	e.Negative.Remove(key)
 	if !e.validity.Lifetime(key, info).Keep {
@@ -77,9 +79,10 @@ func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
 	return true
 }
 
-// ReplaceInfo is the second step of PutInfo. If the object is unchanged, it updates only the time of validation and the
-// purge index. See CurrentInfo for absentAt. known is the key's change count after this change, for PutHot. It is 0 if
-// PutHot must check the stored info itself.
+// ReplaceInfo is the second step of PutInfo, and writes the info to the store. If the object is unchanged, it updates
+// only the time of validation and the purge index. absentAt is 0, or the key's change count at which the caller found
+// no stored info (see CurrentInfo). known is the key's change count after this write, to be passed to PutHot. known is
+// 0 if PutHot must check the stored info itself.
 func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) (known uint64, isStored bool) {
 	old, ok := e.CurrentInfo(key, absentAt)
 	changes := e.Changes(key)
@@ -90,7 +93,7 @@ func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) 
 	} else {
 		err = e.Store.PutInfo(key, info)
 	}
-	// If the count rose by more than 1, another info may have been stored after this one.
+	// If the change count rose by more than 1, another goroutine may have stored another info after this one.
 	if e.countChange(key) == changes+1 && err == nil && !validity.IsSuspect(info) {
 		known = changes + 1
 	}
@@ -101,7 +104,7 @@ func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) 
 		}
 	}
 	if hot, ok := e.Store.Hot(key); ok && !IsSameObject(&hot.Info, info) {
-		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
 	}
 	return known, err == nil
 }
@@ -121,19 +124,19 @@ func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	}
 	e.countChange(key)
 	if hot, ok := e.Store.Hot(key); ok && (isAny || hot.Info.Version == v) {
-		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
 	}
 }
 
-// MarkSuspect makes the next read of a stored version revalidate it. It does so by erasing the time of validation. The
-// mark therefore survives a restart, and older releases treat the info as stale.
+// MarkSuspect forces the next read of a stored version to revalidate it. The mark consists of erasing the stored info's
+// time of validation, so it survives a restart, and older releases treat the info as stale.
 func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
 	if err := e.Store.Suspect(key, v); err != nil {
 		e.DropInfo(key, v)
 	}
 	e.countChange(key)
 	if hot, ok := e.Store.Hot(key); ok && hot.Info.Version == v {
-		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
 	}
 }
 
@@ -219,7 +222,8 @@ func (c *Negative) Remove(key object.Key) {
 	c.byKey.Remove(key.Hash())
 }
 
-// RemoveCopy drops the error of a key if it was copied from another node. Only such errors arrive with a PurgeIndex.
+// RemoveCopy drops a key's cached error if the error was copied from another node. It recognizes such an error by its
+// PurgeIndex, which is set only in errors from other nodes.
 func (c *Negative) RemoveCopy(key object.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

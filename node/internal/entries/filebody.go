@@ -8,13 +8,14 @@ import (
 	"rookery/store"
 )
 
-// Resumer continues a body whose file has failed. Resume opens the bytes of the info's version from an offset on, from
-// any source that has them.
+// Resumer supplies the rest of a body after reading its file on the disk has failed. Resume opens the bytes of the
+// info's version, starting at the offset from, at any source that has them.
 type Resumer interface {
 	Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error)
 }
 
-// fileBody is a whole small object that the kernel sends from its file. It implements object.SpanReader.
+// fileBody is the body of a whole small object, which the kernel sends to the client directly from the store's file. It
+// implements object.SpanReader.
 type fileBody struct {
 	key  object.Key
 	hit  *store.Hit // nil after Close
@@ -33,8 +34,9 @@ func (b *fileBody) Span(most int64) object.Span {
 
 func (b *fileBody) Skip(n int64) { b.pos += n }
 
-// Read returns the bytes that the kernel has not sent. The file may have changed by then, or its segment may have been
-// evicted while the client paused.
+// Read returns the bytes that the kernel has not sent from the file. If they can no longer be loaded from the file,
+// Read gets them from the Resumer. That happens if the file has changed, or if its segment was evicted while the client
+// paused.
 func (b *fileBody) Read(p []byte) (int, error) {
 	if b.from == nil && b.err == nil {
 		b.from, b.err = b.openRest()

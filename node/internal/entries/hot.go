@@ -16,7 +16,7 @@ func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 	if !ok {
 		return nil, nil
 	}
-	isWhole := int64(len(hot.Body)) == hot.Info.Size // the set may have the info alone
+	isWhole := int64(len(hot.Body)) == hot.Info.Size // the hot set may hold an info without its bytes
 	if !req.HeadOnly && !isWhole {
 		return nil, nil
 	}
@@ -50,9 +50,9 @@ func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 // PutHot offers a complete object to the hot set, which then owns body. known is the key's change count at the time
 // when the info was read or stored, or 0 if the caller does not have it.
 //
-// If another version is stored meanwhile, the object must not stay in the hot set. A writer of another
-// version changes the stored info first and the hot set second. PutHot changes the hot set first and checks
-// the stored info second, so one of the two notices the other.
+// If another version is stored meanwhile, this object must not stay in the hot set. A goroutine that stores another
+// version changes the stored info first and checks the hot set second. PutHot changes the hot set first and checks the
+// stored info second. So at least one of the two sees the other's change, and drops the object from the hot set.
 func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uint64) {
 	isKnown := func() bool { return known != 0 && known == e.Changes(key) }
 	if !isKnown() && e.hasChanged(key, info) {
@@ -64,8 +64,8 @@ func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uin
 	}
 }
 
-// PutHotInfo offers an info without its bytes to the hot set. It serves clients that send a HEAD, or that already have
-// the object.
+// PutHotInfo offers an info without its bytes to the hot set. Such an entry can answer a HEAD, or a conditional request
+// from a client that already has the object.
 func (e *Cache) PutHotInfo(key object.Key, info *object.Info) {
 	if _, ok := e.Store.Hot(key); ok || !e.Rings.Owns(key, 0, info.Size) {
 		return
@@ -81,8 +81,8 @@ func (e *Cache) recheckHot(key object.Key, info *object.Info) {
 	}
 }
 
-// hasChanged reports whether the stored info differs from info, or is suspect. A missing info counts as a change,
-// unless the store accepts no data at present.
+// hasChanged reports whether the stored info differs from info, or is marked as suspect. A missing info counts as a
+// change, unless the store currently accepts no writes and so could not have stored the info.
 func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
 	now, ok := e.Store.Info(key)
 	if !ok {
@@ -106,9 +106,9 @@ func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error 
 	return e.ReadForHot(key, res, func(body []byte) { e.PutHot(key, &res.Info, body, 0) })
 }
 
-// ReadForHot reads a result's body into memory, passes the bytes to put, and makes them the result's new body. It skips
-// a large body if another reader is already reading it, or if the memory for fetches is short. On an error it closes
-// the body.
+// ReadForHot reads a result's body into memory, passes the bytes to put, and makes them the result's new body. For a
+// body of more than store.HotMax bytes, it does nothing if another call is already reading the same key, or if the
+// memory budget for fetches has no room. On an error it closes the body.
 func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []byte)) error {
 	var reserved reservation
 	if res.Length > store.HotMax {
@@ -133,8 +133,9 @@ func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []b
 	return nil
 }
 
-// lenderOf returns the lender that accounts for a body's memory while a client reads it. That is the hot set if it has
-// kept the body, and otherwise the reservation. A small body has no lender.
+// lenderOf returns the object.Lender that keeps a body's memory charged to a budget while a client reads the body. The
+// lender comes from the hot set if the hot set has kept the body, and is otherwise the reservation. lenderOf returns
+// nil for a small body, for which nothing was reserved.
 func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) object.Lender {
 	if reserved == nil {
 		return nil
@@ -148,7 +149,7 @@ func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) obje
 	return reserved
 }
 
-// reservation is a reserved part of the memory for fetches. Calling it frees that part. It may be nil.
+// reservation is a function that frees a reserved part of the memory budget for fetches. It may be nil.
 type reservation func()
 
 // Release implements object.Lender.

@@ -11,12 +11,13 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// listedSlots is the number of slots. Each has 24 bytes.
+// listedSlots is the number of slots in Listed. Each slot takes 24 bytes.
 const listedSlots = 1 << 14
 
-// Listed records the entries of recent lists. Another node may still answer with an older version until it has applied
-// the same list, and this node must not cache that result. The table must never lose an entry early, so keys share
-// slots instead of evicting each other. A collision only prevents some copies for a moment. Safe for concurrent use.
+// Listed is a hash table of the entries of recent lists. Another node that has not yet applied a list may return an
+// older version than the list shows, and this node must not cache that result. The table must never lose an entry
+// early, so colliding keys share a slot instead of evicting each other. A collision only stops this node from copying
+// some objects for a moment. Safe for concurrent use.
 type Listed struct {
 	Began time.Time // when the table began to record lists
 	now   func() time.Time
@@ -26,8 +27,8 @@ type Listed struct {
 	slots []listedSlot // nil until the first list
 }
 
-// listedSlot summarises the entries of the keys that share it. Its times count from Listed.Began, and zero means that
-// there was no such entry.
+// listedSlot summarises the list entries of all keys that hash to one slot. Its times are offsets from Listed.Began. A
+// time of zero means that no such entry was recorded.
 type listedSlot struct {
 	entry      uint64        // a hash of the newest entry
 	until      time.Duration // timing.ListSpread after the newest entry
@@ -64,8 +65,8 @@ func (l *Listed) Add(list *object.Listing) {
 	}
 }
 
-// MayContradict reports whether an info from another node may be older than a list. asked is when that node
-// was asked.
+// MayContradict reports whether an info from another node may describe an older version than a recent list has shown.
+// asked is when that node was asked.
 func (l *Listed) MayContradict(key object.Key, info *object.Info, asked time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,8 +93,8 @@ func (l *Listed) MayHave(key object.Key, asked time.Time) bool {
 	return slot.until != 0 && asked.Sub(l.Began) < slot.until
 }
 
-// Differs reports whether an entry and an info describe different versions. It compares only the fields that both have.
-// It compares times in whole seconds, which is the precision of headers.
+// Differs reports whether a list entry and an info describe different versions. It compares only the fields that both
+// have. It compares times in whole seconds, which is the precision of the Last-Modified header.
 func Differs(info *object.Info, e *object.ListEntry) bool {
 	etagDiffers := e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag)
 	sizeDiffers := e.Size >= 0 && e.Size != info.Size

@@ -16,8 +16,8 @@ import (
 func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result { return e.OpenDiskHit(req, nil) }
 
 // OpenDiskHit is like ReadDiskHit, but may leave the bytes in their file for the kernel to send. It does so only for a
-// whole object of at least one block, and only if the client's server can send from files. If the file fails, rest
-// supplies the remaining bytes. If rest is nil, the bytes are always read into memory.
+// whole object of at least one block, and only if the server that handles the request can send from files. If reading
+// the file fails, rest supplies the remaining bytes. If rest is nil, the bytes are always read into memory.
 func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Result {
 	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // the lease is checked before the purge marks
 		return nil
@@ -51,8 +51,8 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	return res
 }
 
-// readSmall reads or opens a small object if accept returns true for it. It also offers a copy to the hot set if the
-// object is likely to be read again.
+// readSmall reads a small object from the disk if accept returns true for it. If mayOpen is set, the bytes may stay in
+// their file instead. readSmall also offers a copy to the hot set if the object is likely to be read again.
 func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) bool) (o *store.Hit) {
 	changes := e.Changes(key)
 	if mayOpen {
@@ -64,8 +64,8 @@ func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) 
 		return nil
 	}
 	isForHot := e.Store.IsWorthHot(key, &o.Info) && e.Rings.Stores(key, o.Info.Size)
-	// Load the bytes now if the hot set needs them, or if the object has no strong ETag. Without one, S3 cannot supply
-	// the rest of a file that fails.
+	// Load the bytes now if the hot set needs them, or if the object has no strong ETag. Without a strong ETag, the
+	// remaining bytes could not be fetched from S3 if the file failed in the middle of the response.
 	if o.File != nil && (isForHot || !o.Info.Strong()) && o.Load() != nil {
 		o.Release()
 		return nil
@@ -76,8 +76,8 @@ func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) 
 	return o
 }
 
-// SetSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
-// returns false if the object is not small or not stored.
+// SetSmallBody reads a small object from disk, sets the requested range as the body of res, and offers the object to
+// the hot set. It returns false if the object is not small or not stored.
 func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Result) bool {
 	info := f.Info
 	if info.Size > store.HotMax {
@@ -111,20 +111,21 @@ func (e *Cache) SmallBody(key object.Key, info *object.Info) ([]byte, error) {
 	return body, err
 }
 
-// NameSource changes a result's source from the disk to the hot set if the bucket has no disk tier. The store keeps the
-// records of such a bucket in memory.
+// NameSource corrects a result's Source from the disk to the hot set if the bucket is configured not to use the disk.
+// The store keeps the records of such a bucket in memory.
 func (e *Cache) NameSource(key object.Key, res *object.Result) {
 	if res.Source == object.SourceDisk && e.validity.Bucket(key).Tiers.NoDisk {
 		res.Source = object.SourceHot
 	}
 }
 
-// IsStored reports whether all bytes of [from, to) are stored and not dead under the purge mark.
+// IsStored reports whether all bytes of [from, to) are stored, and the purge at mark has not invalidated them.
 func (e *Cache) IsStored(key object.Key, pin object.Pin, from, to int64, mark object.PurgeIndex) bool {
 	return e.flights.StoredEnd(key, pin, mark, from, to) == to
 }
 
-// HasBytes is like IsStored, but uses the info's version and the mark of the newest purge that covers it.
+// HasBytes reports whether all bytes of [from, to) of the info's version are stored, and no purge that this node has
+// applied has invalidated them.
 func (e *Cache) HasBytes(key object.Key, info *object.Info, from, to int64) bool {
 	return e.IsStored(key, info.Pin(), from, to, e.validity.PurgeMark(key, info))
 }
@@ -146,9 +147,9 @@ func (e *Cache) HasSomeChunk(key object.Key, info *object.Info) bool {
 	return false
 }
 
-// IsUsable reports whether a reader can use a stored info. It cannot if the current configuration forbids storing the
-// object. If the reader needs the body (needsBytes) and the object has no strong ETag, all bytes must be stored,
-// because missing ones cannot be fetched.
+// IsUsable reports whether a reader can use a stored info. The info is unusable if the current configuration forbids
+// storing the object. If the reader needs the body (needsBytes) and the object has no strong ETag, all bytes must be
+// stored, because missing bytes cannot be fetched.
 func (e *Cache) IsUsable(key object.Key, info *object.Info, needsBytes bool) bool {
 	if !e.validity.Lifetime(key, info).Keep {
 		return false

@@ -16,7 +16,8 @@ import (
 	"rookery/store"
 )
 
-// Cache stores these responses on the nodes that own the objects. It has no state of its own. Safe for concurrent use.
+// Cache stores S3's responses to client-signed requests on the nodes that own the objects. It has no state of its own.
+// Safe for concurrent use.
 type Cache struct {
 	host.Host
 	validity *validity.Rules
@@ -75,8 +76,8 @@ func (c *Cache) fillBlocks(
 	return stored, err
 }
 
-// fillInfo stores an info on the key's owner, unless an equally good info is stored already. It does not replace the
-// info of a different version. A revalidation does that, and also purges the old version's copies.
+// fillInfo stores an info on the key's owner, unless an equally good info is stored already. It never replaces the info
+// of a different version. That is left to a revalidation, which also purges the old version's copies.
 func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info) error {
 	if old, ok := c.Store.Info(key); ok && c.validity.CheckPurges(key, &old) != purge.Dead {
 		if completesOld := old.Version == info.Version && old.Partial && !info.Partial; !completesOld {
@@ -89,6 +90,7 @@ func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info)
 	if c.Rings.Owns(key, 0, info.Size) {
 		return nil
 	}
-	defer c.entries.DropInfo(key, info.Version) // only the owner learns of newer versions
+	// This node must not keep the info, because only the owner learns of newer versions.
+	defer c.entries.DropInfo(key, info.Version)
 	return c.remote.Offer(ctx, remote.RecordOf(key, info, store.InfoRecord))
 }

@@ -14,7 +14,8 @@ import (
 	"rookery/store"
 )
 
-// Host is embedded in each part of a node. Do not add methods to it, or fields that refer to a part.
+// Host holds a node's shared resources, and each component of the node embeds it. Do not add methods to Host, or fields
+// that refer to a component.
 type Host struct {
 	Name    string // the node's name in the ring
 	Store   *store.Store
@@ -54,7 +55,7 @@ func (t *Tasks) Start(f func()) bool {
 	return true
 }
 
-// Stop ends Context.
+// Stop cancels Context, after which Start starts no more goroutines.
 func (t *Tasks) Stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,7 +78,8 @@ type work struct {
 	version object.Version
 }
 
-// Start calls f as a task, unless the backlog is full or has work for that version already. The version may be zero.
+// Start calls f in a goroutine of t, unless the backlog is full or is already running work for this key and version.
+// The version may be zero.
 func (l *Backlog) Start(t *Tasks, key object.Key, v object.Version, f func()) {
 	own := work{key.Hash(), v}
 	l.mu.Lock()

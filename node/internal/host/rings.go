@@ -11,22 +11,23 @@ import (
 	"rookery/ring"
 )
 
-// Rings says which nodes own an object. In a cluster without zones one ring has all owners. With
-// zones, each zone has a ring of its own, and small objects may belong to the ring of all zones.
-// Safe for concurrent use.
+// Rings determines which nodes own an object. A cluster without zones has a single ring. With zones, each zone has its
+// own ring, and a further ring contains the nodes of all zones. Small objects may be shared between zones, in which
+// case they have a single owner in that further ring. Safe for concurrent use.
 type Rings struct {
 	Near  *ring.Ring // the nodes of this node's zone
 	Far   *ring.Ring // the nodes of all zones; equal to Near without zones
 	InUse []*ring.Ring
-	// SharedSize returns the size up to which an object has one owner for all zones. 0 means that no object does, and
-	// math.MaxInt64 that all do.
+	// SharedSize returns the maximum size of the objects that have a single owner for all zones. 0 means that no object
+	// has such an owner, and math.MaxInt64 means that every object has one.
 	SharedSize func() int64
-	// OwnsNothing says that this node has the weight 0. It is in no ring, and keeps what its own clients read.
+	// OwnsNothing is true if this node has the weight 0. Such a node is in no ring, and caches the objects that its own
+	// clients read.
 	OwnsNothing bool
 
 	self string
-	// large holds keys that are known to exceed SharedSize, so that their readers skip the owner for all zones. It is
-	// nil if no objects are shared between zones.
+	// large holds the keys of objects that are known to exceed SharedSize, so that reads of these keys do not ask the
+	// owner in the ring Far first. It is nil if no objects are shared between zones.
 	large KeySet
 }
 
@@ -41,8 +42,8 @@ func NewRings(self string, near, far *ring.Ring, sharedSize func() int64) *Rings
 	return s
 }
 
-// RingOf returns the ring that owns objects of the given size. A size of 0 means unknown. It selects the ring of this
-// node's zone, unless all objects are shared between zones.
+// RingOf returns the ring that owns objects of the given size. A size of 0 means that the size is unknown. RingOf then
+// returns the ring of this node's zone, unless all objects are shared between zones.
 func (s *Rings) RingOf(size int64) *ring.Ring {
 	shared := s.SharedSize()
 	sharesAll := shared == math.MaxInt64
@@ -62,8 +63,9 @@ func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
 	return s.RingOf(size)
 }
 
-// ActingRing returns the ring on whose behalf this node reads an object from S3. If this node is the owner in its own
-// zone, it acts for that zone, and not as a stand-in for the owner for all zones.
+// ActingRing returns the ring on whose behalf this node reads an extent from S3. That is usually the result of RingFor.
+// The exception is an object that is shared between zones and has another owner in the ring Far: if this node is the
+// extent's owner within its own zone, ActingRing returns the ring Near.
 func (s *Rings) ActingRing(key object.Key, extent, size int64) *ring.Ring {
 	r := s.RingFor(key, size)
 	if r == s.Near || isFirst(r.Load().Owners(key, extent), s.self) ||
@@ -92,8 +94,9 @@ func (s *Rings) Stores(key object.Key, size int64) bool {
 	return s.KeepsAll(key) || s.Owns(key, 0, size)
 }
 
-// KeepsAll reports whether this node keeps an object from its first read on, which only a node that owns nothing does.
-// It returns false for variants and parts, which are copied as on other nodes.
+// KeepsAll reports whether this node caches the key's object at its first read, even though the node does not own it.
+// Only a node that owns nothing does so. KeepsAll returns false for variants and for keys with a part number, which
+// every node copies by the usual rules.
 func (s *Rings) KeepsAll(key object.Key) bool {
 	return s.OwnsNothing && key.Variant == "" && key.Part == 0
 }
@@ -104,8 +107,8 @@ func isFirst(owners []string, node string) bool { return len(owners) == 0 || own
 // Candidate is a node to ask for an object.
 type Candidate struct {
 	Node string
-	// IfShared is true if the node owns the object only if the object is small enough to be shared between zones. For a
-	// larger object, a later candidate is the owner.
+	// IfShared is true if the node's ownership depends on the object being small enough to be shared between zones. If
+	// the object turns out to be larger, a later candidate is the owner.
 	IfShared bool
 }
 
@@ -118,7 +121,8 @@ const MaxCandidates = 3 * ring.Candidates
 //  2. the owner in this node's zone and its successors
 //  3. owners in other zones, if this zone has none that answers
 //
-// The list ends before this node, which then reads from S3. size is 0 if it is not known.
+// If this node is itself the owner or a successor, the list ends before this node. This node then reads from S3 if all
+// listed nodes fail. size is 0 if it is not known.
 func (s *Rings) Candidates(dst []Candidate, key object.Key, extent, size int64) []Candidate {
 	r := s.RingFor(key, size)
 	owners := r.Load().Owners(key, extent)
@@ -155,15 +159,15 @@ func (s *Rings) mayBeShared(key object.Key) bool {
 	return s.SharedSize() > 0 && key.Variant == "" && !s.large.Has(key)
 }
 
-// Learn records whether an object is too large to be shared between zones, after its owner has answered.
+// Learn records from an owner's result whether the object is too large to be shared between zones.
 func (s *Rings) Learn(key object.Key, res *object.Result) {
 	if s.large != nil && res != nil {
 		s.large.Set(key, res.Info.Size > s.SharedSize())
 	}
 }
 
-// KeySet is a lossy set of keys: a key is dropped when another key hashes to its slot. It is used on every miss, so it
-// is lock-free, unlike a cache.LRU. Safe for concurrent use.
+// KeySet is a lossy set of keys: a key is dropped when another key hashes to its slot. The set is used on every miss,
+// so it is lock-free, unlike a cache.LRU. Safe for concurrent use.
 type KeySet []atomic.Uint64
 
 func (s KeySet) slot(key object.Key) (at *atomic.Uint64, fingerprint uint64) {

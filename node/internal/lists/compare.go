@@ -17,8 +17,8 @@ import (
 )
 
 // This file compares the lists that S3 returns with the objects that this node has cached or is fetching. Comparing a
-// thousand entries would delay the list's response too long. The comparison therefore runs in the background, and each
-// read first compares its own key.
+// thousand entries would delay the response to the listing client too long, so the comparison runs in the background.
+// Until it is done, each read first compares its own key with the list.
 
 // maxPending limits the lists that wait for a background comparison. Any further list is compared before its client
 // gets it.
@@ -43,8 +43,9 @@ func (l *Cache) Announce(list *object.Listing) {
 	others.Wait()
 }
 
-// Apply implements node.Node.ApplyListing. When the node closes, pending lists are compared at once, so that the
-// objects that they make suspect are still suspect after a restart.
+// Apply implements node.Node.ApplyListing: it compares a list with this node's cache, usually in the background. When
+// the node closes, pending lists are compared at once, so that the objects that contradict a list are marked as suspect
+// on the disk and are revalidated after a restart.
 func (l *Cache) Apply(list *object.Listing) {
 	if l.o.Validity.Buckets.Load().Configured(list.Bucket) == nil {
 		return
@@ -113,9 +114,11 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 	p.compared[i].Do(func() {
 		e := &p.Entries[i]
 		key := p.Key(e)
-		// Fetches are marked first. Each fetch has then either stored its info, or will compare the info itself.
+		// The key's info fetches must be marked before the stored info is compared. Each fetch has then either already
+		// stored its info, or will itself compare its info with the list entry.
 		l.o.MarkFetches(key, e)
-		l.o.Copies.DropAbsence(key) // the key's owner reports the change
+		// A 404 that was copied from the key's owner is dropped without a call to Changed, which the owner makes.
+		l.o.Copies.DropAbsence(key)
 		l.compareStored(key, e, &p.Listing)
 		l.compareCopies(key, e)
 	})
@@ -130,7 +133,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 	}
 	info, ok := l.Store.Info(key)
 	switch {
-	case !ok && l.Store.HasInfo(key): // the info is unreadable now, but might be served later
+	case !ok && l.Store.HasInfo(key): // the info cannot be read now, but might become readable and be served
 		l.o.Entries.DropInfo(key, object.Version{})
 	case !ok:
 		l.endNotFound(key)
@@ -181,7 +184,8 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// mayRenew reports whether a list was requested by a client, comes from the first replica, and is newer than an info.
+// mayRenew reports whether a list may renew an info. A client must have requested the list, the list must come from the
+// bucket's first replica, and it must be at least timing.MinRenewal newer than the info.
 func mayRenew(list *object.Listing, info *object.Info) bool {
 	return !list.IsOwn && !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal
 }

@@ -13,8 +13,9 @@ import (
 	"rookery/internal/object"
 )
 
-// This file invalidates cached objects that are missing from a complete list. The store cannot be searched by prefix.
-// The node therefore keeps the names in such lists, and each read checks whether a list should have included its name.
+// This file invalidates cached objects that are missing from a complete list, which is a list that fits in one page.
+// The store cannot be searched by prefix to find these objects. The node therefore keeps the names in complete lists,
+// and each read checks whether a list should have included the name that it reads.
 
 const (
 	// maxCompleteBytes limits the memory of the complete lists. If a list is evicted, the objects that were missing
@@ -119,8 +120,8 @@ func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 	return sent
 }
 
-// endUnlisted forces a revalidation of an object that was missing from a complete list since it was last validated.
-// This also applies to the object's variants and parts.
+// endUnlisted forces a revalidation of a cached object if a complete list that is newer than the object's last
+// validation lacks its name. This also applies to the object's variants and parts.
 func (l *Cache) endUnlisted(key object.Key) {
 	if b := l.o.Validity.Bucket(key); key.Version != "" || b == nil || !b.Writes.IsExclusive {
 		return
@@ -130,7 +131,8 @@ func (l *Cache) endUnlisted(key object.Key) {
 		return
 	}
 	if hot, ok := l.Store.Hot(key); ok && hot.Info.Validated.After(missed) {
-		// The object was written after the list. Returning here saves a disk lookup on each hit.
+		// The object was validated after the list, so it was written since. Returning here saves a disk lookup on each
+		// hit.
 		return
 	}
 	if info, ok := l.Store.Info(key); ok && !info.Validated.IsZero() && !info.Validated.After(missed) {
@@ -143,10 +145,12 @@ func (l *Cache) endUnlisted(key object.Key) {
 	}
 }
 
-// lastPage is the XML element that marks the last page of a list. A name cannot imitate it, because names are escaped.
+// lastPage is the XML element that marks the last page of a list. It cannot occur inside an object's name, because
+// names are XML-escaped.
 var lastPage = []byte("<IsTruncated>false</IsTruncated>")
 
-// scopeOf returns the scope of a document that is the only page of its list, or nil.
+// scopeOf returns the prefix and the delimiter of a list if the document is the list's only page. Otherwise it returns
+// nil.
 func scopeOf(q *object.Query, d *object.Document) *object.ListScope {
 	isFirst := q.IsList() && q.List.After == "" && q.List.Token == "" && q.List.MaxKeys != 0
 	if !isFirst || d.Replica || !bytes.Contains(d.Text, lastPage) {

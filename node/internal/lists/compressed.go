@@ -13,8 +13,9 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file keeps a second, compressed copy of each large page that this node has fetched, at a quarter of the size or
-// less. Listing a large bucket evicts its own earlier pages from the uncompressed cache; later listings find them here.
+// This file keeps a second, compressed copy of each large list page that this node has fetched. The copy has at most
+// about a quarter of the page's size. While a large bucket is listed, the later pages evict the earlier ones from the
+// uncompressed cache. The next listing then finds the evicted pages among the compressed copies.
 
 // compressFrom is the size of the smallest page that is compressed.
 const compressFrom = 16 << 10
@@ -103,9 +104,9 @@ func (s *documents) compress(q object.Query, d *document, lifetime time.Duration
 	}
 }
 
-// findCompressed returns the compressed copy of a list page. If a name under the list's prefix was purged since, it
-// drops the page. It then drops the list's other outdated pages too, because no client will send their continuation
-// tokens again.
+// findCompressed returns the compressed copy of a list page. If a name under the list's prefix was purged after the
+// page was fetched, findCompressed drops the page instead. It then also drops the list's other outdated pages, because
+// no client will send the continuation tokens of these pages again.
 func (s *documents) findCompressed(q object.Query, purges *purge.State) (p compressedPage, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// listBytes is the memory that is reserved before S3 sends a list, and otherBytes before it sends any other
-	// document. Few documents are larger; they get more memory when they have arrived.
+	// listBytes is the memory that is reserved before S3 sends a list, and otherBytes is the memory that is reserved
+	// before S3 sends any other document. The few documents that are larger reserve the rest once they have arrived.
 	listBytes  = 1 << 20
 	otherBytes = 256 << 10
 	// documentOverhead is the memory that a cached document needs besides its text.
 	documentOverhead = 512
 )
 
-// documents limits the memory of all documents, including those that are being sent to clients. Up
-// to half of it is for cached lists. Safe for concurrent use.
+// documents caches lists, and limits the memory of all documents, including those that are being sent to clients.
+// Cached lists may use up to half of that memory. Safe for concurrent use.
 type documents struct {
 	budget   *flight.Budget
 	maxCache int64 // bytes
@@ -58,7 +58,7 @@ type document struct {
 	purgeIndex object.PurgeIndex // read before the request to S3
 	refs       atomic.Int32
 	budget     *flight.Budget
-	bucket     string // charged for the memory; "" if the document is cached
+	bucket     string // the bucket that is charged for the memory; "" if the document is cached
 }
 
 func (d *document) size() int64 { return int64(len(d.Text)) + documentOverhead }
@@ -105,8 +105,8 @@ func (s *documents) add(
 	return d.hold(), nil
 }
 
-// get returns a cached list, which the caller releases. It returns nil if there is none, or if a name with
-// its prefix was purged since.
+// get returns a cached list, which the caller releases. It returns nil if the list is not cached, or if a name under
+// the list's prefix was purged after the list was fetched.
 func (s *documents) get(q object.Query, purges *purge.State) *document {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,6 @@
 // Package lists answers queries to S3: lists of names, and documents about one object. Clients with the same query
-// share one request (queryfetch.go). A list may be cached (documents.go), and then its owner fetches it for all nodes
-// (owner.go).
+// share one request (queryfetch.go). If a bucket caches lists (documents.go), each list has an owner node, which
+// fetches the list for all nodes (owner.go).
 //
 // No read may return an older version than a list has shown (compare.go). In some buckets, no read may return an object
 // that is missing from a list (completelists.go). Lists also reveal writes that bypass the cluster (newnames.go).
@@ -34,19 +34,20 @@ type Options struct {
 	Entries  *entries.Cache
 	Remote   *remote.Nodes
 	Copies   *copies.Set
-	// MarkFetches records a list entry in the key's info fetches in progress, whose responses may be older than the
-	// list.
+	// MarkFetches attaches a list entry to the key's info fetches that are in progress, because S3's responses to these
+	// fetches may be older than the list.
 	MarkFetches func(key object.Key, e *object.ListEntry)
 	// Changed is the callback node.Options.Changed. It must not be nil.
 	Changed   func(key object.Key, old object.Version)
 	Announcer Announcer // nil for a single node
 	Owners    Owners    // nil: this node fetches all its lists itself
-	// Bytes limits the memory of documents. Half of it is for cached lists. 0 means no limit, and no cached lists.
+	// Bytes limits the memory of documents. Cached lists may use half of it. 0 means that the memory is unlimited and
+	// that no lists are cached.
 	Bytes int64
 }
 
-// Cache answers queries. It may cache a list of names, or read it from its owner. Other documents are only
-// shared between concurrent clients. Safe for concurrent use.
+// Cache answers queries. A list of names may be cached, or be read from the node that owns the list. Other documents
+// are never cached, and are only shared between concurrent clients. Safe for concurrent use.
 type Cache struct {
 	host.Host
 	o         Options
@@ -60,7 +61,7 @@ type Cache struct {
 	// pending holds the lists that wait for their comparison. Writers replace the slice while they hold mu.
 	pending atomic.Pointer[[]*pendingList]
 
-	mu sync.Mutex // also guards the marked fields of queryFetch
+	mu sync.Mutex // also guards the fields of queryFetch that are listed under "Guarded by Cache.mu"
 	// fetches are the queries to S3 that a client may join or must wait for.
 	fetches map[object.Query]*queryFetch
 }
@@ -85,8 +86,8 @@ func (l *Cache) Query(
 	return l.query(ctx, b, q, control, queryPath{owner: l.owner(b, q)})
 }
 
-// OwnQuery is like Query, but for lists that this node needs itself. It never asks the list's owner, which would treat
-// the request as a client's.
+// OwnQuery is like Query, but for lists that this node needs for itself instead of for a client. It never asks the
+// list's owner, because the owner would treat the request as if a client had sent it.
 func (l *Cache) OwnQuery(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) (*object.Result, error) {
@@ -166,7 +167,8 @@ func (l *Cache) cachedList(
 	return documentResult(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: ttl})
 }
 
-// isPending reports whether a query is affected by a write through this node whose purge is not complete yet.
+// isPending reports whether a query's result may be affected by a write that went through this node, and for which the
+// purge is not complete yet.
 func (l *Cache) isPending(q *object.Query) bool {
 	if q.IsList() {
 		return l.purges.IsListPending(q.Key.Bucket, q.List.Prefix)
@@ -209,9 +211,9 @@ func (b *documentBody) Close() error {
 
 // queryNeed is what a client needs from a queryFetch.
 type queryNeed struct {
-	// maxAge is the maximum age of a request to S3 that the client may join. It is set only if the node has a lease. 0
-	// means that the request must be sent after the client arrived.
+	// maxAge is how long ago a request to S3 may have been sent for the client to still share its response. maxAge is
+	// set only if the node has a lease. 0 means that the request must be sent after the client arrived.
 	maxAge time.Duration
-	cache  bool // the answer may be cached
+	cache  bool // S3's response may be cached
 	isOwn  bool // the client is this node itself
 }

@@ -13,12 +13,14 @@ import (
 	"rookery/internal/purge"
 )
 
-// This file detects objects that were written to S3 without going through the cluster. Such a name appears in a page,
-// was missing from an earlier page over the same range, and was not purged in between. Pages are matched by their
-// ranges of names, because AWS never repeats a continuation token.
+// This file detects objects that were written to S3 without going through the cluster. The name of such an object
+// appears in a list page, was missing from an earlier page over the same range of names, and was not purged in between.
+// Pages are matched by their ranges of names instead of by their continuation tokens, because AWS never repeats a
+// token.
 
 const (
-	// maxFormerBytes limits the memory of all former pages. maxFormerPages limits the number of pages for one list.
+	// maxFormerBytes limits the memory of all pages that formerPages records. maxFormerPages limits the number of
+	// recorded pages for one list.
 	maxFormerBytes = 2 << 20
 	maxFormerPages = 200
 	// afterAll sorts after every name in UTF-8.
@@ -89,8 +91,8 @@ func (f *formerPages) pageOf(q *object.Query, d *document, received time.Time) *
 	return p
 }
 
-// add records a page, and returns the former pages that overlap it. It trims these pages to the range after the new
-// page, which is still needed for the comparison with the next page.
+// add records a page, and returns the earlier pages whose ranges of names overlap it. Of each such page, add keeps only
+// the range after the new page, because the list's next page will be compared with that range.
 func (f *formerPages) add(q object.Query, page *formerPage) (overlapping []*formerPage) {
 	key := listKey{q.Key, q.List.Prefix, q.List.Delimiter}
 	f.mu.Lock()
@@ -136,7 +138,8 @@ func (l *Cache) reportNewNames(q *object.Query, d *document, list *object.Listin
 		for i := range list.Entries {
 			key := list.Key(&list.Entries[i])
 			isNew := former.lacks(key.Name, maphash.String(l.former.seed, key.Name))
-			// A write through the cluster causes a hard purge, so a soft purge does not explain a new name.
+			// A write through the cluster always causes a hard purge. So a name that had only a soft purge, or none,
+			// was written directly to S3.
 			if isNew && l.o.Validity.CheckKey(key, former.purgeIndex) <= purge.Stale {
 				l.o.Changed(key, object.Version{})
 			}

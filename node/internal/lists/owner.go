@@ -15,7 +15,8 @@ type Owners interface {
 }
 
 // owner returns the node that fetches a list for the cluster or for this zone. It returns "" if this node fetches the
-// list itself. Each node fetches its own variants of lists, because the protocol between nodes cannot request them.
+// list itself. That is always so for a query whose key has a Variant, because the protocol between nodes cannot express
+// such a query.
 func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 	if l.o.Owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
 		return ""
@@ -29,8 +30,8 @@ func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 }
 
 // ownerFetch is a request to a list's owner. Later clients of this node wait for the request, and then use the cached
-// copy. cache.Loading cannot do this job, because the first client gets a counted reference to the document and must
-// release it.
+// copy. cache.Loading cannot be used to share the request, because the first client gets a counted reference to the
+// document and must release that reference.
 type ownerFetch struct {
 	done   chan struct{}
 	result object.Result // without a body; set before done is closed
@@ -51,7 +52,8 @@ func (l *Cache) readFromOwner(
 	if d == nil {
 		return nil
 	}
-	// The owner may not have applied all purges yet. Only purges from before the client's arrival matter.
+	// The owner may not have applied all purges when it fetched the list. A missed purge matters only if this node had
+	// applied it before the client arrived.
 	hasAppliedAll := d.purgeIndex.Council == arrival.Council && d.purgeIndex.Applied >= arrival.Applied
 	isAlive := hasAppliedAll || l.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.purgeIndex)
 	life := listLifetime(b, d)
@@ -97,8 +99,8 @@ func (l *Cache) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFe
 	return l.documents.get(*q, l.purges), res
 }
 
-// fetchFromOwner returns the owner's list, which the caller releases, and where it came from. It returns
-// nil after any failure.
+// fetchFromOwner requests a list from its owner. It returns the list, which the caller releases, and a result that says
+// where the list came from. The list is nil after any failure.
 func (l *Cache) fetchFromOwner(
 	ctx context.Context, q *object.Query, owner string, onlyIfCached bool,
 ) (*document, object.Result) {

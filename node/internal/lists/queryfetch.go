@@ -12,15 +12,16 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query join it.
-// Afterwards a client joins only if it accepts an older response. The others share the next queryFetch, which waits for
-// this one. Only its own methods assign its fields.
+// queryFetch is one query to S3 that several clients share. Until the request is sent, all clients with the same query
+// join the fetch. Afterwards a client joins only if it accepts the response to a request that was sent before it
+// arrived. All other clients share the next queryFetch, which waits for this one. Only the methods of queryFetch assign
+// its fields.
 type queryFetch struct {
 	cache    *Cache
 	query    object.Query
 	bucket   *buckets.Bucket // the first client's bucket
 	fetched  chan struct{}   // closed when err is set
-	done     chan struct{}   // closed when document is set too, and its entries are announced to all nodes
+	done     chan struct{}   // closed once document is also set, and all nodes have been sent its entries
 	prev     *queryFetch     // the fetch to wait for; nil if there is none
 	document *document       // held until the last client has left
 	err      error
@@ -99,8 +100,9 @@ func (l *Cache) Waiting(q object.Query) (clients int, isQueued bool) {
 	return 0, false
 }
 
-// join adds a client, and reports whether it did. If the query has been sent, the client joins only if the request is
-// recent enough and no name under its prefix was purged since. The caller holds Cache.mu.
+// join adds a client to the fetch, and reports whether it did. If the request has already been sent, the client joins
+// only if the request is recent enough, and no name under the query's prefix was purged after it was sent. The caller
+// holds Cache.mu.
 func (f *queryFetch) join(need queryNeed) bool {
 	if l, q := f.cache, &f.query; !f.sent.IsZero() {
 		isYoung := need.maxAge > 0 && l.Now().Sub(f.sent) < min(need.maxAge, timing.JoinListFor)
@@ -129,7 +131,7 @@ func (f *queryFetch) leave() {
 	}
 }
 
-// remove makes the next client start a new query. The caller holds Cache.mu.
+// remove unregisters the fetch, so that the next client starts a new one. The caller holds Cache.mu.
 func (f *queryFetch) remove() {
 	if f.cache.fetches[f.query] == f {
 		delete(f.cache.fetches, f.query)
@@ -192,7 +194,7 @@ func (f *queryFetch) awaitPrevious() error {
 	return nil
 }
 
-// askS3 sends the query, and retries it.
+// askS3 sends the query to S3, and retries failed attempts as the bucket's retry policy allows.
 func (f *queryFetch) askS3() (*document, error) {
 	if err := f.awaitPrevious(); err != nil {
 		return nil, err
@@ -208,8 +210,9 @@ func (f *queryFetch) askS3() (*document, error) {
 	}
 }
 
-// send sends the query once. It reserves the document's memory first, so that many queries do not queue at S3 for
-// responses that would not fit. If S3 is slow, send frees the memory for other queries until the response begins.
+// send sends the query once. It reserves the document's memory first, so that the node does not send many queries whose
+// responses it could not hold. If S3 has not begun to respond after timing.SlowDocument, send frees the memory for
+// other queries, and reserves it again when the response begins.
 func (f *queryFetch) send() (*document, error) {
 	documents, q := f.cache.documents, &f.query
 	first, err := documents.reserve(f.ctx, q)
@@ -225,7 +228,7 @@ func (f *queryFetch) send() (*document, error) {
 	}
 	ctx := object.WithDocumentRoom(f.ctx, func() (err error) {
 		keepFirst()
-		// The memory is already reserved if another replica has begun a response before.
+		// Memory is already reserved if S3 responded quickly, or if another replica began to respond earlier.
 		if reserved == 0 {
 			reserved, err = documents.reserve(f.ctx, q)
 		}
@@ -242,7 +245,8 @@ func (f *queryFetch) send() (*document, error) {
 	return documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
 }
 
-// markSent must be called before each request. It returns the purge index for the answer.
+// markSent records the time and this node's purge index, and must be called before each request to S3. It returns that
+// purge index, which the response is stored with.
 func (f *queryFetch) markSent() object.PurgeIndex {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 )
 
 // askAll calls ask for all nodes concurrently, so that the caller waits for only one round trip. It returns the first
-// non-zero result in the order of names. Later non-zero results are passed to discard, which may be nil. Their requests
-// are not cancelled, because cancelling would close their connections. These requests may outlast the caller, so only
-// the first node's request uses ctx.
+// non-zero result in the order of names. Later non-zero results are passed to discard, which may be nil. Requests whose
+// results are no longer needed are not cancelled, because cancelling would close their connections. These requests may
+// outlast the caller, so only the first node's request uses ctx.
 func askAll[T comparable](
 	ctx context.Context, tasks *host.Tasks, names []string, ask func(context.Context, string) T, discard func(T),
 ) (none T) {

@@ -12,8 +12,8 @@ import (
 
 // This file sends the operations of package peerop, and interprets their results.
 
-// partOf converts a flight.Part to a peerop.Part. The receiving node must apply the purge at the part's purge mark
-// before it responds.
+// partOf converts a flight.Part to a peerop.Part. The node that receives the part must have applied all purges up to
+// the part's purge mark before it responds.
 func partOf(p *flight.Part, requestID string) peerop.Part {
 	return peerop.Part{
 		Key: p.Key, Pin: p.Pin, Mark: p.Floor, RequestID: requestID,
@@ -32,26 +32,26 @@ func storedInfoRequest(key object.Key, complete bool) *object.ReadRequest {
 	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
 }
 
-// storedBytesRequest returns a request for only the bytes of a part that another node has stored. The response may
-// contain the whole part or only its beginning.
+// storedBytesRequest returns a request for a part that the other node must answer from its stored bytes, without asking
+// S3. The response may contain the whole part or only its beginning.
 func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 	req := RequestFor(p, "")
 	req.OnlyIfHave = true
 	return req
 }
 
-// mayHold reports whether another node has stored a part or is fetching it. It also returns true if that node's release
-// does not support the question.
+// mayHold reports whether another node has stored a part or is fetching it. It also returns true if that node runs a
+// release that does not support peerop.Question.
 func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
 	res, cancel, err := r.askStored(ctx, node, peerop.Question{Part: partOf(p, "")}.Request())
 	if err != nil {
-		return errors.Is(err, object.ErrNotHeld) // a node of release 0.3.0
+		return errors.Is(err, object.ErrNotHeld) // release 0.3.0 returns this error to every Question
 	}
 	cancel()
 	return res.Outcome == object.Hit
 }
 
-// sendOffer returns when the other node has copied the offered info or bytes.
+// sendOffer sends an offer to another node, and waits until that node has copied the offered info or bytes.
 func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) error {
 	req := o.Request()
 	_, err := RetryBusy(ctx, timing.ShortBusyWait, func() (*object.Result, error) {
@@ -60,11 +60,11 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 	return err
 }
 
-// Confirm sends a peerop.Confirmation to a node, and reports whether that node has sent a request to S3. The error is
-// object.ErrGone if S3 refuses the version.
+// Confirm asks a node to check that S3 still has a part's version (see peerop.Confirmation), and reports whether that
+// node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
 func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
 	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID)})
-	if errors.Is(err, object.ErrNotHeld) { // a node of release 0.3.0
+	if errors.Is(err, object.ErrNotHeld) { // the node runs release 0.3.0, which has no Confirmation
 		return false, nil
 	}
 	return err == nil && res.Outcome != object.Hit, err

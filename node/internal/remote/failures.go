@@ -13,13 +13,14 @@ import (
 // maxFailed limits the number of nodes whose failures are recorded. Each entry needs about 200 bytes.
 const maxFailed = 1024
 
-// failures are the latest failures of one node.
+// failures records the latest failures of one other node.
 type failures struct {
-	// skipped is when the node's successors last served its keys, and thus stored these objects. The ring does not tell
-	// a node that it was skipped. Each node that skipped it therefore says so in its next requests, and the skipped
-	// node then asks its successors before S3.
+	// skipped is when the node's successors last served the node's keys in its place, and thus stored these objects. A
+	// node cannot see from the ring that it was skipped. Each node that skipped it therefore sets PassedOver in its
+	// next requests, and the skipped node then asks its successors before it asks S3.
 	skipped time.Time
-	// lacked is a purge that the node had not applied at lackedAt.
+	// lacked is the purge mark of a request that the node failed to answer, and lackedAt is when that happened. The
+	// node is assumed not to have applied that purge.
 	lacked   object.PurgeIndex
 	lackedAt time.Time
 }
@@ -50,8 +51,8 @@ func (r *Nodes) noteSkipped(node string) {
 	r.noteFailure(node, func(f *failures) { f.skipped = r.Now() })
 }
 
-// Skip records that this node could not reach another node. The fault may be on this node's side, in which case others
-// cannot reach it either, so this node is recorded as skipped too.
+// Skip records that this node could not reach another node. The fault may be in this node's own network, and then other
+// nodes cannot reach this node either. Skip therefore records both nodes as skipped.
 func (r *Nodes) Skip(node string) {
 	r.NoteSelfSkipped()
 	r.noteSkipped(node)
@@ -66,7 +67,7 @@ func (r *Nodes) wasSkipped() bool {
 	return at != nil && r.Now().Sub(*at) < timing.SkippedFor
 }
 
-// CountFailure counts an owner that did not answer.
+// CountFailure counts err in the metric of skipped owners, if err means that an owner was unreachable.
 func (r *Nodes) CountFailure(ctx context.Context, err error) {
 	if ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) {
 		r.failedOwners.Inc()

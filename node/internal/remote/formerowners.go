@@ -11,22 +11,22 @@ import (
 	"rookery/ring"
 )
 
-// This file reads this node's keys from their former owners. Former owners are asked before S3, and only for data that
-// they have stored. They are asked only for a day after this node has started or its ring has changed, and for an hour
-// after this node was skipped.
+// This file reads the objects that this node owns from the nodes that owned them before. Former owners are asked before
+// S3, and only for data that they have stored. They are asked only for a day after this node has started or its ring
+// has changed, and for an hour after other nodes could not reach this node.
 
-// On each miss, usualFormerOwners nodes are asked at once. After the cluster has grown, up to maxPredecessors+1 nodes
-// are asked.
+// usualFormerOwners is how many former owners are asked at once on each miss. After the cluster has grown, an extent
+// may have had more owners, and up to maxPredecessors+1 nodes are asked.
 const usualFormerOwners, maxPredecessors = 2, 5
 
 // FormerOwners returns the nodes that may have stored an extent instead of this node:
 //
-//   - its owner, if this node stands in for it. Another node could not reach the owner, but this
-//     one may.
-//   - the older members that have owned it within the last day, however often the ring has changed since
-//   - its owners in earlier rings, for a while after a change of the ring
-//   - its successors, for a while after a change of the ring, or after this node was skipped. The first
-//     of them owned the key before this node joined.
+//   - the extent's owner, if this node is serving the extent in the owner's place. Another node could not reach the
+//     owner, but this node may be able to.
+//   - the older members that have owned the extent within the last day, however often the ring has changed since
+//   - the extent's owners in earlier rings, for a while after a change of the ring
+//   - the owner's successors, for a while after a change of the ring, or after this node was skipped. The first
+//     successor owned the key before this node joined.
 func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []string {
 	if r.IsAlone() {
 		return nil
@@ -59,8 +59,8 @@ func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []stri
 
 // FormerInfo returns a key's info from a former owner or, if offeredBy is not empty, from the node offeredBy. The info
 // may be stale. FormerInfo returns nil if no node has an info, or if this node has a later response from S3. It ignores
-// infos without a strong ETag, because their missing bytes could not be fetched. If complete is set, it also ignores
-// partial infos.
+// an info without a strong ETag, because the missing bytes of such an object could not be fetched. If complete is set,
+// it also ignores partial infos.
 func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
 	if r.IsAlone() {
 		return nil
@@ -93,7 +93,8 @@ func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest
 	return info
 }
 
-// HolderOf returns the first former owner in a ring that has stored a key's info, or "".
+// HolderOf asks the key's former owners in the given ring, and returns the first one that has stored the key's info. It
+// returns "" if none has.
 func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) string {
 	return askAll(ctx, r.Tasks, r.FormerOwners(in, key, 0), func(ctx context.Context, name string) string {
 		if r.infoAt(ctx, name, storedInfoRequest(key, false)) == nil {

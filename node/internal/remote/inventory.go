@@ -87,9 +87,9 @@ func (v Inventory) lookUp(ctx context.Context, node string, op peerop.Operation)
 // memoField is the header field that holds the text of a memo.
 const memoField = "X-Rookery-Memo"
 
-// PutMemo stores a memo, a short text, on this node and on the key's owner. The key must not exist at any origin. A
-// memo is stored as an empty object, so it is purged, evicted and handed over like any other object. A later memo
-// replaces an earlier memo with the same key.
+// PutMemo stores a memo, which is a short text, on this node and on the key's owner. The key must not exist at any
+// origin. A memo is stored as an empty object with the text in a header, so it is purged, evicted and handed over like
+// any other object. A later memo replaces an earlier memo with the same key.
 func (v Inventory) PutMemo(ctx context.Context, key object.Key, text string) error {
 	r, version := v.nodes, object.VersionOf(text, 0)
 	info := &object.Info{
@@ -115,7 +115,7 @@ func (v Inventory) Memo(ctx context.Context, key object.Key) string {
 		return ""
 	}
 	if !isAtOwner {
-		_ = v.PutMemo(ctx, key, info.Get(memoField)) // the next call tries again
+		_ = v.PutMemo(ctx, key, info.Get(memoField)) // if this fails, the next call of Memo tries again
 	}
 	return info.Get(memoField)
 }
@@ -139,13 +139,13 @@ func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, f
 	return true
 }
 
-// IsFresh reports whether an info that the method Info has returned can be served without revalidation.
+// IsFresh reports whether an info from Inventory.Info can be served without revalidation.
 func (v Inventory) IsFresh(key object.Key, info *object.Info) bool {
 	return v.nodes.validity.IsFresh(key, info) && v.nodes.validity.CheckPurges(key, info) == purge.Alive
 }
 
-// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts only whole extents.
-// It also counts only the nodes of the ring that owns the object, because a read does not look in other zones.
+// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts only whole extents,
+// and only those on nodes in the ring that owns the object, because a read does not look in other zones.
 func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
 	r := v.nodes
 	in := r.Rings.RingFor(key, info.Size).Load()

@@ -21,8 +21,8 @@ import (
 const (
 	// maxOffers limits how many offers are in progress.
 	maxOffers = 16
-	// maxSharing limits how many small objects this node hands to their owner for all zones at the same time. Further
-	// objects stay in this zone until they are next fetched or revalidated.
+	// maxSharing limits how many small objects ShareLater is handing over at the same time. An object that finds the
+	// limit reached stays in this zone until it is next fetched or revalidated.
 	maxSharing = 64
 )
 
@@ -107,7 +107,8 @@ func bytesOf(r *store.Record) (from, to int64) {
 	return from, object.ChunkEnd(from, r.Size)
 }
 
-// Offer offers a record to its owner, or to a successor if the owner does not answer.
+// Offer asks a record's owner to copy the record from this node. If the owner does not respond, Offer tries the owner's
+// successors.
 func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	offered := &peerop.Offer{
 		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
@@ -119,7 +120,7 @@ func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	}
 	err := object.ErrUnreachable
 	for _, name := range r.Rings.Owners(record.Key, extentOf(record), record.Size) {
-		if name == r.Name { // this node stands in for the owner
+		if name == r.Name { // the nodes before this one have failed, so this node keeps the record
 			break
 		}
 		err = r.sendOffer(ctx, name, offered)
@@ -152,14 +153,15 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 	return nil
 }
 
-// RecordOf returns the record with which Offer offers a chunk of a version. If chunk is store.InfoRecord, the record
-// describes the version's info.
+// RecordOf returns the store.Record to pass to Offer for one chunk of a version. If chunk is store.InfoRecord, the
+// record describes the version's info.
 func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
 	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true}
 }
 
-// ShareLater hands a small object to its owner for all zones in the background, if this node has just fetched or
-// revalidated the object. Afterwards this node keeps at most a copy in its hot set.
+// ShareLater hands a small object that is shared between zones to its owner in the ring of all zones, if this node has
+// just fetched or revalidated the object. The transfer runs in the background. Afterwards this node keeps at most a
+// copy in its hot set.
 func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Result) {
 	isFetched := res.Stored && res.Source == object.SourceOrigin
 	isNew := isFetched || res.Outcome == object.Revalidated

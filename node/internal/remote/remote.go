@@ -47,7 +47,7 @@ type Nodes struct {
 
 	failedOwners *metrics.Counter
 	near, far    atomic.Pointer[ringChange] // the last changes of Rings.Near and Rings.Far
-	// skipped is when this node last learned that it may have been skipped; nil for never.
+	// skipped is when this node last learned that other nodes may have served its keys in its place; nil for never.
 	skipped atomic.Pointer[time.Time]
 
 	mu     sync.Mutex
@@ -77,7 +77,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 		return nil, NotApplied(node, req.Floor)
 	}
 	if sent.Sub(failed.skipped) < timing.SkippedFor {
-		// Every request carries the flag, because a single request may be lost, or the other node may restart.
+		// PassedOver tells the other node that it was skipped. Every request carries the flag, because a single request
+		// may be lost, or the other node may restart.
 		marked := *req
 		marked.PassedOver = true
 		req = &marked
@@ -97,8 +98,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 }
 
 // setValidated converts the validation time of another node's result to this node's clock, because the clocks may
-// differ. The duration of the request is added to the result's age (RFC 9111 §4.2.3). A stale result is left unchanged.
-// Its age cannot be computed from its TTL, because a soft purge may have made it stale.
+// differ. It derives the result's age from the TTL, and adds the duration of the request (RFC 9111 §4.2.3). A stale
+// result is left unchanged: a soft purge may have made it stale, and then its TTL does not show its age.
 func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
 	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
 		res.Info.Validated = sent.Add(res.TTL - r.validity.Lifetime(key, &res.Info).Fresh)
@@ -110,14 +111,14 @@ func NotApplied(node string, mark object.PurgeIndex) error {
 	return fmt.Errorf("%s has not applied purge %d: %w", node, mark.Applied, object.ErrUnreachable)
 }
 
-// ringChange records when this node first used a state of a ring.
+// ringChange records when this node first used a snapshot of a ring.
 type ringChange struct {
 	ring  *ring.Snapshot
 	since time.Time
 }
 
-// watchRing returns the last change of a ring. It records the nodes that have left the ring as skipped, so that later
-// requests to them carry PassedOver. These nodes may not have noticed that they are no longer members.
+// watchRing returns the last change of a ring. After a change, it records the nodes that have left the ring as skipped,
+// so that later requests to these nodes carry PassedOver. They may not have noticed that they are no longer members.
 func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	now, window := watched.Load(), &r.near
 	if watched == r.Rings.Far {
@@ -139,9 +140,10 @@ func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	return w
 }
 
-// askStored asks another node for an info or for bytes that it has stored, and waits only briefly. Several readers may
-// wait for the result, so the request is not canceled with ctx, but when this node closes. ctx is used only for
-// tracing. The caller calls cancel when it no longer needs the result.
+// askStored asks another node for an info or for bytes that this other node has stored, and waits only briefly for the
+// response. Several readers may wait for the result, so ctx does not cancel the request and is used only for tracing.
+// The request ends when this node closes, or when the caller calls cancel, which it must do once it no longer needs the
+// result.
 func (r *Nodes) askStored(
 	ctx context.Context, name string, req *object.ReadRequest,
 ) (res *object.Result, cancel func(), err error) {
@@ -180,7 +182,7 @@ func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, pur
 	if res.Offset != from || res.Length != length {
 		return object.ErrNotHeld
 	}
-	// Limit the wait for a buffer, because memory may be scarce for a long time if the bucket's S3 hangs.
+	// Limit the wait for a buffer. If the bucket's S3 hangs, stalled fetches may hold the memory for a long time.
 	bounded, stop := context.WithTimeout(ctx, timing.OwnerWait)
 	defer stop()
 	buf, free, err := r.flights.Buffer(bounded, p.Key.Bucket, int(length))

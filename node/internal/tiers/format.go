@@ -74,8 +74,9 @@ func decodeRecord(key object.Key, record []byte) (info object.Info, body []byte,
 	return info, r.Rest(), nil
 }
 
-// breaksResponse reports whether an info would inject header lines into an HTTP response, or change its framing. Infos
-// from S3 never do, but anyone with access to a tier without a secret can forge a record.
+// breaksResponse reports whether an info's headers would inject header lines into the HTTP response to a client, or
+// change that response's framing. Infos from S3 never do. But if a tier is configured without a secret, anyone who can
+// write to the tier can forge a record.
 func breaksResponse(info *object.Info) bool {
 	return !httpguts.ValidHeaderFieldValue(info.ETag) || slices.ContainsFunc(info.Header, func(f object.Field) bool {
 		switch strings.ToLower(f.Name) {

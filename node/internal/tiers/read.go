@@ -21,8 +21,8 @@ func (t *Records) Read(ctx context.Context, b *buckets.Bucket, key object.Key) *
 	return t.read(ctx, b, key, nil)
 }
 
-// read implements Read. If the caller has already reserved the memory, it passes free. A returned record then takes
-// over this reservation.
+// read implements Read. If the caller has already reserved memory for the record, it passes the function that frees
+// this memory as free, and otherwise nil. If read returns a record, the record takes over the reservation.
 func (t *Records) read(ctx context.Context, b *buckets.Bucket, key object.Key, free func()) *Record {
 	before, wasWriting := t.validity.PurgeIndex(), t.isWriting(key)
 	ctx, span := trace.Begin(trace.Detach(t.Tasks.Context, ctx), trace.Unmeasured, "read from redis")
@@ -59,9 +59,9 @@ func (t *Records) isWriting(key object.Key) bool {
 	return t.writing[key.Hash()] > 0
 }
 
-// noteStored records which info a read has found in the tier. info is nil if the read found no usable record. The
-// result is ignored if a write is in progress, or was when the read began (wasWriting), because the tier may then have
-// a newer record.
+// noteStored records in Records.stored which info a read has found in the tier. info is nil if the read found no usable
+// record. Nothing is recorded if the key is being written now, or was being written when the read began (wasWriting),
+// because the tier may then have a newer record.
 func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -93,9 +93,9 @@ func (t *Records) hold(key object.Key, r *Record) *Record {
 	return r
 }
 
-// mayBeOutdated reports whether this node may have seen a newer state of the object than the record's info, in a
-// response from S3 or in a list. It also returns true if the record's validation time is in the future. That time comes
-// from another node's clock, so it cannot be used to order the record and this node's observations.
+// mayBeOutdated reports whether this node may have seen a newer state of the object than a record's info, in a response
+// from S3 or in a list. It also returns true if the record's validation time is in the future. The validation time
+// comes from another node's clock, so it cannot show whether the record is newer than what this node has seen.
 func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	t.mu.Lock()
 	answer, isAnswered := t.answers.Get(key.Hash())
@@ -117,9 +117,9 @@ func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 	return t.body(t.Retain(p.Key), p)
 }
 
-// Open asks the bucket's tier for the record, and opens a part of it. The object's size is known, so Open reserves the
-// memory first. It returns nil if either step fails. It also returns nil while the record is being written, because the
-// write itself may be the reader that needs the bytes.
+// Open asks the bucket's tier for the record, and opens a part of the object. The object's size is known, so Open
+// reserves the memory first. It returns nil if there is no memory or no usable record. It also returns nil while this
+// node is writing the record, because the caller may be that write, reading the bytes to put in the record.
 func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 	b := t.validity.BucketOfRead(ctx, p.Key)
 	if !t.Takes(b, p.Key, p.Pin.Size) || t.isWriting(p.Key) {
@@ -137,7 +137,7 @@ func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 }
 
 // body opens the part p from the record r, which may be nil. It takes over the caller's reference to r. It returns nil
-// if the record has another version, or is dead under the purge mark.
+// if the record has another version, or if the purge at p.Floor has invalidated the record.
 func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	if !r.Has(p.Pin, p.Floor) {
 		t.Release(r)
@@ -151,7 +151,8 @@ func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	return get
 }
 
-// Has reports whether the record has the bytes of a version, and they are not dead under the purge mark. r may be nil.
+// Has reports whether the record has the bytes of a version, and the purge at mark has not invalidated them. r may be
+// nil.
 func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 	return r != nil && r.body != nil && r.Info.Version == pin.Version && r.Info.Size == pin.Size &&
 		!purge.DeadUnder(r.Info.Note, mark)
@@ -164,9 +165,9 @@ func (t *Records) awaitMemory(m *flight.RecordMemory, size int64) (free func()) 
 	return m.Hold(ctx, size)
 }
 
-// storeChunks stores the chunks of a record that p does not fully cover; the fetch of p stores the others. Otherwise
-// each further range would read the whole record again. The bytes get the purge mark as their purge index, like bytes
-// from a former owner.
+// storeChunks writes to the local store the chunks of a record that are not entirely within p. The fetch of p stores
+// the other chunks. Without this, each read of a further range would get the whole record from the tier again. The
+// chunks get p's purge mark as their purge index, like bytes from a former owner.
 func (t *Records) storeChunks(r *Record, p *flight.Part) {
 	key, info, mark := p.Key, &r.Info, p.Floor
 	if r.isOffered.Swap(true) || !t.Store.Accepts(key, info.Size) {
@@ -178,7 +179,7 @@ func (t *Records) storeChunks(r *Record, p *flight.Part) {
 		if isWithinPart || t.flights.Has(key, info.Version, object.ChunkOf(from), mark) {
 			continue
 		}
-		if purge.DeadUnder(mark, t.validity.PurgeMark(key, info)) || // a dead chunk must not replace a newer one
+		if purge.DeadUnder(mark, t.validity.PurgeMark(key, info)) || // purged bytes must not replace newer ones
 			t.Store.PutBlocks(key, info.Version, info.Size, from, mark, r.body[from:to]) != nil {
 			return
 		}

@@ -1,9 +1,10 @@
 // Package tiers reads and writes the records of objects in a store outside the cluster, such as Redis. A record has an
 // object's info and all its bytes (format.go).
 //
-// An info fetch reads a record and holds it for its readers (read.go). The readers validate the record's info like a
-// stored info, and their chunk fetch reads its bytes as if they came from a former owner. Objects that S3 sends are
-// written in the background (write.go). The package does not decide when a tier is asked: package node does.
+// An info fetch reads a record from the tier, and keeps the record in memory for the readers that wait for the fetch
+// (read.go). The readers validate the record's info like a stored info, and their chunk fetch reads the record's bytes
+// as if they came from a former owner. Objects that S3 sends are written to the tier in the background (write.go).
+// Package node, not this package, decides when a tier is asked.
 package tiers
 
 import (
@@ -22,11 +23,12 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// maxKeys limits the keys in Records.answers and Records.stored. Each needs about 200 bytes.
+// maxKeys limits the number of keys in Records.answers and in Records.stored. Each key needs about 200 bytes.
 const maxKeys = 10_000
 
-// Records reads and writes the records in the buckets' tiers. It holds them for the reads that use them, and tracks
-// which record each tier has or is getting. Safe for concurrent use.
+// Records reads and writes the records in the buckets' external tiers, such as Redis. It keeps a record in memory while
+// reads are using that record. To avoid needless writes, it also remembers for each key which record the tier holds, or
+// which record this node is writing to the tier. Safe for concurrent use.
 type Records struct {
 	host.Host
 	validity *validity.Rules
@@ -36,7 +38,8 @@ type Records struct {
 	readMemory, writeMemory *flight.RecordMemory
 
 	mu sync.Mutex
-	// held maps each key to its newest record that is in use, so that a read asks the tier only once.
+	// held maps each key to the newest of its records that reads are using, so that one read asks the tier only once
+	// for both the info and the bytes.
 	held map[object.Hash]*Record
 	// answers records S3's last response about each key. A zero stamp stands for a 404 or 403.
 	answers cache.LRU[object.Hash, stamp]
@@ -57,7 +60,7 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table
 	}
 }
 
-// Load returns how many records reads are using, and how many keys are being written.
+// Load returns the number of records that are in use by reads, and the number of keys that are being written.
 func (t *Records) Load() (held, writing int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,17 +92,19 @@ func (t *Records) Takes(b *buckets.Bucket, key object.Key, size int64) bool {
 // Record is a record that was read from a tier. No hard purge covered it at the time of the read.
 type Record struct {
 	key object.Hash
-	// Info is the record's info. Its purge index is one that this node has applied, or belongs to another council.
-	// Info.Validated is zero if S3 must confirm the info for a reason other than a purge.
+	// Info is the record's info. Its purge index either is no higher than this node's own, or belongs to another
+	// council. Info.Validated is zero if the info may be outdated for a reason other than a purge, so that S3 must
+	// confirm it.
 	Info object.Info
 	body []byte // nil if the memory was short, or the object is empty
 	free func() // frees the memory of body; nil if none is reserved
 	refs int    // guarded by Records.mu
-	// isOffered: the chunks have been offered to the store.
+	// isOffered is set once storeChunks has tried to write the record's chunks to the local store.
 	isOffered atomic.Bool
 }
 
-// Retain returns the record of the key that other reads are using, or nil. The caller releases it.
+// Retain adds a reference to the key's record and returns the record, if other reads are using one. Otherwise it
+// returns nil. The caller passes the record to Release.
 func (t *Records) Retain(key object.Key) *Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -135,7 +140,7 @@ func (t *Records) setFailed() {
 	t.failed = now
 }
 
-// SetAnswer records S3's last answer about a key. info is nil for a 404 or 403.
+// SetAnswer records S3's latest response about a key. info is nil for a 404 or 403.
 func (t *Records) SetAnswer(key object.Key, info *object.Info) {
 	var answer stamp
 	if info != nil {
@@ -166,8 +171,9 @@ func (t *Records) beginWrite(w *Write, life object.Lifetime) bool {
 	return true
 }
 
-// isAsGood reports whether the record in the tier makes a write unnecessary. Every write sends all bytes again, so a
-// record is renewed only after half of its lifetime has passed.
+// isAsGood reports whether the record that is already in the tier makes a write of info unnecessary. Every write sends
+// all of the object's bytes again, so an unchanged object is rewritten only after half of its freshness lifetime has
+// passed.
 func (t *Records) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
 	renewAfter := life.Fresh / 2
 	if life.Fresh == 0 {

@@ -12,19 +12,21 @@ import (
 // maxWrites limits the keys whose records are being written or wait for memory.
 const maxWrites = 1024
 
-// Write describes an object to write to a tier. The write reads the object like a client, so it shares the client's
-// chunk fetch.
+// Write describes an object to write to a tier. The write reads the object's bytes as a client would, so it can share
+// the chunk fetch of the client that requested the object.
 type Write struct {
 	Bucket *buckets.Bucket
 	Key    object.Key
 	Info   *object.Info
-	// Chunks and Record came with the info, and may be nil. The write calls Retain to keep them, and Release later.
+	// Chunks and Record are the chunk fetch and the tier's record that the info fetch returned with Info. Either may be
+	// nil. The write calls Retain to keep both available, and Release once it has read the bytes.
 	Chunks          *flight.ChunkFetch
 	Record          *Record
 	Retain, Release func() // nil if no info fetch was involved
-	// IsFetched is true if S3 has just sent some of the bytes. Only then may the write fetch the other bytes from S3.
+	// IsFetched is true if S3 has just sent some of the object's bytes. Only then may the write fetch the remaining
+	// bytes from S3.
 	IsFetched bool
-	// IsWhole: S3 is sending all bytes anyway.
+	// IsWhole is true if S3 is already sending all of the object's bytes, so the write needs no extra request.
 	IsWhole bool
 
 	records *Records
@@ -34,7 +36,8 @@ type Write struct {
 // Write writes a record in the background, unless the object must not be stored or the tier's record is good enough.
 func (t *Records) Write(w Write) {
 	life := t.validity.Lifetime(w.Key, w.Info)
-	// The mark is read before the check below, so that it cannot exceed the info's purge index.
+	// The purge mark is read before IsTrusted checks the info against the purges. If that check passes, the mark is
+	// therefore no higher than the info's purge index.
 	mark := t.validity.PurgeMark(w.Key, w.Info)
 	if !isRecordable(w.Info) || !life.Keep || !t.validity.IsTrusted(w.Key, w.Info) {
 		return
@@ -58,7 +61,7 @@ func (w *Write) run() {
 	var encoded []byte
 	if free := w.holdMemory(); free != nil {
 		defer free()
-		// The error is ignored, because a client that reads the object gets the same error.
+		// The error is ignored here, because it also reaches any client that reads the object.
 		encoded, _ = encodeRecord(w.Key, w.Info, w.fill)
 	}
 	w.Release()
@@ -75,7 +78,8 @@ func (w *Write) run() {
 }
 
 // holdMemory reserves the memory for the record, or returns nil. A write that only renews a record does not wait for
-// memory, because it may be holding a record that is charged to readMemory.
+// memory. Such a write may hold the old record, and waiting would keep that record's share of readMemory from other
+// reads.
 func (w *Write) holdMemory() (free func()) {
 	if w.IsFetched {
 		return w.records.awaitMemory(w.records.writeMemory, w.Info.Size)
@@ -83,8 +87,8 @@ func (w *Write) holdMemory() (free func()) {
 	return w.records.writeMemory.TryHold(w.Info.Size)
 }
 
-// fill reads all bytes of the object into body. It reads only bytes that are not dead under the purge mark, so the
-// record may give them the info's purge index.
+// fill reads all bytes of the object into body. It uses only bytes that the purge at w.mark has not invalidated, so it
+// is safe to write them to the record under the info's purge index.
 func (w *Write) fill(body []byte) error {
 	if known := w.inMemory(); known != nil || len(body) == 0 {
 		copy(body, known)

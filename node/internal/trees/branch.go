@@ -11,9 +11,9 @@ import (
 	"rookery/node/flight"
 )
 
-// After insistAfter failed referrals within an extent, a body insists on reading from the owner. After plainAfter
-// failures it leaves the tree. Losing one parent can cause three failures: the parent itself, and one member below each
-// of the owner's two children.
+// After insistAfter failed referrals within an extent, a client's body demands that the owner itself be its parent.
+// After plainAfter failures, the body leaves the tree and reads from the owner without a relay. Losing one parent can
+// cause three failures: one at that parent, and one at a member below each of the owner's two children.
 const insistAfter, plainAfter = 3, 5
 
 // Branch tracks the position of one client's body in the tree of each extent that it reads. The zero value joins no
@@ -54,7 +54,8 @@ func (b *Branch) Ask(key object.Key, offset int64) object.TreeRequest {
 	return ask
 }
 
-// Enter begins the next part of the body. Ask and Follow call it.
+// Enter prepares the branch for the body's next part, which begins at offset. It clears the current referral, and also
+// the failures if offset is in another extent. Ask and Follow call it.
 func (b *Branch) Enter(offset int64) {
 	if extent := object.ExtentOf(offset); extent != b.extent {
 		*b = Branch{trees: b.trees, extent: extent}
@@ -79,8 +80,8 @@ func (b *Branch) Follow(ctx context.Context, o *Order) io.ReadCloser {
 
 // Continues reports whether the body can recover from a part's error by asking the owner again. It returns false for a
 // part that Follow has not opened, and for errors that the owner itself has returned. A lost connection to the owner is
-// recoverable: on a saturated link it does not mean that the owner has failed, and an owner that has failed is skipped
-// at the next request.
+// recoverable, because a saturated link can break the connection to a healthy owner. If the owner really has failed,
+// the next request skips it.
 func (b *Branch) Continues(err error) bool {
 	isOfRelay := errors.Is(err, errDropped) || errors.Is(err, object.ErrUnreachable)
 	isOfOwner := b.parent == b.owner && !isOfRelay
@@ -100,7 +101,7 @@ func (b *Branch) fail(err error) {
 	b.left, b.lacked = b.parent, errors.Is(err, object.ErrNotHeld)
 	switch isLocal := errors.Is(err, errDropped); {
 	case isLocal && t.Rings.OwnsNothing && !errors.Is(err, errNoMemory):
-		// A node that owns nothing stays in the tree, because it needs a relay to store the remaining bytes.
+		// A node that owns nothing stays in the tree, because it can store the remaining bytes only through a relay.
 		if b.left = t.Name; b.parent == t.Name {
 			b.failures++
 		}
@@ -129,8 +130,8 @@ func (t *Trees) open(ctx context.Context, o *Order) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// start starts a relay for the blocks of an order's part, and returns a reader of that part. The relay outlives ctx if
-// it has other readers.
+// start starts a relay for the blocks of an order's part, and returns a reader of that part. The relay continues after
+// ctx has ended if the relay has other readers.
 func (s *relays) start(ctx context.Context, o *Order, open source, report reporter) (*reader, error) {
 	p := *o.Part
 	blocks := span{object.BlockStart(p.From), object.BlockEnd(p.To-1, p.Pin.Size)}

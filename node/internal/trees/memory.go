@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// leastPieces is the minimum number of pieces that should fit in the relay memory. Clients such as aws-cli read ten
-	// ranges at once.
+	// leastPieces is the minimum number of pieces that should fit in the memory for relays. Many relays may run at
+	// once, because clients such as aws-cli read ten ranges in parallel.
 	leastPieces = 32
 	// maxRemembered limits the relays that are remembered for one extent.
 	maxRemembered = 128
 )
 
-// piece holds some bytes of a relay: whole blocks within one chunk.
+// piece is one buffer of a relay. It holds whole blocks of a single chunk.
 type piece struct {
 	span
 	data []byte
@@ -43,8 +43,8 @@ type relays struct {
 	droppedAt  atomic.Pointer[time.Time] // when this node last dropped a child; nil for never
 
 	mu sync.Mutex // also guards all relays, their pieces and their readers
-	// byExtent lists the relays of each extent. It includes relays that have ended, so that a late child is refused at
-	// once.
+	// byExtent lists the relays of each extent. It includes relays that have ended, so that a child that comes too late
+	// is refused at once, instead of waiting for a relay to start.
 	byExtent cache.LRU[extent, []*relay]
 	added    signal
 	asked    cache.LRU[object.Hash, time.Time] // when each key was last requested, if the node owns nothing
@@ -84,9 +84,10 @@ func (s *relays) noteAsked(key object.Key) {
 	s.asked.Add(key.Hash(), time.Now())
 }
 
-// mayBeReferred reports whether a referral for an object may be on its way to this node. Only a node that owns nothing
-// can get children without a referral of its own, because it holds the bytes from an earlier tree. If it has evicted
-// the bytes, it must refuse these children at once.
+// mayBeReferred reports whether an owner's referral for an object may be on its way to this node, so that a child
+// should wait for this node's relay to start. That is always assumed on a node that owns keys. A node that owns nothing
+// may also get children because it stored the bytes in an earlier tree. If it has evicted the bytes and has not asked
+// for the object lately, it must refuse these children at once.
 func (s *relays) mayBeReferred(key object.Key) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,8 +108,8 @@ func (s *relays) add(r *relay) {
 	s.added.notify()
 }
 
-// window returns how many bytes the slowest reader of a relay may fall behind. Half of the memory is left for bytes
-// that only late children need.
+// window returns how many bytes the slowest reader of a relay may fall behind. The running relays share half of the
+// memory for their windows. The other half keeps older bytes for children that join late.
 func (s *relays) window() int64 {
 	return max(s.memory.Max()/2/max(s.running, 1), 2*leadPieces*s.pieceBytes)
 }

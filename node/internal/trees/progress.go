@@ -11,13 +11,14 @@ import (
 // because they cannot tell a slow parent from a slow S3, a slow owner or a slow network.
 
 const (
-	// slowAfter is the number of consecutive slow reports after which a member counts as slow, so that a single pause
-	// is not enough.
+	// slowAfter is how many consecutive progress reports must show a member to be slow before the owner treats it as
+	// slow, so that a single pause is not enough.
 	slowAfter = 2
 	// leastLead is the minimum lead in bytes at which one node counts as far ahead of another.
 	leastLead = 1 << 20
-	// leastSiblingLead is the minimum lead between two children of one parent. It is only two frames, because a parent
-	// with little memory lets no child get much further ahead.
+	// leastSiblingLead is the minimum lead in bytes at which a child counts as far ahead of another child of the same
+	// parent. It is only two frames of the peer protocol, because a parent with little memory lets no child get much
+	// further ahead.
 	leastSiblingLead = 512 << 10
 	// maxSent limits the length of tree.sent. A client may read one extent in eight ranges.
 	maxSent = 32
@@ -38,7 +39,8 @@ func (p progress) next(reached int64, at time.Time) progress {
 	return p
 }
 
-// farAhead returns the offset at which another node counts as far ahead of p. The lead is never less than least bytes.
+// farAhead returns the offset that another node must have reached to count as far ahead of p. The offset is at least
+// least bytes beyond p.
 func (p progress) farAhead(least int64) int64 {
 	return p.to + max(int64(p.rate*timing.FarBehind.Seconds()), least)
 }
@@ -64,8 +66,8 @@ type report struct {
 	isOwnerAhead bool // the owner has stored the next bytes, so the member does not wait for S3
 }
 
-// noteSent records the progress of a body that the owner has closed. This is how fast nodes are measured, because they
-// finish before their first report.
+// noteSent records the progress of a body that the owner has finished sending. The owner measures the speed of fast
+// nodes this way, because fast nodes finish before they send their first report.
 func (t *tree) noteSent(body progress) {
 	t.sent = append(t.sent[max(0, len(t.sent)+1-maxSent):], body)
 }
@@ -95,14 +97,14 @@ func (t *tree) shouldLeave(r *report) bool {
 	return false
 }
 
-// record updates a member from its report. If the member is slow, record closes it to new children.
+// record updates a member from its progress report. If the member is slow, record ensures that it gets no new children.
 func (t *tree) record(m *member, r *report) {
 	m.last = m.last.next(r.reached, r.at)
 	if m.parent != nil && r.reached > m.from {
 		m.parent.delivered = max(m.parent.delivered, r.reached)
 	}
-	// If the owner has already closed this node's body, the last bytes had only reached the socket. The recorded
-	// progress is then too high, so it is dropped.
+	// The owner may already have closed the body that it sent to this node, while the last bytes were still in the
+	// socket's buffer. The progress that noteSent recorded for that body is then too high, so it is dropped.
 	t.sent = slices.DeleteFunc(t.sent, func(p progress) bool { return p.node == m.node && p.has(r.reached) })
 	if !r.isStarved {
 		m.starved, m.outrun = 0, 0
@@ -137,8 +139,9 @@ func (m *member) isSlowByItself() bool {
 	return m.outrun >= slowAfter && isBehindSibling
 }
 
-// needsTrial reports whether a child should leave its parent to start a second branch. This applies if the parent still
-// needs a long time, and the owner has no other node to compare its speed with, because all readers are below it.
+// needsTrial reports whether a child should leave its parent to start a second branch, which shows whether the parent
+// is slow. This applies if the parent's transfer will still take long, and the owner has no other node to compare the
+// parent's speed with, because all other readers are below that parent.
 func (t *tree) needsTrial(parent *member) bool {
 	takesLong := float64(parent.to-parent.last.to) > parent.last.rate*timing.TrialFrom.Seconds()
 	if parent.starved < slowAfter || !takesLong || !parent.isOpen() {

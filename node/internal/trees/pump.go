@@ -11,7 +11,7 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file has the goroutines of a relay. One receives its bytes, and one stores them.
+// This file has the two goroutines that move a relay's bytes: pump receives them, and store writes them to the disk.
 
 // pump receives the bytes of a relay, and frees their memory afterwards. ctx ends when the relay stops.
 func (r *relay) pump(ctx context.Context, open source) {
@@ -43,7 +43,7 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 			return r.end, err
 		}
 		room := p.data[r.end-p.from : min(p.to, end)-p.from]
-		p.refs++ // if the relay stops during the read, it may drop this piece
+		p.refs++ // keeps the piece alive, because the relay may stop and drop it during the read
 		n, err := r.readParent(body, room)
 		if r.all.release(p); r.hasEnded {
 			return r.end, r.err
@@ -61,7 +61,7 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 
 // The callers of the next three methods hold mu.
 
-// readParent releases mu for one read of the parent's body, and counts the wait.
+// readParent reads once from the parent's body, with mu released, and adds the time that the read took to r.starved.
 func (r *relay) readParent(body io.Reader, room []byte) (int, error) {
 	r.readBegan = time.Now()
 	r.all.mu.Unlock()
@@ -116,8 +116,8 @@ func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
 	return time.Now().Before(deadline)
 }
 
-// linger frees the pieces of a relay that has ended. It first waits until the readers have read them, and keeps them
-// for timing.Linger for children that arrive late. The caller holds mu.
+// linger frees the pieces of a relay that has ended. It first waits until the readers have read the pieces, and until
+// timing.Linger has passed, so that children that arrive late can still read them. The caller holds mu.
 func (r *relay) linger() {
 	closing := r.all.Tasks.Context
 	for until := time.Now().Add(timing.Linger); len(r.pieces) > 0 && closing.Err() == nil; {
@@ -140,8 +140,8 @@ func (r *relay) linger() {
 	r.all.holding = slices.DeleteFunc(r.all.holding, func(other *relay) bool { return other == r })
 }
 
-// store passes each complete piece to keep. It stops if keep fails, or if the relay drops the cursor own because the
-// disk is too slow.
+// store passes each complete piece to keep, which writes it to the disk. own is this goroutine's cursor in the relay.
+// store stops if keep fails, or if the relay drops own because the disk is too slow.
 func (r *relay) store(own *cursor, keep func(offset int64, data []byte) error) {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()

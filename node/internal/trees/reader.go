@@ -28,9 +28,9 @@ type reader struct {
 	diskEnd int64
 }
 
-// OpenForChild sets the body of res, the result for a child, to as many of the part's leading bytes as this node can
-// serve. It asks no other node for them. It sets res.Stored if the bytes come from the disk, in which case the child
-// depends only on this node's speed.
+// OpenForChild answers a child's request for a part. It sets the body of res to as many of the part's leading bytes as
+// this node can serve without asking another node. It sets res.Stored if the bytes come from the disk, in which case
+// the child's speed depends only on this node, and not on the nodes above.
 func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Result) (*object.Result, error) {
 	body, end, err := t.relays.open(ctx, p, true)
 	if err != nil {
@@ -68,9 +68,9 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 	return body, stored.To, nil
 }
 
-// attach returns a reader of the newest relay that offers the first byte of a part. If mayWait is set and no relay has
-// had that byte, it waits a moment for one. It skips relays whose readers are so slow that they would delay the new
-// reader.
+// attach returns a reader of the newest relay that can supply the first byte of a part. If mayWait is set and no relay
+// has had that byte, attach waits up to timing.RelayWait for such a relay to start. It skips relays whose readers are
+// so slow that they would delay the new reader.
 func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) (*reader, error) {
 	e, deadline := extentOf(p.Key, p.Pin.Version, p.From), time.Now().Add(timing.RelayWait)
 	s.mu.Lock()
@@ -102,8 +102,8 @@ func (r *relay) newReader(ctx context.Context, bytes span, isChild bool) *reader
 	return &reader{cursor: c, ctx: ctx, relay: r}
 }
 
-// isFarAhead reports whether the relay must receive more bytes to reach the reader's position than the reader has left
-// to read.
+// isFarAhead reports whether the reader's position is so far ahead of the relay that waiting is not worthwhile: more
+// bytes must arrive before that position than the reader has left to read.
 func (r *reader) isFarAhead() bool {
 	r.relay.all.mu.Lock()
 	defer r.relay.all.mu.Unlock()
@@ -153,7 +153,8 @@ func (r *reader) Read(p []byte) (n int, err error) {
 	return r.readDisk(p)
 }
 
-// readMemory waits for the next bytes, and copies them. If they are only on the disk, it sets diskEnd and returns none.
+// readMemory waits for the next bytes, and copies them to p. If the bytes are no longer in memory but are on the disk,
+// it sets diskEnd for readDisk and returns 0.
 func (r *reader) readMemory(p []byte) (int, error) {
 	from := r.relay
 	from.all.mu.Lock()

@@ -14,13 +14,13 @@ const (
 	// smallCluster is the largest number of nodes for which a tree cannot help, because an owner then has at most two
 	// readers.
 	smallCluster = fanOut + 1
-	// aheadExtents is how many extents a few nodes may get ahead while the other nodes read one extent. These few nodes
-	// are twice as fast.
+	// aheadExtents is how many extents the fastest nodes may get ahead while the other nodes read one extent. The value
+	// assumes that the fastest nodes are twice as fast as the others.
 	aheadExtents = 3
 )
 
-// Refer replaces the bytes of an owner's result by a referral, if other nodes are reading them too, or if the asking
-// node wants to keep them.
+// Refer may replace the body of an owner's result with a referral, which names the node to read the bytes from. It does
+// so if other nodes are reading the same bytes, or if the asking node will store them.
 func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	if body, isStream := res.Body.(*flight.Body); isStream && req.Tree.Role == object.TreeRoot {
 		t.watch(body, t.treeOf(extentOf(req.Key, res.Info.Version, res.Offset)), req.Asker, nil)
@@ -32,8 +32,9 @@ func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	wanted := span{res.Offset, wantedEnd(req, res)}
 	number := object.ExtentOf(res.Offset)
 	if req.Pin == nil && number > 0 && !t.Rings.Owns(req.Key, number, res.Info.Size) {
-		// This node owns the key, but not this extent, so it must not fetch more of the extent for a relay. If its
-		// bytes came from a tree, the asking node should join that tree through the extent's owner.
+		// This node owns the key, but not this extent, so it must not fetch more of the extent for a relay. If this
+		// node got its own copy of the bytes from a tree, the asking node should join that tree through the extent's
+		// owner.
 		wanted.to = res.Offset + res.Length
 		if res.Outcome == object.Hit && t.relays.hasRelayed(extentOf(req.Key, res.Info.Version, res.Offset)) {
 			t.replace(res, object.Referral{})
@@ -54,8 +55,8 @@ func (t *Trees) choose(req *object.ReadRequest, res *object.Result, wanted span)
 	}
 }
 
-// wantedEnd returns the end of the requested bytes in the result's first extent. The result may end before them, at the
-// first byte that is not stored yet.
+// wantedEnd returns the offset at which the requested range ends within the extent where the result begins. The
+// result's body may end earlier, at the first byte that is not stored yet.
 func wantedEnd(req *object.ReadRequest, res *object.Result) int64 {
 	_, to, err := req.Range.Resolve(res.Info.Size)
 	if err != nil {
@@ -76,7 +77,9 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	referral := object.Referral{Node: t.Name, End: min(wanted.to, m.to)}
 	switch {
 	case m.isPlain:
-		if body, ok := res.Body.(*flight.Body); ok { // a node joins for another type of body only if it keeps the bytes
+		// The body is always a flight.Body here. For any other body, choose calls join only if the node stores the
+		// bytes, and such a node is never a plain member.
+		if body, ok := res.Body.(*flight.Body); ok {
 			t.watch(body, in, req.Asker, m)
 		}
 		return
@@ -89,9 +92,9 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	t.replace(res, referral)
 }
 
-// ownsNext reports whether the asking node owns one of the object's next extents. If so, it will soon be busy sending
-// that extent to the nodes that are ahead of the others. This node is such a node, because it reads its own extent
-// without delay.
+// ownsNext reports whether the asking node owns one of the object's next extents. If so, the asking node will soon be
+// busy sending that extent to the fastest readers of the object. This node is one of the fastest readers, because it
+// reads the current extent, which it owns, without delay.
 func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	size, here := res.Info.Size, object.ExtentOf(res.Offset)
 	for next := here + 1; next <= min(here+aheadExtents, object.ExtentOf(size-1)); next++ {
@@ -102,8 +105,8 @@ func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	return false
 }
 
-// treeOf returns the tree of an extent, and creates it if necessary. If the tree has been unused for timing.TreeFor,
-// treeOf first ends it.
+// treeOf returns the tree of an extent, and creates the tree if necessary. If the tree has been unused for
+// timing.TreeFor, treeOf first removes its members with tree.end.
 func (t *Trees) treeOf(e extent) *tree {
 	now := t.Now()
 	t.mu.Lock()
@@ -119,8 +122,9 @@ func (t *Trees) treeOf(e extent) *tree {
 	return in
 }
 
-// watch keeps a tree alive until body, which the owner is sending to node, is closed. It then records the body's speed,
-// and removes the member plain from the tree. plain may be nil.
+// watch keeps a tree alive until body, which the owner is sending to node, is closed. When the body is closed, watch
+// records its speed, and removes plain from the tree. plain is the member that receives the body without a referral, or
+// nil.
 func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
 	opened := progress{node: node, span: span{body.Offset(), body.Offset()}, at: t.Now()}
 	count := func(change int) {

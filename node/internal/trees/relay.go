@@ -15,14 +15,15 @@ import (
 const (
 	// leadPieces is how many pieces a relay reads ahead of its fastest reader.
 	leadPieces = 2
-	// slowFactor is how many times slower a reader may be than both the relay and the relay's fastest reader. It allows
-	// for a healthy tree, where a node shares its link between two children, and at times two readers of its own
-	// extents.
+	// slowFactor is how many times slower than both the relay and the relay's fastest reader a reader may be before it
+	// is dropped. The factor must tolerate a healthy tree, in which a node divides its bandwidth between two children,
+	// and at times also between two readers of the extents that the node owns.
 	slowFactor = 6
 )
 
 var (
-	// errDropped ends a reader that has held up the others, or has paused.
+	// errDropped is the error for a reader that a relay has dropped, because the reader delayed the other readers or
+	// paused for too long.
 	errDropped  = fmt.Errorf("the relay has dropped its reader: %w", object.ErrBusy)
 	errNoMemory = fmt.Errorf("other relays have all of the memory: %w", errDropped)
 	errCrawling = fmt.Errorf("the relay has only slow readers: %w", errDropped)
@@ -33,7 +34,8 @@ var (
 type cursor struct {
 	from, pos, to int64
 	// idle is the total time for which the relay has waited because all readers, including this one, were behind.
-	// perByte is idle in nanoseconds, divided by the bytes that this reader had read at the last such wait.
+	// perByte estimates this reader's speed in nanoseconds per byte. It is idle divided by the bytes that this reader
+	// had read at the last such wait.
 	idle    time.Duration
 	perByte float64
 	// due is the deadline after which the reader counts as too slow. Each byte that it reads extends the deadline.
@@ -47,10 +49,10 @@ func (c *cursor) earn(credit time.Duration) {
 	c.due = c.due.Add(min(credit, timing.LagCredit-time.Until(c.due)))
 }
 
-// relay buffers the bytes that a node is receiving from its parent. It waits for its slowest reader, so that the
-// readers of a tree stay together and a small window is enough. It drops a reader that is far slower than the rate at
-// which bytes arrived before the relay had to wait. relays.mu guards the fields, and the callers of its methods hold
-// it.
+// relay buffers the bytes that a node is receiving from its parent. The relay waits for its slowest reader, so that the
+// readers of a tree stay close together and a small buffer is enough. However, the relay drops a reader that reads far
+// more slowly than the bytes arrived before the relay first had to wait. relays.mu guards the fields, and callers of
+// the methods hold that lock.
 type relay struct {
 	span // the relay's range, in whole blocks
 	all  *relays
@@ -68,13 +70,13 @@ type relay struct {
 
 	hasEnded  bool
 	err       error     // why the relay ended early
-	crawledAt time.Time // when the relay ended, if it was crawling then
+	crawledAt time.Time // when the relay ended, if all its readers were slow then (see isCrawling)
 
 	began          time.Time
 	receivedBefore int64 // the value of relays.received when the relay began
-	// perByte is the node's receiving speed over all relays, in nanoseconds per byte. It is measured from the start of
-	// this relay until the relay first waits for its slowest reader, or has spent most of its time waiting for its
-	// fastest reader. It is 0 until then.
+	// perByte is the speed at which the node receives bytes, summed over all relays, in nanoseconds per byte. It is 0
+	// while the measurement is in progress. The measurement starts with this relay. It ends when the relay first waits
+	// for its slowest reader, or has spent most of its time waiting for its fastest reader.
 	perByte float64
 	idle    time.Duration // the total wait for the fastest reader
 	// waitBegan is the start of the current wait for the fastest reader, which idle does not include yet. It is zero if
@@ -170,7 +172,8 @@ func (r *relay) pieceAt(offset int64) *piece {
 	return r.pieces[offset/size-r.pieces[0].from/size]
 }
 
-// pace returns perByte if it is set, and otherwise the nanoseconds per byte measured so far.
+// pace returns the node's receiving speed in nanoseconds per byte: perByte if it is set, and otherwise the speed
+// measured so far.
 func (r *relay) pace() float64 {
 	if r.perByte > 0 {
 		return r.perByte
@@ -178,12 +181,12 @@ func (r *relay) pace() float64 {
 	return float64(time.Since(r.began)) / float64(max(r.all.received-r.receivedBefore, 1))
 }
 
-// measure sets perByte, unless it is set.
+// measure ends the measurement of the receiving speed by setting perByte. Later calls change nothing.
 func (r *relay) measure() { r.perByte = r.pace() }
 
-// countIdle records a wait for the fastest reader. No reader has delayed another during this wait, so all deadlines are
-// extended. Once such waits make up most of the relay's life, its speed only reflects a slow client. countIdle then
-// sets perByte to the speed without the waits.
+// countIdle records that the relay has waited for its fastest reader. No reader has delayed another during this wait,
+// so countIdle extends the deadlines of all readers. Once such waits make up most of the relay's life, the relay's
+// average speed shows only how slow the client is. countIdle then sets perByte to the speed with the waits left out.
 func (r *relay) countIdle() {
 	waited := time.Since(r.waitBegan)
 	r.waitBegan = time.Time{}
@@ -204,7 +207,7 @@ func (r *relay) newCursor(bytes span) *cursor {
 	return &cursor{from: bytes.from, pos: bytes.from, to: bytes.to, due: time.Now().Add(timing.LagCredit)}
 }
 
-// advance moves a reader past n bytes.
+// advance moves a reader past n bytes, and extends the reader's deadline by the time that these bytes may take.
 func (r *relay) advance(c *cursor, n int64) {
 	r.shared = max(r.shared, r.all.running)
 	pace := r.pace() * float64(r.shared)
@@ -218,8 +221,8 @@ func (r *relay) advance(c *cursor, n int64) {
 	r.consumed.notify()
 }
 
-// remove takes a reader out of the relay. A relay that nobody reads ends, unless it is about to complete its last
-// block.
+// remove takes a reader out of the relay. If no readers remain, the relay ends, unless less than one block is left to
+// receive.
 func (r *relay) remove(gone *cursor) {
 	if gone == r.storer {
 		r.storer = nil
@@ -240,9 +243,9 @@ func (r *relay) drop(slow *cursor) {
 	r.arrived.notify()
 }
 
-// dropIfLate drops a child that is too slow and far behind, and reports whether it did. If the bytes are on the disk,
-// such a child delays no other reader, but this node's link may be its bottleneck. Unlike the other methods, dropIfLate
-// takes the lock.
+// dropIfLate drops a child that is too slow and far behind, and reports whether it did. Such a child delays no other
+// reader if its bytes are on the disk. It is still dropped, because this node's link may be what slows it, and another
+// parent may be faster. Unlike the other methods, dropIfLate takes the lock.
 func (r *relay) dropIfLate(child *cursor) bool {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()
@@ -253,7 +256,7 @@ func (r *relay) dropIfLate(child *cursor) bool {
 	return isLate
 }
 
-// stop ends the relay, unless it has ended. err is nil after the last byte.
+// stop ends the relay with err, unless the relay has already ended. err is nil if all bytes have arrived.
 func (r *relay) stop(err error) {
 	if r.hasEnded {
 		return

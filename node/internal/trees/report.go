@@ -12,7 +12,7 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file sends the reports of a relay, and answers them at the owner.
+// This file has both sides of a progress report: the relay that sends it, and the owner that answers it.
 
 var errSlowBranch = fmt.Errorf("a node above this one receives slowly: %w", object.ErrUnreachable)
 
@@ -33,8 +33,8 @@ func (t *Trees) reporterOf(o *Order) reporter {
 	}
 }
 
-// keepReporting reports the relay's progress until ctx ends, and stops the relay if the owner says so. It takes the
-// lock.
+// keepReporting reports the relay's progress to the owner until ctx ends, and stops the relay if the owner tells it to
+// leave its parent. The caller must not hold relays.mu.
 func (r *relay) keepReporting(ctx context.Context, report reporter) {
 	for last := time.Now(); pause.For(ctx, timing.ReportEvery) == nil; {
 		lacking, starved := r.takeProgress()
@@ -55,8 +55,8 @@ func (r *relay) keepReporting(ctx context.Context, report reporter) {
 	}
 }
 
-// takeProgress returns the bytes that the relay lacks, and how long it has waited for them since the last call. It
-// takes the lock.
+// takeProgress returns the range that the relay has yet to receive, and how long the relay has waited for its parent
+// since the last call. The caller must not hold relays.mu.
 func (r *relay) takeProgress() (lacking span, starved time.Duration) {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()

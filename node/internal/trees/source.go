@@ -12,7 +12,7 @@ import (
 
 var errStalled = fmt.Errorf("the parent has sent no bytes for %v: %w", timing.ParentWait, object.ErrUnreachable)
 
-// source opens the first bytes of [from, to) at the parent.
+// source requests the bytes [from, to) from a relay's parent. The result may contain only the beginning of that range.
 type source func(ctx context.Context, from, to int64) (*object.Result, error)
 
 // sourceOf returns the source that reads from the order's parent. The relay stores the bytes, so it requests them with
@@ -21,7 +21,9 @@ func (t *Trees) sourceOf(o *Order) source {
 	return func(ctx context.Context, from, to int64) (*object.Result, error) {
 		req := *o.Request
 		req.Range.First, req.Range.Last, req.Relayed = from, to-1, false
-		if from > o.Part.From { // the client's response has begun, so the owner must not give up on S3
+		// The response to the client has begun. A Consumed above 0 tells the owner so, and the owner then keeps
+		// retrying S3.
+		if from > o.Part.From {
 			req.Consumed = max(req.Consumed, 1)
 		}
 		send := t.remote.Send
@@ -37,8 +39,8 @@ func (t *Trees) sourceOf(o *Order) source {
 	}
 }
 
-// sendToParent sends a child's request, and cancels it if no bytes arrive in time. The connection's own timeout would
-// be five times as long for a parent that is still responsive.
+// sendToParent sends a child's request to its parent, and cancels the request if no bytes arrive in time. The
+// connection's own timeout is not enough: it is five times as long if the parent is reachable but sends no bytes.
 func (t *Trees) sendToParent(ctx context.Context, parent string, req *object.ReadRequest) (*object.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stalled := time.AfterFunc(timing.RelayWait+timing.ParentWait, func() { cancel(errStalled) })
@@ -51,7 +53,8 @@ func (t *Trees) sendToParent(ctx context.Context, parent string, req *object.Rea
 	return res, nil
 }
 
-// parentBody is a body whose request ends if a read waits for too long.
+// parentBody is the body of a parent's response. It cancels the request if one Read waits for longer than
+// timing.ParentWait.
 type parentBody struct {
 	io.ReadCloser
 	stalled *time.Timer

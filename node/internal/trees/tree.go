@@ -8,12 +8,12 @@ import (
 	"rookery/internal/object"
 )
 
-// fanOut is the number of children that a node has for each byte. With more, each child would get a smaller share of
-// its parent's bandwidth.
+// fanOut is the maximum number of children to which a node sends the same byte. With more children, each would get a
+// smaller share of the parent's bandwidth.
 const fanOut = 2
 
-// maxHolders limits the members that a tree keeps as holders after it has ended. A client may read one extent in eight
-// ranges.
+// maxHolders limits how many members an ended tree remembers as holders, which are nodes that have stored the bytes.
+// One node may count several times, because a client may read one extent in eight ranges.
 const maxHolders = 32
 
 // span is the bytes [from, to) of an extent.
@@ -29,21 +29,21 @@ type member struct {
 	depth      int     // the number of members above it
 	isLoaded   bool
 	keeps      bool // the node stores all that it reads
-	// isHolder: the node has read and stored the bytes in an earlier tree. It has no parent.
+	// isHolder is true if the node read and stored the bytes in an earlier tree. A holder has no parent.
 	isHolder bool
-	// isPlain: the node gets the bytes directly from the owner, without a referral, and does not relay them.
+	// isPlain is true if the node gets the bytes directly from the owner, without a referral, and does not relay them.
 	isPlain bool
-	// isClosed: the node has failed, is slow or has dropped bytes, so neither the node nor its descendants get new
-	// children.
+	// isClosed is true if the node has failed, is slow, or no longer has the bytes. Neither the node nor its
+	// descendants then get new children.
 	isClosed bool
-	// isSlow: the node receives or sends so slowly that the members below it should leave.
+	// isSlow is true if the node receives or sends so slowly that the members below it should find other parents.
 	isSlow bool
 
 	placed    time.Time
 	last      progress // the progress in the member's last report
 	delivered int64    // the highest offset that any of its children has reported
-	// starved counts the member's consecutive reports in which it was waiting for its parent. outrun counts the
-	// consecutive reports in which another node was also far faster.
+	// starved counts the member's consecutive reports in which it was mostly waiting for its parent. outrun counts the
+	// consecutive reports in which the member was waiting and, in addition, another node was far ahead and far faster.
 	starved, outrun int
 }
 
@@ -82,7 +82,7 @@ type applicant struct {
 	node string
 	at   time.Time
 	object.TreeRequest
-	// staysPlain: the cluster is too small for a tree to help this node.
+	// staysPlain is true if the cluster is too small for a tree to help, so the node should read without a referral.
 	staysPlain bool
 }
 
@@ -116,7 +116,8 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	}
 	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
 	m.placed, m.last = a.at, progress{node: a.node, span: span{a.from, a.from}, at: a.at}
-	// A node that is slow by itself would also delay its new parent and its new children.
+	// A node that is slow through no fault of its parent would also delay a new parent and new children. It therefore
+	// reads from the owner, and gets no children.
 	m.isClosed = own != nil && own.isSlowByItself()
 	if !m.isPlain && !m.isClosed && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
@@ -130,9 +131,9 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	return m, true
 }
 
-// rejoinAt returns the offset up to which a node that has lost its parent reads from the owner. Its siblings have
-// stopped at slightly different offsets. If a sibling that is a little further has already rejoined, the node reads up
-// to that sibling's first byte, and can join its branch there.
+// rejoinAt returns the offset up to which a node that has lost its parent reads from the owner. The lost parent's other
+// children have stopped at slightly different offsets. If one that is a little further ahead has already rejoined the
+// tree, the node reads from the owner only up to that sibling's first byte, and can then join the sibling's branch.
 func (t *tree) rejoinAt(wanted span) int64 {
 	near := span{wanted.from + 1, min(wanted.from+object.ChunkBytes, wanted.to)}
 	if next := t.find(func(m *member) bool { return near.has(m.from) && m.isOpen() }); next != nil {
@@ -152,15 +153,16 @@ func (t *tree) remove(m *member) {
 	t.members = slices.DeleteFunc(t.members, func(other *member) bool { return other == m })
 }
 
-// leave removes the existing member of a node that asks again, and closes the parent that the node reports as failed.
-// If the parent lacked the bytes, leave closes the whole branch: all members below one root advance together, so the
-// others have dropped the bytes too.
+// leave removes the existing member of a node that asks again. If the node reports that its parent failed, that parent
+// gets no new children. If the parent no longer had the bytes, the whole branch gets no new children: all members below
+// one root advance together, so the other members have discarded the bytes too.
 func (t *tree) leave(own *member, a *applicant) {
-	// A purge or an eviction has probably removed the bytes from all holders.
+	// If one holder lacked the bytes, a purge or an eviction has probably removed them from all holders.
 	if a.LeftLacked && own.parent != nil && own.parent.isHolder {
 		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
 	}
-	if own.parent.isOpen() { // otherwise an earlier report already explains the failure
+	// If the parent's branch already gets no new children, an earlier report has explained the failure.
+	if own.parent.isOpen() {
 		switch {
 		case a.LeftLacked:
 			own.root().isClosed = true

@@ -1,17 +1,19 @@
-// Package trees spreads bytes that many nodes read at the same time, so that no node sends them more than about twice.
+// Package trees distributes bytes that many nodes read at the same time along a tree of these nodes, so that no node
+// sends the same bytes more than about twice.
 //
-// An owner sends its bytes directly to the first node that asks. Meanwhile it answers further nodes with a referral
-// (tree.go, referrals.go), which names a parent: the owner itself, or a node that was referred earlier. A referred node
-// reads the bytes into a relay (relay.go, pump.go), from which its own client and its children read them while they
-// arrive (reader.go). A relay holds a window of them in memory (memory.go), and stores them as copies if there is room.
+// An owner sends its bytes directly to the first node that asks. While that transfer lasts, the owner answers further
+// nodes with a referral (tree.go, referrals.go). A referral names the parent to read from: the owner itself, or a node
+// that was referred earlier. A referred node reads the bytes into a buffer called a relay (relay.go, pump.go). The
+// node's own client and its children read from the relay while the bytes arrive (reader.go). A relay holds the most
+// recent bytes in memory (memory.go), and stores the bytes on the disk as copies if there is room.
 //
 // A relay has one parent for its whole life. If the parent fails, the relay ends, and so do all relays below it. Each
 // client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node
 // above it receives slowly. The owner finds such nodes by the relays' reports (report.go, progress.go).
 //
-// A parent sends only bytes that it has. It waits briefly for the first one, so a cycle of referrals ends by itself.
-// The package decides nothing about versions: every request for bytes has the pin and the purge mark of a client's
-// body.
+// A parent sends only bytes that it has. It waits only briefly for the first byte, so nodes that were referred to each
+// other in a cycle time out instead of deadlocking. The package does not choose versions: every request for bytes
+// carries the pin and the purge mark of a client's body.
 package trees
 
 import (
@@ -76,8 +78,8 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table, r *remote.Nodes,
 	}
 }
 
-// Ask returns the value of ReadRequest.Tree for a client's read. A node joins trees only while it has a lease, the same
-// rule as for copies.
+// Ask returns the value of ReadRequest.Tree for a client's read. A node joins trees only while it has a lease, just as
+// it serves copies only while it has a lease.
 func (t *Trees) Ask(req *object.ReadRequest) object.TreeRequest {
 	mayKeep := req.Wish == nil || !req.Wish.NoStore
 	if req.HeadOnly || req.OnlyStored() || req.Key.Variant != "" || !mayKeep || t.remote.IsAlone() ||

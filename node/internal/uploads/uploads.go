@@ -50,8 +50,9 @@ func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []
 	return u.remote.GiveChunksToOwner(ctx, key, info)
 }
 
-// savesGet reports whether an upload's stored bytes could be served after just a HEAD. If not, each read would need a
-// GET in addition to the HEAD. Archived objects are excluded, because S3 answers their HEAD but refuses their GET.
+// savesGet reports whether storing an upload's bytes would let a later read be served with just a HEAD to S3. Otherwise
+// each read would need a GET in addition to the HEAD. It returns false for the archive storage classes, because S3
+// answers a HEAD for an archived object but refuses a GET.
 func (u *Bytes) savesGet(key object.Key, upload *object.Info) bool {
 	class := upload.Get("X-Amz-Storage-Class")
 	return upload.Strong() && u.validity.Lifetime(key, upload).Keep && class != "GLACIER" && class != "DEEP_ARCHIVE" &&

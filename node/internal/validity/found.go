@@ -12,13 +12,13 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Found is the result of a lookup. Most of its fields become those of an object.Result.
+// Found is the result of looking up a key's info. Rules.Result copies most of its fields to an object.Result.
 type Found struct {
 	Info    *object.Info
 	Life    object.Lifetime
 	Outcome object.Outcome
-	Source  object.Source // of the info
-	Status  int           // Result.ForwardStatus
+	Source  object.Source // where the info came from
+	Status  int           // becomes Result.ForwardStatus
 	// Changes is the key's change count just before the info was read from the store. It is 0 if the info did not come
 	// from the store.
 	Changes uint64
@@ -32,7 +32,7 @@ func (v *Rules) Result(f *Found) *object.Result {
 		Info: *f.Info, Source: f.Source, Outcome: f.Outcome, Collapsed: f.Collapsed,
 		TTL: v.TTL(v.Now(), f.Info, f.Life), Changed: f.Changed, Requested: f.Requested, ForwardStatus: f.Status,
 	}
-	if f.Outcome == object.Stale { // it may be stale because of a soft purge, although its age is low
+	if f.Outcome == object.Stale { // a soft purge can make an info stale while its TTL is still positive
 		res.TTL = min(res.TTL, timing.Expired)
 	}
 	return res
@@ -41,8 +41,8 @@ func (v *Rules) Result(f *Found) *object.Result {
 // Stored is a cached info with the facts that decide whether it may be used.
 type Stored struct {
 	Found
-	// Age is the time since S3 confirmed the info. A soft purge or a failure of the index raises it, so that the info
-	// counts as stale.
+	// Age is the time since S3 confirmed the info. After a soft purge or a failure of the store's index, Age is raised
+	// so that the info counts as stale.
 	Age time.Duration
 	// IsSuspect says that the info must be revalidated before any use. Either a purge that this node has not applied
 	// may cover it, or a list has contradicted it.
@@ -64,7 +64,8 @@ func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
 }
 
 // Use returns how a request may use the info without waiting for a revalidation. A reader that needs a complete info
-// cannot use a partial one, unless S3 must not be asked. The revalidation then completes the info.
+// cannot use a partial one, and must wait for a revalidation to complete the info. The exception is a request that
+// forbids asking S3.
 func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	needsCompletion := !req.Accepts(s.Info) && !req.OnlyStored()
 	if s.IsSuspect || req.Suspect == s.Info.Version || needsCompletion {
@@ -72,12 +73,13 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	}
 	use := s.Life.For(s.Age, req.Wish)
 	if use == object.UseWhileRevalidating && MayMixVersions(req, s.Info.Size) {
-		return object.UseNot // the next range would be of the new version
+		return object.UseNot // the client's next range might come from a newer version
 	}
 	return use
 }
 
-// UsedAs returns the result if the info is used without a revalidation.
+// UsedAs returns the lookup's result for an info that is served without a revalidation. The outcome is object.Stale
+// unless use is object.UseFresh.
 func (s *Stored) UsedAs(use object.Use) Found {
 	f := s.Found
 	if use != object.UseFresh {
@@ -124,8 +126,8 @@ func IsServerError(err error) bool {
 	return err != nil && (flight.IsTemporary(err) || errors.Is(err, object.ErrBroken))
 }
 
-// IsSuspect reports whether entries.Cache.MarkSuspect has marked an info. Such an info must be revalidated before any
-// use.
+// IsSuspect reports whether an info has no time of validation, which is how entries.Cache.MarkSuspect marks it. Such an
+// info must be revalidated before any use.
 func IsSuspect(info *object.Info) bool { return info.Validated.IsZero() }
 
 // IsAbsent reports whether S3 has answered that there is no such object, or that it is

@@ -10,8 +10,8 @@ func (v *Rules) Motive(key object.Key, cause object.Cause, cached *object.Info) 
 	return object.Motive{Cause: cause, Cached: cached, Rules: v.Freshness(key)}
 }
 
-// CauseOfMiss returns the cause of a request to S3 by a reader that found no usable info. isPurged says that the reader
-// found a purged info.
+// CauseOfMiss returns why a reader that found no usable info must send a request to S3. isPurged is true if the reader
+// found an info that had been purged.
 func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 	switch {
 	case isPurged:
@@ -34,7 +34,7 @@ func (v *Rules) CauseOfRevalidation(req *object.ReadRequest, s *Stored, isLeased
 		return object.CauseNoLease
 	case s.Life.For(s.Age, req.Wish) == object.UseNot:
 		return object.CauseRequested
-	case !req.Accepts(s.Info): // the checksums are not cached yet
+	case !req.Accepts(s.Info): // the request needs the object's checksums, which a partial info lacks
 		return object.CauseUncached
 	}
 	return object.CauseHead

@@ -11,9 +11,9 @@ import (
 	"rookery/store"
 )
 
-// IsLeased reports whether stored objects of the key's bucket may be served without asking S3. Call it after the read
-// has arrived and before checking the purge marks. In this order, the read sees every purge that was complete before it
-// began.
+// IsLeased reports whether stored objects of the key's bucket may be served without asking S3, because this node holds
+// a lease or the bucket needs none. Call it after the read has arrived and before checking the purge marks. In this
+// order, the read sees every purge that completed before the read began.
 func (v *Rules) IsLeased(key object.Key) bool { return v.IsLeasedAt(v.Now(), key) }
 
 // IsLeasedAt is like IsLeased for callers that already have the time. They must have read the clock after the read
@@ -25,7 +25,8 @@ func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 // PurgeIndex returns this node's position in the purge log.
 func (v *Rules) PurgeIndex() object.PurgeIndex { return v.Purges.Note() }
 
-// CheckKey checks an entry without tags, such as a cached 404, against the purges after the purge index since.
+// CheckKey checks a cache entry without tags, such as a cached 404, against the purges that are later than the purge
+// index since.
 func (v *Rules) CheckKey(key object.Key, since object.PurgeIndex) purge.Validity {
 	return v.Purges.Judge(key, nil, since)
 }
@@ -40,8 +41,9 @@ func (v *Rules) CheckPurges(key object.Key, info *object.Info) purge.Validity {
 	return v.Purges.Judge(key, v.tags(key, info), info.Note)
 }
 
-// CheckPurgesSince is like CheckPurges, but ignores purges after the reader arrived. arrival is this node's
-// purge index at that time. Otherwise a steady stream of purges would restart the read again and again.
+// CheckPurgesSince is like CheckPurges, but accepts an info whose purge index has reached arrival, which is this node's
+// purge index when the reader arrived. If later purges counted too, a steady stream of purges would restart the read
+// again and again.
 func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Validity {
 	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
 		return purge.Alive
@@ -49,8 +51,8 @@ func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival obje
 	return v.CheckPurges(key, info)
 }
 
-// IsAlive reports whether an object in the hot set is free of purges. Hits are frequent, so it caches a positive result
-// in the object until the purge index changes.
+// IsAlive reports whether no purge covers an object in the hot set. Hits are frequent, so IsAlive caches a positive
+// result in the object until this node's purge index changes.
 func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 	known := v.Purges.Known()
 	if hot.Alive.Load() == known {
@@ -63,8 +65,8 @@ func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 	return true
 }
 
-// PurgeMark returns the mark of the newest purge that this node has applied and that covers the object. Bytes
-// with a lower purge index are dead. If info is nil, purges by tag are ignored.
+// PurgeMark returns the mark of the newest purge that this node has applied and that covers the object. Stored bytes
+// whose purge index is lower than the mark must not be served. If info is nil, purges by tag are ignored.
 func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	if info == nil {
 		return v.Purges.Floor(key, nil)
@@ -72,7 +74,8 @@ func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return v.Purges.Floor(key, v.tags(key, info))
 }
 
-// tags returns an object's tags, or nil if it has none. That saves an allocation for most objects.
+// tags returns an iterator over an object's tags. If the object has no tags, as most objects do, it returns nil to save
+// an allocation.
 func (v *Rules) tags(key object.Key, info *object.Info) purge.Tags {
 	headers := v.Bucket(key).TagHeaders
 	for range info.Tags(headers) {
@@ -81,7 +84,8 @@ func (v *Rules) tags(key object.Key, info *object.Info) purge.Tags {
 	return nil
 }
 
-// AwaitPurge waits until this node has applied the purge that a request names.
+// AwaitPurge waits up to timing.PurgeWait until this node has applied the purge at mark, which another node's request
+// requires.
 func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 	if mark.Applied == 0 {
 		return nil
@@ -97,14 +101,14 @@ func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 	return nil
 }
 
-// IsUnpurged reports whether both the info and the bytes of a hit are free of purges.
+// IsUnpurged reports whether no purge covers the info or the bytes of a hit.
 func (v *Rules) IsUnpurged(key object.Key, o *store.Hit) bool {
 	return v.CheckPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, v.PurgeMark(key, &o.Info))
 }
 
 // IsTrusted reports whether the info of a tier's record may be treated as if this cluster had cached it. An untrusted
-// info is stored only after S3 has confirmed it. If S3 has another version instead, the node orders no purge, because a
-// purge could not cover that info.
+// info is stored only after S3 has confirmed it. If S3 has another version instead, the node does not purge the old
+// version as it usually would, because a purge could not invalidate the untrusted info.
 func (v *Rules) IsTrusted(key object.Key, info *object.Info) bool {
 	return !IsSuspect(info) && v.CheckPurges(key, info) < purge.Suspect
 }
@@ -118,8 +122,8 @@ func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 	return purgeIndex.Applied > other.Applied
 }
 
-// ReaderMark returns the purge mark that a reader with this info applies to stored bytes. The mark does not exceed the
-// info's purge index, because a later purge would invalidate the info itself.
+// ReaderMark returns the purge mark against which a reader with this info checks stored bytes. The mark is capped at
+// the info's purge index, because a later purge would invalidate the info itself, and the info is checked separately.
 func (v *Rules) ReaderMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return purge.Lower(v.PurgeMark(key, info), info.Note)
 }

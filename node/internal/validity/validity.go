@@ -51,7 +51,7 @@ func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucke
 	return nil
 }
 
-// Freshness returns the rule on freshness that applies to a key.
+// Freshness returns the freshness settings for a key: those of the bucket's matching rule, or else the bucket's own.
 func (v *Rules) Freshness(key object.Key) *object.Freshness {
 	b := v.Bucket(key)
 	return b.Rules.For(key.Name, &b.Freshness)
@@ -98,10 +98,11 @@ func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Ti
 	return max(ttl, 0)
 }
 
-// ConfirmsHead reports whether S3 must confirm an info of this age before it answers a client's HEAD. Tools open a file
-// with a HEAD or a list, and then read ranges without naming the version. If those ranges come from S3, they may be of
-// a newer version than the info. So object.ConfirmPartial requires a confirmation if some bytes are not cached, or if
-// the info expires soon. isWhole is called only if the result depends on it.
+// ConfirmsHead reports whether S3 must confirm an info of this age before the node answers a client's HEAD with it.
+// Tools open a file with a HEAD or a list, and then read ranges without naming the version. If those ranges come from
+// S3, they may belong to a newer version than the info. The setting object.ConfirmPartial therefore requires a
+// confirmation if some bytes are not cached, or if the info expires soon. isWhole reports whether all bytes are cached,
+// and is called only if the result depends on it.
 func (v *Rules) ConfirmsHead(
 	req *object.ReadRequest, info *object.Info, life object.Lifetime, age time.Duration, isWhole func() bool,
 ) bool {
@@ -117,9 +118,9 @@ func (v *Rules) ConfirmsHead(
 	return false
 }
 
-// NeedsConfirmedGap reports whether a read with a cached info must check, before its response begins, that S3 still has
-// the bytes that are not cached. Open ranges are exempt, because their clients seldom read that far. So are objects
-// that never change.
+// NeedsConfirmedGap reports whether a read with a cached info must check that S3 still has the bytes that are not
+// cached, before the response to the client begins. Open-ended ranges (bytes=N-) are exempt, because their clients
+// seldom read as far as the uncached bytes. Objects that never change are exempt too.
 func (v *Rules) NeedsConfirmedGap(req *object.ReadRequest, info *object.Info) bool {
 	isOpen := req.Range.Kind == object.FromTo && req.Range.Last == math.MaxInt64
 	return !isOpen && !req.OnlyStored() && req.Key.Variant == "" && info.Strong() &&
@@ -131,8 +132,8 @@ func isImmutable(key object.Key, life object.Lifetime) bool {
 	return life.Immutable || IsVersionID(key.Version)
 }
 
-// IsVersionID reports whether an id always names the same version. "null" does not, because a bucket without versioning
-// overwrites that version.
+// IsVersionID reports whether an S3 version ID always names the same version. The ID "null" does not, because each
+// write to a bucket without versioning replaces the version with that ID.
 func IsVersionID(id string) bool { return id != "" && id != "null" }
 
 // MayMixVersions reports whether a request reads a part of an object without naming the version. Its client would not

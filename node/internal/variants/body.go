@@ -11,7 +11,7 @@ import (
 )
 
 // ReadPinned adds the body to the result of a request that has a Pin. It makes the variant again if the bytes are
-// missing, or dead under the purge mark.
+// missing, or if the purge at mark has invalidated them.
 func (v *Reader) ReadPinned(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) (*object.Result, error) {
@@ -41,8 +41,8 @@ func (v *Reader) remake(
 	return nil, fmt.Errorf("%s has other bytes now: %w", key, object.ErrGone)
 }
 
-// openStored opens a body for the result's Offset and Length. It never starts a fetch. Bytes with a purge index below
-// mark are dead.
+// openStored sets the result's body to the stored bytes that its Offset and Length describe. It never starts a fetch.
+// Bytes with a purge index below mark count as not stored.
 func (v *Reader) openStored(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) error {
@@ -61,8 +61,8 @@ func (v *Reader) openStored(
 	return nil
 }
 
-// body reads a variant from the disk. If a chunk is evicted or damaged meanwhile, it continues with the bytes
-// of a new job. Only one goroutine at a time may use it.
+// body reads a variant from the disk. If a chunk is evicted or damaged during the read, body makes the variant again
+// and continues with the new bytes. Only one goroutine at a time may use it.
 type body struct {
 	reader   *Reader
 	ctx      context.Context

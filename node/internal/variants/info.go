@@ -17,12 +17,13 @@ type content struct {
 	unchanged           bool
 }
 
-// markerETag is the ETag of a marker: an empty variant that means that clients get the source unchanged. No client sees
-// this ETag. It is strong so that markers can be handed over to other nodes.
+// markerETag is the ETag of a marker. A marker is an empty variant, which is stored to record that clients get the
+// source object unchanged. No client sees this ETag. It is a strong ETag, because only objects with a strong ETag are
+// handed over to other nodes.
 const markerETag = `"unchanged"`
 
-// etagBytes is the number of hash bytes in a variant's ETag. S3 clients would mistake 16 bytes for an MD5, and verify
-// it.
+// etagBytes is the number of hash bytes in a variant's ETag. It must not be 16, because S3 clients would mistake such
+// an ETag for an MD5 checksum, and check the body against it.
 const etagBytes = 20
 
 // newContent returns the content for a job's output.
@@ -45,8 +46,9 @@ func contentOf(variant *object.Info) content {
 	}
 }
 
-// info returns the info of the variant that has this content and is made from source. It has the source's time of
-// validation, purge index, caching fields and tags, so it expires and is purged with the source.
+// info returns the info of the variant that has this content and is made from source. The variant's info has the
+// source's time of validation, purge index, caching headers and tags, so the variant expires and is purged together
+// with the source.
 func (c content) info(source *object.Info) *object.Info {
 	info := &object.Info{
 		Version: variantVersion(source.Version, c.etag, c.size), Size: c.size, ETag: c.etag, Unchanged: c.unchanged,
@@ -84,19 +86,20 @@ func describesBytes(name string) bool {
 	return strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
-// variantVersion returns a version that identifies both a variant's bytes and the version of its source. The info thus
-// needs no field for the source, and the chunks of two jobs are only combined if their bytes are equal.
+// variantVersion returns a version that identifies both a variant's bytes and the version of its source. A variant's
+// info thus needs no field for the source's version. And chunks that two jobs have made are combined in one body only
+// if both jobs produced the same bytes.
 func variantVersion(source object.Version, etag string, size int64) object.Version {
 	return object.VersionOf(etag+string(source[:]), size)
 }
 
-// markerVersion is the version of the marker for a source.
+// markerVersion returns the version of the marker (see markerETag) that is made from a source.
 func markerVersion(source *object.Info) object.Version {
 	return variantVersion(stableVersion(source), markerETag, 0)
 }
 
 // stableVersion returns a version that is equal for two reads of an unchanged object. Without a strong ETag each GET
-// has its own Version, so only the validators can be compared.
+// gets a different Info.Version, so stableVersion then hashes the ETag, Last-Modified and size instead.
 func stableVersion(info *object.Info) object.Version {
 	if info.Strong() {
 		return info.Version
@@ -104,8 +107,8 @@ func stableVersion(info *object.Info) object.Version {
 	return object.VersionOf(info.ETag+strconv.FormatInt(info.LastModified.Unix(), 10), info.Size)
 }
 
-// renewedBy returns a stored variant's info, renewed from the info of its source. It returns nil if the variant was
-// made from another version of the source.
+// renewedBy returns a new info for a stored variant, with the validation time and the headers of the source's current
+// info. It returns nil if the variant was made from another version of the source.
 func renewedBy(source, variant *object.Info) *object.Info {
 	if info := contentOf(variant).info(source); variant.IsConfirmedBy(info) {
 		return info

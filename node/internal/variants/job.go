@@ -17,10 +17,11 @@ type job struct {
 	key    object.Key
 	source *source
 	cancel context.CancelFunc
-	// refs counts readers, bodies and the job's goroutine. Reader.mu guards refs, isAhead and isQueued.
+	// refs counts the references from readers, from open bodies and from the job's goroutine. Reader.mu guards refs,
+	// isAhead and isQueued.
 	refs     int
-	isAhead  bool // the job has never had a reader
-	isQueued bool // see object.Queued
+	isAhead  bool // the job makes its variant in advance, and has never had a reader
+	isQueued bool // the job waits for the Deriver's workers or memory; see object.Queued
 
 	done     chan struct{} // closed when the fields below are set
 	content  content
@@ -63,7 +64,8 @@ func (j *job) await(ctx context.Context) error {
 	}
 }
 
-// run is the job's goroutine. It removes the job when later readers can find the variant in the store.
+// run is the job's goroutine. It makes the variant or finds it in the store, and only then removes the job from
+// Reader.jobs, so that later readers find either the job or the stored variant.
 func (j *job) run(ctx context.Context, d Deriver, when occasion) {
 	defer j.Release()
 	if when == evenIfStored || !j.findStored() {
@@ -77,7 +79,8 @@ func (j *job) run(ctx context.Context, d Deriver, when occasion) {
 	close(j.done)
 }
 
-// findStored reports whether the whole variant is stored, and renews it.
+// findStored reports whether the whole variant is already stored. If so, it renews the variant's info from the job's
+// source.
 func (j *job) findStored() bool {
 	if !j.id.stores {
 		return false
@@ -103,8 +106,8 @@ func (j *job) derive(ctx context.Context, d Deriver) {
 	}
 }
 
-// failure converts an error from Derive into the error for the job's readers. The result must not make the readers try
-// another node, which would fail in the same way.
+// failure converts an error from Derive into the error for the job's readers. The converted error must not make the
+// readers try another node, because that node would fail in the same way.
 func (j *job) failure(ctx context.Context, err error) error {
 	_, isRefusal := errors.AsType[*object.DeriveError](err)
 	_, isS3s := errors.AsType[*object.OriginError](err)
@@ -121,8 +124,8 @@ func (j *job) failure(ctx context.Context, err error) error {
 	}
 }
 
-// Release drops one reference, and implements object.Lender. A job without readers goes on only if it stores its
-// result.
+// Release drops one reference, and implements object.Lender. When the last reader leaves, the job is cancelled, unless
+// it will store its variant.
 func (j *job) Release() {
 	j.reader.mu.Lock()
 	j.refs--
@@ -137,7 +140,7 @@ func (j *job) Release() {
 	}
 }
 
-// remove makes the next reader start a new job. The caller holds Reader.mu.
+// remove unregisters the job, so that the next reader starts a new one. The caller holds Reader.mu.
 func (j *job) remove() {
 	if j.reader.jobs[j.id] == j {
 		delete(j.reader.jobs, j.id)
@@ -152,7 +155,8 @@ func (j *job) noteQueued(waits bool) {
 	j.makeRoom()
 }
 
-// makeRoom cancels all jobs that never had a reader, if j has had a reader and is queued. The caller holds Reader.mu.
+// makeRoom frees workers and memory for j if a reader has requested j and j is queued. It does so by cancelling all
+// jobs that make a variant in advance and never had a reader. The caller holds Reader.mu.
 func (j *job) makeRoom() {
 	if !j.isQueued || j.isAhead {
 		return

@@ -13,8 +13,8 @@ import (
 // errOutdated means that the stored variant was not made from the current version of its source.
 var errOutdated = errors.New("the variant is outdated")
 
-// ReadCurrent serves a request without a Pin on the variant's owner. It returns the stored variant, or makes the
-// variant.
+// ReadCurrent runs on a variant's owner, and serves a request that has no Pin. It returns the stored variant, or makes
+// the variant.
 func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	unleased := !v.validity.IsLeased(req.Key) // the lease must be checked before the purge marks are read
 	f, ok := v.lookup(ctx, req)
@@ -37,7 +37,8 @@ func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*obj
 	return res, err
 }
 
-// lookup finds a stored variant that no hard purge covers, with the bytes that the reader needs.
+// lookup finds a stored variant that no hard purge covers. It succeeds only if the bytes that the reader needs are
+// stored too.
 func (v *Reader) lookup(ctx context.Context, req *object.ReadRequest) (f validity.Found, ok bool) {
 	f = validity.Found{Outcome: object.Hit, Source: object.SourceDisk, Changes: v.entries.Changes(req.Key)}
 	info, ok := v.Store.Info(req.Key)
@@ -60,7 +61,8 @@ func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 }
 
 // useStored serves a stored variant if the variant is fresh, if the source's info confirms it, or if it may be served
-// stale. The read of the source decides whether a request goes to S3, and whether that request runs in the background.
+// stale. To confirm the variant, useStored reads the source's info through the cache. That read decides whether a
+// request goes to S3, and whether the request runs in the background.
 func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
 	use := s.Use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
@@ -81,8 +83,8 @@ func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *vali
 	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
 }
 
-// withoutSource handles the error err from reading the source's info. It serves the stored variant if the rules allow
-// that, and otherwise returns an error.
+// withoutSource handles the error err from reading the source's info. It serves the stored variant if the variant may
+// be used without confirmation, as under stale-if-error, and otherwise returns an error.
 func (v *Reader) withoutSource(
 	ctx context.Context, req *object.ReadRequest, s *validity.Stored, err error,
 ) (*object.Result, error) {
@@ -122,7 +124,8 @@ func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Res
 		Status: source.ForwardStatus, Requested: source.Requested, Collapsed: source.Collapsed,
 	}
 	if f.Outcome == object.Miss || f.Outcome == object.Bypass {
-		// For a variant, these outcomes would wrongly mean that a job has just made it.
+		// The outcome was copied from the read of the source. For a variant, Miss and Bypass would wrongly mean that a
+		// job has just made the variant.
 		f.Outcome = object.Revalidated
 	}
 	return f
@@ -138,7 +141,8 @@ func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f va
 	return res, err
 }
 
-// serve answers with a stored variant. The error is object.ErrNotHeld if its first byte is missing.
+// serve returns a result with a stored variant. The error is object.ErrNotHeld if the first requested byte is not
+// stored.
 func (v *Reader) serve(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
 	res, err := v.result(req, &f)
 	switch {

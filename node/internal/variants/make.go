@@ -23,7 +23,8 @@ const (
 	withoutReader
 )
 
-// make reads the source, and returns the variant from a job for the version that it has read.
+// make reads the source, and then joins or starts the job that makes the variant from that version of the source. It
+// returns the job's variant.
 func (v *Reader) make(
 	ctx context.Context, req *object.ReadRequest, when occasion,
 ) (*object.Result, error) {
@@ -80,7 +81,7 @@ func (v *Reader) serveDerived(
 var errNotAhead = errors.New("the variant is being made, or cannot be stored")
 
 // share joins or starts the job for the reader's version of the source, and waits for the job to finish. It takes
-// ownership of s. A new job executes run in its own goroutine. The caller releases the job.
+// ownership of s. If share starts a job, it calls the function run in a new goroutine. The caller releases the job.
 func (v *Reader) share(
 	ctx context.Context, req *object.ReadRequest, s *source, when occasion, run func(context.Context, *job),
 ) (j *job, joined bool, err error) {
@@ -111,8 +112,8 @@ func (v *Reader) share(
 }
 
 // enter joins the job for the reader's version of the source, or returns a new job that the caller must run. It does
-// not join a job whose source is dead under the reader's purge mark, because S3 may now have other bytes under the same
-// ETag. For withoutReader, enter returns nil unless it starts a job that stores its result.
+// not join a job whose source was purged after the job read it, because S3 may now have other bytes under the same
+// ETag. If when is withoutReader, enter returns nil unless it creates a job that will store its variant.
 func (v *Reader) enter(req *object.ReadRequest, s *source, when occasion, cancel func()) (j *job, joined bool) {
 	info := &s.res.Info
 	id := jobID{

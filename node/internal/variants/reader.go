@@ -34,7 +34,8 @@ type Deriver interface {
 // Read reads an object as a client of the node would. It treats a variant like any object.
 type Read func(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error)
 
-// Reader answers the reads of variants that are not plain hits. Safe for concurrent use.
+// Reader serves the reads of variants that need more than a simple cache hit, such as making or revalidating the
+// variant. Safe for concurrent use.
 type Reader struct {
 	host.Host
 	validity *validity.Rules
@@ -52,7 +53,7 @@ type Reader struct {
 	copying singleflight.Group // merges concurrent copies of a key from its former owners
 	storing [64]sync.Mutex     // sharded by key; held while the stored info is compared and replaced
 
-	mu   sync.Mutex // guards jobs, and the marked fields of job
+	mu   sync.Mutex // guards jobs, and each job's fields refs, isAhead and isQueued
 	jobs map[jobID]*job
 }
 
@@ -95,8 +96,9 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if marker == markerVersion(&res.Info) {
 			return res, nil
 		}
-		// The marker was made for another version of the source, so either the marker or this node's copy of the source
-		// is outdated. The variant of the current version may differ from its source, so the read starts again.
+		// The marker says that the variant equals its source, but it was made for another version of the source. So
+		// either the marker or this node's copy of the source is outdated. The variant of the current version may
+		// differ from its source, so the read starts again.
 		res.CloseBody()
 		if restarts == validity.MaxRestarts {
 			return nil, object.ErrGone
@@ -134,8 +136,9 @@ func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.R
 	}
 }
 
-// readUnchanged reads the source after the read of a variant has returned a marker. If the marker came from another
-// node, readUnchanged keeps a copy in the hot set, so that the next read needs to request only the source.
+// readUnchanged reads the source after the read of a variant has returned a marker (see markerETag). If the marker came
+// from another node, readUnchanged keeps a copy of the marker in the hot set, so that the next read needs to request
+// only the source.
 func (v *Reader) readUnchanged(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, marker *object.Result, suspect object.Version,
 ) (*object.Result, error) {
@@ -155,8 +158,9 @@ func (v *Reader) readUnchanged(
 	return res, nil
 }
 
-// MaxAhead limits how many peerop.MakeAhead operations a node is sending, and separately how many wait at an owner. It
-// is safe to drop such an operation at any step, because the variant's first reader then starts the job.
+// MaxAhead limits how many peerop.MakeAhead operations a node is sending at once. It separately limits how many
+// received operations wait at an owner. Dropping such an operation is always safe, because the variant's first reader
+// then starts the job.
 const MaxAhead = 64
 
 // askAhead answers a client's peerop.MakeAhead at once, and passes it to the variant's owner in the background.
@@ -182,7 +186,7 @@ func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 			return
 		}
 	}
-	_ = v.remote.MakeAhead(ctx, v.Name, key) // the variant's first reader will get any error
+	_ = v.remote.MakeAhead(ctx, v.Name, key) // an error is ignored, because the variant's first reader will get it too
 }
 
 // MakeAhead executes a peerop.MakeAhead as the variant's owner. It does not wait for the job.
@@ -193,7 +197,8 @@ func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 	ctx = v.validity.BucketOfRead(ctx, key).Within(v.Tasks.Context)
 	whole := &object.ReadRequest{Key: key}
 	v.Making.Start(v.Tasks, key, object.Version{}, func() {
-		// The variant's size is not known yet, so the store must accept any size, which only its disk does.
+		// The variant's size is not known yet, so the job is started only if the store accepts objects of any size.
+		// That requires a usable disk.
 		if _, isStored := v.lookup(ctx, whole); isStored || !v.Store.Accepts(key, math.MaxInt64) {
 			return
 		}

@@ -16,7 +16,8 @@ import (
 )
 
 // sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives. If
-// the variant has a spread number (see object.Key.Spread), it requests only the info.
+// the variant is made from only some ranges of its source (see object.SpreadVariant), the request is for only the
+// source's info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
@@ -28,19 +29,20 @@ func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	return source
 }
 
-// source is one reader's read of a whole source. A single GET returns both the info and the bytes, unless the variant
-// has a spread number. If the reader starts a job, the job takes the source over.
+// source is one reader's read of a whole source object. A single GET returns both the info and the bytes. For a variant
+// that is made from only some ranges (see object.SpreadVariant), only the info is read at first. If the reader starts a
+// job, the job takes over the source.
 type source struct {
 	reader *Reader
 	bucket *buckets.Bucket
 	req    *object.ReadRequest
-	res    *object.Result // its Body is only used through first
+	res    *object.Result // use res.Body only through the field first
 	// detach disconnects the read from the reader's context. It returns false if that context has already ended the
 	// read.
 	detach func() bool
 	cancel context.CancelFunc
 	first  *firstBody  // nil if res has no body
-	isLent atomic.Bool // first has been taken; see takeFirst
+	isLent atomic.Bool // true once takeFirst has been called
 }
 
 // openSource starts to read the source of a reader's variant. The read ends with ctx or, after source.detach is called,
@@ -60,15 +62,15 @@ func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*sour
 	if s.res.Body != nil {
 		s.first = &firstBody{body: s.res.Body}
 	}
-	// The body of a large object is closed at once. Its fetch would continue for as long as the body is open, and a
-	// Deriver may need only some ranges.
+	// The body of a large source is closed at once. The fetch from S3 would continue for as long as the body is open,
+	// and a Deriver may need only some ranges.
 	if s.res.Info.Size > object.ExtentBytes && s.res.Info.Strong() && s.res.Outcome != object.Bypass {
 		s.takeFirst().close()
 	}
 	return s, nil
 }
 
-// takeFirst returns the first body to the first caller, and nil to all others.
+// takeFirst returns the body of the source's initial read. Only the first call returns it, and later calls return nil.
 func (s *source) takeFirst() *firstBody {
 	if s.isLent.Swap(true) {
 		return nil
@@ -76,8 +78,9 @@ func (s *source) takeFirst() *firstBody {
 	return s.first
 }
 
-// open implements object.Original.Open. While the source is being stored, the first body stays open until the job
-// ends, even if the Deriver has closed it: otherwise the fetch would stop, and a later call would need another GET.
+// open implements object.Original.Open. If the source is being stored, the body of its initial read stays open until
+// the job ends, even if the Deriver has closed that body. Otherwise the fetch from S3 would stop, and a later call of
+// open would need another GET.
 func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	if r.Kind != object.Whole && s.res.Stored {
 		return s.openAgain(ctx, r)
@@ -144,11 +147,11 @@ func (b *firstBody) close() {
 	}
 }
 
-// lentBody wraps the first body while the Deriver reads it.
+// lentBody wraps a firstBody while the Deriver reads it.
 type lentBody struct {
 	*firstBody
 	staysOpen bool
-	stop      func() bool // stops the Deriver's context from ending the read
+	stop      func() bool // after this call, the end of the Deriver's context no longer cancels the read
 }
 
 // Close implements io.Closer.
@@ -168,19 +171,21 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 		source.Purpose = object.ToOpen
 	}
 	if source.Wish == nil && validity.MayMixVersions(req, variant.Size) {
-		// Any max-age rules out stale-while-revalidate.
+		// A stale info must not be served while it is revalidated. Any max-age in the request rules that out, so a very
+		// high one is set.
 		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
 	}
 	return source
 }
 
-// readSource reads a source as a client of this node would. The result's Info.Validated is converted to this node's
-// clock.
+// readSource reads a source as a client of this node would. The result's Info.Validated is always a time on this node's
+// clock, even if the result came from another node.
 func (v *Reader) readSource(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	asked := v.Now()
 	res, err := v.read(ctx, b, req)
 	if err == nil && res.Source == object.SourcePeer && (res.Outcome == object.Stale || res.Outcome == object.Bypass) {
-		res.Info.Validated = asked.Add(res.TTL - v.validity.Lifetime(req.Key, &res.Info).Fresh) // see setValidated
+		// remote.Nodes.setValidated converts the time for all other outcomes.
+		res.Info.Validated = asked.Add(res.TTL - v.validity.Lifetime(req.Key, &res.Info).Fresh)
 	}
 	return res, err
 }
