@@ -7,8 +7,8 @@ import (
 )
 
 // admissionFilter decides which objects enter a nearly full hot set. It admits an object of more than the average size
-// only when the object is offered a second time, because a large object displaces several small ones, and most are read
-// only once.
+// only when the object is offered to the hot set a second time, because a large object displaces several small ones,
+// and most large objects are read only once.
 type admissionFilter struct {
 	mu       sync.Mutex
 	rejected rejectedSet // large objects that were not admitted

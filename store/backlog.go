@@ -25,16 +25,17 @@ const lookEvery = 100 * time.Millisecond
 // use.
 type backlog struct {
 	pace *pace
-	// queues has one queue for infos and small objects, and one for each lane. Each queue runs its jobs in order.
+	// queues has a first queue, which takes all infos and small objects, and one more for each additional write stream
+	// (see lanes). The chunks of large objects are spread over all queues. Each queue runs its jobs in order.
 	queues  []writeQueue
 	workers sync.WaitGroup
-	closed  atomic.Int64 // when close was called, on pace's clock; 0 before
+	closed  atomic.Int64 // the value of pace.now when close was called; 0 until then
 }
 
 // writeQueue holds the jobs that one goroutine of the backlog runs.
 type writeQueue struct {
 	wake  chan struct{} // signalled when jobs or isClosed may have changed
-	began atomic.Int64  // when the running job began, on pace's clock; 0 if there is none
+	began atomic.Int64  // the value of pace.now when the running job began; 0 if no job is running
 
 	mu       sync.Mutex
 	jobs     []func()
@@ -51,7 +52,7 @@ func newBacklog(p *pace, lanes int) *backlog {
 	return b
 }
 
-// add adds a job to the first queue.
+// add adds a job to the first queue, which is the queue for infos and small objects.
 func (b *backlog) add(job func()) { b.queues[0].add(job) }
 
 // queueOf returns the queue for writing a chunk. All writes of the same index entry go to the same queue.
@@ -101,9 +102,9 @@ func (b *backlog) run(q *writeQueue) {
 	}
 }
 
-// isHung reports whether a job has been running for slowAfter and no record was written in that time. A job that waits
-// for an eviction on a slow disk does not count as hung, because the eviction writes copies of records. isHung returns
-// false if b is nil.
+// isHung reports whether a job has been running for slowAfter and no record was written during the last slowAfter. A
+// job that waits for an eviction on a slow disk does not count as hung, because the eviction writes copies of records.
+// isHung returns false if b is nil.
 func (b *backlog) isHung() bool {
 	for i := 0; b != nil && i < len(b.queues); i++ {
 		began := b.queues[i].began.Load()
@@ -128,7 +129,7 @@ func await(done <-chan struct{}, giveUp func() bool) bool {
 	return false
 }
 
-// flush waits until the jobs that were added before have run, or until giveUp returns true.
+// flush waits until the jobs that were added before the call have run, or until giveUp returns true.
 func (b *backlog) flush(giveUp func() bool) {
 	for i := 0; b != nil && i < len(b.queues); i++ {
 		done := make(chan struct{})

@@ -10,7 +10,7 @@ import (
 //
 // A block run is a part of a chunk: consecutive whole blocks that were fetched for a small read. It is stored in a
 // chunk record, whose chunk number is blockRunFlag plus the number of the run's first block in the object. No object
-// has that many chunks, so releases up to 0.2.0 never look such a record up, and evict it like any other.
+// has as many as blockRunFlag chunks, so releases up to 0.2.0 never look such a record up, and evict it like any other.
 const blockRunFlag = 1 << 31
 
 // blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if no block run can begin

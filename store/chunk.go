@@ -16,9 +16,10 @@ type Chunk struct {
 	ix     *index
 	seg    *segment
 
-	// queued is set instead of ix and seg if the chunk was opened while its write was still queued.
+	// queued is the chunk's pending write, if the chunk was opened before it was written. ix and seg are then nil.
 	queued *Write
-	// memory and lender are set instead of reader, ix and seg if the chunk belongs to a memory-only key.
+	// memory holds the bytes if the chunk is stored only in memory; reader, ix and seg are then nil. lender keeps those
+	// bytes counted against the hot set's limit until Close.
 	memory *memoryRun
 	lender object.Lender // may be nil
 }
@@ -84,8 +85,8 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 }
 
 // readMoved looks the chunk up again and reads from its new record, which was written or copied after the chunk was
-// opened. It returns a miss if the record comes from another fetch, because the caller has not checked that record's
-// purge index.
+// opened. It returns a miss if the new record has a different purge index or length. Such a record comes from another
+// fetch, and the caller has not checked its purge index.
 func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	v, number := parseChunkKey(c.entry[:])
 	moved, err := c.reader.reopen(c.key, v, number)
@@ -100,8 +101,9 @@ func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 }
 
 // readFromFile reads some bytes at off from the segment into p. If off is the start of a block that fits into p, it
-// reads as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they were verified
-// recently. Failing that, it reads and verifies one block in a buffer, and copies the requested part.
+// reads as many whole blocks as fit, directly into p. If not, and the requested bytes were verified recently, it reads
+// only those bytes. In all other cases it reads one whole block into a buffer, verifies the block, and copies the
+// requested part.
 func (c *Chunk) readFromFile(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes

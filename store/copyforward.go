@@ -6,15 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// retirement is the state of one eviction while it copies the victim's records that should be kept. The sweeper later
-// deletes the index entries of the other records.
+// retirement holds the state of one eviction while the records worth keeping are copied out of the victim, the segment
+// that is being evicted. The sweeper later deletes the index entries of the other records.
 type retirement struct {
 	*reclaimer
 	ix     *index
 	victim *victim
 	to     *stream // receives the copies
 	quota  quota
-	room   int64 // bytes that may still be copied for windows
+	room   int64 // bytes that may still be copied for records that a Window protects
 
 	payload   []byte     // reused for each copy
 	targets   []*segment // the segments that have received copies
@@ -27,13 +27,14 @@ type retired struct {
 	at location
 }
 
-// retireAll copies the victim's records that were read, and the records that a window or a reserve protects. The copies
-// and their index entries are durable when it returns, so a crash cannot lose both a copy and its original.
+// retireAll copies the records worth keeping from the evicted segment v to newer segments: the records that were read,
+// and the records that a Window or a Reserve protects. The copies and their index entries are durable when it returns,
+// so a crash cannot lose both a copy and its original.
 func (r *reclaimer) retireAll(ix *index, v *victim) {
 	most := min(r.budget.bytes.Load(), v.use.MostCopied())
 	t := &retirement{reclaimer: r, ix: ix, victim: v, quota: v.quota(most), room: v.bytes / 2}
 	if t.to = &r.writer.main.first; r.popularity.policy.InLoop() {
-		t.to = r.writer.active() // the few copies would leave a main segment nearly empty
+		t.to = r.writer.active() // during a looping scan, too few copies are made to fill a main segment
 	}
 	var evicted int
 	err := v.walk(0, func(offset int64, h *header) error {
@@ -55,8 +56,8 @@ func (r *reclaimer) retireAll(ix *index, v *victim) {
 	r.settleReserves(ix, v.segment, t.targets)
 }
 
-// copyIfWanted copies a record that was read or is in a window. It returns true if the record was copied or no longer
-// needs a copy.
+// copyIfWanted copies a record that was read, or that a Window protects. It returns true if the record was copied or no
+// longer needs a copy.
 func (t *retirement) copyIfWanted(one *retired) bool {
 	bytes := one.h.recordBytes()
 	switch {
@@ -73,8 +74,8 @@ func (t *retirement) copyIfWanted(one *retired) bool {
 	return err == nil
 }
 
-// isAwaited reports whether a window protects a record. After a purge, a window no longer protects the info, but it
-// still protects the chunks, because its reader needs them.
+// isAwaited reports whether a Window protects a record because a reader is about to read it. After a purge the object's
+// info is no longer protected, but its chunks are, because the reader still needs the chunks.
 func (t *retirement) isAwaited(one *retired) bool {
 	if !t.windows.protects(one.hash, &one.h) {
 		return false
@@ -96,9 +97,10 @@ func (t *retirement) isDead(one *retired) bool {
 	return dead
 }
 
-// copy writes a record to the given stream, if its bytes are valid and the index still points to it. It returns the
-// segment that holds the copy, or nil if it made no copy. If the stream has no room, the copy goes to the active
-// stream. That stream must have room, because one of the two has just taken the last free segment.
+// copy writes a record to the given stream, if the record's bytes are valid and the index still points to the record.
+// copy returns the segment that holds the copy, or nil if it made no copy. If the stream has no room, the copy goes to
+// the stream for new records (writer.active). That stream must have room: the last free segment has just been taken by
+// one of these two streams, and the given stream does not have it.
 func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 	t.payload = slices.Grow(t.payload[:0], int(one.h.payload))[:one.h.payload]
 	if one.payload = t.payload; t.victim.readPayload(one.at, &one.h, one.payload) != nil {
@@ -112,7 +114,7 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 		var at location
 		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)
 		if seg != nil && t.victim.isMarked(one.at.offset, one.h.kind) {
-			t.popularity.markRead(seg, at, one.h.kind) // so that the copy survives probation
+			t.popularity.markRead(seg, at, one.h.kind) // a new record is evicted early unless it is marked as read
 		}
 	}
 	if seg != nil {
@@ -138,8 +140,8 @@ func (t *retirement) sync() (err error) {
 	return errors.Join(err, t.ix.sync())
 }
 
-// reinsertBudget limits how many bytes evictions copy to newer segments. Each newly stored byte adds share bytes to the
-// budget, and each copy subtracts its size.
+// reinsertBudget limits how many bytes evictions copy to newer segments. Each newly stored byte increases the budget by
+// the value of the field share, and each copy subtracts its size.
 type reinsertBudget struct {
 	share float64
 	max   int64 // upper limit of the field bytes

@@ -16,7 +16,8 @@ func timeOffDisk(write func()) time.Duration {
 	write()
 	inKernel, ended := threadTime()-before, time.Now()
 	// After a long system call, the goroutine also waits in Go's run queue, which threadTime does not include. Yield to
-	// measure one such wait, and count it twice: once for the system call, and once for the yield.
+	// measure one such wait, and count it twice: once for the wait after the system call, and once for the wait after
+	// the yield.
 	runtime.Gosched()
 	return inKernel + 2*time.Since(ended)
 }

@@ -10,16 +10,17 @@ import (
 )
 
 // database holds the open index, and serialises changes to its entries. The index is closed and reopened after a
-// failure, so callers must get it from the method usable for each operation. It is safe for concurrent use.
+// failure, so callers must not keep the index, but call usable again for each operation. It is safe for concurrent use.
 type database struct {
 	counts *counters
 
 	index atomic.Pointer[index] // nil while no index is open
-	// outage is when the index last failed or was reopened, in Unix nanoseconds, or 0 if it never was.
+	// outage is the time of the last failure or reopening of the index, in Unix nanoseconds. It is 0 if neither has
+	// happened.
 	outage atomic.Int64
 	disk   disk
-	// stripes are the locks of the index entries. A caller holds an entry's stripe while it compares and changes the
-	// entry.
+	// stripes are the locks of the index entries. A caller holds an entry's lock (see the method stripe) while it
+	// compares and changes the entry.
 	stripes [64]ioLock
 }
 

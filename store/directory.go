@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// lockWait is how long Open waits for another process to close the store. A node that is
-	// killed may still run for a while after the next one was started with the same directory.
+	// lockWait is how long Open waits for another process to close the store. A node that is killed may still run for a
+	// while after its replacement was started with the same directory.
 	lockWait  = 30 * time.Second
 	lockEvery = 100 * time.Millisecond
 )
@@ -105,7 +105,7 @@ func (d *directory) indexDir() string   { return d.fs.PathJoin(d.path, "index") 
 func (d *directory) probePath() string  { return d.fs.PathJoin(d.path, "PROBE") }
 func (d *directory) lostDir() string    { return d.fs.PathJoin(d.path, "index.lost") }
 
-// putIndexAside renames the index's directory, so that it is never opened again.
+// putIndexAside renames the index's directory, so that this index is never opened again.
 func (d *directory) putIndexAside() error {
 	if err := d.fs.Rename(d.indexDir(), d.lostDir()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("put the index aside: %w", err)

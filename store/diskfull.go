@@ -37,8 +37,9 @@ func (f *fullness) err() error {
 }
 
 // mayGiveUpSegment reports whether the store may evict a segment to free space on a full disk. After it has returned
-// true once, it returns false until keptRoom is called. The eviction keeps the cache working if its capacity is larger
-// than the disk. The limit keeps the store from evicting everything if another program takes all the freed space.
+// true once, it returns false until keptRoom is called. Evicting keeps the cache working if the configured capacity is
+// larger than the disk. Allowing only one eviction keeps the store from evicting everything if another program takes
+// all the freed space.
 func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -47,16 +48,16 @@ func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	return may
 }
 
-// keptRoom records that no other program took the space of the evicted segment: a new segment got it, or it was still
-// free a while later.
+// keptRoom records that no other program took the space that an eviction freed on a full disk: a new segment got the
+// space, or the space was still free a while later. mayGiveUpSegment then allows another eviction.
 func (f *fullness) keptRoom() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.gaveUp = false
 }
 
-// isProbeDue reports whether it is time to test the disk for free space. A test is due retryAfter after a failed write,
-// or after a segment was evicted because the disk was full.
+// isProbeDue reports whether it is time to test the disk for free space. A test is due once retryAfter has passed since
+// a write failed, or since a segment was evicted because the disk was full.
 func (f *fullness) isProbeDue(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -11,9 +11,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// extraID is the random id of an extra disk. It is stored in a file on that disk, and the index lists the ids of the
-// disks whose records it covers. The store deletes the segments of a disk that is not listed. They may belong to
-// another index, or their segment ids may have been reused, and recovery would then replace newer records with theirs.
+// extraID is the random id of an extra disk. The id is stored in a file on that disk, and the index lists the ids of
+// all disks whose records are indexed. The store deletes the segments of a disk that is not listed, because those
+// segments may belong to another index, or their segment ids may have been reused. Recovery would otherwise replace
+// newer records with the records in those segments.
 type extraID [16]byte
 
 func (d *directory) idFile() string { return d.fs.PathJoin(d.path, "ID") }
@@ -49,7 +50,7 @@ func (d *directory) renewID() (id extraID, _ error) {
 	return id, errors.Join(err, file.Sync(), file.Close(), d.sync(d.path))
 }
 
-// extraIDs returns the ids of the extra disks that the index covers.
+// extraIDs returns the ids of the extra disks whose records are in the index.
 func (ix *index) extraIDs() ([]extraID, error) {
 	value, err := ix.get(nil, []byte(extraDisksKey))
 	if errors.Is(err, errAbsent) {

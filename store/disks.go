@@ -13,7 +13,7 @@ import (
 
 // Disk configures an extra disk, which holds segments but no index. If the disk fails or hangs for a minute, or is
 // unusable at the start, the store stops using it and continues with the other disks. After the next start the store
-// uses the disk again, without its old data.
+// uses the disk again, but deletes the segments on it first.
 type Disk struct {
 	// Dir is the directory in which the store creates its subdirectory.
 	Dir string

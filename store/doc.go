@@ -5,7 +5,7 @@
 // The store owns its directory, and its files on a disk never exceed that disk's capacity. It chooses what to evict. It
 // never returns a byte that does not match its checksum, and never rewrites or reuses a file that a reader may have
 // open. Freshness, purges, owners and requests are left to the caller; the store only records the purge indexes and
-// times that the caller needs for them.
+// times that the caller needs to decide on freshness and purges.
 //
 // The store is a cache and not a source of truth, except for the small amount of data in a Durable. For all other data,
 // a fault on the disk (a bad block, a lost index entry, a hash collision of two keys, a full or failing disk, a corrupt

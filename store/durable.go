@@ -19,9 +19,8 @@ var (
 	errClosed   = errors.New("store is closed")
 )
 
-// Durable is a namespace of keys in the store's database, for data that must survive a restart,
-// above all the council's log. It is the only part of the store that is a source of truth, and so
-// it differs from the rest:
+// Durable is a namespace of keys in the store's database, for data that must survive a restart, above all the council's
+// log. It is the only part of the store that is a source of truth, and so it differs from the rest of the store:
 //
 //   - When Write returns no error, its data is on the disk, whatever fails later. A batch is stored
 //     completely or not at all. The write-ahead log is shared with the index, so one sync serves
@@ -51,7 +50,7 @@ type Durable struct {
 	lost   <-chan struct{}
 }
 
-// pageEntries and pageBytes limit how much Scan reads at once, because the database cannot be closed during a read.
+// pageEntries and pageBytes limit how much Scan reads at once, because a long read would delay closing the database.
 const (
 	pageEntries = 256
 	pageBytes   = 1 << 20
@@ -108,8 +107,8 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 	return value, nil
 }
 
-// Scan calls the function each for the keys from <= key < to, in ascending order, until it returns false. Writes may
-// continue during a scan, so a key has the value that it had when the scan reached it.
+// Scan passes the keys in [from, to) and their values to the callback, in ascending order, until the callback returns
+// false. Writes may continue during a scan, so a key has the value that it had when the scan reached it.
 func (d *Durable) Scan(from, to []byte, each func(key, value []byte) bool) error {
 	for {
 		entries, more, err := d.page(from, to)
@@ -153,9 +152,8 @@ func (d *Durable) page(from, to []byte) (entries []indexEntry, more bool, err er
 	return entries, more, nil
 }
 
-// Write first deletes the keys r[0] <= key < r[1] of each range r in drop. Then it sets the key
-// e[0] to the value e[1] for each e in set. It makes all of these changes or none. When it returns
-// nil, they are on the disk.
+// Write first deletes the key ranges in drop, each given as {from, to} with to excluded. Then it stores the pairs in
+// set, each given as {key, value}. It makes all of these changes or none. When it returns nil, they are on the disk.
 func (d *Durable) Write(drop, set [][2][]byte) error {
 	ix, err := d.index()
 	if err != nil {
@@ -185,7 +183,7 @@ func (d *Durable) Write(drop, set [][2][]byte) error {
 	return nil
 }
 
-// delete deletes the keys from <= key < to. If the range holds only one possible key, it uses a point deletion, because
+// delete deletes the keys in [from, to). If the range holds only one possible key, it uses a point deletion, because
 // recent range deletions slow down every read of the database.
 func (d *Durable) delete(b batch, from, to []byte) error {
 	if rest, ok := bytes.CutPrefix(to, from); ok && string(rest) == "\x00" {
@@ -226,8 +224,7 @@ func (d *Durable) Wait(ctx context.Context) error {
 	}
 }
 
-// await waits until opened is closed. It returns an error if ctx ends or the store is closed
-// before.
+// await waits until opened is closed. It returns an error if ctx ends or the store is closed first.
 func (d *Durable) await(ctx context.Context, opened <-chan struct{}) error {
 	select {
 	case <-opened:

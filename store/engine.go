@@ -8,10 +8,10 @@ import (
 
 // engine is the part of a *pebble.DB that the index uses.
 //
-// The interface exists to keep builds fast. Go compiles a generic type again in each package that can reach it through
-// fields or method signatures, even unexported ones. Pebble's DB, Batch, Iterator, Options and IterOptions refer to
-// many generic types, which would add seconds to the build of each package that imports this one. So no field or method
-// of a Store's parts may mention these Pebble types.
+// The interface exists to keep builds fast. Go recompiles a generic type in each package that can reach the type
+// through fields or method signatures, even unexported ones. Pebble's DB, Batch, Iterator, Options and IterOptions
+// refer to many generic types, which would add seconds to the build of each package that imports this one. So no field
+// or method of a Store's parts may mention these Pebble types.
 type engine interface {
 	Get(key []byte) ([]byte, io.Closer, error)
 	Close() error

@@ -17,16 +17,16 @@ import (
 //	m extra          the random ids of the extra disks (16 bytes each, no format byte)
 //	r NAME 0 key     the data of a Durable, with values in its own format
 //
-// The values of the first three kinds of key begin with a format byte. Before a lookup uses an entry, it compares the
+// The values of the keys i, c and "m tail" begin with a format byte. Before a lookup uses an entry, it compares the
 // requested object key with the key in the record.
 const (
 	entryFormat       = 1
 	infoFormat        = 2 // for an info's entry; format 1 lacks the purge index
-	partialFormat     = 3 // like infoFormat, but for a partial info; releases up to 0.2.0 must treat it as a miss
+	partialFormat     = 3 // infoFormat for an info with Partial set, which releases up to 0.2.0 must treat as a miss
 	infoKeyBytes      = 1 + 16
 	chunkKeyBytes     = 1 + 16 + 16 + 4
 	locationBytes     = 1 + 8 + 4 + 4
-	oldInfoEntryBytes = locationBytes + 16 + 8 // of an info's entry in format 1
+	oldInfoEntryBytes = locationBytes + 16 + 8 // the size of an info's entry in format 1
 	infoEntryBytes    = oldInfoEntryBytes + object.PurgeIndexBytes
 	maxEntryKey       = chunkKeyBytes
 	maxEntryBytes     = infoEntryBytes
@@ -61,8 +61,8 @@ type infoEntry struct {
 	partial    bool // object.Info.Partial
 }
 
-// confirm records a revalidation of the info. If both purge indexes are from the same council, it keeps the
-// newer one, because revalidations may be recorded out of order.
+// confirm records a revalidation of the info. If the given purge index and the stored one are from the same council,
+// confirm keeps the newer of the two, because revalidations may be recorded out of order.
 func (e *infoEntry) confirm(validated time.Time, purgeIndex object.PurgeIndex) {
 	e.validated = validated
 	if purgeIndex.Council != e.purgeIndex.Council || purgeIndex.Applied > e.purgeIndex.Applied {
@@ -144,10 +144,10 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 	return e, nil
 }
 
-// tail is the position in the segments up to which all records have been indexed. It is written in the same batch as
-// each entry. So if a killed process loses the entries that Pebble had buffered, it also loses their tail updates, and
-// the next start indexes the records after the tail again. The tail also records the highest segment id that was ever
-// used.
+// tail is the position in the segments up to which all records have been indexed. The tail is written in the same batch
+// as each new index entry. So if a killed process loses entries that Pebble had buffered, the tail's updates are lost
+// with them, and the next start indexes the records after the older tail again. The tail also records the highest
+// segment id that was ever used.
 type tail struct {
 	segment uint64
 	end     uint32

@@ -13,13 +13,13 @@ import (
 )
 
 // readersFor is how long evict waits for the readers of a segment before it frees the segment's space. A reader that is
-// not paused finishes its chunk in less time.
+// not paused reads a whole chunk in less time than this.
 const readersFor = 250 * time.Millisecond
 
-// evict deletes a segment's file and removes the segment from the table. With Options.Background it also frees the
-// space: if readers still have the file open after readersFor, it truncates the file. Such a reader continues with a
-// copy of its chunk in another segment, or gets a miss. Bytes that the kernel is still sending stay intact, because
-// truncation drops whole pages and does not modify them.
+// evict deletes a segment's file and removes the segment from the table. A deleted file keeps its space while readers
+// have it open. So with Options.Background, evict truncates the file if it is still open after readersFor. A reader of
+// the truncated file continues with a copy of its chunk in another segment, or gets a miss. Bytes that the kernel is
+// still sending stay intact, because truncation drops whole pages and does not modify them.
 func (t *segments) evict(seg *segment) error {
 	var writable vfs.File // the segment's own descriptor may be read-only
 	if t.closing != nil && seg.file.Fd() != vfs.InvalidFd && seg.volume.isWritable() {

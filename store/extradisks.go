@@ -16,13 +16,13 @@ const extraDirName = "rookery-segments"
 // extraDisk is an extra disk, with the state that only extraDisks uses.
 type extraDisk struct {
 	*volume
-	id           extraID // zero until its segments are open
+	id           extraID // zero until the disk's segments are open
 	limitedUntil time.Time
-	isPaused     bool // whether the disk was suspect at the last check
+	isPaused     bool // whether the last check found the disk failing or slow (suspect)
 }
 
-// extraDisks opens and probes the disks of Options.Disks, and gives up the broken ones. It needs no lock, because only
-// Open, Close and the maintenance loop call it, and never at the same time.
+// extraDisks opens and probes the disks of Options.Disks, and stops using the broken ones. It needs no lock, because
+// only Open, Close and the maintenance loop call it, and never at the same time.
 type extraDisks struct {
 	all       []*extraDisk
 	fs        vfs.FS // the plain file system, without a guard
@@ -35,7 +35,8 @@ type extraDisks struct {
 	log       *slog.Logger
 }
 
-// open creates and locks the store's directory on each extra disk. It gives up a disk if this fails.
+// open creates and locks the store's directory on each extra disk. If that fails on a disk, the store stops using the
+// disk.
 func (e *extraDisks) open(opt Options) {
 	for i, err := range CheckDisks(opt) {
 		d := &extraDisk{volume: e.space.volumes[1+i]}
@@ -59,8 +60,8 @@ func (e *extraDisks) close() {
 	}
 }
 
-// adopt makes the disks consistent with an index that was just opened. The caller has paused the reclaimer and sealed
-// the writer.
+// adopt makes the disks consistent with an index that was just opened. The caller has paused evictions
+// (reclaimer.whilePaused) and ended the writer's open segments (writer.seal).
 func (e *extraDisks) adopt(ix *index, openSegments func(*volume) error) error {
 	covered, err := ix.extraIDs()
 	if err != nil {
@@ -82,7 +83,8 @@ func (e *extraDisks) adopt(ix *index, openSegments func(*volume) error) error {
 	return nil
 }
 
-// attach opens a disk's segments if covered lists the disk's id. Otherwise it deletes them and gives the disk a new id.
+// attach opens a disk's segments if the disk's id is in covered, the index's list of extra disks. Otherwise attach
+// deletes the segments and gives the disk a new id.
 func (e *extraDisks) attach(d *extraDisk, covered []extraID, openSegments func(*volume) error) error {
 	d.guard.enter(starting, nil)
 	d.id = extraID{}
@@ -140,7 +142,8 @@ func (e *extraDisks) giveUp(d *extraDisk, reason error) {
 	e.segments.removeAllOf(d.volume)
 }
 
-// check gives up the broken disks, and probes the suspect ones.
+// check stops using the broken disks, and tests whether the disks that recently failed or were slow (the suspect ones)
+// work again.
 func (e *extraDisks) check() {
 	for _, d := range e.all {
 		at, fault := d.guard.lastFault()
@@ -163,7 +166,7 @@ func (e *extraDisks) check() {
 	}
 }
 
-// logPause logs a warning if a disk has become suspect since the last check.
+// logPause logs a warning if a disk has begun to fail or to be slow since the last check.
 func (e *extraDisks) logPause(d *extraDisk, fault error) {
 	wasPaused := d.isPaused
 	d.isPaused = d.guard.is(suspect)
@@ -177,8 +180,8 @@ func (e *extraDisks) logPause(d *extraDisk, fault error) {
 	}
 }
 
-// drop gives up a disk that is in use, and removes its id from the index. If no index is usable, adopt removes the id
-// later.
+// drop stops using a disk that has worked so far, and removes the disk's id from the index. If no index is usable,
+// adopt removes the id later.
 func (e *extraDisks) drop(d *extraDisk, reason error) error {
 	e.giveUp(d, reason)
 	if ix := e.db.usable(); ix != nil {
@@ -214,7 +217,7 @@ func tryFile(fs vfs.FS, path string, bytes int) error {
 	return errors.Join(err, file.Close(), fs.Remove(path))
 }
 
-// limitFor is how long the store keeps its data on a disk from growing after the file system was full.
+// limitFor is how long the store stops growing on an extra disk after that disk's file system was found full.
 const limitFor = time.Minute
 
 // limit stops the store's data on a disk from growing while the file system is full, or while the index is about to

@@ -14,10 +14,10 @@ import (
 )
 
 // failStopFS is the fail-stop file system that Pebble uses. Pebble treats a failed write as fatal: it calls its
-// logger's Fatalf, or panics while it holds its locks. So this file system hides failures from Pebble. It stops at the
-// first failed write. From then on it discards everything that Pebble writes, and reports success. The files on the
-// disk are then in the same state as after a power cut at that moment. Pebble can recover from that state, and the
-// database can be closed normally.
+// logger's Fatalf, or panics while it holds its locks. So this file system hides failures from Pebble. At the first
+// failed write, the file system stops: from then on it discards everything that Pebble writes, and reports success. The
+// files on the disk are then in the same state as after a power cut at that moment. Pebble can recover from that state,
+// and the database can be closed normally.
 //
 // The file system also tracks the exact total size of Pebble's files in the field used.
 type failStopFS struct {
@@ -26,7 +26,8 @@ type failStopFS struct {
 	mu      sync.Mutex
 	files   map[string]*fileSize // by path
 	stopped atomic.Bool
-	// takesTurns makes flushes and compactions pause often while they write a table (see turns).
+	// takesTurns makes flushes and compactions pause often while they write a table, so that requests get the processor
+	// (see turns).
 	takesTurns bool
 	// onStop is called with the error of a failed write, unless the file system has already stopped. The call comes
 	// before Pebble is told that the write succeeded.
@@ -110,9 +111,9 @@ func (f *failStopFS) removed(path string) {
 	}
 }
 
-// hide reports whether the caller must hide err from Pebble and report success. It returns true if the file system has
-// stopped, and it stops the file system if err is a real failure. fs.ErrNotExist and fs.ErrExist are not failures,
-// because Pebble removes files that may not exist.
+// hide reports whether the caller must hide err from Pebble and report success. If err is a real failure, hide first
+// stops the file system. It returns true whenever the file system has stopped. fs.ErrNotExist and fs.ErrExist are not
+// failures, because Pebble removes files that may not exist.
 func (f *failStopFS) hide(err error) bool {
 	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 		return f.stopped.Load()
@@ -229,8 +230,8 @@ func (f *failStopFS) change(do func() error, account func()) error {
 }
 
 // List lists a directory. An error is hidden and stops the file system, as a failed write does, because Pebble lists
-// its directory again late in Open. If Open failed at that point, it would close resources that one of Pebble's
-// goroutines still uses, and that goroutine would panic (Pebble v2.1.7, collectTableStats).
+// its directory again late in pebble.Open. If pebble.Open failed at that point, Pebble would close resources that one
+// of Pebble's goroutines still uses, and that goroutine would panic (Pebble v2.1.7, collectTableStats).
 func (f *failStopFS) List(dir string) ([]string, error) {
 	names, err := f.FS.List(dir)
 	if err != nil && f.hide(err) {
@@ -254,7 +255,7 @@ func (f *failStopFS) Lock(name string) (io.Closer, error) {
 	return lock, f.countFault(err)
 }
 
-// GetDiskUsage is not supported, because the store has its own limit.
+// GetDiskUsage is not supported, because the store enforces the capacity itself.
 func (f *failStopFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{}, vfs.ErrUnsupported
 }

@@ -13,7 +13,7 @@ type failStopFile struct {
 	fs      *failStopFS
 	size    *fileSize
 	end     int64 // offset of the next write
-	turns   turns // paces the flush or compaction that writes the file
+	turns   turns // adds pauses to the flush or compaction that writes the file
 }
 
 func (f *failStopFile) Write(p []byte) (int, error) {
@@ -78,8 +78,8 @@ func (f *failStopFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, f.fs.countFault(err)
 }
 
-// Stat hides a failure if this handle created the file. Pebble calls Stat on each log that it has just created, and an
-// error would end the process. Instead, Stat stops the file system, which marks the index as failed.
+// Stat hides a failure if this handle created the file. Pebble calls Stat on each write-ahead log that Pebble has just
+// created, and an error would end the process. Instead, Stat stops the file system, which marks the index as failed.
 func (f *failStopFile) Stat() (vfs.FileInfo, error) {
 	info, err := f.File.Stat()
 	if err == nil || f.created == "" {

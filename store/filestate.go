@@ -12,9 +12,8 @@ import (
 // on the file system), and because a write sets the change time before it changes the bytes.
 const settleTime = 2 * time.Second
 
-// settleAfterAppend is the shorter settle time that applies after the store has completed an append of its own, if the
-// file system records fractions of a second. Change times are then as precise as the kernel's tick, which is at most 10
-// ms.
+// settleAfterAppend replaces the longer settleTime after the store has completed an append of its own, if the file
+// system records fractions of a second. Change times are then as precise as the kernel's tick, which is at most 10 ms.
 const settleAfterAppend = 20 * time.Millisecond
 
 // stamp is a file's size and change time (ctime), and so changes with every write. It does not use the modification
@@ -24,18 +23,18 @@ type stamp struct {
 	changed unix.Timespec
 }
 
-// fileState represents a period during which a segment's file kept the same stamp. A block counts as verified only
-// during the period in which it was read. The store's own appends also end a period, because they could hide a change
-// by another program. So while records are being appended to a segment, its bytes are copied instead of sent from the
-// file.
+// fileState represents a period during which a segment's file kept the same size and change time (its stamp). A block
+// counts as verified only during the period in which it was read. The store's own appends also end a period, because a
+// change by another program at the same time would go unnoticed. So while records are being appended to a segment, the
+// segment's bytes are copied through a buffer, and the kernel does not send them directly from the file.
 type fileState struct {
 	stamp      stamp
 	generation uint64 // unique in the store
 	settles    time.Time
-	settled    atomic.Bool // the stamp was still unchanged at or after the time in settles
+	settled    atomic.Bool // the file was seen unchanged at or after the time in the field settles
 }
 
-// stamp returns the stamp of a segment's file. It costs one fstat.
+// stamp returns the size and the change time of a segment's file. It costs one fstat.
 func (g *segment) stamp() (stamp, bool) {
 	var stat unix.Stat_t
 	if !g.volume.isExtra() && statAtOnce(g.file.Fd(), &stat) {
@@ -45,8 +44,8 @@ func (g *segment) stamp() (stamp, bool) {
 	return stamp{stat.Size, stat.Ctim}, err == nil
 }
 
-// observe returns the current state of a segment's file, or nil if fstat fails. It begins a new state if the file has
-// changed.
+// observe returns the current state of a segment's file, or nil if fstat fails. It creates a new fileState if the file
+// has changed.
 func (r *verifier) observe(seg *segment) *fileState {
 	current, ok := seg.stamp()
 	state := seg.state.Load()
@@ -61,8 +60,8 @@ func (r *verifier) observe(seg *segment) *fileState {
 	return state
 }
 
-// observeAppend begins a new state after an append. It uses the short settle time, so that a new object can soon be
-// sent directly from the file.
+// observeAppend creates a new fileState after the store has appended to the file. It uses settleAfterAppend instead of
+// the longer settleTime, so that a new object can soon be sent directly from the file.
 func (r *verifier) observeAppend(seg *segment) {
 	if current, ok := seg.stamp(); ok && current.changed.Nsec != 0 {
 		r.beginState(seg, current, settleAfterAppend)
@@ -75,8 +74,8 @@ func (r *verifier) beginState(seg *segment, current stamp, settle time.Duration)
 	return state
 }
 
-// settledState returns the last observed state of the file, or nil if that state has not settled yet. Call it before
-// reading the blocks that are to be marked as verified.
+// settledState returns the last observed state of the file, or nil if the file has not yet stayed unchanged for long
+// enough (see settleTime). Call settledState before reading the blocks that are to be marked as verified.
 func (g *segment) settledState() *fileState {
 	if state := g.state.Load(); state != nil && state.settled.Load() {
 		return state

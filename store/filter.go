@@ -17,9 +17,10 @@ type filter struct {
 	max     int64        // bytes
 	counted atomic.Int64 // the number of keys at the last build
 
-	// A writer holds writing for reading from before it adds a key to the filter until the key is in the index. begin
-	// locks it exclusively to install next. After that, every key is either already in the index or will be added to
-	// next by its writer, so a rebuild misses no key.
+	// writing ensures that a rebuild of the filter misses no key. A goroutine that stores a key holds the read lock
+	// from before it adds the key to the filter until the key is in the index. The method begin takes the write lock to
+	// set the field next. After that, every key is either already in the index, or will be added to next by the
+	// goroutine that stores it.
 	writing sync.RWMutex
 	now     atomic.Pointer[bloom] // used by lookups
 	next    atomic.Pointer[bloom] // being built
@@ -31,7 +32,8 @@ func (f *filter) mayHave(key []byte) bool {
 	return b == nil || b.mayHave(xxh3.Hash(key))
 }
 
-// add adds a key. Call it before the key is written to the index, and call added afterwards.
+// add adds a key to the filter. Call add before the key is written to the index, and call the method added after the
+// write.
 func (f *filter) add(key []byte) {
 	f.writing.RLock()
 	for _, b := range [...]*bloom{f.now.Load(), f.next.Load()} {
@@ -46,9 +48,9 @@ func (f *filter) added() { f.writing.RUnlock() }
 // room returns the number of keys that fit into the filter's memory limit.
 func (f *filter) room() int64 { return 8 * f.max / bitsPerKey }
 
-// IndexLoad returns the number of records, divided by the number that the index's memory is sized for. The further it
-// exceeds 1, the more misses have to read the index. The records are counted at the start, and again whenever many have
-// been added.
+// IndexLoad returns the number of records, divided by the number that the index's memory is sized for. The further the
+// result exceeds 1, the more misses have to read the index. The records are counted at the start, and again whenever
+// many have been added.
 func (s *Store) IndexLoad() float64 {
 	ix := s.db.readable()
 	if ix == nil {
@@ -63,8 +65,8 @@ func (f *filter) isDue() bool {
 	return b == nil || b.keys.Load() > b.sizedFor
 }
 
-// begin creates the next filter, sized for the given number of keys. Writers add their keys to it
-// from now on. It returns nil if another filter is being built.
+// begin starts a rebuild. It returns an empty Bloom filter that is sized for the given number of keys, and that also
+// receives every key that is added from now on. begin returns nil if another filter is being built.
 func (f *filter) begin(keys int64) *bloom {
 	b := newBloom(keys, f.max)
 	f.writing.Lock()
@@ -142,7 +144,7 @@ func isRecord(key []byte) bool { return key[0] == infoPrefix || key[0] == chunkP
 // entryBytes is the least space that an entry takes in the index's files.
 const entryBytes = 64
 
-// pageKeys limits how many keys addPage reads at once, because the database cannot be closed during a read.
+// pageKeys limits how many keys addPage reads at once, because a long read would delay closing the database.
 const pageKeys = 2 << 10
 
 // buildFilter builds the filter from the index keys of all records. It stops early if stop is
@@ -182,7 +184,7 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 	keys = next.keys.Load()
 	ix.filter.counted.Store(keys)
 	next.sizedFor = max(2*keys, minKeys)
-	if room := ix.filter.room(); keys <= room { // rebuild sooner, so that IndexLoad soon shows a full filter
+	if room := ix.filter.room(); keys <= room { // rebuild early, because only a rebuild updates IndexLoad
 		next.sizedFor = min(next.sizedFor, max(room+room/2, minKeys))
 	}
 	ix.filter.end(next)

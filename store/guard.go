@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// giveUpAfter is how long an extra disk may fail or hang before the store gives it up.
+	// giveUpAfter is how long an extra disk may fail or hang before the store stops using it.
 	giveUpAfter = time.Minute
-	// spinUpTime is the timeout of a disk's operations while the disk is starting. It is used instead of slowAfter.
+	// spinUpTime is the timeout of a disk's operations while the store is opening the disk, which may have to spin up
+	// first. It replaces the shorter slowAfter.
 	spinUpTime = 20 * time.Second
 	// guardSlots limits the concurrent operations on an extra disk, and so the number of threads that the disk can
 	// block.
@@ -77,8 +78,8 @@ func (g *guard) lastFault() (time.Time, error) {
 	return g.faultAt, g.fault
 }
 
-// guarded runs op on an extra disk with a timeout (see within). An error makes the disk suspect, and is returned as an
-// errExtraDisk.
+// guarded runs op on an extra disk with a timeout (see within). An error puts the disk into the state suspect, and is
+// returned wrapped in errExtraDisk.
 func guarded[T any](g *guard, op func() (T, error)) (none T, _ error) {
 	patience := slowAfter
 	switch {
@@ -97,8 +98,8 @@ func (g *guard) do(op func() error) error {
 	return err
 }
 
-// close runs an operation that frees a resource. Unlike do, it starts op even if the disk is unresponsive, and then
-// does not wait for it.
+// close runs an operation that frees a resource. Unlike do, it starts op even if the disk is unresponsive, and in that
+// case does not wait for op to return.
 func (g *guard) close(op func() error) {
 	once := sync.OnceValue(op)
 	if errors.Is(g.do(once), errSlow) {
@@ -106,7 +107,8 @@ func (g *guard) close(op func() error) {
 	}
 }
 
-// record makes the disk suspect if err is not nil, and returns err as an errExtraDisk.
+// record handles the result of a disk operation. If err is not nil, it puts the disk into the state suspect, and
+// returns err wrapped in errExtraDisk.
 func (g *guard) record(err error) error {
 	if err == nil {
 		return nil
@@ -136,7 +138,7 @@ func isOutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// recordProbe records that a probe has succeeded, even if it did so after its timeout.
+// recordProbe records that a probe has succeeded, even if the probe ended after its timeout.
 func (g *guard) recordProbe() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

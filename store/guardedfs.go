@@ -11,7 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// guardedFS is the file system of an extra disk. Each operation that the store uses runs through the disk's guard.
+// guardedFS is the file system of an extra disk. Each operation that the store uses runs through the disk's guard,
+// which applies a timeout and records errors.
 type guardedFS struct {
 	vfs.FS
 	guard *guard
@@ -43,7 +44,7 @@ func (f guardedFS) file(open func() (vfs.File, error)) (vfs.File, error) {
 	return &guardedFile{File: file, guard: f.guard}, nil
 }
 
-// Remove returns nil if the file does not exist.
+// Remove deletes a file. It returns nil if the file does not exist.
 func (f guardedFS) Remove(name string) error {
 	return f.guard.do(func() error {
 		if err := f.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
@@ -57,9 +58,10 @@ func (f guardedFS) MkdirAll(dir string, perm os.FileMode) error {
 	return f.guard.do(func() error { return f.FS.MkdirAll(dir, perm) })
 }
 
-// Lock locks a file with flock(2). It avoids Pebble's Lock, which holds a process-wide mutex while it creates the file,
-// so that a hanging disk would keep the index from opening. Lock does not wait if the file is locked, because the
-// node's previous process releases this lock before it releases the home disk's lock.
+// Lock locks a file with flock(2). It does not use Pebble's Lock, which holds a process-wide mutex while it creates the
+// file: a hanging disk would then keep the index from opening. If the file is already locked, Lock fails at once.
+// Waiting is pointless, because this process already holds the home disk's lock, and the node's previous process
+// released the extra disks before the home disk.
 func (f guardedFS) Lock(name string) (io.Closer, error) {
 	return guarded(f.guard, func() (io.Closer, error) {
 		file, err := f.FS.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
@@ -89,7 +91,7 @@ type guardedFile struct {
 	vfs.File
 	guard *guard
 
-	mu     sync.RWMutex // keeps Close from running during an abandoned operation
+	mu     sync.RWMutex // makes Close wait for operations that have timed out but still run
 	closed bool
 }
 
@@ -99,13 +101,14 @@ func onFile[T any](f *guardedFile, op func() (T, error)) (T, error) {
 		f.mu.RLock()
 		defer f.mu.RUnlock()
 		if f.closed {
-			return none, nil // the operation was abandoned
+			return none, nil // the caller timed out and has closed the file
 		}
 		return op()
 	})
 }
 
-// ReadAt bypasses the guard if the bytes are in the page cache, so most hits need no goroutine and no extra copy.
+// ReadAt reads directly, without the guard's timeout, if the bytes are in the page cache, so most hits need no
+// goroutine and no extra copy.
 func (f *guardedFile) ReadAt(p []byte, off int64) (int, error) {
 	if fd := f.Fd(); fd != vfs.InvalidFd && readIfCached(fd, p, off) {
 		return len(p), nil
@@ -126,7 +129,7 @@ func (f *guardedFile) Write(p []byte) (done int, _ error) {
 	return done, nil
 }
 
-// Preallocate returns nil if the file system does not support it.
+// Preallocate reserves space for the file. It returns nil if the file system does not support preallocation.
 func (f *guardedFile) Preallocate(offset, length int64) error {
 	_, err := onFile(f, func() (none struct{}, _ error) {
 		if err := f.File.Preallocate(offset, length); !isUnsupported(err) {
@@ -157,7 +160,8 @@ func (f *guardedFile) Sync() error {
 	return err
 }
 
-// Close closes the file once its abandoned operations have ended. It always returns nil; the guard records any error.
+// Close closes the file once all operations on it have ended, including those that timed out. It always returns nil;
+// the guard records any error.
 func (f *guardedFile) Close() error {
 	f.guard.close(func() error {
 		f.mu.Lock()

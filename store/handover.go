@@ -8,22 +8,24 @@ import (
 )
 
 const (
-	// handOverGap is how long after its last record a hand-over counts as finished.
+	// handOverGap is the pause without new records after which a hand-over (a leaving node's transfer of its records to
+	// this node) counts as finished.
 	handOverGap = 5 * time.Second
-	// unknownFor is how long after Open a hand-over treats the segments of an earlier process as read, because their
-	// read marks were lost with that process.
+	// unknownFor is how long after Open the records from a leaving node may not evict the segments that an earlier
+	// process wrote. The store cannot tell yet which of those segments are in use, because their read marks
+	// (segment.marks) were lost with that process.
 	unknownFor = 10 * time.Minute
-	// readsToKnow shortens unknownFor: a segment that has had no read counts as unread as soon as the store has served
-	// this many requests per inherited segment.
+	// readsToKnow ends the period unknownFor early for a segment that has had no read since Open. Such a segment counts
+	// as unread once the store has served readsToKnow requests for each segment that an earlier process wrote.
 	readsToKnow = 8
-	// leastUnread is how many unread segments a full store needs to accept a record of a hand-over. It leaves a margin
-	// for records that were accepted but have not arrived yet.
+	// leastUnread is how many unread segments a full store needs to accept a record from a leaving node. It leaves a
+	// margin for records that were accepted but have not arrived yet.
 	leastUnread = 2
 )
 
-// AdmitsHandOver reports whether the store accepts a chunk from a leaving node. It does if it has room, or if it can
-// evict records that were not read recently; the next evictions then take those records first. A chunk that belongs to
-// a reserve is always accepted. size is the size of the whole object. For an info, pass chunk 0.
+// AdmitsHandOver reports whether the store accepts a chunk from a leaving node. The store accepts the chunk if it has
+// room, or if it can evict records that were not read recently; the next evictions then take those records first. A
+// chunk that belongs to a reserve is always accepted. size is the size of the whole object. For an info, pass chunk 0.
 func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	plan := s.reclaimer.reserves.plan.Load()
 	isReserved := plan != nil && (*plan.of.Load())(key, chunk, size) >= 0
@@ -35,8 +37,9 @@ func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	return s.Filling() || s.segments.hasAtLeast(leastUnread, h.replaceable())
 }
 
-// handOver keeps the records that a leaving node hands over from evicting records that are in use here, because the
-// leaving node usually returns with its disk. It is safe for concurrent use.
+// handOver limits what the store evicts for the records that a leaving node sends to it (a hand-over). Records that are
+// in use on this node are not evicted for them, because the leaving node usually returns with its disk. It is safe for
+// concurrent use.
 type handOver struct {
 	popularity *popularity
 	now        func() time.Time
@@ -44,10 +47,11 @@ type handOver struct {
 
 	mu    sync.Mutex
 	last  time.Time // when the latest record was offered
-	began int64     // when the hand-over began, on the request clock
+	began int64     // when the hand-over began, as a value of popularity.clock
 }
 
-// extend begins a hand-over, or continues one.
+// extend records that a leaving node has offered a record. After a pause of more than handOverGap, the offer begins a
+// new hand-over.
 func (h *handOver) extend() {
 	now := h.now()
 	h.mu.Lock()

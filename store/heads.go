@@ -57,9 +57,10 @@ func (h *head) bytes() int64 {
 	return int64(n)
 }
 
-// heads caches the heads of recently read large objects, so that a lookup needs to read neither the index nor the
-// record's header. Small objects are cached in locations instead, which needs less memory. A writer that changes an
-// index entry removes the entry's head before it continues, so a cached head is never older than the index.
+// heads caches the heads of recently read large objects (their locations and headers), so that a lookup needs to read
+// neither the index nor the record's header. Small objects are cached in the type locations instead, which needs less
+// memory. A writer that changes an index entry removes the entry's head as part of that change, so a cached head is
+// never older than the index.
 type heads struct {
 	sets   []headSet
 	shards [32]headShard
@@ -70,8 +71,8 @@ type heads struct {
 // headWays is the number of slots in each set. A head can be in any slot of its set.
 const headWays = 8
 
-// headSet is one set of the cache. Beside each head it stores a tag, which is a part of the index key's hash, so that a
-// lookup has to load only the head whose tag matches.
+// headSet is one set of the set-associative cache of record headers (the type heads). Beside each head the set stores a
+// tag, which is a part of the index key's hash, so that a lookup has to load only the head whose tag matches.
 type headSet struct {
 	tags  [headWays]atomic.Uint32
 	heads [headWays]atomic.Pointer[head]
@@ -128,8 +129,8 @@ func (c *heads) byEntry(entryKey []byte) *head {
 	return h
 }
 
-// changes returns a counter of changed index entries. Call it before a lookup in the index, and
-// pass the result to put.
+// changes returns a counter of changed index entries. Call it before a lookup in the index, and pass the result to put,
+// which uses it to detect a change during the lookup.
 func (c *heads) changes(entryKey []byte) uint64 {
 	_, shard, _ := c.at(entryKey)
 	return shard.changes.Load()
@@ -162,8 +163,8 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	set.heads[way].Store(h)
 }
 
-// choose returns the slot for a new head. It prefers a free slot if hasMemory is set. Otherwise it prefers a used slot,
-// so that replacing the old head frees memory.
+// choose returns the slot for a new head. If hasMemory is set, the cache has memory for one more head, and choose
+// prefers a free slot. Otherwise it prefers a used slot, so that replacing the old head frees memory.
 func (c *heads) choose(set *headSet, hasMemory bool) int {
 	first := int(c.victim.Add(1) % headWays)
 	for i := range headWays {

@@ -11,7 +11,7 @@ import (
 type Hit struct {
 	Info   object.Info       // as Store.Info returns it
 	Note   object.PurgeIndex // the purge index that the bytes were stored with
-	Offset int64             // of Body in the object
+	Offset int64             // the offset of Body in the object
 	Body   []byte
 	// File is set instead of Body if OpenSmall found that the kernel may send the bytes from the segment's file.
 	// Release closes it.

@@ -23,26 +23,26 @@ type HotObject struct {
 
 	key     object.Key
 	weight  int64
-	wasRead atomic.Bool // Hot has returned it
-	// counted is how many bytes the entry adds to hotSet.used, without a large body. Otter's lock for the key guards
-	// it.
+	wasRead atomic.Bool // Store.Hot has returned this entry
+	// counted is how many bytes the entry adds to hotSet.used. It excludes a body larger than HotMax, which the field
+	// large accounts for. The otter cache's lock for the key guards counted.
 	counted int64
 	large   *largeBody // accounts for the memory of a large body; nil if there is none
 
-	// The following fields are used only for a memory-only key.
+	// The following fields are used only for a key whose bucket may not use the disk (a memory-only key).
 
 	records  *memoryRecords
-	buffer   []byte // Body, or an earlier Body whose memory the records still use
-	isHidden bool   // the entry has only records, and Hot does not return it
+	buffer   []byte // Body, or an earlier Body that the chunks in records still point into
+	isHidden bool   // only the field records is valid, so Store.Hot does not return the entry
 }
 
 // Hot returns the key's object if it is in memory. It does not allocate.
 func (s *Store) Hot(key object.Key) (*HotObject, bool) { return s.hot.get(key) }
 
-// PutHot stores a whole object in memory and replaces the key's previous one. The caller must not
-// change body or the contents of info afterwards. PutHot ignores objects that FitsHot refuses and
-// objects that do not fit at the moment. While less than a quarter of the hot set is free, it also
-// ignores large objects that are offered for the first time.
+// PutHot stores a whole object in memory and replaces the key's previous one. The caller must not change body or the
+// contents of info afterwards. PutHot ignores objects that FitsHot refuses and objects that do not fit at the moment.
+// While less than a quarter of the hot set is free, it also ignores an object of more than the average size the first
+// time that the object is passed to PutHot.
 func (s *Store) PutHot(key object.Key, info *object.Info, body []byte) { s.hot.offer(key, info, body) }
 
 // IsWorthHot records that an object was read from the disk, and reports whether the caller should pass it to PutHot. It
@@ -62,5 +62,6 @@ func (s *Store) FitsHot(key object.Key, size int64) bool { return s.hot.fits(key
 // bytes.
 func (s *Store) HotHasRoom(n int64) bool { return s.hot.hasRoom(n) }
 
-// DropHot removes the key's object from memory. The records of a memory-only key stay.
+// DropHot removes the key's object from memory. If the key's bucket may not use the disk, the key's stored info and
+// chunks stay in memory.
 func (s *Store) DropHot(key object.Key) { s.hot.drop(key) }

@@ -21,8 +21,8 @@ const (
 // uses the disk. It is safe for concurrent use, because otter locks each key.
 //
 // The admission filter decides which new objects are admitted, and otter decides which ones to evict (W-TinyLFU by
-// weight). Otter can exceed its own limit by the size of its write buffer, so used is counted separately and never
-// exceeds max.
+// weight). Otter can exceed its own limit by the size of its write buffer, so the hot set counts its bytes itself in
+// the field used, which never exceeds max.
 type hotSet struct {
 	max     int64
 	largest int64 // size of the largest allowed body, in bytes
@@ -35,8 +35,8 @@ type hotSet struct {
 	rereads   *rereads
 }
 
-// hotTable has the methods of *otter.Cache that the hot set uses. If the field had that generic type, Go would compile
-// otter again in each package that uses a Store, which takes seconds each time.
+// hotTable has the methods of *otter.Cache that the hot set uses. If hotSet.cache had that generic type, Go would
+// compile otter again in each package that uses a Store, which takes seconds each time.
 type hotTable interface {
 	GetIfPresent(object.Hash) (*HotObject, bool)
 	GetEntryQuietly(object.Hash) (otter.Entry[object.Hash, *HotObject], bool)
@@ -63,8 +63,8 @@ func newHotSet(max, largest int64, tiers *tiers, counts *counters) *hotSet {
 		spare += largest
 	}
 	h.cache = otter.Must(&otter.Options[object.Hash, *HotObject]{
-		// The limit is below max, so that otter evicts objects before reserve fails. A completely
-		// full hot set would accept no new objects.
+		// The limit is below max, so that otter evicts objects before hotSet.reserve fails. A completely full hot set
+		// would accept no new objects.
 		MaximumWeight: uint64(max - spare),
 		Weigher:       func(_ object.Hash, o *HotObject) uint32 { return uint32(o.weight) },
 		OnAtomicDeletion: func(e otter.DeletionEvent[object.Hash, *HotObject]) {
@@ -103,7 +103,7 @@ func (h *hotSet) fits(key object.Key, size int64) bool {
 // hasRoom reports whether at least a quarter of the set would still be free after n more bytes.
 func (h *hotSet) hasRoom(n int64) bool { return h.used.Load()+n <= h.max/4*3 }
 
-// offer stores a whole object if it fits and is admitted.
+// offer stores a whole object in the hot set, if the object fits and the admission filter accepts it.
 func (h *hotSet) offer(key object.Key, info *object.Info, body []byte) {
 	if !h.fits(key, info.Size) || int64(len(body)) != info.Size {
 		return
@@ -138,7 +138,8 @@ func (h *hotSet) offerInfo(key object.Key, info *object.Info) {
 	}
 }
 
-// replace stores o in place of the current object of its key. The records of a memory-only key stay.
+// replace stores o in place of the current object of its key. A memory-only key keeps its stored info and chunks
+// (HotObject.records).
 func (h *hotSet) replace(o *HotObject) {
 	if !h.tiers.isOffDisk(o.key) {
 		h.put(o)
@@ -152,7 +153,7 @@ func (h *hotSet) replace(o *HotObject) {
 
 func (h *hotSet) put(o *HotObject) {
 	if !h.reserve(o.weight) {
-		h.cache.CleanUp() // finishes pending evictions, whose bytes still count
+		h.cache.CleanUp() // finishes pending evictions, whose bytes are still counted in used
 		if !h.reserve(o.weight) {
 			h.counts.hotRefused.Inc()
 			h.cache.Invalidate(o.key.Hash())
@@ -186,7 +187,7 @@ func hotWeight(key object.Key, info *object.Info, body int) int64 {
 	return int64(n)
 }
 
-// drop removes the key's object. The records of a memory-only key stay.
+// drop removes the key's object. A memory-only key keeps its stored info and chunks (HotObject.records).
 func (h *hotSet) drop(key object.Key) {
 	if h.tiers.isOffDisk(key) {
 		_ = h.change(key, func(o *HotObject) error { // after an error the whole entry is gone
@@ -216,8 +217,8 @@ func (h *hotSet) clear() {
 	}
 }
 
-// hasRecord reports whether the set holds the data of a disk record of the given kind: any entry holds the info, and an
-// entry with a body also holds the chunk.
+// hasRecord reports whether the hot set has a copy of the object's record of the given kind. Every entry of the hot set
+// has a copy of the info, but only an entry with a body has a copy of the chunk.
 func (h *hotSet) hasRecord(hash object.Hash, of kind) bool {
 	if h.cache == nil {
 		return false
@@ -226,8 +227,9 @@ func (h *hotSet) hasRecord(hash object.Hash, of kind) bool {
 	return ok && (of == kindInfo || held.Value.Body != nil)
 }
 
-// wasRead reports whether the set holds the data of a disk record (see hasRecord) and a reader has used it. Eviction
-// needs this, because reads from memory set no read marks in the segments.
+// wasRead reports whether the hot set has a copy of the object's record of the given kind, and a reader has used that
+// copy. Eviction from the disk needs this check, because a read from memory does not mark the record in its segment as
+// read.
 func (h *hotSet) wasRead(hash object.Hash, of kind) bool {
 	if h.cache == nil {
 		return false

@@ -26,8 +26,8 @@ var (
 // An index without compactions would grow without limit.
 const maxBackgroundErrors = 64
 
-// index is the Pebble database from the time it is opened until it is closed. After a failure it accepts no writes, and
-// the store reopens the database as a new index.
+// index wraps one opening of the Pebble database. After a failure the index accepts no writes, and the store reopens
+// the database as a new index value.
 type index struct {
 	db   engine
 	fs   *failStopFS
@@ -50,8 +50,7 @@ type index struct {
 	background atomic.Int64           // failed flushes and compactions
 }
 
-// indexFailure is the reason why an index is no longer usable. If corrupt is set, its files are
-// unusable too.
+// indexFailure is the reason why an index is no longer usable. If corrupt is set, the index's files are unusable too.
 type indexFailure struct {
 	err     error
 	corrupt bool
@@ -60,7 +59,8 @@ type indexFailure struct {
 func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
-// indexSizes says how many bytes of Options.IndexMemory and Options.LocationMemory each user of that memory gets.
+// indexSizes says how many bytes of Options.IndexMemory and Options.LocationMemory each of the index's caches and
+// tables gets.
 type indexSizes struct {
 	memtable, cache, locations, heads, filter, verified, eviction, marks int64
 	files                                                                int
@@ -83,8 +83,8 @@ func (s indexSizes) reserve() int64 { return (memtables+1)*s.memtable + 512<<10 
 // memtables is the number of memtables that Pebble may hold before writes must wait.
 const memtables = 3
 
-// openIndex opens the database in dir. Every error is an *indexFailure. It is marked as corrupt if
-// Pebble could not open the database although no disk operation failed.
+// openIndex opens the database in dir. Every error is an *indexFailure. The error is marked as corrupt if Pebble could
+// not open the database although no disk operation failed.
 func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
 	ix, err := newIndex(inner, dir, sizes, log)
 	if err != nil {
@@ -135,7 +135,8 @@ func newIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*in
 	return ix, nil
 }
 
-// pebbleOptions returns the options of an index's database. It is not a method, for the reason given at engine.
+// pebbleOptions returns the options of an index's database. It is not a method, because Pebble's types in a method's
+// signature would slow down builds (see engine).
 func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 	opts := &pebble.Options{
 		FS:                          ix.fs,
@@ -152,7 +153,8 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 		},
 	}
 	// Pebble's default scheduler leaves a goroutine running if Open fails (Pebble v2.1.7), so use one without a
-	// goroutine. That goroutine is needed only if the concurrency changes, and here it is always 1.
+	// goroutine. The goroutine is needed only if the number of concurrent compactions changes, and here that number is
+	// always 1.
 	opts.CompactionConcurrencyRange = func() (int, int) { return 1, 1 }
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	for i := range opts.TargetFileSizes {
@@ -161,9 +163,9 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 	return opts
 }
 
-// backgroundError counts Pebble's failed flushes and compactions, which Pebble retries at once and
-// without limit. If the disk caused the errors, the files of the index may be intact: see
-// recovery.wornOut.
+// backgroundError counts Pebble's failed flushes and compactions, which Pebble retries at once and without limit. If
+// the disk caused the errors, the files of the index may be intact, so the store reopens the index, and discards it
+// only if the failures continue (see recovery.wornOut).
 func (ix *index) backgroundError(err error) {
 	if ix.failed() != nil {
 		return
@@ -215,7 +217,8 @@ func (ix *index) use(do func(engine) error) error {
 }
 
 // read calls do with the database, which stays open during the call. Unlike use, it also works after a failure, unless
-// the index is corrupt. So do must only read the entries of records.
+// the index is corrupt. A failed index may not match the disk, so the callback may read only the entries of cached
+// records, and not the data of a Durable.
 func (ix *index) read(do func(engine) error) error {
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
@@ -258,7 +261,8 @@ func (ix *index) set(key, value []byte, t tail) error {
 	})
 }
 
-// update writes the entry of a record that is already indexed, so the tail does not change.
+// update writes the entry of a record that is already indexed, so the position up to which the segments are indexed
+// (the tail) does not change.
 func (ix *index) update(key, value []byte) error {
 	return ix.writeEntry(key, func(b batch) error { return b.Set(key, value, nil) })
 }

@@ -44,7 +44,7 @@ func (s *Store) LacksInfo(key object.Key) bool {
 }
 
 // Doubted reports whether an info that S3 last confirmed at the given time may be outdated. That is the case if the
-// index has failed since that time, because a newer info could not be stored until the index was reopened.
+// index has failed since that time, because a newer info could not have been stored until the index was reopened.
 func (s *Store) Doubted(validated time.Time) bool {
 	outage := s.db.outage.Load()
 	return outage != 0 && validated.UnixNano() < outage
@@ -65,8 +65,8 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 }
 
 // Renew records that S3 confirmed the info of version v at the given time. purgeIndex must have been read before the
-// request to S3 was sent. It replaces the stored purge index, unless the stored index is newer and from the same
-// council. Renew writes only the index entry. It returns ErrMiss if no info of version v is stored.
+// request to S3 was sent. purgeIndex replaces the stored purge index, unless the stored purge index is newer and from
+// the same council. Renew writes only the index entry. It returns ErrMiss if no info of version v is stored.
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.confirm(validated, purgeIndex)
@@ -74,7 +74,8 @@ func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, pur
 	})
 }
 
-// Suspect clears the validation time of the key's info until the next Renew. It returns the same errors as Renew.
+// Suspect clears the validation time of the key's info, so that the info counts as unconfirmed until the next Renew. It
+// returns the same errors as Renew.
 func (s *Store) Suspect(key object.Key, v object.Version) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.validated = time.Time{}
@@ -84,7 +85,7 @@ func (s *Store) Suspect(key object.Key, v object.Version) error {
 
 // Extend moves the validation time of the key's info forward. Callers use it instead of Renew when their evidence is
 // weaker than a response from S3 about the object itself. It keeps the purge index, never moves the time back, and does
-// not undo Suspect.
+// nothing if Suspect has cleared the time.
 func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		if e.validated.IsZero() || !validated.After(e.validated) {

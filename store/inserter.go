@@ -58,7 +58,8 @@ func (n *inserter) put(r *newRecord) error {
 	return nil
 }
 
-// lanesFor counts the miss that a new record stands for, and returns the lanes to write it to: main or probation.
+// lanesFor counts a new record as a cache miss, and returns the group of streams to write it to. Most records go to
+// writer.probation, whose segments are evicted early unless they are read. The others go to writer.main.
 func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	request := eviction.ByReader
 	if n.prewarmed.has(r.hash, now) {
@@ -90,7 +91,7 @@ func (n *inserter) mayRetry(err error) bool {
 	return n.reclaimer.makeRoom()
 }
 
-// refuse records err as the reason why the disk accepts no data, and wraps it in an ErrFull. It does not record
+// refuse stores err as the reason why the disk accepts no data, and wraps err in an ErrFull. It does not store
 // errNoRoom and errIndexClosed, which are not faults of the disk: room within the capacity returns when a reader closes
 // its chunk, and the maintenance loop reopens a closed index.
 func (n *inserter) refuse(err error) error {

@@ -7,8 +7,8 @@ import (
 )
 
 // largeBody counts the references to a body of more than HotMax bytes. The body counts against the hot set's limit
-// until the last entry and the last reader have released it. Otherwise slow readers could keep any number of evicted
-// bodies in memory. The methods do nothing on a nil largeBody.
+// until all entries of the hot set and all readers have released the body. Otherwise slow readers could keep any number
+// of evicted bodies in memory. The methods do nothing on a nil largeBody.
 type largeBody struct {
 	set   *hotSet
 	bytes int64

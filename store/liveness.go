@@ -9,8 +9,8 @@ type liveness struct {
 }
 
 // check returns a record's key, and reports whether the index points to the record (current) and whether a purge has
-// invalidated it (dead). For an info it uses the purge index of the last revalidation. Records of a memory-only key
-// also count as dead. check holds no lock that a reader or Options.Dead needs.
+// invalidated the record (dead). For an info it uses the purge index of the last revalidation. Records of a key that
+// may no longer use the disk also count as dead. check holds no lock that a reader or Options.Dead needs.
 func (l liveness) check(ix *index, entryKey []byte, at location, h *header) (key object.Key, current, dead bool) {
 	var scratch [maxEntryBytes]byte
 	value, err := ix.get(scratch[:0], entryKey)

@@ -12,8 +12,8 @@ import (
 
 // locations caches the index entries of small objects, so that a hit from the disk needs no lookup in Pebble. One slot
 // holds the entries of an object's info and of its only chunk. A slot does not store the object's key, so the reader
-// must check the key in the record. A writer that changes an index entry removes it from the slot before it continues,
-// so a slot is never older than the index. It is safe for concurrent use.
+// must check the key in the record. A writer that changes an index entry also removes the entry from its slot as part
+// of that change, so a slot is never older than the index. It is safe for concurrent use.
 type locations struct{ shards [locationShards]locationShard }
 
 type locationShard struct {
@@ -37,16 +37,16 @@ const (
 
 type slot struct {
 	tag         uint16 // a part of the key's hash; 0 if the slot is free
-	body        uint16 // length of the chunk's payload in bodyUnits, rounded up; 0 without a chunk
+	body        uint16 // the chunk's length in units of bodyUnit bytes, rounded up; 0 without a chunk
 	segment     uint32
 	info, chunk uint32 // offsets in the segment
 	validated   int64  // nanoseconds since 1970; 0 for none
 	purgeIndex  uint64
 }
 
-// located is the content of a slot.
+// located is the decoded content of a slot: the cached index entries of a small object's info and chunk.
 type located struct {
-	info infoEntry // without the payload's length and the version
+	info infoEntry // its fields payload and version are not set
 	// chunk is in the same segment as the info. chunk.payload is rounded up to a bodyUnit, and is 0 if the chunk's
 	// location is not cached.
 	chunk location
@@ -81,8 +81,8 @@ func slotWith(set *[slotWays]slot, tag uint16) *slot {
 	return nil
 }
 
-// get returns the cached entries of the object that entryKey belongs to. since is the shard's count of changes; a
-// caller that goes on to read the index passes it to put.
+// get returns the cached entries of the object that entryKey belongs to. since is the shard's count of changes. A
+// caller that then reads the index passes since to put, which uses it to detect a change in between.
 func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
@@ -133,7 +133,7 @@ func (l *locations) set(entryKey []byte, e *infoEntry) {
 }
 
 // store writes an entry into its object's slot. It caches a chunk only if the slot already holds the object's info, and
-// both records are in the same segment.
+// the chunk and the info are in the same segment.
 func (h *locationShard) store(set *[slotWays]slot, tag uint16, entryKey []byte, e *infoEntry) {
 	if !isInSlots(entryKey) || e.segment > math.MaxUint32 || e.purgeIndex.Applied >= 1<<appliedBits {
 		return

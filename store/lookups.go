@@ -33,7 +33,7 @@ func (r *reader) info(key object.Key) (object.Info, bool) {
 	r.popularity.countRead(f.seg, f.at, entryKey)
 	info, err := f.info(buf[maxHeaderBytes:])
 	if err != nil {
-		_ = r.badRecord(&f, entryKey, err) // counts the error
+		_ = r.badRecord(&f, entryKey, err) // badRecord counts the error in a metric
 		return object.Info{}, false
 	}
 	if info.Size > HotMax {
@@ -44,8 +44,7 @@ func (r *reader) info(key object.Key) (object.Info, bool) {
 	return info, true
 }
 
-// info reads and verifies the info of a record that lookup found. It reads the payload into
-// buf.
+// info reads and verifies the info of a record that reader.lookup has found. It reads the payload into buf.
 func (f *found) info(buf []byte) (object.Info, error) {
 	entry, err := parseInfoEntry(f.value[:])
 	if err != nil || f.h.kind != kindInfo || f.h.version != entry.version {
@@ -104,7 +103,7 @@ func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (loc
 	return at, err == nil && r.segments.has(at.segment)
 }
 
-// open opens a chunk or block run, and counts the request. Every error is an ErrMiss.
+// open opens a chunk or block run, and counts the read for the eviction policy. Every error is an ErrMiss.
 func (r *reader) open(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	c, err := r.reopen(key, v, number)
 	if err == nil {
@@ -113,7 +112,7 @@ func (r *reader) open(key object.Key, v object.Version, number uint32) (*Chunk, 
 	return c, err
 }
 
-// reopen opens a chunk or block run without counting a request. Every error is an ErrMiss.
+// reopen opens a chunk or block run without counting the read for the eviction policy. Every error is an ErrMiss.
 func (r *reader) reopen(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	ix := r.db.readable()
 	if ix == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // maintenance is the maintenance loop. It calls the other parts of the store for the work that no request triggers, and
-// none of them calls it.
+// none of those parts calls the loop.
 type maintenance struct {
 	db        *database
 	segments  *segments
@@ -58,8 +58,9 @@ func (m *maintenance) run(ticks <-chan time.Time) {
 }
 
 // tick does the background work that is due: it checks the disks, reopens a failed index, syncs the index, counts the
-// bytes of reserves, reclaims segments if Pebble's files have grown into their space, removes old marks of verified
-// blocks, builds the index's filter, loads the locations of a newly opened index, and scrubs some records.
+// bytes of reserves, reclaims segments if Pebble's files have grown so much that no room is left for a new segment,
+// forgets which blocks were verified too long ago, builds the index's filter, caches the locations of small objects
+// from a newly opened index, and verifies the checksums of some records.
 func (m *maintenance) tick() {
 	m.verifier.expire(m.segments.sorted(), m.now())
 	m.extra.check()
@@ -143,9 +144,9 @@ func (m *maintenance) tryHome() error {
 	return tryFile(dir.fs, dir.probePath(), probeBytes)
 }
 
-// probe checks whether a full disk has free space again, by creating the next segment. Otherwise the store would notice
-// the space only at its next write. If the disk has at least some free space, no other program is taking all of it, so
-// probe allows the store to evict another segment (see fullness.mayGiveUpSegment).
+// probe checks whether a full disk has free space again, by creating the next segment. Without the probe, the store
+// would notice the space only at its next write. If the disk has at least some free space, no other program is taking
+// all of it, so probe allows the store to evict another segment (see fullness.mayGiveUpSegment).
 func (m *maintenance) probe(ix *index) {
 	var err error
 	isPaused := m.full.err() != nil
@@ -168,8 +169,8 @@ func (m *maintenance) probe(ix *index) {
 	}
 }
 
-// probeLimping tests each disk that the writer avoids for being slow, and lets it receive records again if the test is
-// fast.
+// probeLimping tests each disk that gets no records because it is very slow. If a test write is fast, the disk gets
+// records again.
 func (m *maintenance) probeLimping() {
 	for _, v := range m.space.volumes {
 		if !v.isWritable() || !m.space.avoids(v) || m.now().Sub(v.probed) < retryAfter {

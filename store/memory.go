@@ -17,8 +17,9 @@ var errNoMemory = fmt.Errorf("%w: the bucket has no disk, and the record is not 
 // runOverhead is an estimate of a memoryRun's memory apart from its bytes.
 const runOverhead = 96
 
-// memoryRecords holds the records of a memory-only key. They are part of the key's entry in the hot set, so they count
-// against the hot set's limit and are evicted with the entry. They must not change once the entry is in the set.
+// memoryRecords holds the info, chunks and block runs of a key whose bucket may not use the disk (a memory-only key).
+// These records are part of the key's entry in the hot set, so they count against the hot set's limit and are evicted
+// with the entry. The records must not change once the entry is in the hot set.
 type memoryRecords struct {
 	info *object.Info // nil if there is none
 	// runs are the chunks and block runs of one version of the object. version and size describe that version.
@@ -35,7 +36,8 @@ type memoryRun struct {
 	isShared   bool // data is a part of the entry's buffer
 }
 
-// entry returns the key's entry, even if it is hidden, or nil. The call does not count as a read.
+// entry returns the key's entry, or nil if there is none. Unlike get, it also returns an entry that has only records
+// (isHidden). The call does not count as a read.
 func (h *hotSet) entry(key object.Key) *HotObject {
 	if h.cache == nil {
 		return nil
@@ -74,15 +76,16 @@ func (h *hotSet) change(key object.Key, edit func(next *HotObject) error) (err e
 		if fits {
 			return err
 		}
-		h.cache.CleanUp() // finishes pending evictions, whose bytes still count
+		h.cache.CleanUp() // finishes pending evictions, whose bytes are still counted in used
 	}
 	h.counts.hotRefused.Inc()
 	h.cache.Invalidate(key.Hash())
 	return errNoMemory
 }
 
-// takeOver transfers the memory that is counted for old to next, and reserves any more that next needs. It returns
-// false if the hot set has no room for it. The caller holds otter's lock for the key, and replaces old afterwards.
+// takeOver moves the bytes that hotSet.used counts for the entry old to its replacement next, and reserves any
+// additional bytes that next needs. It returns false if the hot set has no room for the additional bytes. The caller
+// holds otter's lock for the key, and replaces old afterwards.
 func (h *hotSet) takeOver(old, next *HotObject) bool {
 	more := next.counted - old.counted
 	if next.large != old.large {
@@ -108,7 +111,8 @@ func (o *HotObject) clone() *HotObject {
 	return next
 }
 
-// weigh computes the weight of an entry that has records. It first drops the entry's buffer if nothing uses it.
+// weigh computes how much memory (weight) the entry of a memory-only key uses. It first drops the entry's buffer if
+// neither the body nor a chunk uses the buffer.
 func (o *HotObject) weigh() {
 	r := o.records
 	if o.Body == nil && !slices.ContainsFunc(r.runs, func(run memoryRun) bool { return run.isShared }) {
@@ -126,8 +130,8 @@ func (o *HotObject) weigh() {
 	o.counted = o.weight - o.large.size()
 }
 
-// show gives an entry that has records the info and body of shown, so that Hot returns them. Runs whose bytes equal a
-// part of the body then share the body's memory.
+// show copies the info and the body from shown into the entry of a memory-only key, so that Store.Hot returns the
+// entry. Stored chunks and block runs whose bytes equal a part of the body then share the body's memory.
 func (o *HotObject) show(shown *HotObject) {
 	o.Info, o.Body, o.isHidden = shown.Info, shown.Body, false
 	if o.Body == nil {
@@ -156,8 +160,8 @@ func (h *hotSet) putBytes(key object.Key, described *header, data []byte) error 
 		return errNoMemory
 	}
 	if described.size > HotMax && !h.hasRoom(int64(len(data))) {
-		// Each chunk gets its own hash in the admission filter. Otherwise the rejection of an object's first chunk
-		// would count as a first offer of all its other chunks, and they would be admitted.
+		// The admission filter admits a hash that it has rejected before, so each chunk needs its own hash. With one
+		// hash per object, rejecting the first chunk would admit all the others.
 		part := key.Hash()
 		binary.LittleEndian.PutUint32(part[:], binary.LittleEndian.Uint32(part[:])+described.chunk+1)
 		if !h.admission.admits(part, int64(len(data)), h.max) {

@@ -36,8 +36,8 @@ func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoE
 	})
 }
 
-// dropInfo deletes the info of a memory-only key if it is of version v. It keeps the version's bytes, which readers may
-// still need.
+// dropInfo deletes the info of a memory-only key if it is of version v. It keeps the version's chunks and block runs,
+// which readers may still need.
 func (h *hotSet) dropInfo(key object.Key, v object.Version) {
 	_ = h.change(key, func(o *HotObject) error { // an error also means that no info of v is stored
 		if o.records.info == nil || !isVersion(o.records.info.Version, v) {
@@ -48,8 +48,8 @@ func (h *hotSet) dropInfo(key object.Key, v object.Version) {
 	})
 }
 
-// list returns the records of a key. The chunks and block runs come before the info, so that a new owner already has
-// the bytes when it receives the info.
+// list returns the records of a key. The chunks and block runs come before the info, so that a node that receives the
+// records in this order has the object's bytes before it has the info.
 func (r *memoryRecords) list(key object.Key) (all []Record) {
 	for _, run := range r.runs {
 		one := Record{Key: key, Version: r.version, Size: r.size, Note: run.purgeIndex, Read: true}

@@ -35,20 +35,21 @@ type Options struct {
 	// FS is the file system of Dir; nil means the operating system's. Its files must not modify the
 	// buffers that are passed to Write, although vfs allows that: readers may use the same buffers.
 	FS vfs.FS
-	// Capacity limits the bytes on the disk: segments, deleted segments that readers still have
-	// open, Pebble's files, and a reserve for Pebble's compactions.
+	// Capacity limits the bytes on the disk: segments, deleted segments that readers still have open, Pebble's files,
+	// and space that is set aside for Pebble's compactions.
 	Capacity int64
 	// Disks are extra disks for segments. Their capacities add to Capacity, and the store accesses them through FS too.
 	Disks []Disk
 	// SegmentBytes is the size of a segment, at most 1 GiB. 0 means 1/32 of the capacity, but at least 4 MiB and at
 	// most 64 MiB. For a capacity above 1 TiB, 0 means 1/16,384 of the capacity.
 	SegmentBytes int64
-	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's
-	// block cache and memtables, the filter of stored keys, the headers of recently read records,
-	// the history of requests, and the marks of verified blocks. 0 means 32 MiB.
+	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's block cache and
+	// memtables, the filter of stored keys, the headers of recently read records, the history of requests, and the
+	// times at which blocks were verified. 0 means 32 MiB.
 	IndexMemory int64
-	// MarkMemory is the memory for the read marks of records, and GhostMemory is the memory for the hashes of evicted
-	// records. 0 means a share of IndexMemory. Setting them lets a small store evict as a large store would.
+	// MarkMemory is the memory for the bits that tell which records were read. GhostMemory is the memory for the hashes
+	// of recently evicted records. For each, 0 means a share of IndexMemory. Setting the two lets a small store make
+	// the same eviction decisions as a large store.
 	MarkMemory, GhostMemory int64
 	// IndexFiles is how many of the index's files may be open. 0 means a number that suits IndexMemory.
 	IndexFiles int
@@ -70,20 +71,20 @@ type Options struct {
 	// segment is evicted, so that paused readers hold no disk space.
 	Background bool
 	// Dead reports whether a purge has invalidated a record that was stored with purgeIndex. Evictions do not copy dead
-	// records, except for chunks in a Window, and Records omits them. Any goroutine that stores something may call
-	// Dead, because it may have to evict a segment. Dead must not block or call the store. nil means that no record is
-	// dead.
+	// records, except for chunks in a Window, and Store.Records omits dead records. Any goroutine that stores something
+	// may call Dead, because that goroutine may have to evict a segment. Dead must not block or call the store. nil
+	// means that no record is dead.
 	Dead func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool
-	// OnRead is called with stored set to true for each chunk that is read from the disk, and with false for each
-	// missing chunk when it is written. hash identifies the chunk. OnRead must not block or call the store. It may be
-	// nil.
+	// OnRead reports hits and misses of chunks. It is called with stored set to true when a chunk is read from the
+	// disk, and with stored set to false when a chunk that was missing is written. hash identifies the chunk. OnRead
+	// must not block or call the store. It may be nil.
 	OnRead  func(hash uint64, bytes int, stored bool)
 	Now     func() time.Time // nil means time.Now
 	Log     *slog.Logger     // nil discards all messages
 	Metrics *metrics.Set     // nil means a private set
 
 	// Stop may be closed to make Open stop waiting for another process that has the store open. nil means that Open
-	// waits for the full time.
+	// waits for up to 30 s.
 	Stop <-chan struct{}
 
 	// ticks triggers the maintenance loop in tests; nil means a real ticker.

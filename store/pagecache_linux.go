@@ -22,7 +22,7 @@ func inPageCache(fd uintptr, off, n int64) bool {
 	pages := (off + n - from + page - 1) / page
 	var stat unix.Cachestat_t
 	span := unix.CachestatRange{Off: uint64(from), Len: uint64(off + n - from)}
-	_, _, failed := unix.RawSyscall6(unix.SYS_CACHESTAT, // it never waits; see readFromPageCache
+	_, _, failed := unix.RawSyscall6(unix.SYS_CACHESTAT, // a raw system call is safe, because cachestat never blocks
 		fd, uintptr(unsafe.Pointer(&span)), uintptr(unsafe.Pointer(&stat)), 0, 0, 0)
 	if failed == unix.ENOSYS {
 		return inCore(int(fd), from, pages)

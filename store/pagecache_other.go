@@ -14,8 +14,8 @@ func sleepThread(time.Duration) {}
 
 func deviceReadAhead(vfs.File) int64 { return 0 }
 
-// inPageCache returns false, because the page cache can only be checked on Linux. So every read is
-// verified.
+// inPageCache returns false, because the page cache can only be checked on Linux. So the store verifies the checksums
+// on every read.
 func inPageCache(uintptr, int64, int64) bool { return false }
 
 // readFromPageCache returns false, because only Linux can read without waiting for the disk.

@@ -14,15 +14,16 @@ const (
 )
 
 // poller waits for pages that the kernel is already reading, by polling the page cache. Unlike a blocking read, polling
-// cannot hang. On a fast disk it also saves the two thread switches that a runner costs. It is safe for concurrent use.
+// cannot hang. On a fast disk it also saves the two thread switches of a read in another goroutine (see runner). It is
+// safe for concurrent use.
 type poller struct {
 	// wait is the delay before the first poll, in nanoseconds. It adapts so that four of five first polls succeed.
 	wait    atomic.Int64
 	waiting atomic.Int32
 }
 
-// read retries a failed readFromPageCache, which has made the kernel start reading the pages. It returns false if they
-// have not arrived after maxPolls polls.
+// read fills p by polling the page cache. Call it after readFromPageCache has failed, because that call makes the
+// kernel start reading the pages. read returns false if the pages have not arrived after maxPolls polls.
 func (w *poller) read(fd uintptr, p []byte, off int64) bool {
 	defer w.waiting.Add(-1)
 	if w.waiting.Add(1) > maxPollers || !inPageCache(fd, off, int64(len(p))) {

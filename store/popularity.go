@@ -18,15 +18,16 @@ type popularity struct {
 	policy  *eviction.Policy
 	windows *windows
 	guessed guessedChunks
-	_       [64]byte // padding: every hit writes clock, so it must not share a cache line with the pointers
+	_       [64]byte // padding: every hit writes clock, so it must not share a cache line with the fields above
 
-	// clock is the request clock. It counts the chunks that were read, or were missing and then stored.
+	// clock is the request clock, a logical time for the eviction policy. It advances by one for each chunk that is
+	// read, and for each missing chunk that is stored.
 	clock     atomic.Int64
 	inherited atomic.Int64 // the number of segments from an earlier process
 }
 
-// newPopularity returns the popularity for a disk of capacity bytes. memory limits the bytes that the policy uses for
-// the hashes of evicted records (its ghosts).
+// newPopularity returns the request counters and the eviction policy for a disk of capacity bytes. memory limits the
+// bytes that the policy uses for the hashes of evicted records (its ghosts).
 func newPopularity(capacity, memory int64, w *windows, onRead func(hash uint64, bytes int, stored bool)) *popularity {
 	p := &popularity{onRead: onRead, policy: eviction.New(capacity, memory), windows: w}
 	p.clock.Store(1)
@@ -34,11 +35,11 @@ func newPopularity(capacity, memory int64, w *windows, onRead func(hash uint64, 
 	return p
 }
 
-// now returns the time on the request clock. It is never 0.
+// now returns the logical time, which counts the requests for chunks. It is never 0.
 func (p *popularity) now() int64 { return p.clock.Load() }
 
-// inherit registers the segments of an earlier process with the policy. They all start on probation, ordered by the
-// time of their last write.
+// inherit registers the segments of an earlier process with the policy. The segments all start in the policy's queue
+// for new segments (probation), ordered by the time of their last write.
 func (p *popularity) inherit(all []*segment) {
 	p.inherited.Add(int64(len(all)))
 	slices.SortFunc(all, func(a, b *segment) int {
@@ -68,15 +69,16 @@ func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
 	}
 }
 
-// markRead sets a record's read mark. Neighbouring records may share the mark, and then count as read too.
+// markRead sets the bit that marks a record as read. Neighbouring records may share the bit, and then count as read
+// too.
 func (p *popularity) markRead(seg *segment, at location, of kind) {
 	if seg.mark(at.offset, of) && of == kindChunk {
 		seg.use.Read(max(int64(at.payload), 1<<seg.markShift), p.now())
 	}
 }
 
-// countChunk counts a hit on a chunk that is on the disk or queued for writing. It returns the time on the request
-// clock, or 0 if the request was already counted when the chunk was prefetched.
+// countChunk counts a hit on a chunk that is on the disk or queued for writing. It returns the new value of clock, or 0
+// if the request was already counted when the chunk was prefetched.
 func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	hash := xxh3.Hash(entryKey)
 	if p.guessed.take(hash) {
@@ -88,8 +90,9 @@ func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	return now
 }
 
-// countMiss counts the request for a record that is about to be stored, and reports whether the record skips probation.
-// An info skips probation if its object's first chunk would.
+// countMiss counts the request for a record that is about to be stored, and reports whether the record goes directly to
+// a main segment, instead of a segment for new records (probation). An info goes wherever its object's first chunk
+// would go.
 func (p *popularity) countMiss(r *newRecord, request eviction.Request) (isMain bool) {
 	c := chunkOf(r.hash, &r.h)
 	if r.h.kind == kindInfo {

@@ -9,12 +9,13 @@ import (
 	"rookery/internal/object"
 )
 
-// guessedFor is how long after SkipNextRead the next read of a prefetched chunk is left uncounted.
+// guessedFor limits the effect of SkipNextRead: if the next read of the prefetched chunk comes later than this, the
+// read is counted as usual.
 const guessedFor = 2 * time.Minute
 
 // SkipNextRead tells the store that the bytes [from, to) were prefetched for a reader that has not read them yet.
-// Storing them already counted as one request, so the store does not count the next read. Otherwise bytes that are read
-// only once would look popular.
+// Storing the bytes already counted as one request, so the store does not count the next read. Otherwise bytes that are
+// read only once would look popular.
 func (s *Store) SkipNextRead(key object.Key, v object.Version, from, to int64) {
 	for chunk := object.ChunkOf(from); chunk <= object.ChunkOf(to-1); chunk++ {
 		s.reader.popularity.guessed.add(xxh3.Hash(chunkKey(nil, key.Hash(), v, uint32(chunk))))
@@ -34,7 +35,7 @@ func (g *guessedChunks) add(hash uint64) {
 	g[hash%uint64(len(g))].Store(&guessedChunk{hash, time.Now()})
 }
 
-// take removes a chunk from the table, and reports whether it had been added within guessedFor.
+// take removes a chunk from the table, and reports whether the chunk had been added less than guessedFor ago.
 func (g *guessedChunks) take(hash uint64) bool {
 	slot := &g[hash%uint64(len(g))]
 	c := slot.Load()

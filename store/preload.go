@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// preloadPage is the number of chunk entries that preloadSome reads at once. The longer a page takes, the more of its
-// entries are discarded because their shard has changed in the meantime.
+// preloadPage is the number of chunk entries that preloadSome reads at once. The number is small, because an entry is
+// not cached if its shard of locations changes while the entries are being read.
 const preloadPage = 512
 
-// preload fills the slots of small objects from a newly opened index, so that their first reads do not need
-// Pebble. It ends when it has found as many objects as there are slots, or when stop is closed. Reads and
-// writes continue meanwhile.
+// preload fills the cache of small objects' locations from a newly opened index, so that the first reads of these
+// objects do not need Pebble. It ends when it has found as many objects as the cache has slots, or when stop is closed.
+// Reads and writes continue meanwhile.
 func (ix *index) preload(stop <-chan struct{}) error {
 	left := ix.locations.slots()
 	for from := []byte{chunkPrefix}; from != nil && left > 0; {
@@ -34,8 +34,9 @@ func (ix *index) preload(stop <-chan struct{}) error {
 	return nil
 }
 
-// preloadSome fills slots from one page of index entries. It returns the key at which the next page begins (nil after
-// the last page), and the number of small objects that it found.
+// preloadSome caches the locations of small objects from one page of index entries, which has up to preloadPage
+// entries. It returns the key at which the next page begins (nil after the last page), and the number of small objects
+// that it found.
 func (ix *index) preloadSome(db engine, from []byte) (rest []byte, found int, err error) {
 	since := ix.locations.changes()
 	chunks, err := db.newIterator(from, []byte{chunkPrefix + 1})
@@ -84,8 +85,9 @@ func (l *locations) changes() (all shardChanges) {
 
 func (l *locations) slots() int { return len(l.shards) * len(l.shards[0].sets) * slotWays }
 
-// preload caches the info's and the chunk's entry of an object, unless its shard has changed after the snapshot since.
-// It fills only free slots, because the used slots belong to objects that clients have requested.
+// preload caches the info's and the chunk's entry of an object, unless the object's shard has changed after the
+// counters in since were read. It fills only free slots, because the used slots belong to objects that clients have
+// requested.
 func (l *locations) preload(chunkKey []byte, at *located, since *shardChanges) {
 	shard, set, tag := l.lock(chunkKey)
 	defer shard.mu.Unlock()

@@ -65,8 +65,8 @@ func (b *Blocks) record() (*newRecord, error) {
 }
 
 // QueueBlocks stores blocks like PutBlocks, but neither copies the data nor waits for the disk. It calls done once with
-// the result, when it no longer needs the data. done must not call the store. QueueBlocks returns nil if it has already
-// called done, which is always the case without Options.Background.
+// the result, when the store no longer needs the data. done must not call the store. QueueBlocks returns nil if it has
+// already called done, which is always the case without Options.Background.
 func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
 	if s.chunks == nil || s.tiers.isOffDisk(b.Key) {
 		done(s.PutBlocks(b.Key, b.Version, b.Size, b.Offset, b.PurgeIndex, b.Data))

@@ -42,9 +42,9 @@ func (w *Write) Cancel() bool {
 	return true
 }
 
-// Skip cancels the write of bytes that the caller does not need to have stored, and reports whether it did. It cancels
-// only while the disks are behind, and never if the bytes are prewarmed or belong to a reserve. The store counts the
-// skipped bytes in a metric.
+// Skip cancels the write if the disks cannot keep up with the writes, and reports whether it did. Call it for bytes
+// that do not have to be stored. Skip cancels nothing if the bytes are prewarmed or belong to a reserve. The store
+// counts the skipped bytes in a metric.
 func (w *Write) Skip() bool {
 	q, n := w.of, w.of.inserter
 	if !q.backlog.pace.isBehind() || n.prewarmed.has(hashOf(w.entry[:]), n.now()) ||
@@ -72,8 +72,9 @@ func (w *Write) run() {
 	}
 }
 
-// end finishes the write. It returns the bytes to their owner, by calling done, before it removes the write from the
-// queue. So after a failure, a reader that no longer finds the write finds the bytes at the owner.
+// end finishes the write. It calls done, which gives the buffer back to the caller that queued the write, before it
+// removes the write from the queue. So if the write failed, a reader that no longer finds the write in the queue can
+// get the bytes from that caller.
 func (w *Write) end(err error) {
 	w.mu.Lock()
 	w.data = nil
@@ -100,7 +101,7 @@ type queuedChunks struct {
 	refusal  func() error // Store.refusal
 
 	queued    [256]atomic.Int64 // number of queued writes, by the first byte of the key's hash
-	copied    atomic.Int64      // bytes of the queued copies
+	copied    atomic.Int64      // bytes that addCopy has queued and that are not written yet
 	skippedAt atomic.Int64      // the last Skip, in Unix nanoseconds
 
 	mu      sync.Mutex

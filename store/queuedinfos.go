@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// queuedInfoBytes limits the memory of the queued changes to infos. Above it, new infos and renewals wait or are
-	// refused. Invalidations may use twice this limit.
+	// queuedInfoBytes limits the memory of the queued changes to infos. Above the limit, new infos and renewals wait or
+	// are refused. Changes that invalidate an info are queued up to twice this limit.
 	queuedInfoBytes = 2 << 20
 	// changeBytes is the memory of a queued change without its record.
 	changeBytes = 256
@@ -98,8 +98,8 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 	return info, ok
 }
 
-// put queues an info. If the info cannot be queued, put invalidates the key's previous info: it clears the validation
-// time if both have the same version, and otherwise drops the previous info.
+// put queues an info. If the new info cannot be queued, put invalidates the key's previous info: it clears the previous
+// info's validation time if the two infos have the same version, and otherwise drops the previous info.
 func (q *queuedInfos) put(r *newRecord) error {
 	err := q.refusal()
 	if err == nil {
@@ -146,8 +146,9 @@ func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
 	return nil
 }
 
-// invalidate calls do with a key's current info, as update does. It is for changes that invalidate the info, and so
-// never waits for room in the queue. If the index cannot be read, it drops the info.
+// invalidate calls do with a key's current info, as update does. Callers use it for changes that invalidate the info.
+// Such a change must not be refused, so invalidate never waits for room in the queue. If the index cannot be read,
+// invalidate drops the info.
 func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 	err := q.update(hash, func(c infoChange) error {
 		do(c)
@@ -160,8 +161,9 @@ func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 	}
 }
 
-// setInvalid queues a change that invalidates an info. If the queue has no memory left even for this change, it records
-// an outage instead, so that all infos must be revalidated (see Store.Doubted). The caller holds mu.
+// setInvalid queues a change that invalidates an info. If the queue has no memory left even for this change, setInvalid
+// sets database.outage instead, as after a failure of the index, so that all infos must be revalidated (see
+// Store.Doubted). The caller holds mu.
 func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	if q.byKey[hash] == nil && q.bytes >= 2*queuedInfoBytes {
 		q.stored.db.outage.Store(q.now().UnixNano() + 1)
@@ -170,8 +172,8 @@ func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	q.set(hash, c)
 }
 
-// awaitRoom waits for the queued changes to be written if they have reached queuedInfoBytes. It returns ErrFull instead
-// of waiting if the disk is behind or accepts no data.
+// awaitRoom waits for the queued changes to be written if their size has reached queuedInfoBytes. It returns ErrFull
+// instead of waiting if the disk cannot keep up with the writes or accepts no data.
 func (q *queuedInfos) awaitRoom() error {
 	q.mu.Lock()
 	isFull := q.bytes >= queuedInfoBytes

@@ -7,15 +7,15 @@ import (
 )
 
 // leastReadAhead is the shortest range that ReadAhead requests from the disk. It equals the kernel's default
-// read-ahead, and so one request for pages covers at least this many bytes.
+// read-ahead, so the kernel accepts at least this many bytes in one prefetch call.
 const leastReadAhead = 128 << 10
 
 // ReadAhead asks the kernel to start reading the stored bytes [from, to) of a version from the disk. It does nothing if
 // the range's first chunk is already in the page cache. Beyond the first chunk, it requests only as much as the disk's
 // read-ahead setting allows. It returns the end of the requested range, or from if it requested nothing.
 //
-// The kernel's own read-ahead follows the file, whose next records often belong to other objects. Pages that ReadAhead
-// has requested do not trigger it.
+// The kernel's own read-ahead reads the next bytes of the file, which often belong to other objects. Reading the pages
+// that ReadAhead has requested does not trigger the kernel's own read-ahead.
 func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end int64) {
 	if to-from < leastReadAhead || s.tiers.isOffDisk(key) {
 		return from
@@ -47,9 +47,9 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end
 	return from
 }
 
-// isUnmixed reports whether the chunks that start at from are contiguous in one file, over several times the disk's
-// read-ahead size. The kernel's own read-ahead then reads few unneeded bytes, and is faster because it uses larger
-// pages.
+// isUnmixed reports whether the chunks that start at from are contiguous in one file, for a length of several times the
+// disk's read-ahead size. The kernel's own read-ahead then reads few unneeded bytes, and is faster than ReadAhead
+// because the kernel uses larger pages.
 func (r *reader) isUnmixed(hash object.Hash, v object.Version, from, readAhead int64) bool {
 	chunks := max(8, 4*readAhead/object.ChunkBytes)
 	first, _ := r.indexed(hash, v, uint32(object.ChunkOf(from)))
@@ -64,7 +64,8 @@ type fileRange struct {
 }
 
 // rangeIn returns the part of a segment's file that holds the blocks for the object's bytes [from, to). at is the
-// location of the chunk's record. If the range includes the chunk's first block, it also includes the record's header.
+// location of the chunk's record. If [from, to) begins in the chunk's first block, the result also includes the
+// record's header.
 func rangeIn(at location, keyBytes int, from, to int64) fileRange {
 	start, payload := from-from%object.ChunkBytes, int64(at.offset)+int64(headerBytes(keyBytes, at.payload))
 	r := fileRange{at.segment, int64(at.offset), payload + object.BlockEnd(to-1-start, int64(at.payload))}

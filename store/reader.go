@@ -39,7 +39,7 @@ type found struct {
 	seg   *segment
 	at    location
 	value [maxEntryBytes]byte // the index entry
-	h     header              // aliases the lookup's buffer
+	h     header              // points into the buffer that was passed to lookup
 }
 
 // lookup finds the record of key through the index, reads its header into buf, and checks that the
@@ -119,7 +119,7 @@ func (r *reader) locate(f *found, entryKey []byte) error {
 			return nil
 		}
 	}
-	return ErrMiss // the sweep deletes the entry
+	return ErrMiss // the segment was evicted, and the sweeper will delete the entry
 }
 
 // entry appends the index entry for entryKey to dst. With Options.Background it gives up after slowAfter, so that the
@@ -159,10 +159,10 @@ func matchHeader(b []byte, f *found, key []byte) (header, error) {
 	return h, nil
 }
 
-// badRecord handles a record that could not be read or does not match its index entry, and returns
-// an ErrMiss. It counts a corrupt or lost record and removes it from the index. After a read error the
-// entry remains, because the record may be readable later. A valid record of another key remains
-// too.
+// badRecord handles a record that could not be read or does not match its index entry, and returns an ErrMiss. If the
+// record is corrupt or was lost in a power cut, badRecord counts it in a metric and removes it from the index. After a
+// read error the entry remains, because the record may be readable later. The entry also remains if it points to a
+// valid record of another key with the same hash.
 func (r *reader) badRecord(f *found, entryKey []byte, err error) error {
 	miss := fmt.Errorf("%w: %w", ErrMiss, err)
 	if errors.Is(err, errOtherKey) || f.seg.isEmptied.Load() {
@@ -200,8 +200,8 @@ func appendKey(dst []byte, key object.Key) ([]byte, object.Hash) {
 	return dst, object.Hash(xxh3.Hash128(dst).Bytes())
 }
 
-// recall returns the cached head of a record and its segment, or nil if either is missing. The
-// caller must release the segment.
+// recall returns a record's cached head (its location and header) and the record's segment. Both results are nil if
+// either is missing. The caller must release the segment.
 func (r *reader) recall(ix *index, entryKey []byte, key object.Key) (*head, *segment) {
 	h := ix.heads.get(entryKey, key)
 	if h == nil {

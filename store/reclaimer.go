@@ -6,8 +6,8 @@ import (
 )
 
 // reclaimer frees space by evicting segments. It keeps room for one more segment, so that a stream whose segment is
-// full need not wait. Package eviction chooses the victim. Before the reclaimer deletes the victim, it copies to
-// another segment the records that were read, and the records that a Window or a Reserve protects.
+// full need not wait. Package eviction chooses the segment to evict (the victim). Before the reclaimer deletes the
+// victim, it copies to another segment the records that were read, and the records that a Window or a Reserve protects.
 //
 // With Options.Background the reclaimer runs in its own goroutine. Otherwise the caller whose write used up the room
 // does the eviction.
@@ -35,8 +35,8 @@ type reclaimer struct {
 	only    *volume // if not nil, the next victim must be on this disk
 }
 
-// run is the reclaimer's goroutine. Each time it is woken, it makes room and sweeps the index. It returns when stop is
-// closed.
+// run is the reclaimer's goroutine. Each time it is woken, it evicts segments to make room, and deletes index entries
+// of evicted records. It returns when stop is closed.
 func (r *reclaimer) run(stop <-chan struct{}) {
 	var again <-chan time.Time
 	for {
@@ -58,7 +58,7 @@ func (r *reclaimer) run(stop <-chan struct{}) {
 	}
 }
 
-// wake makes the goroutine look for work.
+// wake tells the reclaimer's goroutine to check whether it must evict a segment or delete index entries.
 func (r *reclaimer) wake() {
 	select {
 	case r.wanted <- struct{}{}:
@@ -75,8 +75,8 @@ func (r *reclaimer) makeRoom() bool {
 	return r.space.hasRoom()
 }
 
-// makeRoomAhead starts to make room before a write needs it. Unlike makeRoom, it does not wait for an eviction that is
-// already running.
+// makeRoomAhead starts evicting segments before a write needs the room. Unlike makeRoom, it does not wait for an
+// eviction that is already running.
 func (r *reclaimer) makeRoomAhead() {
 	if r.space.hasRoom() && r.space.room() > r.space.ahead() {
 		return
@@ -90,8 +90,9 @@ func (r *reclaimer) makeRoomAhead() {
 	}
 }
 
-// whilePaused calls change while no segment is being reclaimed, so that change may read and delete any segment. It does
-// not make room afterwards, because Open calls it before the reserves are set. The next write or tick makes room.
+// whilePaused calls change while no segment is being reclaimed, so that change may read and delete any segment.
+// whilePaused evicts nothing afterwards, because Open calls it before UseReserves can be called, so an eviction could
+// delete reserved records. The next write, or the maintenance loop, evicts if necessary.
 func (r *reclaimer) whilePaused(change func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

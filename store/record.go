@@ -27,8 +27,8 @@ import (
 //	80  4  CRC32C of everything before the payload, except these four bytes
 //	84     canonical key, then the blocks' CRC32Cs, then the payload
 //
-// The segment's number is included because, after a power failure, a new file may contain bytes of a
-// deleted one. Old records there must not be accepted as records of the new segment.
+// The segment's number is included because, after a power failure, a new file may contain bytes of a deleted one. The
+// old records in those bytes must not be accepted as records of the new segment.
 const (
 	recordMagic  = 0x31524b52 // "RKR1"
 	recordFormat = 1

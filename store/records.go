@@ -23,9 +23,11 @@ type Record struct {
 	Chunk   int64 // the chunk's number, or InfoRecord
 	// From and To are the byte range of a block run in the object. Both are 0 for other records.
 	From, To int64
-	// Note is the purge index that a chunk was stored with. For an info it may be the index of a later revalidation.
+	// Note is the purge index that a chunk was stored with. For an info it may be the purge index of a later
+	// revalidation.
 	Note object.PurgeIndex
-	// Read is true if the record was read again since it was written, has passed probation, or is in memory.
+	// Read is true if the record was read again since it was written, is in one of the eviction policy's main segments
+	// (it has passed or skipped probation), or is in memory.
 	Read bool
 	// Reserved is true if a reserve keeps the record.
 	Reserved bool
@@ -42,9 +44,9 @@ func (r *Record) setBytes(number uint32, length int) {
 
 // Records iterates over the stored records that no purge has invalidated, without their data, until ctx ends. It yields
 // the records that reserves keep first, and then the objects in memory, from the most popular to the least. Then it
-// yields the records that were read since they were written, and finally all others. These last two groups run from the
-// newest segment to the oldest. A record that is stored, moved or evicted during the iteration may be skipped or
-// yielded twice. The iteration blocks no other caller.
+// yields the records that were read since they were written, and finally all others. Within each of the last two
+// groups, the order is from the newest segment to the oldest. A record that is stored, moved or evicted during the
+// iteration may be skipped or yielded twice. The iteration blocks no other caller.
 func (s *Store) Records(ctx context.Context) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		s.backlog.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() || s.backlog.pace.isBehind() })
@@ -74,7 +76,7 @@ type recordWalk struct {
 func (w *recordWalk) all() {
 	segments := w.segments.sorted()
 	slices.Reverse(segments)
-	marks := make([][]uint64, len(segments)) // copied first, because w.inMemory sets marks
+	marks := make([][]uint64, len(segments)) // copied first, because w.inMemory marks the chunks that it opens as read
 	for i, seg := range segments {
 		marks[i] = seg.readMarks()
 	}

@@ -14,8 +14,8 @@ const (
 	// countedPerTick is about how many new records are counted in one tick, and recountedPerTick is about how many old
 	// records are counted again. Each record costs a read of its header and a lookup in the index.
 	countedPerTick, recountedPerTick = 16 << 10, 1 << 10
-	// recountedForVictim is how many segments of a full reserve are counted again, in search of room, before bytes that
-	// the reserve has not admitted are evicted.
+	// recountedForVictim applies before the store evicts bytes that did not fit into their full reserve. Up to this
+	// many of the reserve's segments are then counted again, because a new count may show that the reserve has room.
 	recountedForVictim = 2
 	// maxVersions limits the number of large objects in newestVersions.
 	maxVersions = 1 << 14
@@ -64,8 +64,8 @@ func (c *recounter) count(ix *index, seg *segment, all bool) (records int) {
 	return records + 1
 }
 
-// due returns the segments to count. fresh are the segments with records that were never counted. others are the rest,
-// starting with the segment that was counted longest ago.
+// due returns the segments to count. The result fresh holds the segments with records that were never counted. The
+// result others holds the remaining segments, starting with the segment that was counted longest ago.
 func (r *reserves) due() (fresh, others []*segment) {
 	for seg := range r.tallies {
 		if !r.segments.has(seg.id) {
@@ -85,8 +85,9 @@ func (r *reserves) due() (fresh, others []*segment) {
 	return fresh, others
 }
 
-// countVictim recounts a segment's shares before the segment is evicted. If a reserve has no room for its share,
-// countVictim also recounts some of the reserve's other segments, because their objects may just have been replaced.
+// countVictim recounts each reserve's bytes in a segment that is about to be evicted. If a reserve has no room for
+// those bytes, countVictim also recounts some of the reserve's other segments: objects in those segments may just have
+// been replaced, which would free room.
 func (r *reserves) countVictim(ix *index, seg *segment) {
 	r.count(ix, seg, true)
 	for _, s := range r.tallies[seg].shares {
@@ -110,9 +111,10 @@ type writtenVersion struct {
 	written int64 // when the version's newest chunk was written, in Unix nanoseconds
 }
 
-// isReplaced reports whether a chunk belongs to an outdated version of its object. For a chunk in the first extent it
-// compares with the stored info, because the owner of that extent has the current info. For later extents it can only
-// compare with the other chunks that this node has stored.
+// isReplaced reports whether a chunk belongs to an outdated version of its object. For a chunk in the object's first
+// extent (object.ExtentBytes), it compares the chunk's version with the stored info, because the node that owns the
+// first extent has the current info. For a later chunk, it can only compare the version with the object's other chunks
+// on this node.
 func (n *newestVersions) isReplaced(ix *index, hash object.Hash, h *header) bool {
 	if offsetOf(h.chunk) < object.ExtentBytes {
 		var scratch [maxEntryBytes]byte

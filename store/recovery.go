@@ -35,9 +35,9 @@ type recovery struct {
 }
 
 // openIndex opens the index and makes it consistent with the segments. If the index is corrupt, it deletes the index
-// and all segments. Otherwise it restores the entries that were lost from the end of Pebble's log. Open calls it, and
-// so does the maintenance loop after a failure, while the store is in use. After an error the index is either closed or
-// read-only, and openIndex may be called again.
+// and all segments. Otherwise it restores the entries that were lost from the end of Pebble's log. Open calls openIndex
+// at the start. The maintenance loop calls it after a failure, when other goroutines may be using the store. After an
+// error the index is either closed or read-only, and openIndex may be called again.
 func (r *recovery) openIndex() error {
 	return r.reclaimer.whilePaused(func() error {
 		err := r.replaceIndex()
@@ -102,7 +102,8 @@ const (
 	// wornAfter is how long Pebble's flushes and compactions may keep failing, soon after each reopening of the index,
 	// before the store replaces the index with an empty one.
 	wornAfter = 10 * time.Minute
-	// wornPause is how long the index must work without such a failure to restart the wornAfter period.
+	// wornPause is how long the index must work without being closed for failed flushes or compactions. The period
+	// wornAfter then starts again from zero.
 	wornPause = time.Minute
 )
 
@@ -184,8 +185,8 @@ func (r *recovery) startEmpty() error {
 	return r.dir.removeLost()
 }
 
-// catchUp indexes the records that an opened index does not contain yet. An index without a tail
-// has no entries, so the segments are deleted.
+// catchUp indexes the records that an opened index does not contain yet. If the index has no tail (the position up to
+// which the segments are indexed), it has no entries of records, and catchUp deletes all segments.
 func (r *recovery) catchUp(ix *index) error {
 	value, err := ix.get(nil, []byte(tailKey))
 	if errors.Is(err, errAbsent) {
@@ -203,7 +204,8 @@ func (r *recovery) catchUp(ix *index) error {
 	return ix.sync()
 }
 
-// replayFrom indexes the records that were written after the tail. value is the encoded tail.
+// replayFrom indexes the records that were written after the tail, the position up to which the segments are indexed.
+// value is the encoded tail.
 func (r *recovery) replayFrom(ix *index, value []byte) error {
 	t, err := parseTail(value)
 	if err != nil {
@@ -221,7 +223,7 @@ func (r *recovery) replayFrom(ix *index, value []byte) error {
 	return nil
 }
 
-// replay indexes the records of a segment that come after the tail.
+// replay indexes the records of a segment that come after t, the position up to which the segments are already indexed.
 func (r *recovery) replay(ix *index, seg *segment, t tail) error {
 	var from int64
 	if seg.id == t.segment {
@@ -239,8 +241,8 @@ func (r *recovery) replay(ix *index, seg *segment, t tail) error {
 	return err
 }
 
-// entryFor returns the index entry of a record. A chunk is verified when it is read. An info is
-// read and verified now, because its entry repeats some of its fields.
+// entryFor returns the index entry of a record. It does not verify a chunk, because a chunk is verified when it is
+// read. It reads and verifies an info, because the entry repeats some of the info's fields.
 func (g *segment) entryFor(at location, h *header) ([]byte, error) {
 	if h.kind == kindChunk {
 		return at.append(nil), nil

@@ -3,7 +3,7 @@ package store
 import "github.com/zeebo/xxh3"
 
 const (
-	// Each of the two Bloom filters has one bit for every rejectedBytesPerBit bytes of the capacity.
+	// Each of the two Bloom filters has one bit for every rejectedBytesPerBit bytes of the hot set's capacity.
 	rejectedBytesPerBit = 4 << 10
 	leastRejectedWords  = 1 << 10
 	// At most 1/rejectedFill of a filter's bits are set.
@@ -11,12 +11,12 @@ const (
 )
 
 // rejectedSet remembers the objects that the admission filter has recently rejected. It forgets an object once later
-// rejections add up to between one and two times the capacity, or sooner if the objects are small. It consists of two
-// Bloom filters, so it may report objects that were never added. It is not safe for concurrent use.
+// rejections add up to between one and two times the hot set's capacity, or sooner if the objects are small. It
+// consists of two Bloom filters, so it may report objects that were never added. It is not safe for concurrent use.
 type rejectedSet struct {
 	now, before []uint64
-	set         int   // number of bits set in now
-	bytes       int64 // total size of the objects in now
+	set         int   // number of bits that are set in the current filter
+	bytes       int64 // total size of the objects that were added to the current filter
 }
 
 // add adds the key of an object of n bytes.
@@ -54,7 +54,7 @@ func rejectedBits(key []byte, words int) [2]uint64 {
 	return [2]uint64{h.Hi % uint64(64*words), h.Lo % uint64(64*words)}
 }
 
-// averageOver is the number of objects that an average covers.
+// averageOver is the count at which an average halves its totals, so that it reflects about this many recent objects.
 const averageOver = 1 << 16
 
 // average is the average size of recent objects in bytes.

@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// A second read of an object counts as soon if the reads from the disk since the first add up to at most
-	// 1/soonShare of the hot set's size.
+	// soonShare defines when an object's second read counts as soon after the first: the bytes that were read from the
+	// disk in between must add up to at most 1/soonShare of the hot set's size.
 	soonShare = 2
-	// rereadUnit is the unit of rereads.clock in bytes. No object in the hot set weighs much less.
+	// rereadUnit is the unit of rereads.clock in bytes. No object in the hot set takes much less memory than one unit.
 	rereadUnit = 1 << 10
 )
 
 // rereads detects the small objects that are read from the disk twice within a short time. Only these objects are worth
-// copying into a full hot set, which would evict most others before their next read. Different keys share cells, so
-// some reads are forgotten. It is safe for concurrent use.
+// copying into a full hot set, because most other objects would be evicted from it before their next read. Different
+// keys may share a cell of the table, so some reads are forgotten. It is safe for concurrent use.
 type rereads struct {
 	cells []atomic.Uint64 // a part of a key's hash in the high half, and the clock at its last read in the low half
-	clock atomic.Uint32   // total weight of all reads so far, in rereadUnits; it wraps around
-	soon  uint32          // in rereadUnits
+	clock atomic.Uint32   // total size of all objects read so far, in rereadUnits; it wraps around
+	soon  uint32          // the longest gap between two reads that counts as soon, in rereadUnits
 }
 
 func newRereads(hotBytes int64) *rereads {
@@ -29,8 +29,8 @@ func newRereads(hotBytes int64) *rereads {
 	return &rereads{cells: make([]atomic.Uint64, soon/2+1), soon: uint32(soon)}
 }
 
-// isSoon records a read of an object of weight bytes, and reports whether the object's previous read was recent (see
-// soonShare).
+// isSoon records a read of an object that takes weight bytes of memory, and reports whether the object's previous read
+// was recent (see soonShare).
 func (r *rereads) isSoon(hash object.Hash, weight int64) bool {
 	now := r.clock.Add(uint32((weight + rereadUnit - 1) / rereadUnit))
 	tag := uint64(binary.LittleEndian.Uint32(hash[8:]) | 1)

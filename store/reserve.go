@@ -8,8 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Reserve is disk space that is set aside for certain objects. Their bytes in it are never evicted to make room for
-// other objects.
+// Reserve is disk space that is set aside for certain objects. The bytes that the reserve holds are never evicted to
+// make room for other objects.
 type Reserve struct {
 	Bucket, Match string // identify the reserve; the store does not interpret them
 	Bytes         int64
@@ -28,12 +28,13 @@ type ReserveUse struct {
 }
 
 // UseReserves replaces the reserves. A reserve admits the bytes of its objects in order of arrival until it is full,
-// and keeps them until they are purged or replaced. Bytes that do not fit are cached like any others, and all objects
-// may use the space that a reserve leaves empty. If the reserves fill the whole disk, their bytes are evicted too.
-// UseReserves must not be called concurrently with itself.
+// and keeps those bytes until they are purged or replaced. Bytes that do not fit are cached like any others, and all
+// objects may use the space that a reserve leaves empty. If the reserves fill the whole disk, their bytes are evicted
+// too. UseReserves must not be called concurrently with itself.
 func (s *Store) UseReserves(all []Reserve, of ReserveOf) { s.reclaimer.reserves.use(all, of) }
 
-// Reserves returns the reserves in use. After a start or a change, their bytes are counted anew in the background.
+// Reserves returns the reserves in use. After a start or a change of the reserves, the bytes in each reserve are
+// counted again in the background.
 func (s *Store) Reserves() (all []ReserveUse) {
 	if plan := s.reclaimer.reserves.plan.Load(); plan != nil {
 		for i, r := range plan.all {
@@ -48,11 +49,11 @@ func (s *Store) Reserves() (all []ReserveUse) {
 type reservePlan struct {
 	all  []Reserve
 	of   atomic.Pointer[ReserveOf]
-	used []atomic.Int64 // bytes of the admitted shares
+	used []atomic.Int64 // for each reserve, the bytes that it keeps
 }
 
-// use implements UseReserves. It does not wait for a running eviction; the reclaimer adopts the new plan when it next
-// needs it.
+// use implements UseReserves. It does not wait for a running eviction; the reclaimer adopts the new plan the next time
+// it needs the reserves.
 func (r *reserves) use(all []Reserve, of ReserveOf) {
 	plan := r.plan.Load()
 	if len(all) == 0 {

@@ -2,9 +2,9 @@ package store
 
 import "slices"
 
-// This file implements reserves in the reclaimer. The reclaimer skips protected segments. When it evicts any other
-// segment, it copies the records that reserves have admitted to segments that will be protected. So each such record is
-// written at most twice.
+// This file implements reserves in the reclaimer. The reclaimer does not evict a protected segment, which is one that
+// is nearly full of reserved records. When it evicts any other segment, it copies the reserved records to segments that
+// hold only such records, and that therefore become protected. So each reserved record is written at most twice.
 
 const (
 	// countedInOrder is how many candidates unreservedVictim tries in eviction order. If none of them can be evicted,
@@ -15,9 +15,10 @@ const (
 	maxUncopyable = 64
 )
 
-// unreservedVictim returns a segment of all that is not protected, trying them in the order that choose picks them. If
-// every segment is protected, a disk was lost or made smaller, and it returns a protected segment. It returns nil if
-// there is no room to copy the victim's reserved records until readers release a deleted segment.
+// unreservedVictim returns the segment to evict. It tries the candidates in the order in which choose picks them, and
+// skips those that are protected (nearly full of reserved records). If every candidate is protected, which happens
+// after a disk was lost or made smaller, it returns a protected one. It returns nil if the victim's reserved records
+// cannot be copied for lack of room, and readers still hold the space of a deleted segment.
 func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *segment) *segment {
 	ix := r.db.readable()
 	if !r.reserves.adopt() || ix == nil {
@@ -55,8 +56,8 @@ func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *se
 	}
 }
 
-// keep copies a record if a reserve has admitted it. It returns true if the record was copied or no longer needs a
-// copy.
+// keep copies a record out of the segment that is being evicted, if a reserve keeps the record. It returns true if the
+// record was copied or no longer needs a copy.
 func (t *retirement) keep(one *retired) bool {
 	from, reserves := t.victim.segment, t.reserves
 	if !from.isReserved.Load() {
@@ -73,8 +74,9 @@ func (t *retirement) keep(one *retired) bool {
 	return err == nil
 }
 
-// settleReserves updates the reserves' counts after a victim's records were copied. It removes the victim's shares, and
-// counts the new records in the segments that received the copies.
+// settleReserves updates the reserves' counts after records were copied out of victim, the segment that is being
+// evicted. It subtracts the victim's bytes from the reserves, and counts the new records in the segments that received
+// the copies.
 func (r *reclaimer) settleReserves(ix *index, victim *segment, copies []*segment) {
 	r.reserves.forget(victim)
 	for _, seg := range copies {

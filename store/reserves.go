@@ -11,12 +11,13 @@ import (
 )
 
 // reserves counts how many bytes of each segment belong to each reserve. One reserve's bytes in one segment are called
-// a share. A reserve admits shares while it has room. A segment that is nearly full of admitted shares is protected
-// from eviction. When any other segment is evicted, its admitted records are copied to segments that hold only such
-// records (reservecopies.go).
+// a share. While a reserve has room it admits shares, which means that it keeps their records. A segment that is nearly
+// full of admitted shares is protected from eviction. When any other segment is evicted, its admitted records are
+// copied to segments that hold only such records (reservecopies.go).
 //
-// Reserves add no work to writes and hits. The maintenance loop counts the segments, and the reclaimer counts a victim
-// if the loop has not reached it yet. Nothing is recorded on the disk. reclaimer.mu guards all fields except plan.
+// Reserves add no work to writes and hits. The maintenance loop counts the segments, and the reclaimer counts a segment
+// that it is about to evict, in case the loop has not reached that segment yet. Nothing is recorded on the disk.
+// reclaimer.mu guards all fields except plan.
 type reserves struct {
 	plan atomic.Pointer[reservePlan] // nil without reserves
 
@@ -26,13 +27,13 @@ type reserves struct {
 	liveness liveness
 	now      func() time.Time
 
-	counted  *reservePlan // the plan for which the tallies were counted
+	counted  *reservePlan // the configuration of reserves for which tallies was computed
 	tallies  map[*segment]*tally
 	versions newestVersions
 	passes   uint64 // how many times a whole segment has been counted
 }
 
-// tally is the result of counting a segment.
+// tally records how many bytes of one segment belong to each reserve.
 type tally struct {
 	shares []share
 	end    int64  // the offset up to which the segment was counted
@@ -48,7 +49,7 @@ type share struct {
 	isAdmitted bool
 }
 
-// share returns the share of a reserve, and adds it if necessary.
+// share returns the entry that counts a reserve's bytes in this segment, and adds the entry if it is missing.
 func (t *tally) share(reserve int) *share {
 	i := slices.IndexFunc(t.shares, func(s share) bool { return s.reserve == reserve })
 	if i < 0 {
@@ -57,12 +58,12 @@ func (t *tally) share(reserve int) *share {
 	return &t.shares[i]
 }
 
-// has reports whether the given reserve has admitted its share of the segment. t may be nil.
+// has reports whether the given reserve keeps its records in this segment (share.isAdmitted). t may be nil.
 func (t *tally) has(reserve int) bool {
 	return t != nil && slices.ContainsFunc(t.shares, func(s share) bool { return s.reserve == reserve && s.isAdmitted })
 }
 
-// admitted returns the bytes of the admitted shares. t may be nil.
+// admitted returns how many bytes of the segment the reserves keep. t may be nil.
 func (t *tally) admitted() (bytes int64) {
 	for i := 0; t != nil && i < len(t.shares); i++ {
 		if t.shares[i].isAdmitted {
@@ -72,8 +73,8 @@ func (t *tally) admitted() (bytes int64) {
 	return bytes
 }
 
-// adopt switches to the current plan, and discards the tallies if the plan has changed. It reports whether there are
-// any reserves.
+// adopt switches to the latest configuration from UseReserves, and discards the segments' counts if the configuration
+// has changed. It reports whether there are any reserves.
 func (r *reserves) adopt() bool {
 	if plan := r.plan.Load(); plan != r.counted {
 		for seg := range r.tallies {
@@ -84,8 +85,8 @@ func (r *reserves) adopt() bool {
 	return r.counted != nil
 }
 
-// hasRoom reports whether a reserve can admit more bytes. If disks were given up, the reserve shrinks in proportion to
-// the lost capacity.
+// hasRoom reports whether a reserve can admit more bytes. If the store has stopped using some disks, the reserve
+// shrinks in proportion to the lost capacity.
 func (r *reserves) hasRoom(reserve int) bool {
 	var lost int64
 	for _, v := range r.space.volumes {
@@ -97,8 +98,8 @@ func (r *reserves) hasRoom(reserve int) bool {
 	return float64(r.counted.used[reserve].Load()) < size
 }
 
-// isProtected reports whether admitted shares fill at least nine tenths of a segment. It ignores the space at the
-// segment's end that may be too small for a chunk.
+// isProtected reports whether the records that reserves keep fill at least nine tenths of a segment, so that the
+// segment must not be evicted. isProtected ignores the space at the segment's end that may be too small for a chunk.
 func (r *reserves) isProtected(seg *segment) bool {
 	return r.tallies[seg].admitted() >= (seg.bytes-min(object.ChunkBytes, seg.bytes/4))/10*9
 }
@@ -128,7 +129,7 @@ func (t *tally) admittedOf(reserve int) int64 {
 	return t.share(reserve).bytes
 }
 
-// forget removes a segment's tally, and frees its shares in the reserves.
+// forget discards a segment's counts, and subtracts the segment's bytes from each reserve.
 func (r *reserves) forget(seg *segment) {
 	if r.tallies[seg] != nil {
 		r.change(seg, func(t *tally) { t.shares = nil })
@@ -173,7 +174,8 @@ func (r *reserves) isCurrent(ix *index, seg *segment, offset int64, h *header) b
 	return current && !dead && (h.kind == kindInfo || !r.versions.isReplaced(ix, hash, h))
 }
 
-// admit admits each share of a counted segment whose reserve has room, or can make room by releasing idle shares.
+// admit makes each reserve keep the bytes that it has in seg, if the reserve has room or can make room by releasing
+// segments that have not been read for Reserve.Idle. seg must have been counted.
 func (r *reserves) admit(seg *segment) {
 	for _, s := range r.tallies[seg].shares {
 		if !s.isAdmitted && (r.hasRoom(s.reserve) || r.releaseIdle(s.reserve, seg)) {
@@ -182,8 +184,8 @@ func (r *reserves) admit(seg *segment) {
 	}
 }
 
-// releaseIdle makes room in a full reserve for the recently read segment inUse, by releasing the shares of segments
-// that have not been read for Reserve.Idle. It reports whether the reserve now has room.
+// releaseIdle makes room in a full reserve for the recently read segment inUse, by no longer keeping the reserve's
+// bytes in segments that have not been read for Reserve.Idle. It reports whether the reserve now has room.
 func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	since := r.now().Add(-r.counted.all[reserve].Idle)
 	if !r.lastRead(inUse).After(since) {
@@ -199,8 +201,8 @@ func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	return true
 }
 
-// first returns the segment with the lowest rank among the segments that have an admitted share of the reserve. It
-// returns nil if there is none.
+// first returns the segment with the lowest rank among the segments in which the reserve keeps bytes. It returns nil if
+// there is none.
 func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment) {
 	var lowest int64
 	for seg, t := range r.tallies {
@@ -216,7 +218,8 @@ func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment
 	return first
 }
 
-// lastRead returns when a read of a counted segment was last noticed. It consumes the segment's isRead flag.
+// lastRead returns when a read of a counted segment was last noticed. If the segment's isRead flag is set, lastRead
+// clears the flag and uses the current time.
 func (r *reserves) lastRead(seg *segment) time.Time {
 	t := r.tallies[seg]
 	if seg.isRead.Swap(false) {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// slowAfter is how long a caller waits for an operation of a disk.
+// slowAfter is how long a caller waits for a disk operation before it treats the disk as hanging.
 const slowAfter = 3 * time.Second
 
 var errSlow = errors.New("an operation has not ended in time")
@@ -24,7 +24,7 @@ type runner struct {
 
 	overdue atomic.Int64 // the number of abandoned operations that are still running
 
-	mu           sync.Mutex // guards changes of overdue, and hangingSince
+	mu           sync.Mutex // guards hangingSince, and serialises changes to overdue
 	hangingSince time.Time  // valid while overdue is positive
 }
 
@@ -77,7 +77,8 @@ func (r *runner) countOverdue(change int64) {
 	}
 }
 
-// hasHungFor reports whether at least one operation has been overdue at all times during the last d.
+// hasHungFor reports whether at least one operation that has timed out was still running at every moment of the last
+// period of length d.
 func (r *runner) hasHungFor(d time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,12 +89,12 @@ func (r *runner) hasHungFor(d time.Duration) bool {
 const pieceBytes = 256 << 10
 
 // pieces is the pool of buffers for the operations of a runner. An abandoned operation must not use its caller's
-// buffer, which may by then hold the bytes of another object. For the same reason a buffer is not returned to the pool
-// after an error.
+// buffer, which may by then hold the bytes of another object. After an error a buffer is not returned to the pool,
+// because an abandoned operation may still be using it.
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
-// readInPieces reads like file.ReadAt, but through pooled buffers, so that a read can safely be abandoned. It passes
-// the read of each piece to run.
+// readInPieces reads like file.ReadAt, but through pooled buffers, so that a read can safely be abandoned. For each
+// buffer it calls run with a function that does the read, and run may abandon that function.
 func readInPieces(
 	file io.ReaderAt, p []byte, off int64, run func(func() (int, error)) (int, error),
 ) (done int, _ error) {

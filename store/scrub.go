@@ -12,13 +12,14 @@ import (
 	"rookery/internal/object"
 )
 
-// Limits for one tick, which is one second. At 4 MiB a second, the scrub of 50 GiB takes three and
-// a half hours. The limit on entries keeps a tick within a few milliseconds.
+// These constants limit how much the scrubber verifies in one tick of the maintenance loop, which is one second. At 4
+// MiB a second, verifying 50 GiB takes three and a half hours. The limit on entries keeps a tick within a few
+// milliseconds.
 const (
 	scrubBytesPerTick   = 4 << 20
 	scrubEntriesPerTick = 1024
-	// scrubEntriesIfBusy is the lower limit on entries that applies if the store has served more than this many
-	// requests since the last tick. Each entry costs a random read, and clients need the disk more. Their reads verify
+	// scrubEntriesIfBusy replaces scrubEntriesPerTick if the store has served more than scrubEntriesIfBusy requests
+	// since the last tick. Each entry costs a random read, and clients need the disk more. The clients' reads verify
 	// records too.
 	scrubEntriesIfBusy = 64
 )
@@ -65,7 +66,7 @@ func (s *scrubber) verifySome(ix *index) {
 		}
 		done += s.verifyEntry(ix, e)
 	}
-	s.next = slices.Concat(entries[len(entries)-1].key, []byte{0}) // the smallest key after it
+	s.next = slices.Concat(entries[len(entries)-1].key, []byte{0}) // the smallest key after the last entry's key
 }
 
 // nextEntries copies the next entries, so that no iterator stays open after a tick.
@@ -106,7 +107,7 @@ func (s *scrubber) verifyEntry(ix *index, e indexEntry) int64 {
 	defer s.segments.release(seg)
 	err = s.verifyRecord(seg, at, e.key)
 	if err != nil {
-		_ = s.reader.badRecord(&found{ix: ix, seg: seg, at: at}, e.key, err) // counts the error
+		_ = s.reader.badRecord(&found{ix: ix, seg: seg, at: at}, e.key, err) // badRecord counts the error in a metric
 	}
 	return int64(at.payload)
 }

@@ -17,8 +17,9 @@ import (
 
 const segmentSuffix = ".seg"
 
-// segment is one file of records. The bytes below the offset size never change. The table of segments holds one
-// reference to it, and so does every open chunk. The file is closed when the last reference is released.
+// segment is one file of records. The bytes that lie before the offset in the field size never change. The table of
+// segments holds one reference to the segment, and so does every open chunk. The file is closed when the last reference
+// is released.
 type segment struct {
 	id     uint64
 	path   string
@@ -45,9 +46,10 @@ type segment struct {
 	// isDeleted is true if the segment was evicted while it had readers. isEmptied is true if its file was then
 	// truncated, so that those readers can no longer read it.
 	isDeleted, isEmptied atomic.Bool
-	// state is nil until the first append or Span.
+	// state is the last observed size and change time of the file. It is nil until the first append or call of
+	// Chunk.Span.
 	state atomic.Pointer[fileState]
-	// verified is nil until a block of the segment is verified.
+	// verified records when each block last matched its checksum. It is nil until a block of the segment is verified.
 	verified atomic.Pointer[verified]
 	// closed is called when the last reference is released.
 	closed func(*segment) error
@@ -74,35 +76,35 @@ func (g *segment) release() error {
 	return g.closed(g)
 }
 
-// markOf returns the position of the read mark of the record at offset.
+// markOf returns the position in marks of the bit that tells whether the record at offset was read.
 func (g *segment) markOf(offset uint32, of kind) (word int, bit uint64) {
 	n := 2*(offset>>g.markShift) + uint32(of-kindInfo)
 	return int(n / 64), 1 << (n % 64)
 }
 
-// isMarked reports whether the record at offset has its read mark.
+// isMarked reports whether the record at offset is marked as read.
 func (g *segment) isMarked(offset uint32, of kind) bool {
 	at, bit := g.markOf(offset, of)
 	return g.marks[at].Load()&bit != 0
 }
 
-// mark sets the read mark of the record at offset, and reports whether the mark was unset before.
+// mark marks the record at offset as read, and reports whether the mark was unset before.
 func (g *segment) mark(offset uint32, of kind) bool {
 	at, bit := g.markOf(offset, of)
 	return g.marks[at].Or(bit)&bit == 0
 }
 
-// Use implements eviction.Candidate.
+// Use returns the eviction policy's state for the segment. It implements eviction.Candidate.
 func (g *segment) Use() *eviction.Segment { return &g.use }
 
-// ForgetReads implements eviction.Candidate.
+// ForgetReads marks all of the segment's records as unread. It implements eviction.Candidate.
 func (g *segment) ForgetReads() {
 	for i := range g.marks {
 		g.marks[i].Store(0)
 	}
 }
 
-// readMarks returns a copy of all read marks.
+// readMarks returns a copy of the bits that tell which records were read.
 func (g *segment) readMarks() []uint64 {
 	all := make([]uint64, len(g.marks))
 	for i := range g.marks {
@@ -123,8 +125,8 @@ func parseSegmentName(name string) (uint64, bool) {
 }
 
 // write writes the record at the end of the segment. It does not increase the segment's size, so a partly written
-// record is ignored. If the header and the payload need separate writes, it calls giveUp between them, and stops if
-// giveUp returns an error.
+// record is ignored. If the header and the payload need separate writes, write calls giveUp between the two, and stops
+// if giveUp returns an error.
 func (g *segment) write(h *header, payload []byte, giveUp func() error) error {
 	buf := getBuffer()
 	defer buffers.Put(buf)

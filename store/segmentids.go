@@ -2,19 +2,20 @@ package store
 
 // This file creates a stream's next segment, and assigns its id.
 
-// idsAside is how many segment ids are set aside at a time for the streams other than the active one. Their segments
-// need ids below the index's tail (see writer).
+// idsAside is how many segment ids are set aside at a time for the streams other than writer.active. The segments of
+// those streams need ids below the index's tail, so that recovery does not replay them (see writer).
 const idsAside = 1024
 
-// segmentIDs allocates the ids of new segments. The active stream's lock guards it.
+// segmentIDs allocates the ids of new segments. The lock of the stream writer.active guards all fields.
 type segmentIDs struct {
 	last uint64 // the highest id that was ever used or set aside
-	// The ids in [next, end) are unused. They are lower than the tail of the index in the field of.
+	// The ids in [next, end) were set aside and are still unused. The field named "of" is the index for which they were
+	// set aside; the ids are all lower than the segment id in that index's tail.
 	of        *index
 	next, end uint64
 }
 
-// left returns how many of the ids that were set aside below the tail of ix are still unused.
+// left returns how many unused ids remain of those that were set aside for the index ix.
 func (s *segmentIDs) left(ix *index) uint64 {
 	if s.of != ix {
 		return 0
@@ -58,7 +59,7 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	if v == nil {
 		return errNoRoom
 	}
-	mayUseSpareRoom := to == &w.kept // only the stream for reserves may use it
+	mayUseSpareRoom := to == &w.kept // the spare room is only for copies of reserved records
 	if w.space.room() == 0 && !mayUseSpareRoom {
 		return errNoRoom
 	}
@@ -77,9 +78,10 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	return nil
 }
 
-// nextID returns the id for a stream's next segment, which will be created on disk v. Setting ids aside ends the active
-// stream's segment, so nextID does it early, when that stream needs a new segment anyway. The caller holds the active
-// stream's lock.
+// nextID returns the id for a stream's next segment, which will be created on disk v. The streams other than the active
+// one take their ids from a range that was set aside. Setting a new range aside ends the active stream's segment, so
+// nextID does that before the old range is used up, at a time when the active stream needs a new segment anyway. The
+// caller holds the active stream's lock.
 func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	ids, isActive := &w.ids, to == w.active()
 	left := ids.left(ix)
@@ -104,8 +106,9 @@ func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	return ids.last, nil
 }
 
-// claim moves the index's tail to the start of segment id, and syncs the index. The caller holds the lock of the active
-// stream, which must have no segment.
+// claim records that the ids up to id are taken. It moves the index's tail (the position from which recovery replays)
+// to the start of that segment, and syncs the index. The caller holds the lock of the active stream, which must have no
+// segment.
 func (w *writer) claim(ix *index, id uint64) error {
 	w.ids.last = id
 	return ix.setTail(tail{segment: id})

@@ -92,8 +92,8 @@ func (t *segments) remove(seg *segment) error {
 	return seg.release()
 }
 
-// removeDeleted removes a segment whose file was deleted from the table. Unlike remove, it logs an error instead of
-// returning it.
+// removeDeleted removes a segment from the table after the segment's file was deleted. Unlike remove, it logs an error
+// instead of returning it.
 func (t *segments) removeDeleted(seg *segment) {
 	if err := t.remove(seg); err != nil {
 		t.log.Warn("closing a segment failed", "segment", seg.path, "error", err)
@@ -180,8 +180,9 @@ func (t *segments) create(v *volume, id uint64) (*segment, error) {
 }
 
 // open opens a segment that an earlier process wrote. The segment counts against the capacity with the size that was
-// preallocated for it, because the file system may still reserve that space. It does not count with the current segment
-// size: if that has grown since, a full store would seem far too large and evict most of its data.
+// preallocated for it, because the file system may still reserve that space. The current Options.SegmentBytes is not
+// used for this: if that option was raised after the segment was written, a full store would seem far too large and
+// evict most of its data.
 func (t *segments) open(v *volume, id uint64) (*segment, error) {
 	file, err := v.dir.fs.Open(v.segmentPath(id))
 	if err != nil {
@@ -237,7 +238,7 @@ func (t *segments) closeFile(seg *segment) error {
 }
 
 // unlink deletes a segment's file. The segment stays in the table and can still be read. unlink ignores an error of an
-// extra disk, because that disk then gets no new segments until a probe has deleted the file.
+// extra disk, because after the error that disk gets no new segments until a probe has deleted the file.
 func (t *segments) unlink(seg *segment) error {
 	if err := seg.volume.dir.fs.Remove(seg.path); !errors.Is(err, errExtraDisk) {
 		return err

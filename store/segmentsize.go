@@ -1,10 +1,12 @@
 package store
 
-// markBytes is the finest resolution of the read marks: two bits for each 4 KiB.
+// markBytes is the smallest part of a segment for which the store tracks whether its records were read. Each part takes
+// two bits (see segment.marks).
 const markBytes = 4096
 
-// markShiftFor returns log2 of the number of bytes that share a read mark. It chooses the finest resolution at which
-// the marks for the whole capacity fit into memory bytes.
+// markShiftFor returns log2 of the number of bytes that share one read mark, the bit that tells whether a record was
+// read. It chooses the finest resolution at which the marks for the whole capacity take at most the number of bytes
+// given by memory.
 func markShiftFor(capacity, memory int64) (shift uint8) {
 	for 1<<shift < markBytes || capacity>>shift > 4*memory {
 		shift++

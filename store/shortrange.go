@@ -8,10 +8,12 @@ const shortRangeBytes = 32 << 10
 
 // ReadShortRange reads the info and a short range of a large object in one call. The range must lie within one chunk,
 // and the object must have a strong ETag. ReadShortRange calls accept with the hit before it reads the bytes, and
-// returns nil if accept returns false. As with ReadSmall, a nil result is not a miss.
+// returns nil if accept returns false. A nil result does not mean that the range is not stored; the caller must then
+// use Info and Chunk.
 //
-// It also returns nil unless the info, the chunk and the extent's next chunk were all read recently. So a sequential
-// reader, which may need read-ahead, is not served here.
+// ReadShortRange also returns nil unless the info, the chunk and the following chunk (if it is in the same extent) were
+// all read recently. A sequential reader has not read the following chunk yet, so it gets nil and uses the ordinary
+// read path, which can read ahead.
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -19,8 +21,8 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 	return s.reader.readShortRange(key, r, accept)
 }
 
-// readShortRange implements ReadShortRange. It returns nil unless the records' heads are cached and accept returns
-// true.
+// readShortRange implements ReadShortRange. It returns nil unless the locations and headers of the info and the chunk
+// are cached (see heads), and accept returns true.
 func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
@@ -68,7 +70,8 @@ func (r *reader) strongInfo(ix *index, key object.Key, hash object.Hash) *head {
 	return nil
 }
 
-// countInfo counts a request for the info of a head. It returns false if the info was evicted.
+// countInfo tells the eviction policy that the info record that h describes was read. It returns false if the info was
+// evicted.
 func (r *reader) countInfo(h *head) bool {
 	seg := r.segments.acquire(h.at.segment)
 	if seg == nil {

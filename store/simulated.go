@@ -8,7 +8,7 @@ import (
 // simulatedFS is a file system whose operations take time on the clock of a testing/synctest bubble.
 type simulatedFS interface {
 	// MaintenanceTicks returns the channel that triggers the maintenance loop. It replaces the usual ticker, because
-	// the loop's scrub would be costly on a simulated clock that runs fast.
+	// each tick verifies records, and a simulated clock would tick so often that this would be costly.
 	MaintenanceTicks() <-chan time.Time
 }
 

@@ -9,11 +9,11 @@ import (
 // nearBytes is the largest distance from a small object's info to its chunk at which ReadSmall gets both with one read.
 const nearBytes = 4 << 10
 
-// ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the
-// index. It returns the object if accept returns true for it. Only then does the read count as a request.
+// ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the index. It
+// returns the object if accept returns true for the object. Only then does the eviction policy count the read.
 //
-// A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
-// The caller must then use Info and Chunk to find out whether the object is stored.
+// A nil result does not mean that the object is not stored. The object's location may not be in memory, or its records
+// may be far apart or damaged. The caller must then use Info and Chunk to find out whether the object is stored.
 func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -81,8 +81,8 @@ func (g *segment) maySend(chunk location) bool {
 }
 
 // readSlot reads a small object's info record and chunk record with one read. If isHeaderOnly is set, it leaves out the
-// chunk's payload. It returns a hit with the info, and the bytes of the chunk's record, and it parses the chunk's
-// header into f. The hit is nil if either record is not the requested one.
+// chunk's payload. It returns a Hit that holds the info, and separately the bytes of the chunk's record. It parses the
+// chunk's header into f. The hit is nil if either record is not the requested one.
 func readSlot(f *found, key []byte, at *located, isHeaderOnly bool) (o *Hit, chunk []byte) {
 	gap := int64(at.chunk.offset) - int64(at.info.offset)
 	n := gap + int64(headerBytes(len(key), at.chunk.payload))
@@ -98,9 +98,8 @@ func readSlot(f *found, key []byte, at *located, isHeaderOnly bool) (o *Hit, chu
 	return o, b[gap:]
 }
 
-// openSmall sets o.File if the kernel may send the whole object from the file. Otherwise it reads the bytes into
-// o.Body, which verifies them, so that the next hit can be sent from the file. It returns false if the bytes are
-// damaged.
+// openSmall sets o.File if the kernel may send the whole object from the file. Otherwise it reads the bytes into o.Body
+// and verifies them, so that the next hit can be sent from the file. It returns false if the bytes are damaged.
 func (r *reader) openSmall(o *Hit, h *head, f *found) bool {
 	if h.start+o.Info.Size > f.seg.size.Load() || o.Info.Size > int64(len(o.buffer)) || !f.seg.retain() {
 		return false
@@ -109,8 +108,8 @@ func (r *reader) openSmall(o *Hit, h *head, f *found) bool {
 	return o.File.Span(0, o.Info.Size).Length == o.Info.Size || o.Load() == nil
 }
 
-// parseInfo decodes the info record that a slot points to into o.Info. It reports whether the record is intact and
-// belongs to the key.
+// parseInfo decodes an info record into o.Info. at is the record's cached index entry. It reports whether the record is
+// intact and belongs to the key.
 func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 	h, payload, ok := parseRecord(record, key, at.info.segment)
 	if !ok || h.kind != kindInfo {
@@ -124,8 +123,8 @@ func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 	return true
 }
 
-// parseChunkHeader parses the header of the chunk record that a slot points to into f. It reports whether the record
-// belongs to the key and holds the whole object that o.Info describes.
+// parseChunkHeader parses the header of a small object's chunk record, and stores the header in f. It reports whether
+// the record belongs to the key and holds the whole object that o.Info describes.
 func (o *Hit) parseChunkHeader(record, key []byte, f *found) bool {
 	h, err := parseHeader(record)
 	f.h, f.at.payload, o.Note = h, h.payload, h.purgeIndex
@@ -133,7 +132,8 @@ func (o *Hit) parseChunkHeader(record, key []byte, f *found) bool {
 		h.version == o.Info.Version && int64(h.payload) == o.Info.Size
 }
 
-// takeBody sets Body to the payload of a record with the header h, and reports whether it is intact.
+// takeBody sets Body to the payload of a record with the header h, and reports whether the payload matches its
+// checksums.
 func (o *Hit) takeBody(record []byte, h *header) bool {
 	if h.recordBytes() > int64(len(record)) {
 		return false

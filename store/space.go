@@ -8,7 +8,7 @@ import (
 // space is the part of the store that compares the size of its files with the capacities of the disks.
 type space struct {
 	capacity     int64 // of all disks together
-	reserve      int64 // see indexSizes.reserve
+	reserve      int64 // bytes set aside for Pebble's flushes and manifests
 	segmentBytes int64
 	volumes      []*volume // the home disk is the first
 	db           *database
@@ -41,7 +41,8 @@ func (s *space) free(v *volume) int64 {
 // fits reports whether the home disk has room for n more bytes.
 func (s *space) fits(n int64) bool { return s.free(s.home()) >= n }
 
-// avoids reports whether the writer must avoid a disk, because it is very slow and another disk can take its records.
+// avoids reports whether the writer must avoid a disk, because that disk is very slow and another disk can take the new
+// records.
 func (s *space) avoids(v *volume) bool {
 	return v.limps.Load() && slices.ContainsFunc(s.volumes, func(other *volume) bool {
 		room := s.free(other) + other.held.Load()
@@ -61,7 +62,8 @@ func (s *space) roomOn(v *volume) int64 {
 	return max(free, 0) / s.segmentBytes
 }
 
-// room returns how many new segments all disks can take now, apart from the spare ones.
+// room returns how many new segments all disks can take now, not counting those that are held back for reserves (the
+// field spare).
 func (s *space) room() (segments int64) {
 	for _, v := range s.volumes {
 		segments += s.roomOn(v)
@@ -69,8 +71,8 @@ func (s *space) room() (segments int64) {
 	return max(0, segments-s.spare.Load())
 }
 
-// ahead returns for how many extra segments the reclaimer's goroutine makes room in advance, so that no lane has to
-// wait for an eviction.
+// ahead returns the number of additional segments for which the reclaimer's goroutine keeps room free, so that none of
+// the parallel write streams has to wait for an eviction.
 func (s *space) ahead() int64 {
 	var usable int64
 	for _, v := range s.volumes {

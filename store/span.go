@@ -11,7 +11,7 @@ import (
 // page cache. So the kernel sends verified bytes and does not read the disk. If there are no such blocks, Length is 0,
 // and the caller uses ReadAt, which verifies the bytes. The file stays open until Close.
 //
-// Span cannot detect that the kernel has dropped a page and read it from the disk again, other than through ReadAt. The
+// If the kernel drops a page and reads it from the disk again, Span notices that only if ReadAt caused the read. The
 // time limit verifiedFor bounds the risk of sending such a page unverified.
 func (c *Chunk) Span(off, max int64) object.Span {
 	if !c.hasSpans() || off < 0 {
@@ -43,8 +43,9 @@ func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
 	return n
 }
 
-// readTrusted reads the bytes at off that Span would return into p, without verifying them again, and returns their
-// number. It checks the file for changes after the read, so it also notices a change during the read.
+// readTrusted reads recently verified bytes at off into p, without verifying them again, and returns their number. It
+// reads only bytes that Span would return. It checks the file for changes after the read, so it also notices a change
+// during the read.
 func (c *Chunk) readTrusted(p []byte, off int64) int {
 	if !c.hasSpans() {
 		return 0
@@ -55,16 +56,17 @@ func (c *Chunk) readTrusted(p []byte, off int64) int {
 		n = c.trustedBytes(v, off, int64(len(p)))
 	}
 	isRead := n > 0 && c.seg.readCached(p[:n], c.start+off) == nil
-	// Call observe even if nothing was read, because blocks are marked as verified only after it has seen the file's
-	// state settle.
+	// Call observe even if nothing was read, because blocks are marked as verified only after observe has seen that the
+	// file stayed unchanged for long enough (see settleTime).
 	if now := c.reader.verifier.observe(c.seg); !isRead || now != v.file {
 		return 0
 	}
 	return int(n)
 }
 
-// IsIntact implements object.SpanSource, and may be called after Close. If the file has changed since Span returned the
-// span, it verifies the span's blocks again. An evicted segment cannot be checked, and counts as intact.
+// IsIntact reports whether the file still holds the correct bytes for a span. It implements object.SpanSource, and may
+// be called after Close. If the file has changed since Span returned the span, it verifies the span's blocks again. An
+// evicted segment cannot be checked, and counts as intact.
 func (c *Chunk) IsIntact(span object.Span) bool {
 	if c.reader.segments.acquire(c.seg.id) == nil {
 		return true
@@ -85,7 +87,7 @@ func (c *Chunk) IsIntact(span object.Span) bool {
 }
 
 // hasSpans reports whether the kernel may send the chunk directly from its file. Chunks smaller than a block do not
-// qualify, because copying them costs no more.
+// qualify, because copying them costs no more than sending them from the file.
 func (c *Chunk) hasSpans() bool {
 	return c.seg != nil && c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
 }
@@ -106,7 +108,7 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	if n < left {
 		n -= n % object.BlockBytes
 	}
-	var last [1]byte // the last byte is read, because inPageCache also counts pages that are still being loaded
+	var last [1]byte // read the last byte, because inPageCache also returns true for pages that are still loading
 	if n <= 0 || !inPageCache(fd, c.start+off, n) || !readFromPageCache(fd, last[:], c.start+off+n-1) {
 		return object.Span{}, nil
 	}
@@ -115,7 +117,7 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 }
 
 // recordVerified marks the blocks of [from, to) as verified. state is the result of settledState from before the blocks
-// were read. If it is nil, nothing is marked.
+// were read. If state is nil, nothing is marked.
 func (c *Chunk) recordVerified(state *fileState, from, to int64) {
 	if state == nil || !c.hasSpans() {
 		return

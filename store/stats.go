@@ -14,7 +14,7 @@ type Stats struct {
 	// deleted segments that readers still have open, and Pebble's files. It never exceeds Capacity.
 	Used       int64
 	IndexBytes int64 // Pebble's files
-	Segments   int   // without deleted ones that are still open
+	Segments   int   // the number of segments, without deleted ones that are still open
 
 	HotCapacity int64
 	HotBytes    int64

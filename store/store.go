@@ -40,7 +40,7 @@ type Store struct {
 	extra       *extraDisks
 	maintenance *maintenance
 	infos       infoTable
-	// These are nil without Options.Background.
+	// backlog and chunks are nil without Options.Background.
 	backlog *backlog
 	chunks  *queuedChunks
 
@@ -48,11 +48,10 @@ type Store struct {
 	counts *counters
 }
 
-// Open opens the store in opt.Dir and creates it if necessary. It fails if an option is invalid, if
-// the directory cannot be created, if another process keeps the store open for 30 s more, or if the
-// index has a format that this program does not support (*IndexFormatError). After any other disk
-// error Open returns a store whose reads are misses, and which retries the disk by itself. A
-// corrupt index is replaced by an empty one.
+// Open opens the store in opt.Dir and creates it if necessary. It fails if an option is invalid, if the directory
+// cannot be created, if another process still has the store open after a wait of 30 s, or if the index has a format
+// that this program does not support (*IndexFormatError). After any other disk error Open returns a store whose reads
+// are misses, and that store retries the disk by itself. A corrupt index is replaced by an empty one.
 func Open(opt Options) (*Store, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
@@ -165,7 +164,7 @@ func (s *Store) startBackground() {
 }
 
 // Flush waits until the changes that were queued before the call have been written (see Options.Background). It does
-// not sync them.
+// not sync the changes to the disk.
 func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
 
 // Close waits for the maintenance loop and the queued changes, and closes the files. It drops the records that are
@@ -192,5 +191,5 @@ func (s *Store) closeFiles() error {
 }
 
 // Filling reports whether the store can still grow without evictions. It does not count the room that even a full store
-// keeps free, which is one segment or a few.
+// keeps free, which is enough for one or a few segments.
 func (s *Store) Filling() bool { return s.space.room() >= 2+s.space.ahead() }

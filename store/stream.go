@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 )
 
-// stream appends records to one segment after another. The writer has several streams, so that records of the same
-// class stay together.
+// stream appends records to one segment after another. The writer has several streams, so that new records, records
+// that were read before, and reserved records go to separate segments.
 type stream struct {
-	isMain bool // its segments skip probation
+	isMain bool // its segments enter the eviction policy's main queue, not the queue for new data
 
 	mu  ioLock   // held while a record is written
 	seg *segment // nil if the next append must create one
@@ -30,29 +30,30 @@ func (s *stream) seal() {
 }
 
 const (
-	// maxLanes limits the number of further streams; together with the first stream they copy about 10 GB/s.
-	// maxDiskLanes limits the further streams that a store gets for having several disks, on a machine with few
-	// processors.
+	// maxLanes limits the number of additional parallel streams (lanes.further). That many streams and the first one
+	// together write about 10 GB/s. maxDiskLanes limits the additional streams that a store gets because it has several
+	// disks, which matters on a machine with few processors.
 	maxLanes, maxDiskLanes = 15, 7
-	// segmentsPerLane is how many segments the capacity must hold for each lane that is added for several disks. It
-	// keeps the lanes' unfinished segments a small part of the capacity.
+	// segmentsPerLane is how many segments the capacity must hold for each parallel stream (lane) that is added because
+	// the store has several disks. The limit keeps the streams' unfinished segments a small part of the capacity.
 	segmentsPerLane = 32
-	// segmentsPerSpare is how many segments the capacity must hold for each lane that is added for more processors, and
-	// for each segment that the reclaimer frees in advance. Each of these two uses takes less than a hundredth of the
-	// capacity.
+	// segmentsPerSpare is how many segments the capacity must hold for each parallel stream (lane) that is added
+	// because the machine has many processors, and for each segment that the reclaimer frees in advance. Each of these
+	// two uses takes less than a hundredth of the capacity.
 	segmentsPerSpare = 128
 )
 
-// lanes is a group of streams that write in parallel. The further streams take chunks of large objects while the first
-// stream is writing such a chunk. The kernel copies into one file with only one processor at a time, which is too slow
-// for fast disks. So a store has one stream for every two processors, or two streams per disk if it has several disks.
+// lanes is a group of streams that write in parallel. Records normally go to the stream in the field first. While that
+// stream is writing a large chunk, other large chunks go to the streams in further. The kernel copies into one file
+// with only one processor at a time, which is too slow for fast disks. So a store has one stream for every two
+// processors, or two streams per disk if it has several disks.
 type lanes struct {
 	first   stream
 	further []stream
 	isBusy  atomic.Bool // the first stream is writing a large chunk
 }
 
-// laneCount returns the number of further streams for a store.
+// laneCount returns how many streams a group of lanes has in addition to its first one.
 func laneCount(s *space, processors int) int {
 	segments := int(s.capacity / s.segmentBytes)
 	count := min(max(processors/2-1, 0), maxLanes, segments/segmentsPerSpare)
@@ -78,7 +79,7 @@ func (l *lanes) all() []*stream {
 	return all
 }
 
-// lockFree locks one of the further streams and returns it, or returns nil if all are in use.
+// lockFree locks one of the streams in l.further and returns it, or returns nil if all are in use.
 func (l *lanes) lockFree() *stream {
 	for i := range l.further {
 		if one := &l.further[i]; one.mu.TryLock() {
@@ -88,7 +89,7 @@ func (l *lanes) lockFree() *stream {
 	return nil
 }
 
-// seal ends all streams.
+// seal waits for running writes, and ends the open segment of each stream.
 func (l *lanes) seal() {
 	for _, one := range l.all() {
 		one.seal()

@@ -8,13 +8,13 @@ import (
 
 const (
 	// sweptPerEvicted is how many index entries the sweeper examines for each evicted record. In the steady state, a
-	// quarter of the examined entries and an eighth of the whole index are then dead.
+	// quarter of the examined entries and an eighth of the whole index then belong to evicted records.
 	sweptPerEvicted = 4
-	// sweepPage is the largest number of entries that the sweeper examines without releasing the lock.
+	// sweepPage is the largest number of entries that the sweeper examines without releasing reclaimer.mu.
 	sweepPage = 256
-	// sweepPause is the pause after each page of a background sweep, which lets requests use the processor. With it,
-	// the sweep still keeps up with 50,000 evicted records a second. The sweeper does not pause while more than
-	// sweepsOwed entries are due.
+	// sweepPause is the pause after each page of a background sweep, which lets requests use the processor. Even with
+	// the pause, the sweep still keeps up with 50,000 evicted records a second. The sweeper does not pause while more
+	// than sweepsOwed entries are waiting to be examined.
 	sweepPause, sweepsOwed = time.Millisecond, 4 << 20
 )
 
@@ -27,7 +27,8 @@ type sweeper struct {
 
 	owed int    // how many entries are still to be examined
 	next []byte // the next index key; nil means the first one
-	// passes counts how often the sweep has reached the end since the last eviction. After two, no dead entry is left.
+	// passes counts how often the sweep has reached the end of the index since the last eviction. After two passes, no
+	// entry of an evicted record is left.
 	passes int
 }
 
@@ -42,7 +43,8 @@ func (s *sweeper) pause() time.Duration {
 	return sweepPause
 }
 
-// sweepSome sweeps one page if one is due, and reports whether it did.
+// sweepSome examines up to sweepPage index entries, and deletes those of evicted records. It returns false if there was
+// no work to do.
 func (s *sweeper) sweepSome() bool {
 	ix := s.db.usable()
 	if s.owed <= 0 || s.passes == 2 || ix == nil {
@@ -57,7 +59,7 @@ func (s *sweeper) sweepSome() bool {
 		}
 		dead, err = dead[n:], s.delete(ix, dead[:n])
 	}
-	if err != nil { // the index logs its own failure, and the scrubber also deletes dead entries
+	if err != nil { // the index logs its own failure, and the scrubber also deletes the entries of evicted records
 		s.owed = 0
 	}
 	return true
@@ -95,7 +97,8 @@ func (s *sweeper) isDead(value []byte) bool {
 	return err != nil || !s.segments.has(at.segment)
 }
 
-// delete deletes the entries of the given keys that are still dead. The keys must be sorted, and share one stripe lock.
+// delete deletes each given key's entry, if the entry is still malformed or points to an evicted segment. The keys must
+// be sorted, and share one stripe lock.
 func (s *sweeper) delete(ix *index, keys [][]byte) error {
 	mu := s.db.stripe(keys[0])
 	mu.Lock()

@@ -6,12 +6,13 @@ import (
 	"rookery/internal/object"
 )
 
-// UseTiers sets the function that returns the tiers of a key's bucket. nil allows all tiers for all keys. The function
-// must not block or call the store. UseTiers must not be called concurrently with itself.
+// UseTiers sets the function that tells which tiers (the disk and the memory) a key's bucket may use. nil allows all
+// tiers for all keys. The function must not block or call the store. UseTiers must not be called concurrently with
+// itself.
 //
 // The records of a key that may not use the disk are kept in the hot set (memory.go). If such a key still has older
-// records on the disk, the store neither reads them nor copies them in an eviction. When a key's tiers change, its
-// entry in the hot set is dropped.
+// records on the disk, the store never reads those records, and an eviction does not copy them. When a key's tiers
+// change, its entry in the hot set is dropped.
 func (s *Store) UseTiers(of func(object.Key) object.Tiers) {
 	var next *tiersOf
 	if of != nil {
@@ -35,7 +36,7 @@ func (s *Store) Accepts(key object.Key, size int64) bool {
 
 // tiers says for each key whether it may use the disk and the memory. It is safe for concurrent use.
 type tiers struct {
-	of atomic.Pointer[tiersOf] // nil: all keys have all tiers
+	of atomic.Pointer[tiersOf] // nil means that every key may use the disk and the memory
 }
 
 // isOffDisk reports whether the key's records must not be on the disk.

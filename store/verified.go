@@ -7,20 +7,19 @@ import (
 	"rookery/internal/object"
 )
 
-// verifiedFor is how long the kernel may send a block from its page cache after the block was
-// verified.
+// verifiedFor is how long the kernel may send a block from the page cache without another checksum test, after the
+// block was verified.
 const verifiedFor = 10 * time.Minute
 
 // verified records when the blocks of one segment last matched their CRC32Cs.
 //
-// It has one cell for each 64 KiB of the file, for the block that begins there. The low half of a
-// cell is the block's offset within the 64 KiB. The high half is the minute of the verification,
-// counted from began. Two whole blocks never share a cell. A short block may share its cell with
-// another one. The cell then belongs to the block that was verified last, and the other one is
-// verified again.
+// It has one cell for each 64 KiB of the file, for the block that begins there. The low half of a cell is the block's
+// offset within the 64 KiB. The high half is the minute of the verification, counted from the field began. Two whole
+// blocks never share a cell. A short block may share its cell with another one. The cell then belongs to the block that
+// was verified last, and the other one is verified again.
 type verified struct {
 	file  *fileState // the state of the file when the blocks were read
-	began int64      // minutes since 1970, before the first mark
+	began int64      // a time before the first verification, in minutes since 1970
 	last  atomic.Int64
 	cells []atomic.Uint32
 }
@@ -37,7 +36,7 @@ func (v *verified) mark(offset, now int64) {
 	v.last.Store(now)
 }
 
-// clear removes the marks of the blocks that have bytes in [from, to).
+// clear forgets the verification of the blocks that have bytes in [from, to).
 func (v *verified) clear(from, to int64) {
 	for n := max(from/object.BlockBytes-1, 0); n <= min(to/object.BlockBytes, int64(len(v.cells))-1); n++ {
 		v.cells[n].Store(0)
@@ -51,8 +50,9 @@ func (v *verified) holds(offset, now int64) bool {
 		isRecent(v.began+int64(cell>>16), now)
 }
 
-// isRecent reports whether the minute then is less than verifiedFor before the minute now. The result holds for any
-// times within the two minutes. It returns false if the clock was set back.
+// isRecent reports whether less than verifiedFor has passed between then and now, which are both in minutes since 1970.
+// A result of true is correct whichever seconds within those two minutes are meant. It returns false if the clock was
+// set back.
 func isRecent(then, now int64) bool {
 	return then <= now && now-then < int64(verifiedFor/time.Minute)
 }
@@ -61,14 +61,14 @@ func isRecent(then, now int64) bool {
 // may send such blocks without another check. It is lock-free and safe for concurrent use.
 type verifier struct {
 	now func() time.Time
-	max int64 // memory limit for the marks of all segments, in bytes
+	max int64 // memory limit for the verified tables of all segments, in bytes
 
 	used        atomic.Int64
 	generations atomic.Uint64 // the generation of the newest fileState
 }
 
 // add marks the block at offset in segment g as verified. file is the state that the file had when the block was read.
-// add does nothing if the memory limit leaves no room for the segment's marks.
+// add does nothing if the memory limit leaves no room for the segment's table of verified blocks.
 func (r *verifier) add(g *segment, file *fileState, offset int64, at time.Time) {
 	now := minuteOf(at)
 	v := g.verified.Load()
@@ -80,8 +80,8 @@ func (r *verifier) add(g *segment, file *fileState, offset int64, at time.Time) 
 	v.mark(offset, now)
 }
 
-// begin replaces a segment's marks, old, with an empty set of marks. old may be nil. begin returns nil if the memory
-// limit leaves no room for the new marks, or if another goroutine has replaced the old marks first.
+// begin gives a segment an empty table of verified blocks in place of old, which may be nil. It returns nil if the
+// memory limit leaves no room for the new table, or if another goroutine has replaced old first.
 func (r *verifier) begin(g *segment, old *verified, file *fileState, now int64) *verified {
 	v := &verified{file: file, began: now - 1, cells: make([]atomic.Uint32, g.bytes/object.BlockBytes+1)}
 	r.drop(g, old)
@@ -92,14 +92,14 @@ func (r *verifier) begin(g *segment, old *verified, file *fileState, now int64) 
 	return v
 }
 
-// drop removes old from a segment, unless these marks were already replaced or removed.
+// drop removes old, a table of verified blocks, from a segment, unless the table was already replaced or removed.
 func (r *verifier) drop(g *segment, old *verified) {
 	if old != nil && g.verified.CompareAndSwap(old, nil) {
 		r.used.Add(-old.bytes())
 	}
 }
 
-// expire removes the marks of segments in which no block was verified recently.
+// expire frees the table of verified blocks of each segment in which no block was verified recently.
 func (r *verifier) expire(segments []*segment, at time.Time) {
 	for _, g := range segments {
 		if v := g.verified.Load(); v != nil && !isRecent(v.last.Load(), minuteOf(at)) {

@@ -7,11 +7,12 @@ import (
 	"rookery/internal/object"
 )
 
-// maxVersionEntries limits the index entries that LastVersion looks at. An object that is often replaced has many.
+// maxVersionEntries limits the index entries that LastVersion looks at. An object that is often replaced has many
+// entries.
 const maxVersionEntries = 1024
 
-// LastVersion returns the version of the key whose first chunk was written most recently. It lets callers find bytes
-// that were stored without an info. Like Has, it does not read the segments.
+// LastVersion returns one of the key's stored versions: the version for which the first chunk was written most
+// recently. It lets callers find bytes that were stored without an info. Like Has, it does not read the segments.
 func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	if v, ok = s.chunks.firstChunkOf(key.Hash()); ok {
 		return v, true
@@ -19,8 +20,8 @@ func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	return s.reader.lastVersion(key.Hash())
 }
 
-// firstChunkOf returns the version of a first chunk of the key that is queued for writing, if there is one. q may be
-// nil.
+// firstChunkOf returns a version of the key for which the first chunk is queued for writing, if there is such a
+// version. q may be nil.
 func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	if q == nil || q.queued[hash[0]].Load() == 0 {
 		return object.Version{}, false
@@ -35,8 +36,8 @@ func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	return object.Version{}, false
 }
 
-// lastVersion searches the index for the version of a key whose first chunk was written most recently. It treats an
-// error of the index as a miss.
+// lastVersion searches the index for a key's versions, and returns the version for which the first chunk was written
+// most recently. It treats an error of the index as a miss.
 func (r *reader) lastVersion(hash object.Hash) (v object.Version, ok bool) {
 	ix := r.db.readable()
 	if ix == nil {

@@ -13,7 +13,7 @@ import (
 type victim struct {
 	*segment
 	inWindows int64 // bytes of the records that windows protect
-	// wanted holds the total size of the records that were read and are in no window, for each sizeClass.
+	// wanted holds, for each sizeClass, the total size of the records that were read and that no Window protects.
 	wanted [sizeClasses]int64
 }
 
@@ -21,8 +21,8 @@ type victim struct {
 const sizeClasses = 4 * 22
 
 // sizeClass returns the size class of a record. An eviction copies the smallest classes first, because a copied record
-// saves one request whatever its size. The info of a small object gets the class of its chunk, since neither is useful
-// without the other.
+// saves one request to S3 whatever its size. The info of a small object gets the class of the object's chunk, since
+// neither is useful without the other.
 func sizeClass(h *header) int {
 	bytes := uint64(h.payload)
 	if h.kind == kindInfo && h.size <= HotMax {
@@ -58,8 +58,8 @@ func (r *reclaimer) victim() *victim {
 	return chosen
 }
 
-// firstToGo chooses the segment to evict from all. It skips a segment if windows protect more than half of it, because
-// copying those records would free too little space.
+// firstToGo chooses which of the given segments to evict. It skips a segment if more than half of it holds prefetched
+// records that a Window protects, because copying those records would free too little space.
 func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 	if seg := r.handOver.victim(all); seg != nil {
 		if unread := r.survey(seg); unread.inWindows <= seg.bytes/2 {
@@ -103,9 +103,9 @@ func (r *reclaimer) wasRead(seg *segment, offset uint32, hash object.Hash, h *he
 // quota is how many bytes of each size class may be copied.
 type quota [sizeClasses]int64
 
-// quota divides the bytes that may be copied among the size classes, smallest class first. most limits the total.
-// Including the records in windows, at most three quarters of a segment are copied, so that an eviction always frees
-// space.
+// quota divides the bytes that may be copied among the size classes, smallest class first. The parameter most limits
+// the total. Together with the records that a Window protects, at most three quarters of a segment are copied, so that
+// an eviction always frees space.
 func (v *victim) quota(most int64) (q quota) {
 	left := min(most, v.bytes/4*3-min(v.inWindows, v.bytes/2))
 	for class, bytes := range v.wanted {

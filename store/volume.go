@@ -20,13 +20,14 @@ type volume struct {
 
 	held     atomic.Int64 // this disk's part of segments.held
 	segments atomic.Int64 // how many of this disk's segments are in the table
-	// limit keeps an extra disk below its capacity for a while: see extraDisks.limit.
+	// limit is a temporary upper bound on the bytes of an extra disk's segments, or noLimit (see extraDisks.limit).
 	limit atomic.Int64
 	// readAhead is the read-ahead size of the disk's device, in bytes. It is 0 until it is first needed.
 	readAhead atomic.Int64
-	// limps is set by a very slow write, and cleared by a fast probe.
+	// limps is true while the disk counts as very slow. A write that takes longer than limpsAfter sets it, and a fast
+	// test write clears it.
 	limps  atomic.Bool
-	probed time.Time // only the maintenance loop uses it
+	probed time.Time // when the slow disk was last tested; only the maintenance loop uses it
 }
 
 // homeReadSlots limits the concurrent reads that reach the home disk. It is the queue depth of a fast SSD.

@@ -20,7 +20,7 @@ const (
 func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) error {
 	buf := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(buf)
-	var ahead []byte // the bytes from offset on that were read already
+	var ahead []byte // bytes that were already read, starting at offset
 	for end, want := g.size.Load(), walkBytes; offset < end; {
 		h, err := parseHeader(ahead)
 		if errors.Is(err, errShortRecord) {

@@ -9,13 +9,13 @@ import (
 // windowShare limits all windows together to 1/windowShare of the disk.
 const windowShare = 4
 
-// Window protects the bytes that were prefetched for one reader from eviction, until the reader has read them. If the
-// open windows exceed their share of the disk, all of them shrink in proportion. Only one goroutine at a time may use a
-// Window.
+// Window prevents the eviction of bytes that were prefetched for one reader, until the reader has read them. If the
+// open windows together exceed a quarter of the disk, all windows shrink in proportion. Only one goroutine at a time
+// may use a Window.
 type Window struct {
 	set         *windows
 	of          windowKey
-	opened      int64 // when it was opened, on the request clock
+	opened      int64 // the value of popularity.clock when the window was opened
 	from, bytes int64 // the covered range, in whole chunks; guarded by set.mu
 }
 
@@ -27,10 +27,10 @@ type windowKey struct {
 // windows are the open windows of a store. Safe for concurrent use.
 type windows struct {
 	max int64        // bytes
-	now func() int64 // returns the time on the request clock
+	now func() int64 // returns the value of popularity.clock
 
 	mu    sync.Mutex
-	bytes int64 // total size of all windows, before any shrinking
+	bytes int64 // total size of all windows, as requested by their readers, which may exceed max
 	byKey map[windowKey]map[*Window]struct{}
 }
 
@@ -90,7 +90,7 @@ func (w *Window) Close() {
 }
 
 // protects reports whether a record is a chunk in a window, or the info of such a chunk. The info is protected because
-// a hit needs both. hash is the hash of the object's key.
+// a hit needs both the info and the chunk. hash is the hash of the object's key.
 func (set *windows) protects(hash object.Hash, h *header) bool {
 	at := offsetOf(h.chunk)
 	return set.any(windowKey{hash, h.version}, func(w *Window) bool {

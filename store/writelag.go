@@ -7,16 +7,18 @@ import (
 )
 
 const (
-	// timePerMiB is the longest that a write of one MiB may take without adding to the lag. It equals 350 MB/s. The
-	// kernel's copy into the page cache takes up to 1.7 ms per MiB, and a typical cloud volume takes 4 to 8 ms.
+	// timePerMiB is the longest that a write of one MiB may take before the disks count as falling behind (see
+	// pace.lag). It corresponds to 350 MB/s. The kernel's copy into the page cache takes up to 1.7 ms per MiB, and a
+	// typical cloud volume takes 4 to 8 ms.
 	timePerMiB = 3 * time.Millisecond
-	// behindAfter is the lag at which the disks count as behind. Below it, fetches wait for the disks, so a burst of
-	// readers that arrives within this time finds all bytes stored.
+	// behindAfter is the delay of the writes (pace.lag) at which the disks count as too slow to keep up. With a shorter
+	// delay, fetches wait for the disks instead of skipping writes, so all bytes of a burst of requests that is shorter
+	// than behindAfter are stored.
 	behindAfter = 5 * time.Second
-	// mostLag limits how much one write adds to the lag, so that a disk that hung once does not count as slow.
+	// mostLag limits how much one write adds to pace.lag, so that a disk that hung once does not count as slow.
 	mostLag = time.Second
-	// limpsAfter is the time to write one record above which a disk counts as very slow ("limping"). It is well above
-	// the 200 ms for which the kernel throttles a writer at most.
+	// limpsAfter is the longest that the write of one record may take before the disk counts as very slow ("limping").
+	// It is well above 200 ms, the longest pause that the kernel imposes on a writing process.
 	limpsAfter = 500 * time.Millisecond
 )
 
@@ -53,7 +55,7 @@ func (p *pace) begin() time.Duration {
 }
 
 // run calls write, and returns how much of its duration was spent on a processor or waiting for one, and so was not
-// caused by the disk. It measures this only once the lag has reached mostLag, and otherwise returns 0.
+// caused by the disk. It measures this only once the disks have fallen behind by mostLag, and otherwise returns 0.
 func (p *pace) run(write func()) time.Duration {
 	if p != nil && !p.isSimulated && p.hasLag(mostLag) {
 		return timeOffDisk(write)
@@ -62,7 +64,8 @@ func (p *pace) run(write func()) time.Duration {
 	return 0
 }
 
-// look marks disk v as limping if the write that started at began has already taken longer than limpsAfter.
+// look marks disk v as very slow (volume.limps) if the write that started at began has already taken longer than
+// limpsAfter.
 func (p *pace) look(v *volume, began time.Duration) {
 	if p != nil && p.now()-began > limpsAfter {
 		v.limps.Store(true)
@@ -85,7 +88,8 @@ func (p *pace) end(v *volume, began, offDisk time.Duration, bytes int64) {
 	p.progress.Store(int64(now))
 }
 
-// lagAt returns the lag. The caller holds mu.
+// lagAt returns how far the disks have fallen behind at the time now, after subtracting the idle time since the last
+// write. The caller holds mu.
 func (p *pace) lagAt(now time.Duration) time.Duration {
 	if p.writing > 0 {
 		return p.lag

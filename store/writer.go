@@ -19,10 +19,11 @@ var errLimps = errors.New("its writes take more than " + limpsAfter.String())
 // A stream's appends are serialised, and each record is indexed before the next one is written. So a segment has no
 // gaps, except for a failed write at its end. Readers never lock a stream.
 //
-// The index's tail tracks only one stream, the active stream. After a crash, recovery indexes the records after the
-// tail again, in the order of their segment ids. This replay must not let a copy override a newer version of its
-// record, so the segments of all other streams get ids below the tail (segmentids.go) and are not replayed. If a crash
-// loses their index entries, their records are misses.
+// The index's tail tracks only one stream, the active stream (see the method active). The tail is the position up to
+// which that stream's records are indexed. After a crash, recovery indexes the records after the tail again, in the
+// order of their segment ids. This replay must not let a copy override a newer record with the same index key, so the
+// segments of all other streams get ids below the tail (segmentids.go) and are not replayed. If a crash loses the index
+// entries of records in those segments, the records are misses.
 type writer struct {
 	db         *database
 	segments   *segments
@@ -32,8 +33,8 @@ type writer struct {
 	counts     *counters
 	pace       *pace
 
-	probation *lanes // for new records; its first stream is the active one
-	main      *lanes // for records that skip probation, and for copies
+	probation *lanes // for new records, which are evicted early unless read; its first stream is the active one
+	main      *lanes // for records that are expected to be read again, and for copies made by evictions
 	kept      stream // for the copies of records that reserves keep
 	ids       segmentIDs
 }
@@ -44,7 +45,7 @@ func (w *writer) streams() []*stream {
 	return append(append(w.probation.all(), w.main.all()...), &w.kept)
 }
 
-// seal ends all streams, and waits for their writes.
+// seal waits for running writes, and ends the open segment of each stream.
 func (w *writer) seal() {
 	for _, one := range w.streams() {
 		one.seal()
@@ -52,7 +53,7 @@ func (w *writer) seal() {
 }
 
 // append writes a new record to the first stream of the given lanes. If the record is a large chunk and that stream is
-// already writing one, append uses a free further stream instead of waiting.
+// already writing one, append uses a free stream from to.further instead of waiting.
 func (w *writer) append(to *lanes, r *newRecord) error {
 	isLargeChunk := r.h.kind == kindChunk && r.h.payload > HotMax
 	var lane *stream
@@ -144,8 +145,8 @@ func (w *writer) writeAndIndex(ix *index, to *stream, r *newRecord) (location, e
 	return at, w.index(ix, to, r, at)
 }
 
-// write writes a record to the stream's segment, which has room for it. A failure ends the segment. The caller holds
-// the stream's lock.
+// write writes a record to the stream's segment, which has room for it. After a failure, the stream appends nothing
+// more to that segment. The caller holds the stream's lock.
 func (w *writer) write(to *stream, r *newRecord) (location, error) {
 	seg, h := to.seg, &r.h
 	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
@@ -163,8 +164,9 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 		defer to.end()
 		return at, errors.Join(err, w.segments.discardEmpty(seg))
 	}
-	// A record smaller than a block is never sent from the file, but appending it changes the file's state, on which
-	// the larger records before it depend.
+	// A record smaller than a block is never sent from the file, but appending it changes the file's size and change
+	// time. The verifier must see that change, so that the larger records before it can soon be sent from the file
+	// again.
 	if h.payload >= object.BlockBytes || seg.state.Load() != nil {
 		w.verifier.observeAppend(seg)
 	}
@@ -189,10 +191,10 @@ func (w *writer) index(ix *index, to *stream, r *newRecord, at location) (err er
 }
 
 // bringInfoNear is called before a small object's chunk is appended. If the object's info is not within nearBytes of
-// the end of the stream's segment, it writes the info again, so that one read gets both records. The caller holds the
-// lock of the stream, which has room for both.
+// the end of the stream's segment, bringInfoNear writes the info again, so that one read gets both records. The caller
+// holds the lock of the stream, whose segment has room for the info and the chunk.
 func (w *writer) bringInfoNear(ix *index, to *stream, entryKey []byte, chunk *header) error {
-	mu := w.db.stripe(entryKey) // the info has the same stripe
+	mu := w.db.stripe(entryKey) // this lock also guards the info's entry
 	mu.Lock()
 	defer mu.Unlock()
 	at, _, ok := ix.locations.get(entryKey)
