@@ -134,7 +134,7 @@ func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info
 	}
 	purgeIndex := f.renewPurgeIndex()
 	info, err := r.headAgain(f, key)
-	// Since the purge, another read may have cached a version that S3 has already replaced again.
+	// Another read may have cached a version after the purge. If S3 has replaced that version too, purge it.
 	if old := r.cachedInfo(f, key); old != nil && !r.validity.IsLater(old.Note, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}

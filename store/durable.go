@@ -56,8 +56,8 @@ const (
 	pageBytes   = 1 << 20
 )
 
-// Durable returns the namespace with the given name. No name may be a prefix of another. It waits
-// until the database is open, or until ctx ends.
+// Durable returns the namespace with the given name. It waits until the database is open, or until ctx ends. No
+// namespace's name may be a prefix of another's.
 func (s *Store) Durable(ctx context.Context, name string) (*Durable, error) {
 	d := &Durable{
 		db: s.db, space: s.space, reclaimer: s.reclaimer, closed: s.maintenance.stop,

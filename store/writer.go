@@ -127,7 +127,7 @@ func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original locati
 	if now, err := parseLocation(value); err != nil || !now.same(original) {
 		return nil, location{}, nil
 	}
-	r.info, _ = parseInfoEntry(value) // a chunk has no such entry, and needs none
+	r.info, _ = parseInfoEntry(value) // this fails for a chunk, but only info records need r.info
 	at, err := w.writeAndIndex(ix, to, r)
 	if err != nil {
 		return nil, at, err

@@ -58,7 +58,7 @@ func (c *Client) lost(ctx context.Context, node string, why error) {
 	}
 }
 
-// greet does the TLS handshake and exchanges hellos. The caller closes raw if it fails.
+// greet does the TLS handshake and exchanges hello messages. If greet fails, the caller must close raw.
 func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, error) {
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	defer stop()

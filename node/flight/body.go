@@ -53,7 +53,7 @@ type Body struct {
 	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
 	fill       *fill         // the bytes at pos if they are being fetched
 	direct     io.ReadCloser // the bytes at pos if they cannot be kept (direct.go)
-	start, end int64         // the offsets in the object of chunk, fill or direct
+	start, end int64         // the object's byte range that the field chunk, fill or direct covers
 	fetch      *ChunkFetch   // the last fetch that the reader waited for
 	joined     bool          // another reader started the fetch
 	source     object.Source // where the first bytes came from
@@ -204,7 +204,8 @@ func (b *Body) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// readFill waits for bytes of the chunk that is being fetched. It returns none if the chunk must be located again.
+// readFill waits for bytes of the chunk that is being fetched, and copies them into p. It returns 0 bytes if the caller
+// must locate the chunk again.
 func (b *Body) readFill(p []byte, off int64) (int, error) {
 	defer b.stall.waitedSince(time.Now())
 	n, isFreed, err := b.fill.read(b.ctx, p, int(off))

@@ -11,9 +11,9 @@ import (
 // This file checks, before the response to a client begins, that S3 still has a version that is only partly cached. The
 // evidence is the GET for the first missing bytes, which the reader needs anyway.
 
-// maxConfirmed limits how many gaps (ranges of missing bytes) a confirmation tries to fetch. The confirmation moves on
-// to another gap only if the previous gap is filled by an older GET or by a former owner, because neither proves
-// anything about S3's current version.
+// maxConfirmed limits how many gaps (ranges of missing bytes) a confirmation tries to fetch. Normally the GET for the
+// first gap confirms the version. Bytes from a former owner, or from a GET that was sent long before the reader
+// arrived, do not confirm it. The confirmation then tries the next gap.
 const maxConfirmed = 16
 
 // Confirm waits until S3 has answered a GET for bytes that the body lacks, but at most timing.PrecautionWait. It

@@ -30,7 +30,7 @@ const (
 // growth enlarges a window in rounds. A round ends when as many requests as the window's size have been sent and have
 // succeeded since the round began.
 type growth struct {
-	isWanted bool // a request has waited in this round
+	isWanted bool // a request had to wait for room in the window during this round
 	step     float64
 	hasGrown bool // the window has grown since the last pause
 	restFor  time.Duration

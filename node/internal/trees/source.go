@@ -15,8 +15,8 @@ var errStalled = fmt.Errorf("the parent has sent no bytes for %v: %w", timing.Pa
 // source requests the bytes [from, to) from a relay's parent. The result may contain only the beginning of that range.
 type source func(ctx context.Context, from, to int64) (*object.Result, error)
 
-// sourceOf returns the source that reads from the order's parent. The relay stores the bytes, so it requests them with
-// checksums.
+// sourceOf returns a source that requests bytes from the node o.Parent. The requests clear Relayed, which makes the
+// parent send checksums, because this node may store the bytes.
 func (t *Trees) sourceOf(o *Order) source {
 	return func(ctx context.Context, from, to int64) (*object.Result, error) {
 		req := *o.Request

@@ -96,9 +96,9 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if marker == markerVersion(&res.Info) {
 			return res, nil
 		}
-		// The marker says that the variant equals its source, but it was made for another version of the source. So
-		// either the marker or this node's copy of the source is outdated. The variant of the current version may
-		// differ from its source, so the read starts again.
+		// A marker records that a variant equals its source. This marker is for another version of the source than the
+		// one just read, so either the marker or this node's copy of the source is outdated. The current version's
+		// variant may differ from its source, so the read starts again.
 		res.CloseBody()
 		if restarts == validity.MaxRestarts {
 			return nil, object.ErrGone
