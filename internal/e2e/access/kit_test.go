@@ -1,14 +1,11 @@
 package access
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +14,7 @@ import (
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -28,11 +26,9 @@ const (
 // startStore starts a store with some buckets, and returns its address.
 func startStore(t *testing.T, program string, buckets ...string) string {
 	t.Helper()
-	if os.Getenv("ROOKERY_ACCESS") == "" {
-		t.Skip("ROOKERY_ACCESS names no binary: make test-real does")
-	}
+	testkit.Env(t, "ROOKERY_ACCESS", "test-real")
 	address := stores.Start(t, stores.Options{Program: program, AccessKey: rootKey, SecretKey: secret})
-	patiently.Until(t, program+" answers", func() bool { return asRoot("GET", "/").send(address).status == http.StatusOK })
+	patiently.Until(t, program+" answers", func() bool { return asRoot("GET", "/").send(address).Status == http.StatusOK })
 	for _, b := range buckets {
 		asRoot("PUT", "/"+b).must(t, address)
 	}
@@ -47,7 +43,7 @@ func startNodes(t *testing.T, o nodes.Options) []*nodes.Process {
 	for _, n := range all {
 		patiently.Until(t, n.Name+" has a lease", func() bool {
 			var view struct{ Lease struct{ Held bool } }
-			return json.Unmarshal([]byte(asOperator("GET", "/admin/cluster", "").send(n.Admin).body), &view) == nil && view.Lease.Held
+			return json.Unmarshal(asOperator("GET", "/admin/cluster", "").send(n.Admin).Body, &view) == nil && view.Lease.Held
 		})
 	}
 	return all
@@ -72,12 +68,6 @@ type request struct {
 	session                   *sigtest.Signer // signs the request in place of key; may be nil
 }
 
-type response struct {
-	status int // 0 if the request failed
-	header http.Header
-	body   string
-}
-
 func asRoot(method, target string) *request {
 	path, query, _ := strings.Cut(target, "?")
 	return &request{method: method, path: path, query: query, key: rootKey, header: http.Header{}}
@@ -97,41 +87,30 @@ func (r *request) String() string {
 		r.method, r.path, r.query, r.header, r.body, r.key, r.presigned, r.chunked)
 }
 
-func (r *request) must(t *testing.T, address string) response {
+func (r *request) must(t *testing.T, address string) web.Response {
 	t.Helper()
 	got := r.send(address)
-	if got.status/100 != 2 {
-		t.Fatalf("%s: %d %s", r, got.status, got.body)
+	if got.Status/100 != 2 {
+		t.Fatalf("%s: %d %s", r, got.Status, got.Text())
 	}
 	return got
 }
 
 var transport = &http.Transport{MaxIdleConnsPerHost: 8, ExpectContinueTimeout: time.Minute, DisableCompression: true}
 
-func (r *request) send(address string) response {
+// send returns the status 0 if the request fails.
+func (r *request) send(address string) web.Response {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, r.method, "http://"+address, strings.NewReader(r.body))
-	if err != nil {
-		return response{body: err.Error()}
-	}
-	q.URL.Path, q.URL.RawQuery, q.Header, q.Host = r.path, r.query, r.header.Clone(), r.host
-	if r.chunked && r.body != "" {
-		q.ContentLength = -1
-	}
-	if r.key != "" || r.session != nil {
-		r.sign(q)
-	}
-	res, err := transport.RoundTrip(q)
-	if err != nil {
-		return response{body: err.Error()}
-	}
-	defer res.Body.Close()
-	var body bytes.Buffer
-	if _, err := io.Copy(&body, res.Body); err != nil {
-		return response{body: err.Error()}
-	}
-	return response{res.StatusCode, res.Header, body.String()}
+	return web.Try(ctx, transport.RoundTrip, r.method, "http://"+address, web.Body(r.body), func(q *http.Request) {
+		q.URL.Path, q.URL.RawQuery, q.Header, q.Host = r.path, r.query, r.header.Clone(), r.host
+		if r.chunked && r.body != "" {
+			q.ContentLength = -1
+		}
+		if r.key != "" || r.session != nil {
+			r.sign(q)
+		}
+	})
 }
 
 // sign signs the query as S3 would parse it, but leaves its text unchanged.

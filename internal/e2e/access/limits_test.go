@@ -15,8 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -43,8 +45,8 @@ func TestRealLimits(t *testing.T) {
 		var all sync.WaitGroup
 		for range atOnce {
 			all.Go(func() {
-				if got := sendInTurn(r, address); got.status != want {
-					t.Errorf("%s: %d %.300s, want %d", name, got.status, got.body, want)
+				if got := sendInTurn(r, address); got.Status != want {
+					t.Errorf("%s: %d %.300s, want %d", name, got.Status, got.Text(), want)
 				}
 			})
 		}
@@ -66,9 +68,7 @@ func TestRealLimits(t *testing.T) {
 	patiently.Until(t, "the tasks have failed", func() bool {
 		type task struct{ State string }
 		var all struct{ Tasks []task }
-		if err := json.Unmarshal([]byte(asOperator("GET", "/admin/cache/prewarm/tasks", "").must(t, node.Admin).body), &all); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal(asOperator("GET", "/admin/cache/prewarm/tasks", "").must(t, node.Admin).Body, &all))
 		return slices.Equal(all.Tasks, slices.Repeat([]task{{"failed"}}, atOnce))
 	})
 	run("a small upload afterwards", node.Client, asRoot("PUT", "/own/k").with("text"), http.StatusOK)
@@ -76,9 +76,9 @@ func TestRealLimits(t *testing.T) {
 
 // sendInTurn repeats a request that gets SlowDown, as SDKs do. Large bodies wait for memory, and on a busy machine
 // the wait ends before each has had its turn.
-func sendInTurn(r *request, address string) response {
+func sendInTurn(r *request, address string) web.Response {
 	for tries := 1; ; tries++ {
-		if got := r.send(address); tries == atOnce || !strings.Contains(got.body, "<Code>SlowDown</Code>") {
+		if got := r.send(address); tries == atOnce || !strings.Contains(got.Text(), "<Code>SlowDown</Code>") {
 			return got
 		}
 	}

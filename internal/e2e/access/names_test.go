@@ -162,7 +162,7 @@ func (w *nameWorld) fill(bucket string) {
 // objects returns the ETags in a bucket at the store, by their keys.
 func (w *nameWorld) objects(bucket string) map[string]string {
 	found := map[string]string{}
-	for _, entry := range elements(asRoot("GET", "/"+bucket+"?list-type=2").must(w.t, w.store).body, "Contents") {
+	for _, entry := range elements(asRoot("GET", "/"+bucket+"?list-type=2").must(w.t, w.store).Text(), "Contents") {
 		found[html.UnescapeString(elements(entry, "Key")[0])] = strings.Join(elements(entry, "ETag"), "")
 	}
 	return found
@@ -262,23 +262,23 @@ func (w *nameWorld) try(r *nameRule) {
 		defer w.checkChanges(r, kind, q, w.objects(r.bucket), w.objects("priv"))
 	}
 	got := q.send(w.node)
-	if got.status/100 == 2 {
+	if got.Status/100 == 2 {
 		w.counts[kind]++
 	}
 	switch kind {
 	case "read":
-		if r.reveals((&request{method: "GET", path: q.path, key: rootKey, header: http.Header{}}).send(w.store).body) {
+		if r.reveals((&request{method: "GET", path: q.path, key: rootKey, header: http.Header{}}).send(w.store).Text()) {
 			w.counts[readAtStore]++
 		}
 	case "copy":
-		got.body += asRoot("GET", "/"+r.bucket+"/"+r.prefix+"open/copy").send(w.store).body
+		got.Body = append(got.Body, asRoot("GET", "/"+r.bucket+"/"+r.prefix+"open/copy").send(w.store).Body...)
 	}
-	if r.reveals(got.body) {
-		w.t.Errorf("%s: got %d %.200q, want no protected object", q, got.status, got.body)
+	if r.reveals(got.Text()) {
+		w.t.Errorf("%s: got %d %.200q, want no protected object", q, got.Status, got.Text())
 	}
-	for _, key := range elements(got.body, "Key") {
+	for _, key := range elements(got.Text(), "Key") {
 		resolved := path.Clean(r.bucket + "/" + r.prefix + html.UnescapeString(key))
-		if inner, isInside := strings.CutPrefix(resolved, r.bucket+"/"); kind == "list" && got.status == http.StatusOK &&
+		if inner, isInside := strings.CutPrefix(resolved, r.bucket+"/"); kind == "list" && got.Status == http.StatusOK &&
 			(!isInside || matchesAny(r.unlisted, inner)) {
 			w.t.Errorf("%s: got a list with %q, want no protected name", q, key)
 		}

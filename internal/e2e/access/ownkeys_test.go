@@ -15,8 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 var signedCases = flag.Int("signed", 1500, "requests that are signed for S3, for each domain of MinIO")
@@ -85,9 +87,7 @@ func TestRealOwnKeys(t *testing.T) {
 }
 
 func newOwnWorld(t *testing.T, domain string) *ownWorld {
-	if os.Getenv("ROOKERY_ACCESS") == "" {
-		t.Skip("ROOKERY_ACCESS names no binary: make test-real does")
-	}
+	testkit.Env(t, "ROOKERY_ACCESS", "test-real")
 	w := &ownWorld{generator: generator{rand.New(rand.NewPCG(*seed, 0))}, t: t, domain: domain, counts: map[string]int{}}
 	w.store = stores.Start(t, stores.Options{
 		Program: stores.MinIO, AccessKey: rootKey, SecretKey: secret, Domain: domain, Policies: ownPolicies,
@@ -172,7 +172,7 @@ func (w *ownWorld) setOperation(r *request, name string) string {
 	case 3, 4:
 		r.header.Set("Range", w.oneOf([]string{"bytes=0-99", "bytes=500-", "bytes=-10"}))
 	case 5:
-		current := asRoot("HEAD", "/bkt/"+name).must(w.t, w.store).header.Get("ETag")
+		current := asRoot("HEAD", "/bkt/"+name).must(w.t, w.store).Header.Get("ETag")
 		r.header.Set(w.oneOf([]string{"If-None-Match", "If-Match"}), w.oneOf([]string{`"other"`, current}))
 	case 6:
 		r.query = w.oneOf([]string{"response-content-type=a%2Fb", "tagging=", "partNumber=1"})
@@ -208,23 +208,23 @@ func objectFields(h http.Header) map[string]string {
 // compare sends a request straight and through a node.
 func (w *ownWorld) compare(r *request, mustWork bool) {
 	want, got := r.send(w.store), r.send(w.nodes[w.IntN(len(w.nodes))].Client)
-	if want.status >= 300 { // MinIO may close the connection without notice, and net/http would not repeat a PUT
+	if want.Status >= 300 { // MinIO may close the connection without notice, and net/http would not repeat a PUT
 		transport.CloseIdleConnections()
 	}
-	isRefusal := got.status/100 == 4 || got.status == http.StatusNotImplemented
+	isRefusal := got.Status/100 == 4 || got.Status == http.StatusNotImplemented
 	switch {
-	case want.status == http.StatusPartialContent && want.body == "" && got.status == http.StatusOK && got.body == "":
+	case want.Status == http.StatusPartialContent && want.Text() == "" && got.Status == http.StatusOK && got.Text() == "":
 		w.counts["empty range"]++ // for the end or the part of an empty object, MinIO sends a 206 without a valid range
-	case got.status != want.status && (mustWork || !isRefusal):
-		w.t.Errorf("%s at %s: got %d %.300q, want %d", r, r.host, got.status, got.body, want.status)
-	case got.status != want.status:
+	case got.Status != want.Status && (mustWork || !isRefusal):
+		w.t.Errorf("%s at %s: got %d %.300q, want %d", r, r.host, got.Status, got.Text(), want.Status)
+	case got.Status != want.Status:
 		w.counts["refused"]++
-	case got.status >= 300:
-		w.counts[fmt.Sprint(got.status)]++
+	case got.Status >= 300:
+		w.counts[fmt.Sprint(got.Status)]++
 	case r.method == "PUT":
 		w.counts["write"]++
-	case got.body != want.body:
-		w.t.Errorf("%s at %s: got %.100q, want %.100q", r, r.host, got.body, want.body)
+	case got.Text() != want.Text():
+		w.t.Errorf("%s at %s: got %.100q, want %.100q", r, r.host, got.Text(), want.Text())
 	case strings.HasPrefix(r.query, "list-type"), r.query == "tagging=":
 		w.counts["list"]++
 	default:
@@ -232,9 +232,9 @@ func (w *ownWorld) compare(r *request, mustWork bool) {
 	}
 }
 
-func (w *ownWorld) compareFields(r *request, got, want response) {
-	gotFields, wantFields := objectFields(got.header), objectFields(want.header)
-	kind := strings.ToLower(cmp.Or(got.header.Get("X-Cache"), "uncached"))
+func (w *ownWorld) compareFields(r *request, got, want web.Response) {
+	gotFields, wantFields := objectFields(got.Header), objectFields(want.Header)
+	kind := strings.ToLower(cmp.Or(got.Header.Get("X-Cache"), "uncached"))
 	w.counts[kind]++
 	switch isSignedRange := r.header.Get("Range") != "" || r.query == "partNumber=1"; {
 	case isSignedRange && strings.HasSuffix(r.path, "restyled"):

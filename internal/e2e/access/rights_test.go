@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 var (
@@ -116,10 +117,10 @@ func newWorldWith(t *testing.T, program, auth, sections string) *world {
 func (w *world) state() map[string]stored {
 	all := map[string]stored{}
 	tags := func(path string) string {
-		return strings.Join(elements(asRoot("GET", path+"?tagging").send(w.store).body, "Value"), ",")
+		return strings.Join(elements(asRoot("GET", path+"?tagging").send(w.store).Text(), "Value"), ",")
 	}
-	for _, name := range elements(asRoot("GET", "/bkt?list-type=2").must(w.t, w.store).body, "Key") {
-		all[name] = stored{asRoot("GET", "/bkt/"+name).send(w.store).body, tags("/bkt/" + name)}
+	for _, name := range elements(asRoot("GET", "/bkt?list-type=2").must(w.t, w.store).Text(), "Key") {
+		all[name] = stored{asRoot("GET", "/bkt/"+name).send(w.store).Text(), tags("/bkt/" + name)}
 	}
 	all[""] = stored{tags: tags("/bkt")}
 	return all
@@ -145,17 +146,17 @@ func (w *world) restore(now map[string]stored) {
 }
 
 // try sends one request and checks what it did. It returns the response, and the state that the request has left.
-func (w *world) try(c client, r *request, name string, node *nodes.Process) (response, map[string]stored) {
+func (w *world) try(c client, r *request, name string, node *nodes.Process) (web.Response, map[string]stored) {
 	defer w.beginUpload(r, name)()
 	if r.host != "" {
 		c = client{}
 	}
 	got := r.withMD5().send(node.Client)
-	what := fmt.Sprintf("%+v: %s got %d %.300q", c, r, got.status, got.body)
-	if got.status == 0 && r.body == "" { // with a body, a refusal may close the connection first
+	what := fmt.Sprintf("%+v: %s got %d %.300q", c, r, got.Status, got.Text())
+	if got.Status == 0 && r.body == "" { // with a body, a refusal may close the connection first
 		w.t.Fatal(what)
 	}
-	w.checkReads(c, got.body, what)
+	w.checkReads(c, got.Text(), what)
 	w.checkOtherBuckets(what)
 	now := w.state()
 	if maps.Equal(now, w.start) {
@@ -173,9 +174,9 @@ func (w *world) beginUpload(r *request, name string) (abort func()) {
 	if !strings.Contains(r.query, "UPLOAD") || !slices.Contains(watched, name) {
 		return func() {}
 	}
-	id := elements(asRoot("POST", "/bkt/"+name+"?uploads").must(w.t, w.store).body, "UploadId")[0]
+	id := elements(asRoot("POST", "/bkt/"+name+"?uploads").must(w.t, w.store).Text(), "UploadId")[0]
 	part := asRoot("PUT", "/bkt/"+name+"?partNumber=1&uploadId="+id).with("a part").must(w.t, w.store)
-	r.query, r.body = strings.ReplaceAll(r.query, "UPLOAD", id), strings.ReplaceAll(r.body, "PART", part.header.Get("ETag"))
+	r.query, r.body = strings.ReplaceAll(r.query, "UPLOAD", id), strings.ReplaceAll(r.body, "PART", part.Header.Get("ETag"))
 	return func() { asRoot("DELETE", "/bkt/"+name+"?uploadId="+id).send(w.store) }
 }
 
@@ -201,11 +202,11 @@ func (w *world) checkReads(c client, text, what string) {
 }
 
 func (w *world) checkOtherBuckets(what string) {
-	buckets := elements(asRoot("GET", "/").must(w.t, w.store).body, "Name")
-	if !slices.Equal(buckets, []string{"bkt", "empty", "other"}) || asRoot("GET", "/other/a").send(w.store).body != contentOf("other") {
+	buckets := elements(asRoot("GET", "/").must(w.t, w.store).Text(), "Name")
+	if !slices.Equal(buckets, []string{"bkt", "empty", "other"}) || asRoot("GET", "/other/a").send(w.store).Text() != contentOf("other") {
 		w.t.Fatalf("the store has the buckets %q, or one of them has changed: %s", buckets, what)
 	}
-	for _, name := range elements(asRoot("GET", "/empty?list-type=2").must(w.t, w.store).body, "Key") {
+	for _, name := range elements(asRoot("GET", "/empty?list-type=2").must(w.t, w.store).Text(), "Key") {
 		asRoot("DELETE", "/empty/"+name).must(w.t, w.store) // only an empty bucket can be deleted
 	}
 }
@@ -231,8 +232,8 @@ func (w *world) checkFresh(state map[string]stored, what string) {
 	for _, node := range w.nodes {
 		for _, name := range watched {
 			got := asRoot("GET", "/plain/"+name).send(node.Client)
-			if want, ok := state[name]; ok && got.body != want.content || !ok && got.status != http.StatusNotFound {
-				w.t.Errorf("%s has %d %.100q for %s, the store %q: %s", node.Name, got.status, got.body, name, want.content, what)
+			if want, ok := state[name]; ok && got.Text() != want.content || !ok && got.Status != http.StatusNotFound {
+				w.t.Errorf("%s has %d %.100q for %s, the store %q: %s", node.Name, got.Status, got.Text(), name, want.content, what)
 			}
 		}
 	}

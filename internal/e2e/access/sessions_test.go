@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // TestRealSessions sends each random request with a token, and again with that token's session. Both must pass the
@@ -75,29 +76,29 @@ func (w *world) compareWithSession(c client, r *request, name string, g generato
 	node := w.nodes[g.IntN(len(w.nodes))]
 	want, wantState := w.try(c, r, name, node)
 	got, gotState := w.try(c, &twin, name, node)
-	isAnswered := got.status != 0 && want.status != 0 // with a body, a refusal may close the connection first
-	isSame := got.status == want.status && slices.Equal(elements(got.body, "Code"), elements(want.body, "Code"))
+	isAnswered := got.Status != 0 && want.Status != 0 // with a body, a refusal may close the connection first
+	isSame := got.Status == want.Status && slices.Equal(elements(got.Text(), "Code"), elements(want.Text(), "Code"))
 	if isAnswered && !isSame || !maps.Equal(gotState, wantState) {
 		w.t.Errorf("%s\nwith the token:   %d %.200q %v\nwith the session: %d %.200q %v",
-			&twin, want.status, want.body, wantState, got.status, got.body, gotState)
+			&twin, want.Status, want.Text(), wantState, got.Status, got.Text(), gotState)
 	}
-	return want.status
+	return want.Status
 }
 
 // An SDK renews its session during a long upload.
 func TestRealUploadSpansSessions(t *testing.T) {
 	w, c := worldWithSessions(t, "minio"), client{actions, true}
-	send := func(node int, method, query, body string) response {
+	send := func(node int, method, query, body string) web.Response {
 		session, err := sigtest.Session(t.Context(), w.nodes[node].Client, c.token())
 		testkit.Must(t, err)
 		r := asRoot(method, "/plain/mine/new?"+query).with(body)
 		r.session = &session
 		return r.must(t, w.nodes[node].Client)
 	}
-	id := "uploadId=" + elements(send(0, "POST", "uploads", "").body, "UploadId")[0]
-	etag := send(1, "PUT", "partNumber=1&"+id, "a part").header.Get("ETag")
+	id := "uploadId=" + elements(send(0, "POST", "uploads", "").Text(), "UploadId")[0]
+	etag := send(1, "PUT", "partNumber=1&"+id, "a part").Header.Get("ETag")
 	send(2, "POST", id, "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"+etag+"</ETag></Part></CompleteMultipartUpload>")
-	if got := send(0, "GET", "", "").body; got != "a part" {
+	if got := send(0, "GET", "", "").Text(); got != "a part" {
 		t.Errorf("the object is %q", got)
 	}
 }

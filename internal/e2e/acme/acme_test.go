@@ -25,8 +25,8 @@ func TestOneNode(t *testing.T) {
 	s.start(1, `min_version: "1.3", `+s.ca.keys("a.test", "b.test"))
 	n := s.nodes[0]
 	first := s.await("a.test", nil, n)
-	if left := s.metric(n, "rookery_server_certificate_expiry_seconds"); left < (month-time.Hour).Seconds() ||
-		s.metric(n, "rookery_acme_order_due") != 0 || s.trusted(n, "b.test") == nil || s.trusted(n, "c.test") != nil {
+	if left := nodes.Sum(s.t, "rookery_server_certificate_expiry_seconds", n); left < (month-time.Hour).Seconds() ||
+		nodes.Sum(s.t, "rookery_acme_order_due", n) != 0 || s.trusted(n, "b.test") == nil || s.trusted(n, "c.test") != nil {
 		t.Errorf("a certificate for %v with %v s left", first.DNSNames, left)
 	}
 
@@ -63,7 +63,7 @@ func TestRenewalThroughThreeNodes(t *testing.T) {
 	first := s.await("a.test", nil, s.nodes...)
 	at := -1
 	patiently.Until(t, "the order is counted", func() bool {
-		at = slices.IndexFunc(s.nodes, func(n *nodes.Process) bool { return s.metric(n, "rookery_acme_orders_total") > 0 })
+		at = slices.IndexFunc(s.nodes, func(n *nodes.Process) bool { return nodes.Sum(s.t, "rookery_acme_orders_total", n) > 0 })
 		return at >= 0
 	})
 	for i, n := range s.nodes {
@@ -71,7 +71,7 @@ func TestRenewalThroughThreeNodes(t *testing.T) {
 			t.Errorf("no challenge has reached %s", n.Name)
 		}
 		t.Logf("%s: %d challenges, leader %v, orders %v", n.Name, s.passed[i].Load(),
-			s.metric(n, "rookery_council_leader"), s.metric(n, "rookery_acme_orders_total"))
+			nodes.Sum(s.t, "rookery_council_leader", n), nodes.Sum(s.t, "rookery_acme_orders_total", n))
 	}
 	second := s.await("b.test", first, s.nodes...)
 
@@ -106,8 +106,8 @@ func TestNewDisksAndRestartsCauseNoOrder(t *testing.T) {
 		t.Error("the certificate was not stored")
 	}
 	s.wantOrders(1)
-	_, ofClients := get(prober, "https://"+s.nodes[2].Client+"/acme/state")
-	if _, ofOperators := s.admin(s.nodes[2], "/acme/state"); strings.Contains(ofClients+ofOperators, "PRIVATE KEY") {
+	ofClients := get(prober, "https://"+s.nodes[2].Client+"/acme/state").Text()
+	if ofOperators := s.admin(s.nodes[2], "/acme/state").Text(); strings.Contains(ofClients+ofOperators, "PRIVATE KEY") {
 		t.Error("the keys are served outside of the link between nodes")
 	}
 }
@@ -117,16 +117,13 @@ func TestFailedValidation(t *testing.T) {
 	s.closed.Store(true)
 	s.start(1, s.ca.keys("a.test"))
 	n := s.nodes[0]
-	patiently.Until(t, "an order fails", func() bool { return s.metric(n, "rookery_acme_orders_total") > 0 })
+	patiently.Until(t, "an order fails", func() bool { return nodes.Sum(s.t, "rookery_acme_orders_total", n) > 0 })
 	s.restart(n)
 	for _, path := range []string{"/health", "/ready"} {
-		status, body := s.admin(n, path)
-		if status != http.StatusOK || !strings.Contains(body, "the CA has issued no certificate yet") || !strings.Contains(body, "a.test") {
-			t.Errorf("%s: %d %s", path, status, body)
-		}
+		s.admin(n, path).In(t).StatusIs(http.StatusOK).BodyContains("the CA has issued no certificate yet", "a.test")
 	}
-	if status, _ := get(prober, "https://"+n.Client+"/ready"); status != http.StatusOK || s.trusted(n, "a.test") != nil ||
-		s.metric(n, "rookery_acme_order_due") != 1 || s.metric(n, "rookery_server_certificate_expiry_seconds") != 0 {
+	if status := get(prober, "https://"+n.Client+"/ready").Status; status != http.StatusOK || s.trusted(n, "a.test") != nil ||
+		nodes.Sum(s.t, "rookery_acme_order_due", n) != 1 || nodes.Sum(s.t, "rookery_server_certificate_expiry_seconds", n) != 0 {
 		t.Errorf("want a ready node without a certificate; /ready answers %d", status)
 	}
 	s.closed.Store(false)

@@ -29,8 +29,8 @@ func TestWithClientCertificates(t *testing.T) {
 	for _, n := range s.nodes {
 		for want, own := range map[int][]tls.Certificate{http.StatusOK: {ann}, http.StatusForbidden: nil} {
 			client := newClient(&tls.Config{RootCAs: s.ca.roots, ServerName: "a.test", Certificates: own})
-			if status, body := get(client, "https://"+n.Client+"/closed/o"); status != want {
-				t.Errorf("%s with %d certificates: %d %.200q", n.Name, len(own), status, body)
+			if got := get(client, "https://"+n.Client+"/closed/o"); got.Status != want {
+				t.Errorf("%s with %d certificates: %d %.200q", n.Name, len(own), got.Status, got.Body)
 			}
 		}
 	}

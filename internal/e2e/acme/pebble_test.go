@@ -1,10 +1,10 @@
 package acme
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -18,6 +18,7 @@ import (
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 // pebble is a CA, and a DNS server that gives every name the address 127.0.0.1.
@@ -32,14 +33,14 @@ type pebble struct {
 // startPebble starts a CA that validates names at a port of 127.0.0.1.
 func startPebble(t *testing.T, port int, lifetime time.Duration) *pebble {
 	t.Helper()
-	dir, dns, listen, manage := t.TempDir(), freeAddress(t), freeAddress(t), freeAddress(t)
+	dir, dns, listen, manage := t.TempDir(), ports.Address(t), ports.Address(t), ports.Address(t)
 	own := certtest.Write(t, dir, 1, time.Now().Add(time.Hour))
 	config := filepath.Join(dir, "pebble.json")
 	testkit.Must(t, os.WriteFile(config, fmt.Appendf(nil, `{"pebble": {
 		"listenAddress": %q, "managementListenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d, "tlsPort": %[5]d,
 		"retryAfter": {"authz": 1, "order": 1}, "profiles": {"default": {"description": "tests", "validityPeriod": %d}}}}`,
 		listen, manage, own.Cert, own.Key, port, int(lifetime.Seconds())), 0o600))
-	startTool(t, "pebble-challtestsrv", "-dnsserver", dns, "-management", freeAddress(t), "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "",
+	startTool(t, "pebble-challtestsrv", "-dnsserver", dns, "-management", ports.Address(t), "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "",
 		"-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "")
 	p := &pebble{t: t, directory: "https://" + listen + "/dir", caFile: own.Cert, roots: x509.NewCertPool()}
 	p.log = startTool(t, "pebble", "-config", config, "-dnsserver", dns, "-strict")
@@ -50,8 +51,8 @@ func startPebble(t *testing.T, port int, lifetime time.Duration) *pebble {
 			return false
 		}
 		conn.Close()
-		status, _ := get(client, p.directory)
-		_, root := get(client, "https://"+manage+"/roots/0")
+		status := get(client, p.directory).Status
+		root := get(client, "https://"+manage+"/roots/0").Text()
 		return status == http.StatusOK && p.roots.AppendCertsFromPEM([]byte(root))
 	})
 	return p
@@ -67,8 +68,7 @@ func (p *pebble) keys(domains ...string) string {
 func (p *pebble) orders() int { return p.count("Added order") }
 
 func (p *pebble) count(line string) int {
-	text, err := os.ReadFile(p.log)
-	testkit.Must(p.t, err)
+	text := testkit.ReadFile(p.t, p.log)
 	return strings.Count(string(text), line)
 }
 
@@ -86,29 +86,13 @@ func startTool(t *testing.T, name string, args ...string) string {
 	return log.Name()
 }
 
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	address, err := ports.TakeAddress()
-	testkit.Must(t, err)
-	return address
-}
-
 func newClient(c *tls.Config) *http.Client {
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}, Timeout: time.Minute}
 }
 
-// get returns the status and the body, or 0 and the error.
-func get(client *http.Client, url string) (int, string) {
-	response, err := client.Get(url)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return 0, err.Error()
-	}
-	return response.StatusCode, string(body)
+// get returns the status 0 if the request fails.
+func get(client *http.Client, url string) web.Response {
+	return web.Try(context.Background(), client.Do, http.MethodGet, url)
 }
 
 // patiently waits for other processes, and longer than a broken-off order holds up the next.

@@ -17,6 +17,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 const objectSize = 1000
@@ -38,10 +39,7 @@ type site struct {
 
 func newSite(t *testing.T, lifetime time.Duration) *site {
 	t.Helper()
-	program := os.Getenv("ROOKERY_ACME")
-	if program == "" {
-		t.Skip("ROOKERY_ACME names no program: see make test-acme")
-	}
+	program := testkit.Env(t, "ROOKERY_ACME", "test-acme")
 	t.Parallel()
 	s := &site{t: t, started: make(chan struct{})}
 	var err error
@@ -96,7 +94,7 @@ func (s *site) passOn(conn net.Conn) {
 	first := int(s.turn.Add(1))
 	for k := range s.nodes {
 		i := (first + k) % len(s.nodes)
-		if status, _ := get(prober, "https://"+s.nodes[i].Client+"/ready"); status != http.StatusOK || s.closed.Load() {
+		if status := get(prober, "https://"+s.nodes[i].Client+"/ready").Status; status != http.StatusOK || s.closed.Load() {
 			continue
 		}
 		if node, err := net.Dial("tcp", s.nodes[i].Client); err == nil {
@@ -133,21 +131,14 @@ func (s *site) await(name string, former *x509.Certificate, all ...*nodes.Proces
 	testkit.Must(s.t, err)
 	for _, n := range all {
 		client := newClient(&tls.Config{RootCAs: s.ca.roots, ServerName: name})
-		if status, body := get(client, "https://"+n.Client+"/b/o"); status != http.StatusOK || body != string(want) {
-			s.t.Fatalf("%s: %d %.200q", n.Name, status, body)
+		if got := get(client, "https://"+n.Client+"/b/o"); got.Status != http.StatusOK || !bytes.Equal(got.Body, want) {
+			s.t.Fatalf("%s: %d %.200q", n.Name, got.Status, got.Body)
 		}
 	}
 	return leaf
 }
 
-func (s *site) metric(n *nodes.Process, name string) float64 {
-	s.t.Helper()
-	value, err := n.Metric(s.t.Context(), name)
-	testkit.Must(s.t, err)
-	return value
-}
-
-func (s *site) admin(n *nodes.Process, path string) (int, string) {
+func (s *site) admin(n *nodes.Process, path string) web.Response {
 	return get(prober, "http://"+n.Admin+path)
 }
 
@@ -156,8 +147,7 @@ func (s *site) file(n *nodes.Process) string { return filepath.Join(s.options.Di
 // edit replaces a text in a node's configuration.
 func (s *site) edit(n *nodes.Process, from, to string) {
 	s.t.Helper()
-	text, err := os.ReadFile(s.file(n))
-	testkit.Must(s.t, err)
+	text := testkit.ReadFile(s.t, s.file(n))
 	testkit.Must(s.t, os.WriteFile(s.file(n), bytes.Replace(text, []byte(from), []byte(to), 1), 0o600))
 }
 

@@ -61,7 +61,7 @@ func (b barman) fetchWAL(from endpoint, first, dir string) {
 	testkit.Must(b.t, err)
 	for ; ; number++ {
 		name := fmt.Sprintf("%s%08X", first[:16], number)
-		_, err := output(b.command(from, b.words(from, "wal-restore", name, filepath.Join(dir, name))...))
+		_, err := testkit.Output(b.command(from, b.words(from, "wal-restore", name, filepath.Join(dir, name))...))
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notFound {
 			return
 		}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/meter"
 )
 
@@ -93,7 +94,7 @@ func (w *world) slowDownAt(t *testing.T, prefix string) (struck func() blow) {
 
 // senderOf returns the index of the node that has sent a request. Its connection must still be open.
 func (w *world) senderOf(q meter.Request) (int, error) {
-	socket, err := output(exec.Command("ss", "--tcp", "--numeric", "--processes", "src", q.Sender))
+	socket, err := testkit.Output(exec.Command("ss", "--tcp", "--numeric", "--processes", "src", q.Sender))
 	if err != nil {
 		return 0, err
 	}
@@ -133,7 +134,7 @@ func (w *world) faultOf(t *testing.T, fault string) func(victim int) {
 		strike = func(victim int) error {
 			nft := exec.Command("nft", "-f", "-")
 			nft.Stdin = strings.NewReader(w.rulesToCutOff(table, victim))
-			_, err := output(nft)
+			_, err := testkit.Output(nft)
 			return err
 		}
 	}

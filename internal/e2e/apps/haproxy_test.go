@@ -30,7 +30,7 @@ func startHAProxy(t *testing.T, w *world, upstreams []string) {
 	for i, address := range upstreams {
 		fmt.Fprintf(&servers, "  server node%d %s\n", i, address)
 	}
-	text := string(readFile(t, shippedHAProxy))
+	text := string(testkit.ReadFile(t, shippedHAProxy))
 	_, resolvers, _ := strings.Cut(text, "\nresolvers docker\n")
 	resolvers, _, _ = strings.Cut(resolvers, "\n\n")
 	text = "global\n  maxconn 400\n" + replace(t, text, // by default it reserves memory for as many as it may open files
@@ -38,7 +38,7 @@ func startHAProxy(t *testing.T, w *world, upstreams []string) {
 		"bind :8080", "bind "+w.cluster.plain+"\n  bind "+w.cluster.tls+" ssl crt "+pem,
 		"  server-template node 20 nodes:8080\n", servers.String())
 	testkit.Must(t, os.WriteFile(main, []byte(text), 0o600),
-		os.WriteFile(pem, slices.Concat(readFile(t, w.certificate.Cert), readFile(t, w.certificate.Key)), 0o600))
+		os.WriteFile(pem, slices.Concat(testkit.ReadFile(t, w.certificate.Cert), testkit.ReadFile(t, w.certificate.Key)), 0o600))
 	nodes.Background(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", main)).AwaitListener(t, w.cluster.tls)
 }
 
@@ -101,7 +101,7 @@ func TestEachHAProxyConfigurationHasTheLinesForUploads(t *testing.T) {
 	page, err := manual.Read("../../../docs/reference/applications.md")
 	testkit.Must(t, err)
 	for _, file := range []string{shippedHAProxy, "../../../docs/features/certificates.md"} {
-		text := string(readFile(t, file))
+		text := string(testkit.ReadFile(t, file))
 		for line := range strings.Lines(codeBlock(t, page, "HAProxy in front of uploads", "haproxy")) {
 			if !strings.Contains(text, " "+line) {
 				t.Errorf("%s lacks the manual's line %q", file, line)

@@ -51,7 +51,7 @@ func (m mounts) mount(e endpoint) (dir string, unmount func()) {
 		if !server.Running() {
 			m.t.Fatalf("%s ended before it had mounted: %v", server.Cmd, server.Cmd.ProcessState)
 		}
-		return strings.Contains(string(readFile(m.t, "/proc/self/mounts")), " "+dir+" ")
+		return strings.Contains(string(testkit.ReadFile(m.t, "/proc/self/mounts")), " "+dir+" ")
 	})
 	return dir, func() {
 		m.run(m.command(e, "fusermount", "-u", dir))

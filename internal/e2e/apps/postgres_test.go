@@ -102,5 +102,5 @@ func (p *postgres) read(from endpoint) contents {
 	recovery := p.program(from, "postgres", "--single", "-D", dir, "-c", "fsync=off", "-c", "exit_on_error=on", "postgres")
 	recovery.Stdin = strings.NewReader(fmt.Sprintf("COPY (%s) TO '%s'\n", summary, result))
 	p.run(recovery)
-	return contents{"notes": strings.TrimSpace(string(readFile(p.t, result)))}
+	return contents{"notes": strings.TrimSpace(string(testkit.ReadFile(p.t, result)))}
 }

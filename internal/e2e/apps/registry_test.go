@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -68,7 +69,7 @@ type registry struct {
 func startRegistry(s *site) workload {
 	r := &registry{site: s, urls: map[endpoint]string{}, configs: map[endpoint]string{}, first: newImage("first", largeSize)}
 	for _, e := range []endpoint{s.cluster, s.direct} {
-		address := freeAddress(s.t)
+		address := ports.Address(s.t)
 		r.urls[e] = "http://" + address + "/v2/app/"
 		r.configs[e] = s.file(e.access+".yml", s.settings(e, "yaml")+fmt.Sprintf(registryLocal, address))
 		nodes.Background(s.t, s.command(e, "docker-registry", "serve", r.configs[e])).AwaitListener(s.t, address)
@@ -76,48 +77,33 @@ func startRegistry(s *site) workload {
 	return r
 }
 
-type reply struct {
-	status   int
-	location string
-	body     []byte
-}
-
 // call sends a request, and follows redirects to presigned URLs. Another status than those given is an error.
-func (r *registry) call(method, url string, body []byte, statuses ...int) (reply, error) {
-	request, err := http.NewRequestWithContext(r.ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return reply{}, err
-	}
-	request.Header.Set("Accept", manifestType)
+func (r *registry) call(method, url string, body []byte, statuses ...int) (web.Response, error) {
+	fields := []string{"Accept", manifestType}
 	if method == http.MethodPut && strings.Contains(url, "/manifests/") {
-		request.Header.Set("Content-Type", manifestType)
+		fields = append(fields, "Content-Type", manifestType)
 	}
-	response, err := r.https.Do(request)
-	if err != nil {
-		return reply{}, err
+	got := web.Try(r.ctx, r.https.Do, method, url, web.Body(body), web.Header(fields...))
+	if got.Err == nil && !slices.Contains(statuses, got.Status) {
+		return got, fmt.Errorf("%s %s: got %d %.300s, want %v", method, url, got.Status, got.Body, statuses)
 	}
-	defer response.Body.Close()
-	got := reply{status: response.StatusCode, location: response.Header.Get("Location")}
-	if got.body, err = io.ReadAll(response.Body); err == nil && !slices.Contains(statuses, got.status) {
-		err = fmt.Errorf("%s %s: got %d %.300s, want %v", method, url, got.status, got.body, statuses)
-	}
-	return got, err
+	return got, got.Err
 }
 
 // pushBlob uploads a blob unless the registry reports that it has it.
 func (r *registry) pushBlob(blob []byte) error {
 	base := r.urls[r.cluster] + "blobs/"
 	got, err := r.call("HEAD", base+digest(blob), nil, http.StatusOK, http.StatusNotFound)
-	if err != nil || got.status == http.StatusOK {
+	if err != nil || got.Status == http.StatusOK {
 		return err
 	}
 	if got, err = r.call("POST", base+"uploads/", nil, http.StatusAccepted); err != nil {
 		return err
 	}
-	if got, err = r.call("PATCH", got.location, blob, http.StatusAccepted); err != nil {
+	if got, err = r.call("PATCH", got.Header.Get("Location"), blob, http.StatusAccepted); err != nil {
 		return err
 	}
-	_, err = r.call("PUT", got.location+"&digest="+digest(blob), nil, http.StatusCreated)
+	_, err = r.call("PUT", got.Header.Get("Location")+"&digest="+digest(blob), nil, http.StatusCreated)
 	return err
 }
 
@@ -141,7 +127,7 @@ func (r *registry) pusher(i image, tags ...string) func() error {
 func (r *registry) get(from endpoint, path string) []byte {
 	got, err := r.call("GET", r.urls[from]+path, nil, http.StatusOK)
 	testkit.Must(r.t, err)
-	return got.body
+	return got.Body
 }
 
 func (r *registry) pull(from endpoint, tag string) (pulled image) {

@@ -38,7 +38,7 @@ func (r restic) fill() contents {
 func (r restic) race() contents {
 	r.addFiles("b", "b", 1)
 	r.addFiles("c", "c", 1)
-	r.file("b/shared.bin", string(readFile(r.t, r.path("a/docs/a.bin"))))
+	r.file("b/shared.bin", string(testkit.ReadFile(r.t, r.path("a/docs/a.bin"))))
 	r.together(inOrder(r.backup("b")), inOrder(r.backup("c")))
 	return r.folders("a", "b", "c")
 }

@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"crypto/tls"
 	"flag"
 	"maps"
 	"math/rand/v2"
@@ -11,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/meter"
 )
 
@@ -89,16 +87,13 @@ func (r restic) backUpAndPrune() {
 
 // balanceTo starts a proxy with TLS that sends each request to the node that target names, and returns its address.
 func (w *world) balanceTo(t *testing.T, target *atomic.Int64) string {
-	pair, err := tls.LoadX509KeyPair(w.certificate.Cert, w.certificate.Key)
-	testkit.Must(t, err)
 	server := httptest.NewUnstartedServer(&httputil.ReverseProxy{
 		Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", w.members[target.Load()].Client
 		},
 	})
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
-	server.StartTLS()
+	w.certificate.StartTLS(t, server)
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }

@@ -1,10 +1,7 @@
 package apps
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,7 +36,7 @@ func newSite(t *testing.T, w *world, app application) *site {
 	ctx, cancel := context.WithTimeout(context.Background(), siteLimit)
 	t.Cleanup(cancel)
 	s := &site{world: w, t: t, ctx: ctx, app: app, home: home}
-	s.ca = s.file("ca.crt", string(readFile(t, w.certificate.Cert)))
+	s.ca = s.file("ca.crt", string(testkit.ReadFile(t, w.certificate.Cert)))
 	return s
 }
 
@@ -113,7 +110,7 @@ func (s *site) run(commands ...*exec.Cmd) (stdout string) {
 	s.t.Helper()
 	for _, cmd := range commands {
 		var err error
-		stdout, err = output(cmd)
+		stdout, err = testkit.Output(cmd)
 		testkit.Must(s.t, err)
 	}
 	return stdout
@@ -128,28 +125,17 @@ func (s *site) together(writers ...func() error) {
 		all.Go(func() { errs[i] = writer() })
 	}
 	all.Wait()
-	testkit.Must(s.t, errors.Join(errs...))
+	testkit.Must(s.t, errs...)
 }
 
 // inOrder returns a writer that runs commands one after the other.
 func inOrder(commands ...*exec.Cmd) func() error {
 	return func() error {
 		for _, cmd := range commands {
-			if _, err := output(cmd); err != nil {
+			if _, err := testkit.Output(cmd); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-}
-
-// output runs a command. Its error includes what the command wrote.
-func output(cmd *exec.Cmd) (string, error) {
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdout, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s%s", cmd, err, stdout, &stderr)
-	}
-	return strings.TrimSpace(string(stdout)), nil
 }

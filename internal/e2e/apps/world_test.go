@@ -26,6 +26,7 @@ import (
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -80,7 +81,7 @@ func newWorld(t *testing.T, buckets []string, start balancer) *world {
 	w.https = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: w.certificate.Pool(t)}}}
 	t.Cleanup(w.https.CloseIdleConnections)
 	w.startMinIO(t, buckets)
-	w.cluster = endpoint{name: "through the cluster", tls: freeAddress(t), plain: freeAddress(t)}
+	w.cluster = endpoint{name: "through the cluster", tls: ports.Address(t), plain: ports.Address(t)}
 	start(t, w, w.startNodes(t, buckets))
 	return w
 }
@@ -89,12 +90,8 @@ func (w *world) startMinIO(t *testing.T, buckets []string) {
 	t.Helper()
 	minio := stores.Start(t, stores.Options{Program: stores.MinIO, Tools: w.tools, AccessKey: minioAccess, SecretKey: minioSecret})
 	w.meter = meter.New(t, minio)
-	pair, err := tls.LoadX509KeyPair(w.certificate.Cert, w.certificate.Key)
-	testkit.Must(t, err)
-	plain, secure := httptest.NewServer(w.meter), httptest.NewUnstartedServer(w.meter)
-	secure.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
-	secure.StartTLS()
-	t.Cleanup(plain.Close)
+	plain, secure := web.Serve(t, w.meter), httptest.NewUnstartedServer(w.meter)
+	w.certificate.StartTLS(t, secure)
 	t.Cleanup(secure.Close)
 	w.direct = endpoint{
 		name: "straight at MinIO", tls: secure.Listener.Addr().String(), plain: plain.Listener.Addr().String(),
@@ -123,11 +120,11 @@ func (w *world) startNodes(t *testing.T, buckets []string) (addresses []string) 
 	for _, name := range buckets {
 		setup.Args = append(setup.Args, "--bucket", name)
 	}
-	_, err := output(setup)
+	_, err := testkit.Output(setup)
 	testkit.Must(t, err)
 	gossip := make([]string, nodeCount)
 	for i := range gossip {
-		gossip[i] = freeAddress(t)
+		gossip[i] = ports.Address(t)
 	}
 	for i := range gossip {
 		file := filepath.Join(dir, fmt.Sprintf("node-%d.yaml", i+1))
@@ -146,10 +143,7 @@ func (w *world) startNodes(t *testing.T, buckets []string) (addresses []string) 
 		w.members, addresses = append(w.members, node), append(addresses, node.Client)
 	}
 	for _, node := range w.members {
-		testkit.Until(t, "a lease of the node at "+node.Client, func() bool {
-			seconds, err := node.Metric(t.Context(), "rookery_council_lease_seconds")
-			return err == nil && seconds > 0
-		})
+		nodes.AwaitLeases(t, node.Process)
 		t.Cleanup(func() { checkNoFalseAlarm(t, node) })
 	}
 	return addresses
@@ -169,9 +163,9 @@ func checkNoFalseAlarm(t *testing.T, node member) {
 func moveToLoopback(t *testing.T, file, gossip string, join []string) member {
 	t.Helper()
 	var config map[string]any
-	testkit.Must(t, yaml.Unmarshal(readFile(t, file), &config))
+	testkit.Must(t, yaml.Unmarshal(testkit.ReadFile(t, file), &config))
 	set := func(section, key string, value any) { config[section].(map[string]any)[key] = value }
-	node := member{Process: &nodes.Process{Client: freeAddress(t), Admin: freeAddress(t)}, gossip: gossip, peer: freeAddress(t)}
+	node := member{Process: &nodes.Process{Client: ports.Address(t), Admin: ports.Address(t)}, gossip: gossip, peer: ports.Address(t)}
 	for section, address := range map[string]string{"server": node.Client, "admin": node.Admin} {
 		host, port, _ := net.SplitHostPort(address)
 		number, err := strconv.Atoi(port)
@@ -198,21 +192,7 @@ func clientKey(t *testing.T, file string) (access, secret string) {
 			}
 		}
 	}
-	testkit.Must(t, yaml.Unmarshal(readFile(t, file), &config))
+	testkit.Must(t, yaml.Unmarshal(testkit.ReadFile(t, file), &config))
 	key := config.Buckets[0].Auth.Sigv4.Keys[0]
 	return fmt.Sprint(key["access_key"]), fmt.Sprint(key["secret_key"])
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	address, err := ports.TakeAddress()
-	testkit.Must(t, err)
-	return address
-}
-
-func readFile(t *testing.T, path string) []byte {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	testkit.Must(t, err)
-	return text
 }

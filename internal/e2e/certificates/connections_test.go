@@ -12,106 +12,108 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 func TestRevocationReachesOpenAndResumedConnections(t *testing.T) {
-	w := start(t, withTLS, bucket("b", anyone, "audit: reads")+bucket("open"))
+	w := start(t, withTLS, inproc.Bucket("b", anyone, "audit: reads")+inproc.Bucket("open"))
 	w.put("b/o", "secret")
 	w.put("open/o", "public")
 	lean, handedOver, h2, old := w.as(w.ann), w.as(w.ann), w.as(w.ann), w.as(w.ann)
 	h2.ForceAttemptHTTP2, old.TLSClientConfig.MaxVersion = true, tls.VersionTLS12
-	handedOver.do(http.MethodOptions, "/b/o", "") // from here on net/http serves the connection
+	handedOver.Do(http.MethodOptions, "/b/o") // from here on net/http serves the connection
 	all := []*client{lean, handedOver, h2, old}
 	for _, c := range all {
-		if r := c.get("/b/o").is(200, "secret").isPrivate(); (r.ProtoMajor == 2) != (c == h2) {
-			t.Errorf("the protocol is %s", r.Proto)
+		if r := c.Get("/b/o").StatusIs(200).BodyContains("secret").FirstHeaderIs("Cache-Control", "private"); (r.ProtoMajor == 2) != (c == h2) {
+			t.Errorf("the protocol is HTTP/%d", r.ProtoMajor)
 		}
 	}
 	w.revoke(w.ann)
 	for i, c := range all {
-		c.get("/b/o").is(403, "AccessDenied")
-		c.get("/open/o").is(200).has("Cache-Control", "")
+		c.Get("/b/o").StatusIs(403).BodyContains("AccessDenied")
+		c.Get("/open/o").StatusIs(200).FirstHeaderIs("Cache-Control", "")
 		if n := c.dials.Load(); n != 1 {
 			t.Errorf("client %d has used %d connections", i, n)
 		}
 		c.CloseIdleConnections()
-		if !c.get("/b/o").is(403).TLS.DidResume {
+		if !c.Get("/b/o").StatusIs(403).TLS.DidResume {
 			t.Errorf("client %d has not resumed its session", i)
 		}
 	}
-	w.as(w.bob).get("/b/o").is(200)
+	w.as(w.bob).Get("/b/o").StatusIs(200)
 	w.awaitLog(`"event":"read"`, `"scheme":"certificate"`, `"issuer":"CN=clients"`, `"subject":"ann"`)
 	w.awaitLog(`"event":"denied"`, `"reason":"certificate_revoked"`, `"subject":"ann"`)
-	if n := w.metrics.GetOrCreateCounter(`rookery_denied_total{bucket="b",reason="certificate_revoked"}`).Get(); n != 8 {
+	if n := w.Count(`rookery_denied_total{bucket="b",reason="certificate_revoked"}`); n != 8 {
 		t.Errorf("%d refusals were counted", n)
 	}
 }
 
 func TestFilesChangeWhileTheNodeRuns(t *testing.T) {
-	w := start(t, withTLS, bucket("b", anyone))
+	w := start(t, withTLS, inproc.Bucket("b", anyone))
 	w.put("b/o", "secret")
 	next := certtest.NewCA(t, "next")
 	ann, eve := w.as(w.ann), w.as(next.Issue(t, "eve"))
 	if eve.connects() {
 		t.Error("a certificate of another CA has passed the handshake")
 	}
-	w.as(nil).get("/ready").is(200)
-	w.as(nil).get("/b/o").is(403)
+	w.as(nil).Get("/ready").StatusIs(200)
+	w.as(nil).Get("/b/o").StatusIs(403)
 	w.change("clients.crt", certtest.PEM(w.ca, next))
-	eve.get("/b/o").is(200)
+	eve.Get("/b/o").StatusIs(200)
 
 	w.change("clients.crl", w.ca.List(t, time.Now().Add(-time.Minute)))
-	ann.get("/b/o").is(403)
-	eve.get("/b/o").is(200)
+	ann.Get("/b/o").StatusIs(403)
+	eve.Get("/b/o").StatusIs(200)
 	w.awaitLog(`"reason":"revocation_list_expired"`)
-	if left := w.metrics.GetOrCreateGauge("rookery_client_crl_expiry_seconds", nil).Get(); left >= 0 {
+	if left := w.Metrics.GetOrCreateGauge("rookery_client_crl_expiry_seconds", nil).Get(); left >= 0 {
 		t.Errorf("the list expires in %v s", left)
 	}
 
 	w.write("clients.crl", certtest.NewCA(t, "clients").List(t, tomorrow))
 	w.awaitLog("previous ones stay in use", "is not signed by one of the clients' CAs")
-	ann.get("/b/o").is(403)
+	ann.Get("/b/o").StatusIs(403)
 	w.change("clients.crl", next.List(t, tomorrow))
-	ann.get("/b/o").is(200)
+	ann.Get("/b/o").StatusIs(200)
 	w.change("clients.crt", certtest.PEM(next))
-	ann.get("/b/o").is(403)
+	ann.Get("/b/o").StatusIs(403)
 }
 
 func TestCertificatesAreRequestedOnlyOnClientHosts(t *testing.T) {
-	w := start(t, strings.Replace(withTLS, "}", ", client_hosts: [Inner.test]}", 1), bucket("b", anyone)+bucket("open"))
+	w := start(t, strings.Replace(withTLS, "}", ", client_hosts: [Inner.test]}", 1), inproc.Bucket("b", anyone)+inproc.Bucket("open"))
 	w.put("b/o", "secret")
 	w.put("open/o", "public")
-	w.as(w.ann).get("/b/o").is(200)
+	w.as(w.ann).Get("/b/o").StatusIs(200)
 	outside := w.as(nil)
-	outside.url, outside.ForceAttemptHTTP2 = "https://outer.test", true
+	outside.URL, outside.ForceAttemptHTTP2 = "https://outer.test", true
 	outside.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		t.Error("a certificate was requested")
 		return w.ann.TLS(), nil
 	}
-	outside.get("/b/o").is(403)
+	outside.Get("/b/o").StatusIs(403)
 	coalesced := func(r *http.Request) { r.Host = "inner.test:443" }
-	outside.get("/b/o", coalesced).is(421)
-	outside.get("/open/o", coalesced).is(200)
+	outside.Get("/b/o", coalesced).StatusIs(421)
+	outside.Get("/open/o", coalesced).StatusIs(200)
 }
 
 func TestHeaderCountsOnlyFromTrustedProxies(t *testing.T) {
 	const trusted = "trusted_proxies: [127.0.0.1], client_cert_header: true, "
-	w := start(t, trusted+withTLS, bucket("b", `auth: {enabled: true, certificates: {claims: [{path: "/${cn}/**"}]}}`))
+	w := start(t, trusted+withTLS, inproc.Bucket("b", `auth: {enabled: true, certificates: {claims: [{path: "/${cn}/**"}]}}`))
 	w.put("b/ann/o", "ann's")
 	w.put("b/bob/o", "bob's")
-	proxy, forAnn := w.as(w.bob), header("Client-Cert", w.ann.Field())
-	proxy.get("/b/ann/o", forAnn).is(200).isPrivate()
-	proxy.get("/b/bob/o", forAnn).is(403)
-	proxy.get("/b/bob/o").is(403)
-	proxy.get("/b/ann/o", forAnn, header("Client-Cert", w.bob.Field())).is(403)
-	proxy.get("/b/ann/o", header("Client-Cert", certtest.NewCA(t, "clients").Issue(t, "ann").Field())).is(403)
+	proxy, forAnn := w.as(w.bob), web.AddHeader("Client-Cert", w.ann.Field())
+	proxy.Get("/b/ann/o", forAnn).StatusIs(200).FirstHeaderIs("Cache-Control", "private")
+	proxy.Get("/b/bob/o", forAnn).StatusIs(403)
+	proxy.Get("/b/bob/o").StatusIs(403)
+	proxy.Get("/b/ann/o", forAnn, web.AddHeader("Client-Cert", w.bob.Field())).StatusIs(403)
+	proxy.Get("/b/ann/o", web.AddHeader("Client-Cert", certtest.NewCA(t, "clients").Issue(t, "ann").Field())).StatusIs(403)
 	for _, server := range []string{"trusted_proxies: [192.0.2.1], client_cert_header: true, ", "trusted_proxies: [127.0.0.1], "} {
 		w.server = server + withTLS
-		testkit.Must(t, w.node.Reload(t.Context()))
-		proxy.get("/b/ann/o", forAnn).is(403)
-		proxy.get("/b/ann/o", forAnn, header("X-Forwarded-For", "192.0.2.1")).is(403)
-		proxy.get("/b/bob/o", forAnn).is(200)
+		testkit.Must(t, w.Node.Reload(t.Context()))
+		proxy.Get("/b/ann/o", forAnn).StatusIs(403)
+		proxy.Get("/b/ann/o", forAnn, web.AddHeader("X-Forwarded-For", "192.0.2.1")).StatusIs(403)
+		proxy.Get("/b/bob/o", forAnn).StatusIs(200)
 	}
 }
 
@@ -121,11 +123,9 @@ func named(name string) certtest.Edit {
 
 // joinCluster gives the node a certificate of the nodes' CA, and returns its address for other nodes.
 func (w *world) joinCluster(nodes *certtest.Holder) string {
-	gossip, err := ports.TakeAddress()
-	testkit.Must(w.t, err)
-	address, err := ports.TakeAddress()
-	testkit.Must(w.t, err)
-	w.writePair("rook", nodes.Issue(w.t, "rook", named("rook")))
+	gossip := ports.Address(w.T)
+	address := ports.Address(w.T)
+	w.writePair("rook", nodes.Issue(w.T, "rook", named("rook")))
 	w.write("nodes.crt", certtest.PEM(nodes))
 	w.buckets += "\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, expect: 1, bind: " + gossip + ", peer_bind: " + address +
 		", peer_tls: {cert: DIR/rook.crt, key: DIR/rook.key, ca: DIR/nodes.crt}}"
@@ -133,7 +133,7 @@ func (w *world) joinCluster(nodes *certtest.Holder) string {
 }
 
 func TestCheckRefusesUnusableFiles(t *testing.T) {
-	w, nodes := prepare(t, withTLS, bucket("b", anyone)), certtest.NewCA(t, "nodes")
+	w, nodes := prepare(t, withTLS, inproc.Bucket("b", anyone)), certtest.NewCA(t, "nodes")
 	w.joinCluster(nodes)
 	cfg, _, err := w.load()
 	testkit.Must(t, err)
@@ -152,7 +152,7 @@ func TestCheckRefusesUnusableFiles(t *testing.T) {
 }
 
 func TestNoClientActsAsANode(t *testing.T) {
-	w, nodes := prepare(t, withTLS, bucket("b", anyone)), certtest.NewCA(t, "nodes")
+	w, nodes := prepare(t, withTLS, inproc.Bucket("b", anyone)), certtest.NewCA(t, "nodes")
 	address := w.joinCluster(nodes)
 	w.listen()
 	roots := x509.NewCertPool()

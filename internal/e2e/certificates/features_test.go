@@ -18,13 +18,15 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/imagetest"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/videotest"
+	"rookery/internal/testkit/web"
 )
 
 const ownFolder = `auth: {enabled: true, certificates: {claims: [{path: "/${cn}/**"}]}}`
 
 func TestEveryReadNeedsTheCertificate(t *testing.T) {
-	w := start(t, withTLS, bucket("b", ownFolder, "index_document: index.html", "error_document: ann/404.html",
+	w := start(t, withTLS, inproc.Bucket("b", ownFolder, "index_document: index.html", "error_document: ann/404.html",
 		"images: {enabled: true, allow: any}", "compress: {enabled: true, min_size: 1}", "video: {enabled: true}",
 		`hooks: {request: [{match: "latest", rewrite: "'ann/a.txt'"}]}`))
 	w.put("b/ann/a.txt", strings.Repeat("text ", 100))
@@ -32,36 +34,36 @@ func TestEveryReadNeedsTheCertificate(t *testing.T) {
 	w.put("b/ann/404.html", "ann's error page")
 	w.put("b/ann/a.png", string(imagetest.PNG(imagetest.Quadrants(32, 32))))
 	w.put("b/ann/a.mp4", string(videotest.Film{}.File().Bytes()))
-	ann, gzip := w.as(w.ann), header("Accept-Encoding", "gzip")
+	ann, gzip := w.as(w.ann), web.AddHeader("Accept-Encoding", "gzip")
 	link := func(playlist string) string {
-		return "/b/ann/a.mp4" + regexp.MustCompile(`(?m)^[^#\n]*(\?.*)$`).FindStringSubmatch(ann.get(playlist).is(200).text)[1]
+		return "/b/ann/a.mp4" + regexp.MustCompile(`(?m)^[^#\n]*(\?.*)$`).FindStringSubmatch(ann.Get(playlist).StatusIs(200).Text())[1]
 	}
 	targets := []string{
 		"/b/ann/a.txt", "/b/ann/a.txt?tagging", "/b?list-type=2&prefix=ann/", "/b/ann/", "/b/latest", "/b/ann/a.png?w=8",
 		"/b/ann/a.mp4?hls", link("/b/ann/a.mp4?hls"), link(link("/b/ann/a.mp4?hls")),
 	}
 	for _, target := range targets {
-		if got := ann.get(target, gzip).is(200); strings.HasSuffix(target, "?hls") {
-			got.has("Cache-Control", "no-cache, private")
+		if got := ann.Get(target, gzip).StatusIs(200); strings.HasSuffix(target, "?hls") {
+			got.FirstHeaderIs("Cache-Control", "no-cache, private")
 		} else {
-			got.isPrivate()
+			got.FirstHeaderIs("Cache-Control", "private")
 		}
 	}
-	ann.get("/b/ann/a.txt", gzip).has("Content-Encoding", "gzip")
-	ann.get("/b/ann/none").is(404, "ann's error page").isPrivate()
-	ann.get("/b?list-type=2").is(403)
-	ann.get("/").is(200, "<Name>b</Name>").isPrivate()
+	ann.Get("/b/ann/a.txt", gzip).FirstHeaderIs("Content-Encoding", "gzip")
+	ann.Get("/b/ann/none").StatusIs(404).BodyContains("ann's error page").FirstHeaderIs("Cache-Control", "private")
+	ann.Get("/b?list-type=2").StatusIs(403)
+	ann.Get("/").StatusIs(200).BodyContains("<Name>b</Name>").FirstHeaderIs("Cache-Control", "private")
 	w.revoke(w.ann)
-	ann.get("/").is(403)
+	ann.Get("/").StatusIs(403)
 	for _, c := range []*client{ann, w.as(w.bob), w.as(nil)} {
 		for _, target := range targets {
-			c.get(target, gzip).is(403, "AccessDenied")
+			c.Get(target, gzip).StatusIs(403).BodyContains("AccessDenied")
 		}
 	}
 }
 
 func TestClaimsReachWatermarksAndHooks(t *testing.T) {
-	w := start(t, withTLS, bucket("b", "auth: {enabled: true, public: true, certificates: {}}",
+	w := start(t, withTLS, inproc.Bucket("b", "auth: {enabled: true, public: true, certificates: {}}",
 		`images: {enabled: true, watermarks: [{match: "*.png", original_claims: `+ofRender+`,
 		  marks: [{type: text, text: SHOP, position: center, opacity: 1, font_size: 12}]}]}`,
 		`hooks: {request: [{match: "me", rewrite: "claims.?cn.orValue('guest')"}]}`))
@@ -70,64 +72,65 @@ func TestClaimsReachWatermarksAndHooks(t *testing.T) {
 	w.put("b/bob", "bob's")
 	w.put("b/guest", "a guest's")
 	ann, bob, guest := w.as(w.ann), w.as(w.bob), w.as(nil)
-	ann.get("/b/a.png").is(200, original).isPrivate()
-	if bob.get("/b/a.png").is(200).text == original || guest.get("/b/a.png").is(200).has("Cache-Control", "").text == original {
+	ann.Get("/b/a.png").StatusIs(200).BodyContains(original).FirstHeaderIs("Cache-Control", "private")
+	if bob.Get("/b/a.png").StatusIs(200).Text() == original ||
+		guest.Get("/b/a.png").StatusIs(200).FirstHeaderIs("Cache-Control", "").Text() == original {
 		t.Error("the original has no mark")
 	}
-	bob.get("/b/me").is(200, "bob's").isPrivate()
-	guest.get("/b/me").is(200, "a guest's")
+	bob.Get("/b/me").StatusIs(200).BodyContains("bob's").FirstHeaderIs("Cache-Control", "private")
+	guest.Get("/b/me").StatusIs(200).BodyContains("a guest's")
 	w.revoke(w.ann)
-	ann.get("/b/a.png").is(403)
+	ann.Get("/b/a.png").StatusIs(403)
 }
 
 func TestClaimsReachPolicyServersAndLimits(t *testing.T) {
 	policies := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, `{"result": %t, "allowed": %t}`,
-			hasAll(string(body), []string{`"ou":["render"]`, `"scheme":"certificate"`, `"subject":"ann"`}),
+			testkit.ContainsAll(string(body), []string{`"ou":["render"]`, `"scheme":"certificate"`, `"subject":"ann"`}),
 			strings.Contains(string(body), `"user":"user:ann"`))
 	}))
 	defer policies.Close()
 	w := start(t, withTLS,
-		bucket("opa", anyone, "authorization: {type: opa, opa_policy_path: a/b, opa_timeout_ms: 10000, opa_url: "+policies.URL+"}")+
-			bucket("fga", anyone, "authorization: {type: openfga, openfga_store: 01H0H015178Y2V4CX10C2KGHF4, "+
+		inproc.Bucket("opa", anyone, "authorization: {type: opa, opa_policy_path: a/b, opa_timeout_ms: 10000, opa_url: "+policies.URL+"}")+
+			inproc.Bucket("fga", anyone, "authorization: {type: openfga, openfga_store: 01H0H015178Y2V4CX10C2KGHF4, "+
 				"openfga_timeout: 10s, openfga_url: "+policies.URL+"}")+
-			bucket("limited", anyone, "rate_limits: {per_subject: {bytes_per_second: 1}}"))
+			inproc.Bucket("limited", anyone, "rate_limits: {per_subject: {bytes_per_second: 1}}"))
 	ann, bob := w.as(w.ann), w.as(w.bob)
 	for _, name := range []string{"opa", "fga"} {
 		w.put(name+"/o", "secret")
-		ann.get("/" + name + "/o").is(200)
-		bob.get("/" + name + "/o").is(403)
+		ann.Get("/" + name + "/o").StatusIs(200)
+		bob.Get("/" + name + "/o").StatusIs(403)
 	}
 	w.put("limited/o", strings.Repeat("x", 1<<20))
-	ann.get("/limited/o").is(200)
-	w.as(w.ca.Issue(t, "ann")).get("/limited/o").is(429)
-	bob.get("/limited/o").is(200)
+	ann.Get("/limited/o").StatusIs(200)
+	w.as(w.ca.Issue(t, "ann")).Get("/limited/o").StatusIs(429)
+	bob.Get("/limited/o").StatusIs(200)
 	w.revoke(w.ann) // the cached decisions do not matter
-	ann.get("/opa/o").is(403)
-	ann.get("/fga/o").is(403)
+	ann.Get("/opa/o").StatusIs(403)
+	ann.Get("/fga/o").StatusIs(403)
 }
 
 // follow opens a stream of events, and returns a function that waits for its end.
-func (c *client) follow(target string, options ...option) func() {
-	c.t.Helper()
-	res, err := c.open(http.MethodGet, target, "", append(options, header("Accept", "text/event-stream"))...)
-	testkit.Must(c.t, err)
-	c.t.Cleanup(func() { res.Body.Close() })
+func (c *client) follow(target string, options ...web.Option) func() {
+	c.T.Helper()
+	res, err := c.Open(http.MethodGet, target, append(options, web.AddHeader("Accept", "text/event-stream"))...)
+	testkit.Must(c.T, err)
+	c.T.Cleanup(func() { res.Body.Close() })
 	if res.StatusCode != 200 {
-		c.t.Fatalf("%s: %d", target, res.StatusCode)
+		c.T.Fatalf("%s: %d", target, res.StatusCode)
 	}
 	return func() {
 		// This is before the check that each stream gets once a minute.
 		defer time.AfterFunc(45*time.Second, func() { res.Body.Close() }).Stop()
 		_, err := io.Copy(io.Discard, res.Body)
-		testkit.Must(c.t, err)
+		testkit.Must(c.T, err)
 	}
 }
 
 func TestStreamsEndWithTheCertificate(t *testing.T) {
-	w := start(t, withTLS, bucket("b", "events: true", "auth: {enabled: true, "+tokens+", certificates: {}}")+
-		bucket("both", "events: true", "auth: {enabled: true, "+tokens+", certificates: {required: true}}"))
+	w := start(t, withTLS, inproc.Bucket("b", "events: true", "auth: {enabled: true, "+tokens+", certificates: {}}")+
+		inproc.Bucket("both", "events: true", "auth: {enabled: true, "+tokens+", certificates: {required: true}}"))
 	h2 := w.as(w.ann)
 	h2.ForceAttemptHTTP2 = true
 	ends := []func(){
@@ -139,14 +142,14 @@ func TestStreamsEndWithTheCertificate(t *testing.T) {
 	for _, end := range ends {
 		end()
 	}
-	w.await("one stream", func() bool { return w.metrics.GetOrCreateGauge("rookery_event_streams", nil).Get() == 1 })
-	refused := w.metrics.GetOrCreateCounter(`rookery_event_streams_ended_total{reason="refused"}`)
+	w.await("one stream", func() bool { return w.Metrics.GetOrCreateGauge("rookery_event_streams", nil).Get() == 1 })
+	refused := w.Metrics.GetOrCreateCounter(`rookery_event_streams_ended_total{reason="refused"}`)
 	w.await("four refusals", func() bool { return refused.Get() == 4 })
 }
 
 // The guard tells a stream when to end, so no clock has to reach that time.
 func TestStreamsExpireWithTheCertificateOrItsList(t *testing.T) {
-	w := prepare(t, withTLS, bucket("b", "auth: {enabled: true, "+tokens+", certificates: {required: true}}"))
+	w := prepare(t, withTLS, inproc.Bucket("b", "auth: {enabled: true, "+tokens+", certificates: {required: true}}"))
 	inAnHour := time.Now().Add(time.Hour).Truncate(time.Second)
 	w.write("clients.crl", w.ca.List(t, inAnHour.Add(time.Hour)))
 	cfg, _, err := w.load()
@@ -163,18 +166,19 @@ func TestStreamsExpireWithTheCertificateOrItsList(t *testing.T) {
 }
 
 func TestGraphQLAndWebSockets(t *testing.T) {
-	w := start(t, withTLS, bucket("b", ownFolder, "events: true", "graphql: {enabled: true}",
+	w := start(t, withTLS, inproc.Bucket("b", ownFolder, "events: true", "graphql: {enabled: true}",
 		`cors: [{allowed_origins: ["https://app.test", "*"], allowed_methods: [GET]}]`))
 	w.put("b/ann/o", "secret")
 	const size = `{"query": "{object(key: \"ann/o\") {size}}"}`
-	json := header("Content-Type", "application/json")
-	w.as(w.ann).do(http.MethodPost, "/b?graphql", size, json, header("Origin", "https://app.test")).is(200, `"size":6`)
-	w.as(w.bob).do(http.MethodPost, "/b?graphql", size, json).is(200, `"object":null`, "403")
-	w.as(nil).do(http.MethodPost, "/b?graphql", size, json).is(403)
+	json := web.AddHeader("Content-Type", "application/json")
+	w.as(w.ann).Do(http.MethodPost, "/b?graphql", web.Body(size), json, web.AddHeader("Origin", "https://app.test")).StatusIs(200).
+		BodyContains(`"size":6`)
+	w.as(w.bob).Do(http.MethodPost, "/b?graphql", web.Body(size), json).StatusIs(200).BodyContains(`"object":null`, "403")
+	w.as(nil).Do(http.MethodPost, "/b?graphql", web.Body(size), json).StatusIs(403)
 
 	dial := func(target, origin string) (*websocket.Conn, error) {
 		c := w.as(w.ann)
-		conn, _, err := websocket.Dial(t.Context(), c.url+target, &websocket.DialOptions{
+		conn, _, err := websocket.Dial(t.Context(), c.URL+target, &websocket.DialOptions{
 			HTTPClient: &http.Client{Transport: c.Transport}, HTTPHeader: http.Header{"Origin": {origin}},
 			Subprotocols: []string{"graphql-transport-ws"},
 		})
@@ -201,7 +205,7 @@ func TestGraphQLAndWebSockets(t *testing.T) {
 			if strings.Contains(string(text), `"ping"`) || strings.Contains(string(text), `"complete"`) {
 				continue
 			}
-			if !hasAll(string(text), want) {
+			if !testkit.ContainsAll(string(text), want) {
 				t.Fatalf("%s: got %s, want %q", message, text, want)
 			}
 			return
@@ -211,7 +215,7 @@ func TestGraphQLAndWebSockets(t *testing.T) {
 	ask(`{"type": "subscribe", "id": "1", "payload": `+size+`}`, `"size":6`)
 	testkit.Must(t, conn.Write(t.Context(), websocket.MessageText,
 		[]byte(`{"type": "subscribe", "id": "2", "payload": {"query": "subscription {changes(prefix: \"ann/\") {key}}"}}`)))
-	w.await("the subscription", func() bool { return w.metrics.GetOrCreateGauge("rookery_event_streams", nil).Get() == 2 })
+	w.await("the subscription", func() bool { return w.Metrics.GetOrCreateGauge("rookery_event_streams", nil).Get() == 2 })
 	w.revoke(w.ann)
 	ask("", `"id":"2"`, "403")
 	ask(`{"type": "subscribe", "id": "3", "payload": `+size+`}`, `"id":"3"`, "403")

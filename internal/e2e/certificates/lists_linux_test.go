@@ -7,11 +7,12 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
+	"rookery/internal/testkit/nodes/inproc"
 )
 
 // A file that ends after the first of two lists is valid, and revokes less. Its writer is older than the node.
 func TestHalfWrittenListsWait(t *testing.T) {
-	w := prepare(t, withTLS, bucket("b", anyone))
+	w := prepare(t, withTLS, inproc.Bucket("b", anyone))
 	w.put("b/o", "secret")
 	other := certtest.NewCA(t, "other")
 	first := other.List(t, tomorrow)
@@ -24,17 +25,17 @@ func TestHalfWrittenListsWait(t *testing.T) {
 	ann, bob := w.as(w.ann), w.as(w.bob)
 
 	testkit.Must(t, file.Truncate(int64(len(first))))
-	w.await("the change", func() bool { return hasAll(w.logged(), []string{"changed files are", "client_ca"}) })
-	bob.get("/b/o").is(403)
-	ann.get("/b/o").is(200)
-	testkit.Must(t, w.node.Reload(t.Context()))
+	w.await("the change", func() bool { return testkit.ContainsAll(w.Log.String(), []string{"changed files are", "client_ca"}) })
+	bob.Get("/b/o").StatusIs(403)
+	ann.Get("/b/o").StatusIs(200)
+	testkit.Must(t, w.Node.Reload(t.Context()))
 
 	_, err = file.Write(w.ca.List(t, tomorrow, w.ann, w.bob))
 	testkit.Must(t, err)
 	testkit.Must(t, file.Close())
 	w.awaitLog("changed files are in use")
-	ann.get("/b/o").is(403)
-	if n := w.metrics.GetOrCreateCounter(`rookery_file_reload_errors_total{files="client_ca"}`).Get(); n > 0 {
+	ann.Get("/b/o").StatusIs(403)
+	if n := w.Count(`rookery_file_reload_errors_total{files="client_ca"}`); n > 0 {
 		t.Errorf("%d errors", n)
 	}
 }

@@ -8,10 +8,11 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
+	"rookery/internal/testkit/nodes/inproc"
 )
 
 func TestDeltaListAloneOpensNothing(t *testing.T) {
-	w := prepare(t, withTLS, bucket("b", anyone))
+	w := prepare(t, withTLS, inproc.Bucket("b", anyone))
 	w.put("b/o", "secret")
 	other := certtest.NewCA(t, "other")
 	delta := w.ca.ListWith(t, certtest.DeltaOf(1), tomorrow)
@@ -24,17 +25,17 @@ func TestDeltaListAloneOpensNothing(t *testing.T) {
 
 	w.start().awaitLog("level=WARN", "a revocation list is missing")
 	ann, bob := w.as(w.ann), w.as(w.bob)
-	ann.get("/b/o").is(403)
+	ann.Get("/b/o").StatusIs(403)
 	w.awaitLog(`"reason":"revocation_list_missing"`)
-	w.as(other.Issue(t, "eve")).get("/b/o").is(200)
+	w.as(other.Issue(t, "eve")).Get("/b/o").StatusIs(200)
 
 	w.change("clients.crl", slices.Concat(w.ca.List(t, tomorrow, w.bob), delta))
 	testkit.Must(t, run.MissingRevocationList(t.Context(), cfg))
-	ann.get("/b/o").is(200)
-	bob.get("/b/o").is(403)
+	ann.Get("/b/o").StatusIs(200)
+	bob.Get("/b/o").StatusIs(403)
 
 	w.write("clients.crl", delta)
 	w.awaitLog("the previous ones stay in use", "has a delta list")
-	ann.get("/b/o").is(200)
-	bob.get("/b/o").is(403)
+	ann.Get("/b/o").StatusIs(200)
+	bob.Get("/b/o").StatusIs(403)
 }

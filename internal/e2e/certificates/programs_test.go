@@ -14,6 +14,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/ports"
 )
 
@@ -27,23 +28,18 @@ const ownCAs = "client_ca: DIR/client-ca.crt, client_crl: DIR/client-ca.crl"
 
 func deploy(t *testing.T, server string) *deployment {
 	t.Helper()
-	program := os.Getenv("ROOKERY_CERTIFICATES")
-	if program == "" {
-		t.Skip("ROOKERY_CERTIFICATES names no program: run make test-certificates")
-	}
-	port, err := ports.Take()
-	testkit.Must(t, err)
-	admin, err := ports.Take()
-	testkit.Must(t, err)
+	program := testkit.Env(t, "ROOKERY_CERTIFICATES", "test-certificates")
+	port := ports.Port(t)
+	admin := ports.Port(t)
 	d := &deployment{program: program, world: prepare(t, fmt.Sprintf("port: %d, %s", port, server),
-		bucket("b", "writes: true", "audit: reads",
+		inproc.Bucket("b", "writes: true", "audit: reads",
 			`auth: {enabled: true, certificates: {claims: `+ofRender+`, write_claims: [{path: "/${cn}/**"}]}}`))}
-	d.address = fmt.Sprintf("127.0.0.1:%d", port)
+	d.Address = fmt.Sprintf("127.0.0.1:%d", port)
 	d.put("b/o.txt", "secret")
 	d.write("servers.crt", certtest.PEM(d.servers))
-	d.write("rookery.yaml", d.configuration(admin))
-	d.run(program, "certs", "--dir", d.dir, "--ou", "render", "--client", "curl,rclone,boto,chromium,proxied")
-	d.run(program, "certs", "--dir", d.dir, "--ou", "web", "--client", "other")
+	d.write("rookery.yaml", []byte(d.configuration(admin)))
+	d.run(program, "certs", "--dir", d.Dir, "--ou", "render", "--client", "curl,rclone,boto,chromium,proxied")
+	d.run(program, "certs", "--dir", d.Dir, "--ou", "web", "--client", "other")
 	d.run(program, "check", "--config", "rookery.yaml")
 	nodes.Background(t, d.command(program, "serve", "--config", "rookery.yaml"))
 	d.await("the node", func() bool { return d.command("curl", "-fs", fmt.Sprintf("127.0.0.1:%d/ready", admin)).Run() == nil })
@@ -52,33 +48,33 @@ func deploy(t *testing.T, server string) *deployment {
 
 // command runs in the world's folder, which is also its home, and gets no proxies or credentials from the environment.
 func (d *deployment) command(name string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(d.t.Context(), name, args...)
-	cmd.Dir, cmd.Stderr = d.dir, d.world
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "AWS_EC2_METADATA_DISABLED=true"}
+	cmd := exec.CommandContext(d.T.Context(), name, args...)
+	cmd.Dir, cmd.Stderr = d.Dir, &d.Log
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.Dir, "AWS_EC2_METADATA_DISABLED=true"}
 	return cmd
 }
 
 func (d *deployment) run(name string, args ...string) string {
-	d.t.Helper()
+	d.T.Helper()
 	out, err := d.command(name, args...).Output()
 	if err != nil {
-		d.t.Fatalf("%s %s: %v\n%s\n%s", name, args, err, out, d.logged())
+		d.T.Fatalf("%s %s: %v\n%s\n%s", name, args, err, out, d.Log.String())
 	}
 	return string(out)
 }
 
 // revoke returns when the node uses the new list.
 func (d *deployment) revoke(name string) {
-	d.t.Helper()
-	reloads := func() int { return strings.Count(d.logged(), "changed files are in use") }
+	d.T.Helper()
+	reloads := func() int { return strings.Count(d.Log.String(), "changed files are in use") }
 	before := reloads()
-	d.run(d.program, "certs", "--dir", d.dir, "--revoke", name)
+	d.run(d.program, "certs", "--dir", d.Dir, "--revoke", name)
 	d.await("the new list", func() bool { return reloads() > before })
 }
 
 // curl returns the body, the status and the version of HTTP. name is the client's; "" for none.
 func (d *deployment) curl(name string, args ...string) string {
-	d.t.Helper()
+	d.T.Helper()
 	if name != "" {
 		args = append(args, "--cert", name+".crt", "--key", name+".key")
 	}
@@ -87,7 +83,7 @@ func (d *deployment) curl(name string, args ...string) string {
 
 func expect(t *testing.T, got string, want ...string) {
 	t.Helper()
-	if !hasAll(got, want) {
+	if !testkit.ContainsAll(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -96,7 +92,7 @@ const ownTLS = "tls: {cert: DIR/server.crt, key: DIR/server.key, " + ownCAs + "}
 
 func TestCurl(t *testing.T) {
 	d := deploy(t, ownTLS)
-	url := "https://" + d.address + "/b/"
+	url := "https://" + d.Address + "/b/"
 	expect(t, d.curl("curl", "--http1.1", url+"o.txt"), "secret 200 1.1")
 	expect(t, d.curl("curl", "--http2", url+"o.txt"), "secret 200 2")
 	expect(t, d.curl("curl", "-T", "servers.crt", url+"curl/new"), " 200")
@@ -111,7 +107,7 @@ func TestRclone(t *testing.T) {
 	d := deploy(t, ownTLS)
 	rclone := func(args ...string) []string {
 		return append(args, "--client-cert", "rclone.crt", "--client-key", "rclone.key", "--ca-cert", "servers.crt",
-			"--s3-provider", "Other", "--s3-endpoint", "https://"+d.address, "--s3-no-check-bucket", "--s3-no-head",
+			"--s3-provider", "Other", "--s3-endpoint", "https://"+d.Address, "--s3-no-check-bucket", "--s3-no-head",
 			"--retries", "1", "--low-level-retries", "1")
 	}
 	d.write("new", []byte("from rclone"))
@@ -127,9 +123,8 @@ func TestRclone(t *testing.T) {
 // The audit log's entries for the two reads have the same remote port, so the connection has stayed open.
 func TestBoto3IsRevokedOnItsOpenConnection(t *testing.T) {
 	d := deploy(t, ownTLS)
-	script, err := os.ReadFile("testdata/client.py")
-	testkit.Must(t, err)
-	cmd := d.command("/usr/bin/python3", "-c", string(script), "https://"+d.address, "servers.crt", "boto.crt", "boto.key")
+	script := testkit.ReadFile(t, "testdata/client.py")
+	cmd := d.command("/usr/bin/python3", "-c", string(script), "https://"+d.Address, "servers.crt", "boto.crt", "boto.key")
 	in, err := cmd.StdinPipe()
 	testkit.Must(t, err)
 	out, err := cmd.StdoutPipe()
@@ -147,9 +142,9 @@ func TestBoto3IsRevokedOnItsOpenConnection(t *testing.T) {
 	d.revoke("boto")
 	expect(t, read(), "AccessDenied")
 	d.awaitLog("certificate_revoked")
-	remotes := regexp.MustCompile(`"remote":"[^"]*"`).FindAllString(d.logged(), -1)
+	remotes := regexp.MustCompile(`"remote":"[^"]*"`).FindAllString(d.Log.String(), -1)
 	if n := len(remotes); n < 2 || remotes[n-1] != remotes[n-2] {
-		t.Errorf("the connections are %v\n%s", remotes, d.logged())
+		t.Errorf("the connections are %v\n%s", remotes, d.Log.String())
 	}
 }
 
@@ -169,10 +164,10 @@ func TestChromium(t *testing.T) {
 	load := func() string {
 		// This setting answers the dialog that asks for a certificate.
 		d.write("profile/Default/Preferences", []byte(`{"profile": {"content_settings": {"exceptions":
-			{"auto_select_certificate": {"https://`+d.address+`,*": {"setting": {"filters": [{}]}}}}}}}`))
+			{"auto_select_certificate": {"https://`+d.Address+`,*": {"setting": {"filters": [{}]}}}}}}}`))
 		return d.run("timeout", "120", "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir=profile",
 			"--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-			"--virtual-time-budget=10000", "--dump-dom", "https://"+d.address+"/b/page.html?"+strings.ToLower(rand.Text()))
+			"--virtual-time-budget=10000", "--dump-dom", "https://"+d.Address+"/b/page.html?"+strings.ToLower(rand.Text()))
 	}
 	expect(t, load(), "read,secret,private,write,403")
 	d.awaitLog(`"reason":"origin"`, `"subject":"chromium"`)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/zeebo/xxh3"
+
+	"rookery/internal/testkit"
 )
 
 // client is a third-party program that speaks S3.
@@ -73,9 +75,7 @@ func (c *client) play(t *testing.T, s story, p target) outcome {
 	t.Helper()
 	home, dir := t.TempDir(), t.TempDir()
 	env, err := c.prepare(home, p)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	env = append(env, "HOME="+home, "PATH=/usr/bin:/bin", "LANG=C.UTF-8", "TZ=UTC")
 	if p.tls != nil {
 		env = append(env, "SSL_CERT_FILE="+p.tls.Cert) // for the TLS libraries of Go and Python
@@ -83,9 +83,7 @@ func (c *client) play(t *testing.T, s story, p target) outcome {
 	for _, e := range s.env {
 		env = append(env, at(e, home, p))
 	}
-	if err := os.WriteFile(filepath.Join(home, "upload"), make([]byte, 6*mib), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(filepath.Join(home, "upload"), make([]byte, 6*mib), 0o600))
 	if s.files {
 		writeFiles(t, filepath.Join(home, "files"))
 	}
@@ -127,22 +125,17 @@ func (c *client) play(t *testing.T, s story, p target) outcome {
 	}
 	slices.Sort(lines)
 	o.sorted = strings.Join(lines, "\n")
-	if o.tree, err = treeOf(dir); err != nil {
-		t.Fatal(err)
-	}
+	o.tree, err = treeOf(dir)
+	testkit.Must(t, err)
 	return o
 }
 
 // writeFiles writes an empty, a small and a large file, and one in a folder.
 func writeFiles(t *testing.T, dir string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Join(dir, "folder"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.MkdirAll(filepath.Join(dir, "folder"), 0o755))
 	for name, size := range map[string]int{"small.txt": 5, "empty": 0, "large": 18 * mib, "folder/ä b+c.txt": 70_000} {
-		if err := os.WriteFile(filepath.Join(dir, name), bytes.Repeat([]byte(name), size/len(name)+1)[:size], 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), bytes.Repeat([]byte(name), size/len(name)+1)[:size], 0o600))
 	}
 }
 

@@ -63,9 +63,7 @@ func listed(t *testing.T, client *s3.Client, in s3.ListObjectsV2Input) (names []
 	t.Helper()
 	for pages := s3.NewListObjectsV2Paginator(client, &in); pages.HasMorePages(); {
 		page, err := pages.NextPage(testkit.Context(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for _, o := range page.Contents {
 			names = append(names, *o.Key)
 		}

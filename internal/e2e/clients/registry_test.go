@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,6 +15,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 // registry is Debian's docker-registry, which keeps its images in a bucket.
@@ -38,15 +38,10 @@ storage:
 // startRegistry runs a registry that stores its data in a target.
 func startRegistry(t *testing.T, p target, root string) *registry {
 	t.Helper()
-	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	file := filepath.Join(t.TempDir(), "config.yml")
 	text := fmt.Sprintf(registryConfig, address, p.url(), region, written, p.keys.access, p.keys.secret, p.tls != nil, root)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(file, []byte(text), 0o600))
 	cmd := exec.Command("docker-registry", "serve", file)
 	cmd.Env = []string{"PATH=/usr/bin:/bin"}
 	if p.tls != nil {
@@ -67,22 +62,12 @@ func (r *registry) do(method, url string, body []byte, contentType string, want 
 	if !strings.HasPrefix(url, "http") {
 		url = "http://" + r.address + url
 	}
-	q, err := http.NewRequestWithContext(testkit.Context(r.t), method, url, bytes.NewReader(body))
-	if err != nil {
-		r.t.Fatal(err)
+	got := web.Try(testkit.Context(r.t), r.client.Do, method, url,
+		web.Body(body), web.Header("Content-Type", contentType, "Accept", manifestType))
+	if got.Status != want {
+		r.t.Fatalf("registry at %s: %s %s: got %v, want %d", r.name, method, url, got, want)
 	}
-	q.Header.Set("Content-Type", contentType)
-	q.Header.Set("Accept", manifestType)
-	answer, err := r.client.Do(q)
-	if err != nil {
-		r.t.Fatalf("%s: %v", r.name, err)
-	}
-	defer answer.Body.Close()
-	got, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != want {
-		r.t.Fatalf("registry at %s: %s %s: %d %.300s, want %d: %v", r.name, method, url, answer.StatusCode, got, want, err)
-	}
-	return answer.Header, got
+	return got.Header, got.Body
 }
 
 const manifestType = "application/vnd.docker.distribution.manifest.v2+json"

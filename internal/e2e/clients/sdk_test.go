@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -23,6 +22,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // TestSDK runs the same operations as the programs through the Go SDK, in each addressing style.
@@ -248,34 +248,20 @@ var errorCode = regexp.MustCompile("<Code>[^<]*</Code>")
 func presigned(t *testing.T, p target, in *s3.GetObjectInput) (status int, header http.Header, body string) {
 	t.Helper()
 	signed, err := s3.NewPresignClient(sdk(t, p, nil)).PresignGetObject(t.Context(), in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	request, err := http.NewRequestWithContext(testkit.Context(t), signed.Method, signed.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	request.Header = signed.SignedHeader
+	testkit.Must(t, err)
 	transport := &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 	if p.tls != nil {
 		transport.TLSClientConfig = &tls.Config{RootCAs: p.tls.Pool(t)}
 	}
-	response, err := (&http.Client{Transport: transport}).Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	header = response.Header
+	client := &http.Client{Transport: transport, Timeout: testkit.Patience}
+	got := web.Do(t, client.Do, signed.Method, signed.URL, func(r *http.Request) { r.Header = signed.SignedHeader })
+	header = got.Header
 	for _, name := range ofTheServer {
 		delete(header, name)
 	}
-	if response.StatusCode >= 300 {
+	if got.Status >= 300 {
 		// Versitygw gives a 304 no ETag and a 416 no Content-Range (RFC 9110 §15.4.5, §15.5.17).
-		return response.StatusCode, nil, string(errorCode.Find(text))
+		return got.Status, nil, string(errorCode.Find(got.Body))
 	}
-	return response.StatusCode, header, string(text)
+	return got.Status, header, got.Text()
 }

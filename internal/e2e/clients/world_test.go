@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -72,10 +71,7 @@ type world struct {
 // %s stands for S3's endpoint and credentials, and the second for the rules of the bucket written.
 func newWorld(t *testing.T, more ...string) *world {
 	t.Helper()
-	program, tools := os.Getenv("ROOKERY_CLIENTS"), os.Getenv("ROOKERY_CLIENTS_TOOLS")
-	if program == "" || tools == "" {
-		t.Skip("ROOKERY_CLIENTS and ROOKERY_CLIENTS_TOOLS name no program and no directory of tools: see make test-clients")
-	}
+	program, tools := testkit.Env(t, "ROOKERY_CLIENTS", "test-clients"), testkit.Env(t, "ROOKERY_CLIENTS_TOOLS", "test-clients")
 	address := stores.Start(t, stores.Options{
 		Program: stores.Versitygw, Tools: tools, AccessKey: keysOfS3.access, SecretKey: keysOfS3.secret, Region: region, Domain: domain,
 	})

@@ -115,9 +115,7 @@ func (w *writer) upload() {
 	made, err := w.through.CreateMultipartUpload(testkit.Context(w.t), &s3.CreateMultipartUploadInput{
 		Bucket: aws.String(w.bucket), Key: key, ContentType: aws.String("text/plain"), Metadata: map[string]string{"of": "us"},
 	})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.t, err)
 	if *made.Bucket != w.bucket {
 		w.t.Errorf("the upload is for bucket %s", *made.Bucket)
 	}
@@ -129,9 +127,7 @@ func (w *writer) upload() {
 		put, err := w.through.UploadPart(testkit.Context(w.t), &s3.UploadPartInput{
 			Bucket: aws.String(w.bucket), Key: key, UploadId: made.UploadId, PartNumber: &n, Body: bytes.NewReader(part),
 		})
-		if err != nil {
-			w.t.Fatal(err)
-		}
+		testkit.Must(w.t, err)
 		parts = append(parts, types.CompletedPart{ETag: put.ETag, PartNumber: &n, ChecksumCRC32: put.ChecksumCRC32})
 	}
 	listed, err := w.through.ListParts(testkit.Context(w.t),
@@ -218,9 +214,7 @@ func (w *writer) conditions() {
 		return *out.ETag, nil
 	}
 	etag, err := put(s3.PutObjectInput{IfNoneMatch: aws.String("*")})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.t, err)
 	if _, err := put(s3.PutObjectInput{IfNoneMatch: aws.String("*")}); codeOf(err) != "PreconditionFailed" {
 		w.t.Errorf("a second lock: %v", err)
 	}

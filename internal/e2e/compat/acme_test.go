@@ -16,6 +16,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/watch"
+	"rookery/internal/testkit/web"
 )
 
 // acme gives two nodes server.tls.acme under a leader of the release, which cannot order. One of them must order, and
@@ -29,11 +30,8 @@ func (l *lab) acme(t *testing.T) {
 	}))
 	t.Cleanup(ca.Close)
 	roots := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s3 := httptest.NewServer(new(watch.Store))
-	t.Cleanup(s3.Close)
+	testkit.Must(t, os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}), 0o600))
+	s3 := web.Serve(t, new(watch.Store))
 	key := make([]byte, 32)
 	rand.Read(key)
 	var all []*node

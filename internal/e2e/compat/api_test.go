@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // publicPackages are the packages that other modules import, with those below them.
@@ -68,9 +70,7 @@ func loadPackages(t *testing.T, source string, patterns []string) ([]*types.Pack
 			continue
 		}
 		pkg, err := imports.Import(fields[0])
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		packages = append(packages, pkg)
 	}
 	if len(packages) < len(patterns) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -179,9 +180,7 @@ func (l *lab) exitCodes(t *testing.T) {
 			n.serves(1)
 			dir := t.TempDir()
 			for name, text := range map[string]string{"good.yaml": "buckets: [{name: b, s3: {bucket: b}}]", "bad.yaml": "bucket: []"} {
-				if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 			}
 			given := strings.NewReplacer("DIR", dir, "ADDRESS", n.address, "NODE", "--admin "+n.operators("")+" --token "+token)
 			for _, e := range slices.Concat(l.of.exits, exits) {

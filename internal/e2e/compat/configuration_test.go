@@ -20,6 +20,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 )
 
@@ -42,9 +43,7 @@ func (l *lab) configuration(t *testing.T) {
 	for _, file := range files {
 		next <- file
 		var content any
-		if err := yaml.Unmarshal([]byte(read(t, file)), &content); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, yaml.Unmarshal([]byte(read(t, file)), &content))
 		for path := range flatten(content) {
 			for ; path != ""; path = path[:max(0, strings.LastIndexAny(path, ".["))] {
 				named[path] = true
@@ -159,18 +158,12 @@ func flatten(value any) map[string]string {
 func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 	t.Helper()
 	kit := filepath.Join("testdata", l.of.filesKit)
-	if err := os.WriteFile(filepath.Join(l.source, l.of.configPackage, "compat_files_test.go"), []byte(read(t, kit)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(filepath.Join(l.source, l.of.configPackage, "compat_files_test.go"), []byte(read(t, kit)), 0o600))
 	t.Setenv("ROOKERY_COMPAT_FILES", dir)
 	inSource(t, l.source, "go", "test", "-vet=off", "-count=1", "-run", "^TestWriteFiles$", "./"+l.of.configPackage)
-	if err := json.Unmarshal([]byte(read(t, filepath.Join(dir, "keys.json"))), &keys); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal([]byte(read(t, filepath.Join(dir, "keys.json"))), &keys))
 	for i, text := range strings.Split(read(t, "testdata/more.yaml"), "---\n") {
-		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("more-%d.yaml", i)), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("more-%d.yaml", i)), []byte(text), 0o600))
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	if err != nil || len(files) < 150 {
@@ -183,9 +176,7 @@ func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 		`"client_ca":"ca"`, `"client_ca":"`+dir+`/clients.crt"`,
 		`"/c"`, `"`+dir+`/tls.crt"`, `"/k"`, `"`+dir+`/tls.key"`, `"/a"`, `"`+dir+`/ca.crt"`)
 	for _, file := range files {
-		if err := os.WriteFile(file, []byte(here.Replace(read(t, file))), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(file, []byte(here.Replace(read(t, file))), 0o600))
 	}
 	l.writeKeys(t, dir)
 	return keys, files
@@ -195,24 +186,16 @@ func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 func (l *lab) writeKeys(t *testing.T, dir string) {
 	t.Helper()
 	host, err := os.Hostname() // the default name of a node
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if code, text := l.release.run(t, "certs", "--dir", dir, "--also", host, "tls", "operators"); code != 0 {
 		t.Fatal(text)
 	}
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ecdsaKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ed25519Key, _, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	files := map[string]string{"gossip": gossipKey + "\n", "ca.pem": read(t, filepath.Join(dir, "ca.crt"))}
 	clients := certtest.NewCA(t, "clients")
 	files["clients.crt"], files["clients.crl"] = string(certtest.PEM(clients)), string(clients.List(t, time.Now().Add(24*time.Hour)))
@@ -225,23 +208,16 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 	}
 	for name, key := range map[string]any{"rsa.pem": rsaKey.Public(), "ecdsa.pem": ecdsaKey.Public(), "ed25519.pem": ed25519Key} {
 		der, err := x509.MarshalPKIXPublicKey(key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		files[name] = string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
 	}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 }
 
 func read(t *testing.T, file string) string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, file)
 	return string(text)
 }

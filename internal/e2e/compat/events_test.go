@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/watch"
+	"rookery/internal/testkit/web"
 )
 
 // mixed is a cluster whose first node may be of today's build, with events.
@@ -31,8 +31,7 @@ type mixed struct {
 func (l *lab) events(t *testing.T) {
 	m := &mixed{t: t, client: watch.NewClient()}
 	m.client.HTTP = operatorsClient
-	s3 := httptest.NewServer(&m.s3)
-	t.Cleanup(s3.Close)
+	s3 := web.Serve(t, &m.s3)
 	key := make([]byte, 32)
 	rand.Read(key)
 	const events = "events: true,"
@@ -58,13 +57,8 @@ func (l *lab) events(t *testing.T) {
 	testkit.Until(t, "the object is on the disk", func() bool { return m.all[0].stored(cached) })
 
 	m.all[0].stop()
-	text, err := os.ReadFile(m.all[0].file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(m.all[0].file, bytes.Replace(text, []byte(events), nil, 1), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, m.all[0].file)
+	testkit.Must(t, os.WriteFile(m.all[0].file, bytes.Replace(text, []byte(events), nil, 1), 0o600))
 	m.all[0].start(l.release)
 	m.settle()
 	if !m.all[0].stored(cached) {
@@ -117,9 +111,7 @@ func (m *mixed) follow(leaderHasDetails bool) (count int) {
 	ctx, cancel := context.WithTimeout(m.t.Context(), 2*awaitTimeout)
 	defer cancel()
 	stream, err := m.client.Open(ctx, m.all[0].address+":8080", watch.SSE, url.Values{})
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	testkit.Must(m.t, err)
 	defer stream.Close()
 	m.change(func(through *node, key, kind string) {
 		if kind == "created" && (!leaderHasDetails || through != m.all[0]) {
@@ -138,9 +130,7 @@ func (m *mixed) follow(leaderHasDetails bool) (count int) {
 func (m *mixed) change(expect func(through *node, key, kind string)) {
 	for _, n := range m.all {
 		key, version := n.name, m.s3.Version(n.name)+1
-		if err := m.client.Write(m.t.Context(), n.address+":8080", key, version); err != nil {
-			m.t.Fatal(err)
-		}
+		testkit.Must(m.t, m.client.Write(m.t.Context(), n.address+":8080", key, version))
 		expect(n, key, "created")
 		m.allRead(key, version)
 		for _, p := range []struct{ scope, kind string }{{"key", "changed"}, {"prefix", "purged"}} {

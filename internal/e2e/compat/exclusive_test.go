@@ -3,12 +3,12 @@ package compat
 import (
 	"encoding/json"
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/watch"
+	"rookery/internal/testkit/web"
 )
 
 // exclusive upgrades three nodes that write to an exclusive bucket, and rolls them back. The release must pass over
@@ -16,8 +16,7 @@ import (
 func (l *lab) exclusive(t *testing.T) {
 	m := &mixed{t: t, client: watch.NewClient()}
 	m.client.HTTP = operatorsClient
-	s3 := httptest.NewServer(&m.s3)
-	t.Cleanup(s3.Close)
+	s3 := web.Serve(t, &m.s3)
 	buckets := strings.Replace(watch.Buckets(s3.URL, ""), "freshness: {default: 24h}", "profile: exclusive", 1)
 	for i := range members {
 		sections := strings.NewReplacer("drain: 2s", "drain: 0s", "access: false", "access: false, level: debug")

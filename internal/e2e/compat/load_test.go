@@ -22,6 +22,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -108,9 +109,7 @@ func (l *load) end() {
 		}
 	}
 	summary, err := l.record.Check()
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	testkit.Must(l.t, err)
 	l.t.Logf("%d failed requests, %d cut short by an overwrite; %v", len(l.failed), l.cut.Load(), summary)
 	if reads, cut := l.reads.Load(), l.cut.Load(); cut > reads/1000+1 {
 		l.t.Errorf("overwrites cut %d of %d reads short", cut, reads)
@@ -237,17 +236,12 @@ func (b *backend) get(s *shelf, from, to int64) (*http.Response, error) {
 	var sent atomic.Int32 // the transport writes in a goroutine of its own
 	ctx := httptrace.WithClientTrace(context.Background(),
 		&httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent.Add(1) }})
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		b.public(pathOf(pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name})), nil)
-	if err != nil {
-		return nil, err
-	}
-	want := http.StatusOK
+	want, byteRange := http.StatusOK, web.All()
 	if to-from < s.size {
-		want = http.StatusPartialContent
-		request.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
+		want, byteRange = http.StatusPartialContent, web.Header("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
 	}
-	response, err := b.client.Do(request)
+	address := b.public(pathOf(pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name}))
+	response, err := web.Open(ctx, b.client.Do, http.MethodGet, address, byteRange)
 	if err != nil {
 		return nil, err
 	}

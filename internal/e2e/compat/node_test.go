@@ -18,6 +18,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -52,9 +53,7 @@ admin: {address: %[3]s, port: 9080, token: %s}
 cache: {memory: 128MiB, disk: 1GiB}
 %sbuckets:
 %s`, name, filepath.Join(dir, "data"), n.address, token, more, buckets)
-	if err := os.WriteFile(n.file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(n.file, []byte(text), 0o600))
 	t.Cleanup(func() {
 		n.kill()
 		nodes.ShowIfFailed(t, n.log)
@@ -76,9 +75,7 @@ func (n *node) configure(old, with string) {
 func (n *node) start(b build) {
 	n.t.Helper()
 	process, err := nodes.Launch(exec.Command(b.program, "serve", "--config", n.file), n.log)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	testkit.Must(n.t, err)
 	n.running, n.process = b, process
 }
 
@@ -147,12 +144,7 @@ func (n *node) operators(path string) string { return "http://" + n.address + ":
 var operatorsClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 func (n *node) do(ctx context.Context, method, url, body string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	return operatorsClient.Do(request)
+	return web.Open(ctx, operatorsClient.Do, method, url, web.Body(body), web.Bearer(token))
 }
 
 // callAdmin sends a request to the admin listener and decodes the answer into to. It returns the status, or 0 if

@@ -58,7 +58,5 @@ func (l *lab) ownLists(t *testing.T) {
 
 func (n *node) metric(name string) float64 {
 	n.t.Helper()
-	value, err := (&nodes.Process{Admin: n.address + ":9080"}).Metric(n.t.Context(), name)
-	testkit.Must(n.t, err)
-	return value
+	return nodes.Sum(n.t, name, &nodes.Process{Admin: n.address + ":9080"})
 }

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // Today's build stores a cold range as blocks, with an info that lacks the object's checksums. 0.1.0 and
@@ -44,15 +46,8 @@ func (n *node) readWithChecksum(o pattern.Object) {
 
 func (n *node) get(o pattern.Object, field, value string) *http.Response {
 	n.t.Helper()
-	request, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.public(pathOf(o)), nil)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	request.Header.Set(field, value)
-	response, err := operatorsClient.Do(request)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	response, err := web.Open(n.t.Context(), operatorsClient.Do, http.MethodGet, n.public(pathOf(o)), web.Header(field, value))
+	testkit.Must(n.t, err)
 	return response
 }
 

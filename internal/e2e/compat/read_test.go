@@ -6,6 +6,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 )
 
 // stored reports whether all of an object is on the node's disk.
@@ -34,9 +35,7 @@ func (n *node) head(o pattern.Object, cache string) {
 func (n *node) request(method string, o pattern.Object, cache string) *http.Response {
 	n.t.Helper()
 	response, err := n.do(n.t.Context(), method, n.public(pathOf(o)), "")
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	testkit.Must(n.t, err)
 	got := response.Header.Get("X-Cache")
 	if response.StatusCode != http.StatusOK || response.ContentLength != o.Size || cache != "" && got != cache {
 		n.t.Errorf("%s: %s %s/%s, version %s: %s, %d bytes, %s (%s), want a %s of %d bytes",

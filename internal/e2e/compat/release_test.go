@@ -99,22 +99,14 @@ func inSource(t *testing.T, source string, args ...string) string {
 func copyToEmptyDir(t *testing.T, program string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), filepath.Base(program))
-	if err := os.WriteFile(to, []byte(read(t, program)), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(to, []byte(read(t, program)), 0o700))
 	return to
 }
 
 // programFrom returns the path of the program that an environment variable names, or skips the test.
 func programFrom(t *testing.T, variable string) string {
 	t.Helper()
-	program := os.Getenv(variable)
-	if program == "" {
-		t.Skip(variable + " names no program: see make test-compat")
-	}
-	program, err := filepath.Abs(program)
-	if err != nil {
-		t.Fatal(err)
-	}
+	program, err := filepath.Abs(testkit.Env(t, variable, "test-compat"))
+	testkit.Must(t, err)
 	return program
 }

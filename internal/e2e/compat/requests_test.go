@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +15,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // request is a request of a client or an operator.
@@ -43,9 +44,7 @@ var oneAnswer = &http.Client{
 func (q request) send(t *testing.T, url string) *http.Response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), q.method, url, strings.NewReader(q.body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for line := range strings.Lines(q.header) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		r.Header.Set(name, value)
@@ -72,16 +71,14 @@ audit_log: {enabled: true, outputs: [stderr]}
 // surfaceBuckets returns buckets that show the same objects: one is public, one requires credentials, one uses a
 // policy server, and one limits its clients.
 func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
-	policy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	policy := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		input, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, `{"result": %t}`, strings.Contains(string(input), "small"))
 	}))
-	t.Cleanup(policy.Close)
-	keys := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	keys := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "k1", "alg": "EdDSA", "use": "sig", "x": %q}]}`,
 			base64.RawURLEncoding.EncodeToString(issuerKey.Public().(ed25519.PublicKey)))
 	}))
-	t.Cleanup(keys.Close)
 	at := fmt.Sprintf("{bucket: open, endpoint: %q, anonymous: true}", s3.URL)
 	return fmt.Sprintf(`  - name: open
     anonymous_lists: true
@@ -115,9 +112,7 @@ func clientRequests(t *testing.T) []request {
 	})
 	token.Header["kid"] = "k1"
 	signed, err := token.SignedString(issuerKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	etag := s3test.ETag(objects[0])
 	return []request{
 		{method: "GET", path: "/health"},

@@ -1,8 +1,8 @@
 package compat
 
 import (
+	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 
@@ -11,6 +11,7 @@ import (
 	"rookery/internal/testkit/authtest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // sessions tests a half-finished upgrade that turns sessions on. A node of the release owns some of the objects, and
@@ -104,18 +105,9 @@ func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server, first int) (all
 // answers checks the status of a GET with credentials, and the bytes of a 200.
 func (n *node) answers(o pattern.Object, sign func(*http.Request), status int) {
 	n.t.Helper()
-	request, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.public("/b/"+o.Key), nil)
-	testkit.Must(n.t, err)
-	sign(request)
-	response, err := operatorsClient.Do(request)
-	testkit.Must(n.t, err)
-	defer response.Body.Close()
-	if response.StatusCode != status {
-		text, _ := io.ReadAll(response.Body)
-		n.t.Fatalf("%s: %s: %d %.300s, want %d", n.name, o.Key, response.StatusCode, text, status)
-	}
+	got := web.Do(n.t, operatorsClient.Do, http.MethodGet, n.public("/b/"+o.Key), sign).RequireStatus(status)
 	if status == http.StatusOK {
-		_, err = o.CheckReader(response.Body, 0, o.Size)
+		_, err := o.CheckReader(bytes.NewReader(got.Body), 0, o.Size)
 		testkit.Must(n.t, err)
 	}
 }

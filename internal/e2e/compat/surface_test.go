@@ -12,6 +12,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // surface sends the same requests to nodes of each build. Today's nodes must return every header, JSON field,
@@ -122,16 +123,8 @@ var (
 // metrics records each metric with the names of its labels.
 func (s seen) metrics(t *testing.T, n *node) {
 	t.Helper()
-	response, err := n.do(t.Context(), http.MethodGet, n.operators("/metrics"), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
+	page := web.Do(t, operatorsClient.Do, http.MethodGet, n.operators("/metrics"), web.Bearer(token))
+	for line := range strings.Lines(page.Text()) {
 		found := series.FindStringSubmatch(line)
 		if found == nil {
 			continue

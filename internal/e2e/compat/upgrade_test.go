@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/watch"
@@ -41,9 +42,7 @@ func (l *lab) upgrade(t *testing.T) {
 	for _, b := range []build{l.today, l.release} {
 		for _, restarted := range m.all {
 			keys = append(keys, rand.Text())
-			if err := m.client.Write(t.Context(), restarted.address+":8080", keys[len(keys)-1], 1); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, m.client.Write(t.Context(), restarted.address+":8080", keys[len(keys)-1], 1))
 			restarted.stop()
 			restarted.start(b)
 			m.settle()
@@ -63,9 +62,7 @@ func (m *mixed) resume(n *node, after string, keys []string) (cursor string) {
 	ctx, cancel := context.WithTimeout(m.t.Context(), awaitTimeout)
 	defer cancel()
 	stream, err := m.client.Open(ctx, n.address+":8080", watch.SSE, url.Values{"after": {after}})
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	testkit.Must(m.t, err)
 	defer stream.Close()
 	for _, key := range keys {
 		if got, err := stream.NextEvent(); err != nil || got.Type != "created" || got.Key != key {

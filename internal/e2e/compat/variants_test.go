@@ -5,15 +5,16 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"image/color"
-	"io"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // variants lets one node of today's build make variants of pictures that nodes of the release own, and rolls it back.
@@ -53,13 +54,8 @@ func (l *lab) variants(t *testing.T) {
 	}
 
 	all[0].stop()
-	text, err := os.ReadFile(all[0].file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(all[0].file, bytes.Replace(text, []byte(images), nil, 1), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, all[0].file)
+	testkit.Must(t, os.WriteFile(all[0].file, bytes.Replace(text, []byte(images), nil, 1), 0o600))
 	all[0].start(l.release)
 	for _, n := range all {
 		n.serves(members)
@@ -74,14 +70,5 @@ func (l *lab) variants(t *testing.T) {
 // body returns the body of a 200.
 func (n *node) body(path string) []byte {
 	n.t.Helper()
-	response, err := operatorsClient.Get(n.public(path))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		n.t.Fatalf("%s: GET %s: %s, %v: %.300q", n.name, path, response.Status, err, body)
-	}
-	return body
+	return web.Do(n.t, operatorsClient.Do, http.MethodGet, n.public(path)).RequireStatus(http.StatusOK).Body
 }

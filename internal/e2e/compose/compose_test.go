@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 )
 
 // The objects that the test adds: one is small, one has several chunks, and one has two extents.
@@ -149,10 +150,7 @@ var curlLine = regexp.MustCompile(`(?m)^curl .*:8080/products/.*$`)
 // readme runs the manual's curl lines, in a directory of their own.
 func (p *project) readme() {
 	p.t.Helper()
-	text, err := os.ReadFile("../../../docs/start/install.md")
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	text := testkit.ReadFile(p.t, "../../../docs/start/install.md")
 	lines := curlLine.FindAllString(string(text), -1)
 	if len(lines) == 0 {
 		p.t.Fatal("docs/start/install.md has no curl line for docker compose")
@@ -173,12 +171,8 @@ func (p *project) put(objects ...pattern.Object) {
 	dir := p.t.TempDir()
 	for _, o := range objects {
 		file := filepath.Join(dir, o.Key)
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			p.t.Fatal(err)
-		}
-		if err := os.WriteFile(file, contents(o), 0o644); err != nil {
-			p.t.Fatal(err)
-		}
+		testkit.Must(p.t, os.MkdirAll(filepath.Dir(file), 0o755))
+		testkit.Must(p.t, os.WriteFile(file, contents(o), 0o644))
 	}
 	p.compose("run", "--rm", "--no-deps", "--volume", dir+":/new:ro", "samples", "copy", "/new", "s3:products")
 }

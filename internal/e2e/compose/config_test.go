@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -9,26 +8,23 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"rookery/internal/config"
+	"rookery/internal/testkit"
 )
 
 // The nodes' containers set the variables that the configuration uses, and allow enough time for a shutdown.
 func TestConfigurationFitsTheContainers(t *testing.T) {
-	text, err := os.ReadFile("../../../docker-compose.cluster.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, "../../../docker-compose.cluster.yml")
 	var file struct {
 		Node struct {
 			Environment map[string]string
 			Grace       string `yaml:"stop_grace_period"`
 		} `yaml:"x-node"`
 	}
-	if err := yaml.Unmarshal(text, &file); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, yaml.Unmarshal(text, &file))
 	var c *config.Config
 	for _, redisURL := range []string{"", "redis://valkey"} {
 		var warnings []config.Warning
+		var err error
 		c, warnings, err = config.Load("../../../deploy/compose/rookery.yaml", func(name string) (string, bool) {
 			value, ok := file.Node.Environment[name]
 			if name == "REDIS_URL" {

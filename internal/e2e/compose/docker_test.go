@@ -3,11 +3,12 @@ package compose
 import (
 	"bytes"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // project runs docker compose with a project of its own, so that its volumes are not the user's.
@@ -19,9 +20,7 @@ type project struct {
 // open finds Docker and Compose, or skips the test.
 func open(t *testing.T) *project {
 	t.Helper()
-	if os.Getenv("ROOKERY_COMPOSE") == "" {
-		t.Skip("ROOKERY_COMPOSE is not set: see make test-compose")
-	}
+	testkit.Env(t, "ROOKERY_COMPOSE", "test-compose")
 	if text, err := exec.Command("docker", "version").CombinedOutput(); err != nil {
 		t.Skipf("no Docker engine runs: %.200q", text)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 var client = &http.Client{Timeout: 30 * time.Second}
@@ -32,9 +32,8 @@ func samples(t *testing.T) map[string][]byte {
 		t.Fatalf("%d samples: %v", len(files), err)
 	}
 	for _, file := range files {
-		if all[filepath.Base(file)], err = os.ReadFile(file); err != nil {
-			t.Fatal(err)
-		}
+		all[filepath.Base(file)], err = os.ReadFile(file)
+		testkit.Must(t, err)
 	}
 	return all
 }
@@ -47,26 +46,14 @@ func contents(o pattern.Object) []byte {
 
 // read reads an object through HAProxy and compares each byte. It returns the header Cache-Status.
 func read(ctx context.Context, key string, want []byte) (string, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:8080/products/"+key, nil)
-	if err != nil {
-		return "", err
+	got := web.Try(ctx, client.Do, http.MethodGet, "http://127.0.0.1:8080/products/"+key)
+	if got.Status != http.StatusOK {
+		return "", fmt.Errorf("%s: got %d %.200s, want 200", key, got.Status, got.Body)
 	}
-	response, err := client.Do(request)
-	if err != nil {
-		return "", err
-	}
-	defer response.Body.Close()
-	got, err := io.ReadAll(response.Body)
-	if err != nil {
-		return "", fmt.Errorf("%s after %d bytes: %w", key, len(got), err)
-	}
-	if response.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("%s: %s: %.200s", key, response.Status, got)
-	}
-	if !bytes.Equal(got, want) {
+	if !bytes.Equal(got.Body, want) {
 		return "", fmt.Errorf("%s has wrong bytes", key)
 	}
-	return response.Header.Get("Cache-Status"), nil
+	return got.Header.Get("Cache-Status"), nil
 }
 
 func get(t *testing.T, key string, want []byte) (cacheStatus string) {
@@ -140,14 +127,10 @@ var patiently = testkit.Wait{Every: 250 * time.Millisecond}
 func scraped(t *testing.T, count int) {
 	t.Helper()
 	patiently.UntilNoProblem(t, "Prometheus has the nodes", func() string {
-		response, err := client.Get("http://127.0.0.1:9090/api/v1/query?query=" + url.QueryEscape("count(up{job='rookery'}==1)"))
-		if err != nil {
-			return err.Error()
-		}
-		defer response.Body.Close()
-		text, err := io.ReadAll(response.Body)
-		if err != nil || !strings.Contains(string(text), fmt.Sprintf(`"%d"]`, count)) {
-			return fmt.Sprintf("%s %v", text, err)
+		query := url.QueryEscape("count(up{job='rookery'}==1)")
+		got := web.Try(t.Context(), client.Do, http.MethodGet, "http://127.0.0.1:9090/api/v1/query?query="+query)
+		if got.Err != nil || !strings.Contains(got.Text(), fmt.Sprintf(`"%d"]`, count)) {
+			return got.String()
 		}
 		return ""
 	})

@@ -2,7 +2,6 @@ package crowds
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -25,10 +24,7 @@ const (
 var hit = route{request: "GET /plain/small"}
 
 func TestCrowds(t *testing.T) {
-	program := os.Getenv("ROOKERY_CROWDS")
-	if program == "" {
-		t.Skip("ROOKERY_CROWDS names no program: run make test-crowds")
-	}
+	program := testkit.Env(t, "ROOKERY_CROWDS", "test-crowds")
 	w := newWorld(t, program)
 	for _, r := range routes {
 		t.Run(strings.ReplaceAll(r.name, "/", ""), func(t *testing.T) {
@@ -82,6 +78,6 @@ func (c *clients) served(what string, r *route, until time.Time) string {
 // mediaPlaylist returns the request for the last playlist that the film's master playlist names.
 func (c *clients) mediaPlaylist() string {
 	c.t.Helper()
-	master := c.served("the master playlist", &route{request: "GET " + playlist + longToken(c.t)}, time.Now().Add(routeWithin))
+	master := c.served("the master playlist", &route{request: "GET " + playlist + longToken()}, time.Now().Add(routeWithin))
 	return "GET /films/" + strings.TrimSpace(master[strings.LastIndex(master, "./")+len("./"):])
 }

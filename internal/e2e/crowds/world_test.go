@@ -6,23 +6,19 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/lib/pattern"
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/testkit/videotest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -112,20 +108,17 @@ func startStore(t *testing.T) string {
 	put("annotated", 10, s3test.Meta{Header: http.Header{"X-Amz-Meta-Note": {strings.Repeat("x", 12<<10)}}})
 	put("tagged", 10, s3test.Meta{Tags: tags})
 	s3.Accept(func(*s3test.Request, []byte) string { return `"new"` })
-	to, err := url.Parse(s3.URL)
-	testkit.Must(t, err)
+	to := web.URL(t, s3.URL)
 	proxy := httputil.NewSingleHostReverseProxy(to)
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !r.URL.Query().Has("delete") {
 			proxy.ServeHTTP(w, r)
 			return
 		}
 		_, _ = io.Copy(io.Discard, r.Body) // the write fails too
 		_, _ = io.WriteString(w, deleted+"</DeleteResult>")
-	}))
-	t.Cleanup(server.Close)
-	return server.URL
+	})).URL
 }
 
 // startHub returns the URL of a Hub that describes the path "long" with almost 1 MiB.
@@ -147,12 +140,8 @@ func startHub(t *testing.T) string {
 // playlist is the target of a master playlist with a long token. The crowd gets the playlist that it names.
 const playlist = "/films/film.mp4?hls&token="
 
-func longToken(t *testing.T) string {
-	t.Helper()
-	claims := jwt.MapClaims{"iss": "tests", "aud": "rookery", "exp": time.Now().Add(time.Hour).Unix(), "sub": blanks(2500)}
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	testkit.Must(t, err)
-	return token
+func longToken() string {
+	return web.Token(secret, web.Claims{"iss": "tests", "aud": "rookery", "exp": time.Now().Add(time.Hour).Unix(), "sub": blanks(2500)})
 }
 
 // signedFields returns the names and values with which a form may upload one object.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -14,8 +12,10 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -27,10 +27,7 @@ const (
 // nodeProgram returns the path of rookery, or skips the test.
 func nodeProgram(t *testing.T) string {
 	t.Helper()
-	program := os.Getenv("ROOKERY_DASHBOARDS")
-	if program == "" {
-		t.Skip("ROOKERY_DASHBOARDS names no program: see make test-dashboards")
-	}
+	program := testkit.Env(t, "ROOKERY_DASHBOARDS", "test-dashboards")
 	return program
 }
 
@@ -97,28 +94,18 @@ var client = &http.Client{Timeout: 20 * time.Second}
 
 // request sends a request, which must succeed unless it is for the missing object, and decodes the answer into v if v is not nil.
 func request(t *testing.T, method, address, body string, v any) {
-	r, err := http.NewRequest(method, address, strings.NewReader(body))
-	if err != nil {
-		t.Error(err)
-		return
-	}
+	options := []web.Option{web.Body(body)}
 	if strings.Contains(address, "/admin/") {
-		r.Header.Set("Authorization", "Bearer bench")
+		options = append(options, web.Bearer(nodes.AdminToken))
 	}
-	response, err := client.Do(r)
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	isMissing := response.StatusCode == http.StatusNotFound && strings.HasSuffix(address, missing)
-	if err != nil || response.StatusCode >= 300 && !isMissing {
-		t.Errorf("%s %s: %s: %v: %.300s", method, address, response.Status, err, text)
+	got := web.Try(context.Background(), client.Do, method, address, options...)
+	isMissing := got.Status == http.StatusNotFound && strings.HasSuffix(address, missing)
+	if got.Err != nil || got.Status >= 300 && !isMissing {
+		t.Errorf("%s %s: got %v, want a success", method, address, got)
 		return
 	}
 	if v != nil {
-		if err := json.Unmarshal(text, v); err != nil {
+		if err := json.Unmarshal(got.Body, v); err != nil {
 			t.Errorf("%s: %v", address, err)
 		}
 	}

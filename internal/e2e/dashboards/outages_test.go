@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -114,11 +114,10 @@ func refuseClients(s *scene) {
 // All scenes run at the same time, each as a scrape job of one Prometheus.
 func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
 	program := nodeProgram(t)
-	slowPolicy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	slowPolicy := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = nodes.Pause(r.Context(), slowTime)
 		fmt.Fprint(w, `{"result": true}`)
 	}))
-	t.Cleanup(slowPolicy.Close)
 	scenes, jobs := outages(slowPolicy.URL), map[string][]*nodes.Process{}
 	maps.Copy(scenes, healthyLoads())
 	for name, s := range scenes {

@@ -49,13 +49,8 @@ scrape_configs:
 		p.setTargets(job, targetsOf(all))
 		targets += len(all)
 	}
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(file, text, 0o600))
+	address := ports.Address(t)
 	cmd := exec.Command(program, "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address)
 	nodes.Background(t, cmd)
 	p.url, p.late = "http://"+address, time.Now().Add(limit)
@@ -106,8 +101,7 @@ func copyRules(t *testing.T, dir string, minute time.Duration) {
 	files, err := filepath.Glob("../../../deploy/prometheus/*.yaml")
 	testkit.Must(t, err)
 	for _, file := range append(files, "../../../deploy/alerts.yaml") {
-		text, err := os.ReadFile(file)
-		testkit.Must(t, err)
+		text := testkit.ReadFile(t, file)
 		text = ruleDuration.ReplaceAllFunc(text, func(found []byte) []byte {
 			d, err := time.ParseDuration(string(found))
 			testkit.Must(t, err)

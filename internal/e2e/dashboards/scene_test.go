@@ -16,6 +16,7 @@ import (
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -85,48 +86,36 @@ func (s *scene) play() {
 	})
 }
 
-// request returns a request to the first node.
-func (s *scene) request(method, key string) *http.Request {
-	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.nodes[0].Client+"/"+bucket+"/"+key, nil)
-	if err != nil {
-		panic(err)
-	}
-	return r
-}
-
-// send reads the response's body after a pause. It ignores errors, because outages cause them.
-func (s *scene) send(r *http.Request, pause time.Duration) {
-	response, err := client.Do(r)
+// send sends a request to the first node, and reads the body after a pause. It ignores errors, because outages cause them.
+func (s *scene) send(method, key string, pause time.Duration, options ...web.Option) {
+	response, err := web.Open(s.t.Context(), client.Do, method, "http://"+s.nodes[0].Client+"/"+bucket+"/"+key, options...)
 	if err != nil {
 		return
 	}
 	defer response.Body.Close()
-	_ = nodes.Pause(r.Context(), pause)
+	_ = nodes.Pause(s.t.Context(), pause)
 	_, _ = io.Copy(io.Discard, response.Body)
 	if response.StatusCode == s.status {
 		s.expected.Add(1)
 	}
 }
 
-func readCached(s *scene, _ int)  { s.send(s.request(http.MethodGet, key(0)), 0) }
-func readMissing(s *scene, i int) { s.send(s.request(http.MethodGet, key(objects+i)), 0) }
-func readSlowly(s *scene, _ int)  { s.send(s.request(http.MethodGet, largeKey), slowTime) }
+func readCached(s *scene, _ int)  { s.send(http.MethodGet, key(0), 0) }
+func readMissing(s *scene, i int) { s.send(http.MethodGet, key(objects+i), 0) }
+func readSlowly(s *scene, _ int)  { s.send(http.MethodGet, largeKey, slowTime) }
 
 // readNew returns a load of misses.
 func readNew(method string) func(*scene, int) {
 	return func(s *scene, i int) {
 		s.s3.Put(pattern.Object{Bucket: bucket, Key: key(objects + i), Version: "1", Size: size}, s3test.Meta{})
-		s.send(s.request(method, key(objects+i)), 0)
+		s.send(method, key(objects+i), 0)
 	}
 }
 
 // sendSigned returns a load that uses the methods in turn.
 func sendSigned(secret string, methods ...string) func(*scene, int) {
 	return func(s *scene, i int) {
-		r := s.request(methods[i%len(methods)], key(i%objects))
-		r.Host = s3Host
-		sigtest.Signer{AccessKey: "CLIENT", Secret: secret}.Sign(r)
-		s.send(r, 0)
+		s.send(methods[i%len(methods)], key(i%objects), 0, web.Host(s3Host), sigtest.Signer{AccessKey: "CLIENT", Secret: secret}.Sign)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
+
+	"rookery/internal/testkit"
 )
 
 // tofuModule uses only a built-in resource, so OpenTofu downloads no provider. The endpoint is in the environment.
@@ -42,15 +44,13 @@ type tofu struct {
 func (o *tofu) try(t *testing.T, endpoint string, args ...string) (string, error) {
 	cmd := o.world.command(t.Context(), o.home, mainEnvironment, "tofu", args...)
 	cmd.Env = append(cmd.Env, "AWS_ENDPOINT_URL_S3="+endpoint, "TF_INPUT=0", "TF_CLI_ARGS=-no-color")
-	return output(cmd)
+	return testkit.Output(cmd)
 }
 
 func (o *tofu) run(t *testing.T, endpoint string, args ...string) string {
 	t.Helper()
 	text, err := o.try(t, endpoint, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return text
 }
 
@@ -68,9 +68,7 @@ func (w *world) testOpenTofu(t *testing.T) {
 	for _, s := range setups {
 		t.Run(s.name, func(t *testing.T) {
 			o := &tofu{world: w, home: t.TempDir(), bucket: s.bucket, key: "opentofu/" + s.name + ".tfstate"}
-			if err := os.WriteFile(filepath.Join(o.home, "main.tf"), fmt.Appendf(nil, tofuModule, o.bucket, o.key), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(filepath.Join(o.home, "main.tf"), fmt.Appendf(nil, tofuModule, o.bucket, o.key), 0o600))
 			o.run(t, cluster, "init")
 			o.run(t, cluster, applyArgs(1)...)
 			o.testChanges(t, s, cluster)
@@ -127,9 +125,7 @@ func (w *world) testCompareAndSwap(t *testing.T) {
 	for _, s := range setups {
 		key := "compare-and-swap/" + s.name
 		for _, text := range []string{"old", "new"} {
-			if err := put(t, w.writer(s, cluster), &s3.PutObjectInput{Bucket: &s.bucket, Key: &key}, text); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, put(t, w.writer(s, cluster), &s3.PutObjectInput{Bucket: &s.bucket, Key: &key}, text))
 			for range 2 * len(w.nodes) {
 				get(t, cluster, s.bucket, key)
 			}
@@ -158,14 +154,10 @@ func put(t *testing.T, endpoint string, input *s3.PutObjectInput, text string) e
 func get(t *testing.T, endpoint, bucket, key string) (text string, etag *string) {
 	t.Helper()
 	object, err := client(endpoint).GetObject(t.Context(), &s3.GetObjectInput{Bucket: &bucket, Key: &key})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer object.Body.Close()
 	body, err := io.ReadAll(object.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return string(body), object.ETag
 }
 

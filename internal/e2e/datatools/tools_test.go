@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // mainEnvironment is the conda environment of most tools.
@@ -110,19 +112,13 @@ type result struct{ S3, Cluster string }
 func (w *world) runPhase(t *testing.T, home string, tool tool, phase string, all []dataset) (results []result) {
 	t.Helper()
 	script, err := filepath.Abs("testdata/main.py")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	input, err := json.Marshal(all)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	cmd := w.command(t.Context(), home, tool.environment, "python", script, tool.name, phase)
 	cmd.Stdin = bytes.NewReader(input)
-	text, err := output(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text, err := testkit.Output(cmd)
+	testkit.Must(t, err)
 	if err := json.Unmarshal([]byte(text), &results); err != nil || len(results) != len(all) {
 		t.Fatalf("%s: want %d results: %v\n%s", phase, len(all), err, text)
 	}

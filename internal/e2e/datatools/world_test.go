@@ -1,16 +1,13 @@
 package datatools
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/stores"
 )
@@ -59,10 +57,7 @@ type world struct {
 // newWorld starts the processes, which end with the test.
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	program, tools := os.Getenv("ROOKERY_DATA_TOOLS"), os.Getenv("ROOKERY_DATA_TOOLS_DIR")
-	if program == "" || tools == "" {
-		t.Skip("ROOKERY_DATA_TOOLS and ROOKERY_DATA_TOOLS_DIR name no program and no directory of tools: see make test-data-tools")
-	}
+	program, tools := testkit.Env(t, "ROOKERY_DATA_TOOLS", "test-data-tools"), testkit.Env(t, "ROOKERY_DATA_TOOLS_DIR", "test-data-tools")
 	w := &world{tools: tools}
 	w.s3 = "http://" + stores.Start(t, stores.Options{Program: stores.MinIO, Tools: tools, AccessKey: accessKey, SecretKey: secretKey})
 	w.nodes = nodes.Run(t, nodes.Options{
@@ -76,9 +71,7 @@ func newWorld(t *testing.T) *world {
 func (w *world) addBucket(t *testing.T, name, cache string) string {
 	t.Helper()
 	_, err := client(w.s3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}, func(o *s3.Options) { o.RetryMaxAttempts = 20 })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return fmt.Sprintf(`
   - name: %[1]s
     writes: true
@@ -145,21 +138,8 @@ func (w *world) command(ctx context.Context, home, environment, program string, 
 	return cmd
 }
 
-// output runs a command. Its error includes what the command wrote to stderr.
-func output(cmd *exec.Cmd) (string, error) {
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	stdout, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
-	}
-	return strings.TrimSpace(string(stdout)), nil
-}
-
 // awaitQuietSecond waits one second, which must pass between a direct write to S3 and the reads that must see it.
 func awaitQuietSecond(t *testing.T) {
 	t.Helper()
-	if err := nodes.Pause(t.Context(), time.Second); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes.Pause(t.Context(), time.Second))
 }

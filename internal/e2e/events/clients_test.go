@@ -4,18 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/watch"
 )
 
 func TestMcWatchGetsEveryEvent(t *testing.T) {
-	mc := need(t, "ROOKERY_MC")
+	mc := testkit.Env(t, "ROOKERY_MC", "test-events")
 	c := start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -26,9 +26,7 @@ func TestMcWatchGetsEveryEvent(t *testing.T) {
 		"HOME=" + t.TempDir(), "MC_UPDATE_DISABLE=on", "MC_HOST_r=http://" + watch.AccessKey + ":" + watch.SecretKey + "@" + node.Client,
 	}
 	output, err := command.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	launch(t, command)
 	patiently.Until(t, "mc is connected", func() bool { return c.metric(node, "rookery_event_streams") == 1 })
 
@@ -59,11 +57,8 @@ func TestMcWatchGetsEveryEvent(t *testing.T) {
 
 // An EventSource gives up after the balancer's 502, so the page itself must reconnect.
 func TestTheManualsPageResumes(t *testing.T) {
-	need(t, "ROOKERY_BROWSER")
-	manual, err := os.ReadFile("../../../docs/features/events.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Env(t, "ROOKERY_BROWSER", "test-events")
+	manual := testkit.ReadFile(t, "../../../docs/features/events.md")
 	_, html, _ := strings.Cut(string(manual), "```html\n")
 	html, _, _ = strings.Cut(html, "```")
 	c := start(t)
@@ -89,7 +84,5 @@ func TestTheManualsPageResumes(t *testing.T) {
 
 func (c *cluster) mustWrite(key string, version int) {
 	c.t.Helper()
-	if err := c.write(key, version); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, c.write(key, version))
 }

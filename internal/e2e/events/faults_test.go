@@ -3,7 +3,6 @@ package events
 import (
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/watch"
 )
@@ -28,8 +28,8 @@ const (
 var life = []int{1, 2, 3, 4, 5, 6, 7, 8, 9, watch.Deleted}
 
 func TestClientsResumeWhileNodesAreKilled(t *testing.T) {
-	ws := need(t, "ROOKERY_WS")
-	need(t, "ROOKERY_BROWSER")
+	ws := testkit.Env(t, "ROOKERY_WS", "test-events")
+	testkit.Env(t, "ROOKERY_BROWSER", "test-events")
 	c := start(t)
 	c.target.Store(c.after(c.leader()))
 	moving := c.startScripts(ws)
@@ -53,9 +53,7 @@ func TestClientsResumeWhileNodesAreKilled(t *testing.T) {
 	for round := range rounds {
 		keys = append(keys, c.writeRound(round, faults[round])...)
 	}
-	if err := c.write(lastKey, 1); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.write(lastKey, 1))
 
 	var order []watch.Message
 	for _, f := range all {
@@ -75,10 +73,7 @@ func TestClientsResumeWhileNodesAreKilled(t *testing.T) {
 
 func (c *cluster) startScripts(ws string) []*follower {
 	const file = "testdata/follow.js"
-	script, err := os.ReadFile(file)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	script := testkit.ReadFile(c.t, file)
 	all := []*follower{c.followScript("chromium-eventsource"), c.followScript("chromium-websocket"), c.followScript("ws")}
 	launch(c.t, exec.Command("node", file, ws, c.balancer.URL, c.client.Token))
 	c.browse("<!doctype html><title>events</title><script>" + string(script) + "</script>")
@@ -99,15 +94,11 @@ func (c *cluster) moveStreams(from, preferred *nodes.Process) {
 
 func (c *cluster) kill(n *nodes.Process, role string) {
 	c.t.Logf("kill %s, %s, with %.0f streams", n.Name, role, c.metric(n, "rookery_event_streams"))
-	if err := n.Kill(); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, n.Kill())
 }
 
 func (c *cluster) restart(n *nodes.Process) {
-	if err := n.Restart(c.t.Context()); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, n.Restart(c.t.Context()))
 }
 
 // writeRound takes new objects through their lives, and returns their keys. A fault happens amid the writes.
@@ -129,9 +120,7 @@ func (c *cluster) writeRound(round int, fault func()) (keys []string) {
 		patiently.Until(c.t, "the round is under way", func() bool { return int(written.Load()) >= len(keys)*len(life)/3 })
 		fault()
 	}
-	if err := <-done; err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, <-done)
 	return keys
 }
 

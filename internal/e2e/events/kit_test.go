@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"os"
 	"os/exec"
 	"slices"
 	"sync/atomic"
@@ -17,8 +16,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/chromium"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/watch"
+	"rookery/internal/testkit/web"
 )
 
 // patience is how long a test waits for something that must happen.
@@ -41,10 +42,9 @@ type cluster struct {
 
 func start(t *testing.T) *cluster {
 	t.Helper()
-	program := need(t, "ROOKERY_EVENTS")
+	program := testkit.Env(t, "ROOKERY_EVENTS", "test-events")
 	c := &cluster{t: t, client: watch.NewClient(), pages: http.NewServeMux()}
-	s3 := httptest.NewServer(&c.s3)
-	t.Cleanup(s3.Close)
+	s3 := web.Serve(t, &c.s3)
 	c.nodes = nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 128, DiskMiB: 1024, Buckets: watch.Buckets(s3.URL, "events: true,"),
 	})
@@ -65,16 +65,6 @@ func start(t *testing.T) *cluster {
 		c.balancer.Close()
 	})
 	return c
-}
-
-// need returns a variable that make test-events sets, or skips the test.
-func need(t *testing.T, variable string) string {
-	t.Helper()
-	value := os.Getenv(variable)
-	if value == "" {
-		t.Skip(variable + " is not set: make test-events does that")
-	}
-	return value
 }
 
 // throughAnyNode repeats a request through the nodes in turn until it succeeds. It returns the number of failures.
@@ -133,16 +123,7 @@ func launch(t *testing.T, command *exec.Cmd) {
 func (c *cluster) browse(html string) context.Context {
 	c.t.Helper()
 	c.pages.HandleFunc("/page", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, html) })
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(need(c.t, "ROOKERY_BROWSER")), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-	}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	ctx, end := chromedp.NewContext(c.t.Context(), chromedp.WithAllocatorOptions(options...))
-	c.t.Cleanup(end)
-	if err := chromedp.Do(ctx, chromedp.Navigate(c.balancer.URL+"/page?token="+c.client.Token)); err != nil {
-		c.t.Fatal(err)
-	}
+	ctx := chromium.Context(c.t, testkit.Env(c.t, "ROOKERY_BROWSER", "test-events"))
+	testkit.Must(c.t, chromedp.Do(ctx, chromedp.Navigate(c.balancer.URL+"/page?token="+c.client.Token)))
 	return ctx
 }

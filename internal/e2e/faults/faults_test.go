@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/reads"
 )
 
@@ -28,9 +29,7 @@ func TestFaults(t *testing.T) {
 	}
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if err := clearLeftovers(ctx); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, clearLeftovers(ctx))
 	c, err := newCluster(ctx, options{program: s.program, lease: "5s", buckets: faultBuckets})
 	defer func() {
 		if err := c.close(t.Failed()); err != nil {
@@ -40,9 +39,7 @@ func TestFaults(t *testing.T) {
 			t.Logf("configurations and logs are in %s", c.dir)
 		}
 	}()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var results []*result
 	for _, scenario := range scenarios() {
 		if ctx.Err() != nil {
@@ -115,31 +112,24 @@ func (s *settings) lengthen(d time.Duration) {
 
 func settingsOf(t *testing.T) settings {
 	t.Helper()
-	program := os.Getenv("ROOKERY_FAULTS")
-	if program == "" {
-		t.Skip("ROOKERY_FAULTS names no program: make test-cluster does")
-	}
+	program := testkit.Env(t, "ROOKERY_FAULTS", "test-cluster")
 	if why := whyNoNamespaces(t); why != "" {
 		t.Skipf("no network namespaces here: %s", why)
 	}
 	s := settings{rounds: 1, restarts: 2 * members, overwrites: 2000, seed: uint64(time.Now().UnixNano())}
 	var err error
 	if text := os.Getenv("ROOKERY_FAULTS_SEED"); text != "" {
-		if s.seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatal(err)
-		}
+		s.seed, err = strconv.ParseUint(text, 10, 64)
+		testkit.Must(t, err)
 	}
 	if text := os.Getenv("ROOKERY_FAULTS_DURATION"); text != "" {
 		d, err := time.ParseDuration(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		s.lengthen(d)
 	}
 	t.Logf("seed %d", s.seed)
-	if s.program, err = filepath.Abs(program); err != nil {
-		t.Fatal(err)
-	}
+	s.program, err = filepath.Abs(program)
+	testkit.Must(t, err)
 	if only := os.Getenv("ROOKERY_FAULTS_ONLY"); only != "" {
 		s.only = strings.Split(only, ",")
 	}

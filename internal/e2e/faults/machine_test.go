@@ -15,6 +15,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -176,10 +177,5 @@ func (m *machine) sees(ctx context.Context) int {
 }
 
 func (m *machine) get(ctx context.Context, url string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	return m.operators.Do(request)
+	return web.Open(ctx, m.operators.Do, http.MethodGet, url, web.Bearer(token))
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/soak"
 )
 
@@ -34,24 +35,18 @@ const (
 //   - ROOKERY_PURGE_DURATION: how long the run may take
 //   - ROOKERY_PURGE_SEED: the seed for the order of operations
 func TestPurge(t *testing.T) {
-	program := os.Getenv("ROOKERY_PURGE")
-	if program == "" {
-		t.Skip("ROOKERY_PURGE names no program: make test-purge does")
-	}
+	program := testkit.Env(t, "ROOKERY_PURGE", "test-purge")
 	lasts, seed := purgeShort, seedOf(t, "ROOKERY_PURGE_SEED")
 	if text := os.Getenv("ROOKERY_PURGE_DURATION"); text != "" {
 		var err error
-		if lasts, err = time.ParseDuration(text); err != nil {
-			t.Fatal(err)
-		}
+		lasts, err = time.ParseDuration(text)
+		testkit.Must(t, err)
 	}
 	t.Logf("seed %d", seed)
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	program, err := filepath.Abs(program)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	why := whyNoNamespaces(t)
 	if why != "" {
 		t.Logf("nodes are on loopback and not cut off from each other: %s", why)
@@ -65,9 +60,7 @@ func TestPurge(t *testing.T) {
 			t.Logf("configurations and logs are in %s", c.dir)
 		}
 	}()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	p := newPurging(c, seed, newPurgeShelves(1500<<10))
 	if err := p.run(ctx, lasts); err != nil {
 		t.Error(err)
@@ -79,9 +72,7 @@ func TestPurge(t *testing.T) {
 func seedOf(t *testing.T, variable string) uint64 {
 	if text := os.Getenv(variable); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return seed
 	}
 	var b [8]byte
@@ -114,9 +105,7 @@ func whyNoNamespaces(t *testing.T) string {
 // report checks the history and prints the statistics.
 func (p *purging) report(t *testing.T, lasts time.Duration) {
 	v, err := p.record.Check()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for i, violation := range v.Violations {
 		if i < keepBroken {
 			t.Error(violation)

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +22,7 @@ import (
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/reads"
+	"rookery/internal/testkit/web"
 )
 
 // afterRefusal is the longest time that a client pauses after an error.
@@ -210,12 +210,7 @@ func (p *purging) requestPurge(ctx context.Context, m *machine, method, path str
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	lives := p.lives()
-	request, err := http.NewRequestWithContext(ctx, method, m.operatorsURL+path, bytes.NewReader(body))
-	if err != nil {
-		panic(err) // the test built the URL
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	response, err := p.clients[m.index].Do(request)
+	response, err := web.Open(ctx, p.clients[m.index].Do, method, m.operatorsURL+path, web.Body(body), web.Bearer(token))
 	if err != nil {
 		return 0
 	}
@@ -286,16 +281,13 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 	if r.IntN(8) == 0 {
 		method = http.MethodHead
 	}
-	request, err := http.NewRequestWithContext(ctx, method, m.publicURL+s.path(), nil)
-	if err != nil {
-		panic(err) // the test built the URL
-	}
-	w := reads.Request{}
+	var w reads.Request
+	var options []web.Option
 	if method == http.MethodGet && r.IntN(6) == 0 {
 		w.From = 1 + r.Int64N(1000)
-		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", w.From))
+		options = append(options, web.Header("Range", fmt.Sprintf("bytes=%d-", w.From)))
 	}
-	response, err := p.clients[m.index].Do(request)
+	response, err := web.Open(ctx, p.clients[m.index].Do, method, m.publicURL+s.path(), options...)
 	if err != nil {
 		return false, err
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/soak"
 )
 
@@ -45,9 +46,7 @@ const soakBuckets = `
 //   - ROOKERY_SOAK_SEED: the seed for the order of requests
 //   - ROOKERY_SOAK_DISKS: 2 gives each node two disks
 func TestSoak(t *testing.T) {
-	if os.Getenv("ROOKERY_SOAK") == "" {
-		t.Skip("ROOKERY_SOAK names no program: make soak does")
-	}
+	testkit.Env(t, "ROOKERY_SOAK", "soak")
 	if why := whyNoNamespaces(t); why != "" {
 		t.Fatalf("no network namespaces here: %s", why)
 	}
@@ -71,9 +70,7 @@ func TestSoak(t *testing.T) {
 		}
 		t.Logf("the report, the plots and the logs are in %s", dir)
 	}()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	s := newSoaking(c, seedOf(t, "ROOKERY_SOAK_SEED"), lasts)
 	fmt.Printf("seed %d; the nodes' logs are in %s\n", s.seed, c.dir)
 	if err := s.soak(ctx); err != nil {

@@ -19,6 +19,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/web"
 )
 
 const pictureWidth, pictureHeight = 96, 64
@@ -54,12 +55,7 @@ func pictureOf(o pattern.Object) *image.NRGBA {
 
 // fetch sends a GET through a node and reads the whole response.
 func (s *soaking) fetch(ctx context.Context, m *machine, target string, header http.Header) (*http.Response, []byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.publicURL+target, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	request.Header = header
-	response, err := s.clients[m.index].Do(request)
+	response, err := web.Open(ctx, s.clients[m.index].Do, http.MethodGet, m.publicURL+target, func(r *http.Request) { r.Header = header })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"reflect"
 	"strconv"
@@ -21,6 +20,7 @@ import (
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // guarded gives each token its own folder.
@@ -48,23 +48,24 @@ const guarded = `
 const auditLog = "\naudit_log: {enabled: true, outputs: [file], file: {path: AUDIT}}"
 
 // signed signs a request with the hash of its body.
-func signed(accessKey string) option {
-	return func(t *testing.T, r *http.Request) {
-		body, err := r.GetBody()
-		testkit.Must(t, err)
-		text, _ := io.ReadAll(body)
-		signedFor(accessKey, fmt.Sprintf("%x", sha256.Sum256(text)))(t, r)
+func signed(accessKey string) web.Option {
+	return func(r *http.Request) {
+		var text []byte
+		if r.GetBody != nil {
+			body, _ := r.GetBody() // the body is in memory
+			text, _ = io.ReadAll(body)
+		}
+		signedFor(accessKey, fmt.Sprintf("%x", sha256.Sum256(text)))(r)
 	}
 }
 
 // startGuarded adds a policy server, which keeps the objects named "embargoed" from everybody.
 func startGuarded(t *testing.T) *world {
-	opa := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	opa := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var q struct{ Input struct{ Path string } }
 		_ = json.NewDecoder(r.Body).Decode(&q)
 		fmt.Fprintf(w, `{"result": %v}`, !strings.Contains(q.Input.Path, "embargoed"))
 	}))
-	t.Cleanup(opa.Close)
 	w := start(t, guarded+"\n    authorization: {type: opa, opa_url: "+opa.URL+
 		", opa_policy_path: rookery/allow, opa_timeout_ms: 10000}"+auditLog)
 	for _, key := range []string{
@@ -75,24 +76,24 @@ func startGuarded(t *testing.T) *world {
 	return w
 }
 
-var clients = map[string]option{
+var clients = map[string]web.Option{
 	"anonymous": anonymous, "ann": token("ann"), "bob": token("bob"),
-	"expired": header("Authorization", bearer("ann", time.Now().Add(-time.Hour))),
+	"expired": web.Header("Authorization", bearer("ann", time.Now().Add(-time.Hour))),
 	"BOTH":    signed("BOTH"), "READER": signed("READER"), "LISTER": signed("LISTER"), "UNKNOWN": signed("UNKNOWN"),
 }
 
 func pathOf(key string) string { return "/photos/" + strings.ReplaceAll(s3api.Escape(key), "%2F", "/") }
 
 // fromS3API returns what a client learns about an object from HeadObject and GetObjectTagging.
-func (w *world) fromS3API(key string, client option) (o object, headStatus, tagsStatus int) {
-	head, tags := w.do("HEAD", pathOf(key), "", client), w.do("GET", pathOf(key)+"?tagging=", "", client)
-	if head.status == http.StatusOK {
-		o = object{Key: key, ETag: strings.Trim(head.header.Get("ETag"), `"`), ContentType: head.header.Get("Content-Type")}
-		o.Size, _ = strconv.ParseInt(head.header.Get("Content-Length"), 10, 64)
-		o.LastModified, _ = http.ParseTime(head.header.Get("Last-Modified"))
+func (w *world) fromS3API(key string, client web.Option) (o object, headStatus, tagsStatus int) {
+	head, tags := w.Do("HEAD", pathOf(key), client), w.Do("GET", pathOf(key)+"?tagging=", client)
+	if head.Status == http.StatusOK {
+		o = object{Key: key, ETag: strings.Trim(head.Header.Get("ETag"), `"`), ContentType: head.Header.Get("Content-Type")}
+		o.Size, _ = strconv.ParseInt(head.Header.Get("Content-Length"), 10, 64)
+		o.LastModified, _ = http.ParseTime(head.Header.Get("Last-Modified"))
 		o.Metadata = []pair{}
 		for _, name := range []string{"gps", "title"} {
-			if value := head.header.Get("X-Amz-Meta-" + name); value != "" {
+			if value := head.Header.Get("X-Amz-Meta-" + name); value != "" {
 				o.Metadata = append(o.Metadata, pair{name, value})
 			}
 		}
@@ -100,11 +101,11 @@ func (w *world) fromS3API(key string, client option) (o object, headStatus, tags
 	var document struct {
 		Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
 	}
-	testkit.Must(w.t, xml.Unmarshal([]byte(tags.body), &document))
+	testkit.Must(w.T, xml.Unmarshal(tags.Body, &document))
 	for _, tag := range document.Tags {
 		o.Tags = append(o.Tags, pair{tag.Key, tag.Value})
 	}
-	return o, head.status, tags.status
+	return o, head.Status, tags.Status
 }
 
 const allFields = "key size etag lastModified contentType metadata{name value} tags{name value}"
@@ -118,14 +119,14 @@ func TestObjectAgreesWithTheS3API(t *testing.T) {
 		} {
 			want, status, tagsStatus := w.fromS3API(key, client)
 			r := w.query(fmt.Sprintf("{object(key:%q){%s}}", key, allFields), client)
-			got, gotStatus := r.answer().Data.Object, r.statusOf("object")
+			got, gotStatus := resultOf(r).Data.Object, statusOf(r, "object")
 			if got == nil && gotStatus == http.StatusOK {
 				gotStatus = http.StatusNotFound
 			}
 			seen[status]++
 			if gotStatus != status || (got != nil) != (status == http.StatusOK) ||
-				got != nil && (!reflect.DeepEqual(*got, want) || r.statusOf("tags") != tagsStatus) {
-				t.Errorf("%s, %.30s: got %s, want %d and %d with %+v", name, key, r.body, status, tagsStatus, want)
+				got != nil && (!reflect.DeepEqual(*got, want) || statusOf(r, "tags") != tagsStatus) {
+				t.Errorf("%s, %.30s: got %s, want %d and %d with %+v", name, key, r.Text(), status, tagsStatus, want)
 			}
 		}
 	}
@@ -133,8 +134,8 @@ func TestObjectAgreesWithTheS3API(t *testing.T) {
 		t.Errorf("the statuses were %v", seen)
 	}
 	long := "users/ann/" + strings.Repeat("x", 1100)
-	w.do("GET", pathOf(long), "", clients["ann"]).is(400, "KeyTooLong")
-	w.query(`{object(key:"`+long+`"){size}}`, clients["ann"]).is(200, "KeyTooLong")
+	w.Do("GET", pathOf(long), clients["ann"]).RequireStatus(400).RequireInBody("KeyTooLong")
+	w.query(`{object(key:"`+long+`"){size}}`, clients["ann"]).RequireStatus(200).RequireInBody("KeyTooLong")
 	w.awaitAudit(`"denied"`, `"users/bob/a.png"`, `"ann"`)
 	w.query(`{objects(prefix:"users/ann/audited"){next}}`, clients["ann"])
 	w.awaitAudit(`"list"`, `"users/ann/audited"`, `"ann"`)
@@ -144,13 +145,13 @@ func TestListAgreesWithTheS3API(t *testing.T) {
 	w, objects := startGuarded(t), 0
 	for name, client := range clients {
 		for _, prefix := range []string{"", "users/ann/", "users/bob/", "users/ann/embargoed"} {
-			list := w.do("GET", "/photos?list-type=2&prefix="+s3api.Escape(prefix), "", client)
+			list := w.Do("GET", "/photos?list-type=2&prefix="+s3api.Escape(prefix), client)
 			var want struct{ Contents []object }
-			testkit.Must(t, xml.Unmarshal([]byte(list.body), &want))
+			testkit.Must(t, xml.Unmarshal(list.Body, &want))
 			r := w.query(fmt.Sprintf("{objects(prefix:%q){nodes{%s url}}}", prefix, allFields), client)
-			nodes := r.answer().Data.Objects.Nodes
-			if r.statusOf("objects") != list.status || len(nodes) != len(want.Contents) {
-				t.Fatalf("%s, %q: got %s, want %d with %s", name, prefix, r.body, list.status, list.body)
+			nodes := resultOf(r).Data.Objects.Nodes
+			if statusOf(r, "objects") != list.Status || len(nodes) != len(want.Contents) {
+				t.Fatalf("%s, %q: got %s, want %d with %s", name, prefix, r.Text(), list.Status, list.Text())
 			}
 			for i, listed := range want.Contents {
 				o, status, _ := w.fromS3API(listed.Key, client)
@@ -171,13 +172,14 @@ func TestRefusalTellsNothingAboutTheObject(t *testing.T) {
 	w := startGuarded(t)
 	for _, key := range []string{"users/bob/a.png", "users/ann/hidden", "users/ann/embargoed"} {
 		ask := func(key string) string {
-			return w.query(fmt.Sprintf("{object(key:%q){%s url}}", key, allFields), clients["ann"]).is(200, "AccessDenied").body
+			return w.query(fmt.Sprintf("{object(key:%q){%s url}}", key, allFields), clients["ann"]).RequireStatus(200).
+				RequireInBody("AccessDenied").Text()
 		}
 		if present, missing := ask(key), ask(key+"x"); present != missing {
 			t.Errorf("%s: %s for the present object, and %s for a missing one", key, present, missing)
 		}
 	}
-	if requests := w.s3.Requests(); len(requests) > 0 {
+	if requests := w.S3.Requests(); len(requests) > 0 {
 		t.Errorf("S3 got %v", requests)
 	}
 }
@@ -185,44 +187,42 @@ func TestRefusalTellsNothingAboutTheObject(t *testing.T) {
 func TestSignatureMustCoverTheOperation(t *testing.T) {
 	w := startGuarded(t)
 	const query = `{object(key:"users/ann/a.png"){size}}`
-	w.do("GET", "/photos?graphql=&query="+s3api.Escape(query), "", signed("BOTH")).is(200, `"size"`)
-	w.query(query, signedFor("BOTH", "UNSIGNED-PAYLOAD")).is(403)
-	w.query(query, signedFor("BOTH", fmt.Sprintf("%x", sha256.Sum256([]byte(bodyOf("{__typename}")))))).is(403)
-	presigned := func(_ *testing.T, r *http.Request) {
+	w.Do("GET", "/photos?graphql=&query="+s3api.Escape(query), signed("BOTH")).RequireStatus(200).RequireInBody(`"size"`)
+	w.query(query, signedFor("BOTH", "UNSIGNED-PAYLOAD")).RequireStatus(403)
+	w.query(query, signedFor("BOTH", fmt.Sprintf("%x", sha256.Sum256([]byte(bodyOf("{__typename}")))))).RequireStatus(403)
+	presigned := func(r *http.Request) {
 		sigtest.Signer{AccessKey: "BOTH", Secret: secret, Region: "eu-1"}.Presign(r, 10*time.Minute)
 	}
-	w.do("GET", "/photos?list-type=2", "", presigned).is(200)
-	w.do("GET", "/photos?graphql=&query="+s3api.Escape(query), "", presigned).is(403, "AccessDenied")
-	w.query(query, presigned).is(403)
+	w.Do("GET", "/photos?list-type=2", presigned).RequireStatus(200)
+	w.Do("GET", "/photos?graphql=&query="+s3api.Escape(query), presigned).RequireStatus(403).RequireInBody("AccessDenied")
+	w.query(query, presigned).RequireStatus(403)
 	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
 	own, err := key.Sign(&auth.URLToSign{Bucket: "photos", Name: "users/ann/a.png", Query: "graphql", Expires: time.Now().Add(time.Hour)})
 	testkit.Must(t, err)
-	w.do("GET", "/photos/users/ann/a.png?"+own, "").is(200)
-	w.do("POST", "/photos?"+own, bodyOf(query)).is(403)
+	w.Do("GET", "/photos/users/ann/a.png?"+own).RequireStatus(200)
+	w.Do("POST", "/photos?"+own, web.Body(bodyOf(query))).RequireStatus(403)
 }
 
-func (w *world) urlOf(key, arguments string, client option) *url.URL {
-	w.t.Helper()
-	r := w.query(fmt.Sprintf("{object(key:%q){url%s}}", key, arguments), client).is(200, w.url)
-	u, err := url.Parse(r.answer().Data.Object.URL)
-	testkit.Must(w.t, err)
-	return u
+func (w *world) urlOf(key, arguments string, client web.Option) *url.URL {
+	w.T.Helper()
+	r := w.query(fmt.Sprintf("{object(key:%q){url%s}}", key, arguments), client).RequireStatus(200).RequireInBody(w.URL)
+	return web.URL(w.T, resultOf(r).Data.Object.URL)
 }
 
 func TestSignedURLEndsWithTheToken(t *testing.T) {
 	w, key := startGuarded(t), "users/ann/b +%é?&.png"
 	end := time.Now().Add(time.Hour)
-	u := w.urlOf(key, "(expiresIn: 7000)", header("Authorization", bearer("ann", end)))
+	u := w.urlOf(key, "(expiresIn: 7000)", web.Header("Authorization", bearer("ann", end)))
 	if u.Query().Get("rk-expires") != strconv.FormatInt(end.Unix(), 10) {
 		t.Errorf("%s does not end at %d", u, end.Unix())
 	}
-	w.do("GET", u.RequestURI(), "").is(200, "picture "+key)
-	w.do("GET", w.urlOf(key, "(expiresIn: 999999)", clients["BOTH"]).RequestURI(), "").is(200) // cut to max_expiry
-	w.do("GET", w.urlOf("users/ann/alias", "", clients["ann"]).RequestURI(), "").is(200, "picture users/ann/a.png")
-	w.query(`{object(key:"users/ann/a.png"){url(expiresIn:0)}}`, clients["ann"]).is(200, "InvalidArgument")
+	w.Do("GET", u.RequestURI()).RequireStatus(200).RequireInBody("picture " + key)
+	w.Do("GET", w.urlOf(key, "(expiresIn: 999999)", clients["BOTH"]).RequestURI()).RequireStatus(200) // cut to max_expiry
+	w.Do("GET", w.urlOf("users/ann/alias", "", clients["ann"]).RequestURI()).RequireStatus(200).RequireInBody("picture users/ann/a.png")
+	w.query(`{object(key:"users/ann/a.png"){url(expiresIn:0)}}`, clients["ann"]).RequireStatus(200).RequireInBody("InvalidArgument")
 
 	w.buckets.Store(strings.Replace(w.buckets.Load().(string), "sign_urls: true", "sign_urls: false", 1))
-	w.reload()
+	w.Reload()
 	if u := w.urlOf(key, "", clients["ann"]); u.RequestURI() != pathOf(key) {
 		t.Errorf("without sign_urls the URL is %s", u)
 	}
@@ -239,14 +239,15 @@ func TestWatermarksAndPresets(t *testing.T) {
 		w.put(key, string(picture), s3test.Meta{Header: http.Header{"Content-Type": {"image/png"}}})
 	}
 	ann := clients["ann"]
-	thumb := w.do("GET", w.urlOf("users/ann/free", `(preset:"thumb")`, ann).RequestURI(), "").is(200)
-	if width := imagetest.Header([]byte(thumb.body)).Width; width != 32 {
+	thumb := w.Do("GET", w.urlOf("users/ann/free", `(preset:"thumb")`, ann).RequestURI()).RequireStatus(200)
+	if width := imagetest.Header(thumb.Body).Width; width != 32 {
 		t.Errorf("the preset's picture is %d pixels wide", width)
 	}
-	w.query(`{object(key:"users/ann/free"){url(preset:"other")}}`, ann).is(200, "InvalidArgument")
+	w.query(`{object(key:"users/ann/free"){url(preset:"other")}}`, ann).RequireStatus(200).RequireInBody("InvalidArgument")
 	if u := w.urlOf("users/ann/marked", "", ann); u.RawQuery != "" {
 		t.Errorf("the URL of a withheld object is signed: %s", u)
 	}
 	marked, _, _ := w.fromS3API("users/ann/marked", ann)
-	w.query(`{object(key:"users/ann/marked"){etag size}}`, ann).is(200, marked.ETag, strconv.FormatInt(marked.Size, 10))
+	w.query(`{object(key:"users/ann/marked"){etag size}}`, ann).RequireStatus(200).
+		RequireInBody(marked.ETag, strconv.FormatInt(marked.Size, 10))
 }

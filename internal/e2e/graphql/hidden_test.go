@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"rookery/internal/testkit/web"
 )
 
 // withHooks is a bucket that ann may read, list and write, and that signs URLs.
@@ -27,25 +29,26 @@ func TestHiddenNamesAreInNoAnswer(t *testing.T) {
 	next := w.events(`subscription{changes(cursors:true){type key}}`, ann)
 	expect(t, next(), "CURSOR")
 	for _, key := range []string{"secret/1", "secret/2", "a", "t"} {
-		w.do("PUT", "/photos/"+key, "text", ann).is(200)
+		w.Do("PUT", "/photos/"+key, web.Body("text"), ann).RequireStatus(200)
 	}
 	expect(t, next(), `"key":"a"`)
 	var keys []string
 	for after := ""; len(keys) == 0 || after != ""; {
-		page := w.query(fmt.Sprintf(`{objects(first:1, after:%q){nodes{key} next}}`, after), ann).is(200).answer().Data.Objects
+		page := resultOf(w.query(fmt.Sprintf(`{objects(first:1, after:%q){nodes{key} next}}`, after), ann).RequireStatus(200)).Data.Objects
 		keys, after = append(keys, page.Nodes[0].Key), page.Next
 	}
 	if !slices.Equal(keys, []string{"a", "t"}) {
 		t.Errorf("the pages have %q", keys)
 	}
-	w.query(`{objects(delimiter:"/"){prefixes}}`, ann).is(200, `"prefixes":[]`)
+	w.query(`{objects(delimiter:"/"){prefixes}}`, ann).RequireStatus(200).RequireInBody(`"prefixes":[]`)
 }
 
 func TestHooksSeeOnlyTheParametersThatNarrowASubscription(t *testing.T) {
 	const narrowed = `query.?delimiter.hasValue() || query.?suffix.hasValue() || query.?prefix.orValue('') == 'open/'`
 	w := start(t, withHooks(`{when: "action == 'list' && !(`+narrowed+`)", deny: true}`))
 	for _, query := range []string{"delimiter=/", "prefix=open/", "suffix=.png"} {
-		w.do("POST", "/photos?graphql&"+query, bodyOf("subscription{changes{key}}"), token("ann"), header("Accept", "text/event-stream")).is(403)
+		w.Do("POST", "/photos?graphql&"+query, web.Body(bodyOf("subscription{changes{key}}")), token("ann"),
+			web.Header("Accept", "text/event-stream")).RequireStatus(403)
 	}
 	expect(t, w.events(`subscription{changes(prefix:"open/", cursors:true){type}}`, token("ann"))(), "CURSOR")
 }
@@ -65,10 +68,10 @@ func TestURLTellsNoNameThatASignedReadIsDenied(t *testing.T) {
 		{`{when: "'rk-key' in query", deny: true}`, false},
 	} {
 		w.buckets.Store(withHooks(c.hook + "," + alias))
-		w.reload()
+		w.Reload()
 		switch u := w.urlOf("me/a", "", token("ann")); {
 		case c.isSigned:
-			w.do("GET", u.RequestURI(), "").is(200, "picture users/ann/a")
+			w.Do("GET", u.RequestURI()).RequireStatus(200).RequireInBody("picture users/ann/a")
 		case u.RequestURI() != "/photos/me/a":
 			t.Errorf("%s: the URL is %s", c.hook, u)
 		}

@@ -10,6 +10,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const imageFields = "{width height format frames thumbhash}"
@@ -30,10 +31,12 @@ func TestImageAgreesWithInfo(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for _, key := range []string{"a", "marked"} {
-		for _, client := range []option{anonymous, token("ann")} {
+		for _, client := range []web.Option{anonymous, token("ann")} {
 			for argument, parameter := range map[string]string{"": "", `(preset:"thumb")`: "&preset=thumb"} {
-				want := strings.TrimSpace(w.do(http.MethodGet, "/photos/"+key+"?info"+parameter, "", client).is(200, "thumbhash").body)
-				w.query(fmt.Sprintf(`{object(key:%q){image%s%s}}`, key, argument, imageFields), client).is(200, want, `"cost":2`)
+				want := strings.TrimSpace(w.Do(http.MethodGet, "/photos/"+key+"?info"+parameter, client).RequireStatus(200).
+					RequireInBody("thumbhash").Text())
+				w.query(fmt.Sprintf(`{object(key:%q){image%s%s}}`, key, argument, imageFields), client).RequireStatus(200).
+					RequireInBody(want, `"cost":2`)
 				seen[want] = true
 			}
 		}
@@ -43,16 +46,17 @@ func TestImageAgreesWithInfo(t *testing.T) {
 	}
 
 	w.put("fake.json", `{"width":1}`, s3test.Meta{Header: http.Header{"Content-Type": {"application/json"}}})
-	r := w.query(`{objects{nodes{key image{width} again:image{height}}}}`).is(200, `{"key":"fake.json","image":null`, `"cost":17`)
+	r := w.query(`{objects{nodes{key image{width} again:image{height}}}}`).RequireStatus(200).
+		RequireInBody(`{"key":"fake.json","image":null`, `"cost":17`)
 	var response struct{ Errors []any }
-	if testkit.Must(t, json.Unmarshal([]byte(r.body), &response)); len(response.Errors) != 2 || r.statusOf("image") != http.StatusForbidden {
-		t.Errorf("want errors only for the denied key: %s", r.body)
+	if testkit.Must(t, json.Unmarshal(r.Body, &response)); len(response.Errors) != 2 || statusOf(r, "image") != http.StatusForbidden {
+		t.Errorf("want errors only for the denied key: %s", r.Text())
 	}
-	w.query(`{object(key:"a"){image(preset:"other"){width}}}`).is(200, "InvalidArgument")
+	w.query(`{object(key:"a"){image(preset:"other"){width}}}`).RequireStatus(200).RequireInBody("InvalidArgument")
 }
 
 func TestImageNeedsImages(t *testing.T) {
 	w := start(t, open)
 	w.putPicture("a")
-	w.query(`{object(key:"a"){image{width}}}`).is(200, "images.enabled", `"cost":1`)
+	w.query(`{object(key:"a"){image{width}}}`).RequireStatus(200).RequireInBody("images.enabled", `"cost":1`)
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"rookery/internal/testkit/web"
 )
 
 func TestValidQueriesAreAnswered(t *testing.T) {
@@ -32,12 +34,12 @@ func TestValidQueriesAreAnswered(t *testing.T) {
 		`query q{__type(name:"Pair"){fields(includeDeprecated:null){name}}}`:             `{"name":"value"}`,
 		`query q($d:Boolean){__type(name:"Pair"){fields(includeDeprecated:$d){name}}}`:   `{"name":"value"}`,
 	} {
-		r := w.do("POST", "/photos?graphql", encode(map[string]string{"query": query, "operationName": "q"}))
-		if r.status != http.StatusOK || !strings.Contains(r.body, want) || strings.Contains(r.body, `"errors"`) {
-			t.Errorf("%s: %d with %.300s, want %s", query, r.status, r.body, want)
+		r := w.Do("POST", "/photos?graphql", web.Body(encode(map[string]string{"query": query, "operationName": "q"})))
+		if r.Status != http.StatusOK || !strings.Contains(r.Text(), want) || strings.Contains(r.Text(), `"errors"`) {
+			t.Errorf("%s: %d with %.300s, want %s", query, r.Status, r.Text(), want)
 		}
 	}
-	w.query(`{object(key:"\/\/"){nothing}}`).is(200, `"line":1,"column":21`)
+	w.query(`{object(key:"\/\/"){nothing}}`).RequireStatus(200).RequireInBody(`"line":1,"column":21`)
 }
 
 func TestSubscriptionWithANullVariableGetsAnErrorAndNoSlot(t *testing.T) {
@@ -46,9 +48,10 @@ func TestSubscriptionWithANullVariableGetsAnErrorAndNoSlot(t *testing.T) {
 		"query":     `subscription($s: Boolean = false){changes(prefix:"users/ann/"){id size @include(if:$s)}}`,
 		"variables": map[string]any{"s": nil},
 	})
-	w.do("POST", "/photos?graphql", body, header("Accept", "text/event-stream"), token("ann")).is(200, "is null", "event: complete")
+	w.Do("POST", "/photos?graphql", web.Body(body), web.Header("Accept", "text/event-stream"), token("ann")).RequireStatus(200).
+		RequireInBody("is null", "event: complete")
 	var page strings.Builder
-	w.metrics.WritePrometheus(&page)
+	w.Metrics.WritePrometheus(&page)
 	expect(t, page.String(), "rookery_event_streams 0\n")
 
 	s, _ := w.dial("https://app.test")
@@ -81,7 +84,7 @@ func TestOwnPageGetsAWebSocketBehindAProxy(t *testing.T) {
 			if c.proto != "" {
 				options.HTTPHeader.Set("X-Forwarded-Proto", c.proto)
 			}
-			conn, res, err := websocket.Dial(t.Context(), w.url+"/photos?"+resource, options)
+			conn, res, err := websocket.Dial(t.Context(), w.URL+"/photos?"+resource, options)
 			if err == nil {
 				_ = conn.CloseNow()
 			}

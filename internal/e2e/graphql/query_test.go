@@ -12,25 +12,26 @@ import (
 	"time"
 
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 func TestWarmGalleryCostsS3OneList(t *testing.T) {
 	w := start(t, open)
 	w.putPictures("g/", 100)
 	const gallery = `{objects(prefix:"g/"){nodes{key size contentType again:contentType metadata{name value} cache url}}}`
-	w.query(gallery).is(200, `"MISS"`)
-	if got := len(w.s3.Requests()); got != 101 {
+	w.query(gallery).RequireStatus(200).RequireInBody(`"MISS"`)
+	if got := len(w.S3.Requests()); got != 101 {
 		t.Errorf("the cold gallery took %d requests", got)
 	}
-	w.s3.Forget()
-	a := w.query(gallery).is(200, `"HIT"`).has("Cache-Control", "private, no-store").answer()
-	if requests := w.s3.Requests(); len(requests) != 1 || requests[0].Query != "list" {
+	w.S3.Forget()
+	a := resultOf(w.query(gallery).RequireStatus(200).RequireInBody(`"HIT"`).HeaderIs("Cache-Control", "private, no-store"))
+	if requests := w.S3.Requests(); len(requests) != 1 || requests[0].Query != "list" {
 		t.Errorf("S3 got %v", requests)
 	}
 	if len(a.Data.Objects.Nodes) != 100 || len(a.Errors) > 0 || a.Extensions.Cost != 113 {
 		t.Errorf("%d objects, %d errors, %d points", len(a.Data.Objects.Nodes), len(a.Errors), a.Extensions.Cost)
 	}
-	if points := w.metrics.GetOrCreateCounter(`rookery_graphql_cost_points_total{bucket="photos"}`).Get(); points != 226 {
+	if points := w.Count(`rookery_graphql_cost_points_total{bucket="photos"}`); points != 226 {
 		t.Errorf("the metric has %d points", points)
 	}
 }
@@ -38,26 +39,27 @@ func TestWarmGalleryCostsS3OneList(t *testing.T) {
 func TestPages(t *testing.T) {
 	w := start(t, open)
 	w.putPictures("a b/", 3)
-	w.query(`{objects(delimiter:"/"){prefixes nodes{key} next}}`).is(200, `{"prefixes":["a b/"],"nodes":[],"next":null}`, `"cost":13`)
-	page := func(after any) *reply {
-		return w.do("POST", "/photos?graphql", encode(map[string]any{
+	w.query(`{objects(delimiter:"/"){prefixes nodes{key} next}}`).RequireStatus(200).
+		RequireInBody(`{"prefixes":["a b/"],"nodes":[],"next":null}`, `"cost":13`)
+	page := func(after any) web.Response {
+		return w.Do("POST", "/photos?graphql", web.Body(encode(map[string]any{
 			"query":     `query($n:Int, $after:String){objects(first:$n, after:$after){nodes{key tags{name}} next}}`,
 			"variables": map[string]any{"n": 2, "after": after},
-		}))
+		})))
 	}
-	next := page(nil).is(200, "0000.png", "0001.png", `"cost":15`).answer().Data.Objects.Next
-	page(next).is(200, `[{"key":"a b/0002.png"`, `"next":null`)
-	w.query(`{objects(first:-1){next}}`).is(200, "InvalidArgument")
-	w.query(`{object(key:""){size}}`).is(200, "InvalidArgument")
+	next := resultOf(page(nil).RequireStatus(200).RequireInBody("0000.png", "0001.png", `"cost":15`)).Data.Objects.Next
+	page(next).RequireStatus(200).RequireInBody(`[{"key":"a b/0002.png"`, `"next":null`)
+	w.query(`{objects(first:-1){next}}`).RequireStatus(200).RequireInBody("InvalidArgument")
+	w.query(`{object(key:""){size}}`).RequireStatus(200).RequireInBody("InvalidArgument")
 }
 
 func TestNewerVersionOfTheHeadReplacesThatOfTheList(t *testing.T) {
 	w := start(t, open+"\n    cache: {lists: 5m}")
 	w.put("a", "old", s3test.Meta{})
-	w.query(`{objects{nodes{size}}}`).is(200, `"size":3`)
+	w.query(`{objects{nodes{size}}}`).RequireStatus(200).RequireInBody(`"size":3`)
 	etag := w.put("a", "newer", s3test.Meta{LastModified: time.Now()})
-	w.query(`{objects{nodes{size}}}`).is(200, `"size":3`)
-	w.query(`{objects{nodes{size etag contentType}}}`).is(200, `"size":5`, etag)
+	w.query(`{objects{nodes{size}}}`).RequireStatus(200).RequireInBody(`"size":3`)
+	w.query(`{objects{nodes{size etag contentType}}}`).RequireStatus(200).RequireInBody(`"size":5`, etag)
 }
 
 func TestHTTP(t *testing.T) {
@@ -66,26 +68,27 @@ func TestHTTP(t *testing.T) {
   - {name: plain, anonymous_lists: true, s3: {S3, bucket: photos}}
   - {name: judged, s3: {S3, bucket: judged}, auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}, graphql: {enabled: true}}`)
 	w.putPicture("a")
-	body, strict, app := bodyOf("{__typename}"), header("Accept", "application/graphql-response+json"), header("Origin", "https://app.test")
-	w.do("GET", "/photos/?graphql&query=%7B__typename%7D", "").is(200, `"Query"`)
-	w.query("{nothing}").is(200, "Cannot query field")
-	w.query("{nothing}", strict).is(400).has("Content-Type", "application/graphql-response+json; charset=utf-8")
-	w.query("mutation{x}", strict).is(400)
-	w.query("subscription{changes{id}}", strict).is(400, "text/event-stream")
-	w.query("subscription{changes{id}}", header("Accept", "text/event-stream")).is(501, "no events")
-	w.query("{__typename}", header("Content-Type", "text/plain")).is(415)
-	w.do("POST", "/photos?graphql", "\ufeff"+body+"\r\n").is(200, `"Query"`)
-	w.do("POST", "/photos?graphql", "["+body+"]").is(400, "Batches")
-	w.do("POST", "/photos?graphql", body, app).is(200).has("Access-Control-Allow-Origin", "https://app.test")
-	post := header("Access-Control-Request-Method", "POST")
-	w.do("OPTIONS", "/photos?graphql", "", app, post, header("Access-Control-Request-Headers", "content-type")).is(200)
-	w.do("OPTIONS", "/photos?delete", "", app, post).is(403)
-	w.do("POST", "/judged?graphql", body).is(501)
-	w.do("GET", "/plain?graphql", "").is(200, "<ListBucketResult")
+	body, strict, app := bodyOf("{__typename}"), web.Header("Accept", "application/graphql-response+json"),
+		web.Header("Origin", "https://app.test")
+	w.Do("GET", "/photos/?graphql&query=%7B__typename%7D").RequireStatus(200).RequireInBody(`"Query"`)
+	w.query("{nothing}").RequireStatus(200).RequireInBody("Cannot query field")
+	w.query("{nothing}", strict).RequireStatus(400).HeaderIs("Content-Type", "application/graphql-response+json; charset=utf-8")
+	w.query("mutation{x}", strict).RequireStatus(400)
+	w.query("subscription{changes{id}}", strict).RequireStatus(400).RequireInBody("text/event-stream")
+	w.query("subscription{changes{id}}", web.Header("Accept", "text/event-stream")).RequireStatus(501).RequireInBody("no events")
+	w.query("{__typename}", web.Header("Content-Type", "text/plain")).RequireStatus(415)
+	w.Do("POST", "/photos?graphql", web.Body("\ufeff"+body+"\r\n")).RequireStatus(200).RequireInBody(`"Query"`)
+	w.Do("POST", "/photos?graphql", web.Body("["+body+"]")).RequireStatus(400).RequireInBody("Batches")
+	w.Do("POST", "/photos?graphql", web.Body(body), app).RequireStatus(200).HeaderIs("Access-Control-Allow-Origin", "https://app.test")
+	post := web.Header("Access-Control-Request-Method", "POST")
+	w.Do("OPTIONS", "/photos?graphql", app, post, web.Header("Access-Control-Request-Headers", "content-type")).RequireStatus(200)
+	w.Do("OPTIONS", "/photos?delete", app, post).RequireStatus(403)
+	w.Do("POST", "/judged?graphql", web.Body(body)).RequireStatus(501)
+	w.Do("GET", "/plain?graphql").RequireStatus(200).RequireInBody("<ListBucketResult")
 	for _, target := range []string{"/plain?graphql", "/photos/a?graphql", "/photos?delete"} {
-		w.do("POST", target, body).is(405)
+		w.Do("POST", target, web.Body(body)).RequireStatus(405)
 	}
-	w.do("DELETE", "/photos?graphql", "").is(405)
+	w.Do("DELETE", "/photos?graphql").RequireStatus(405)
 }
 
 func TestFieldsOfAWebsiteAreNoPages(t *testing.T) {
@@ -95,24 +98,25 @@ func TestFieldsOfAWebsiteAreNoPages(t *testing.T) {
 		w.putPicture(key)
 	}
 	w.put("moved", "", s3test.Meta{Header: http.Header{"X-Amz-Website-Redirect-Location": {"/docs/"}}})
-	w.query(`{objects{nodes{key}}}`).is(200, "AccessDenied")
-	w.query(`{a:object(key:"docs"){key} b:object(key:"docs/"){key}}`).is(200, `{"data":{"a":null,"b":null}`)
-	w.query(`{object(key:"folder/"){size tags{name}}}`).is(200, `{"data":{"object":{"size":15,"tags":[{"name":"album"}]}}`)
-	w.query(`{object(key:"moved"){size}}`).is(200, `{"data":{"object":{"size":0}}`)
+	w.query(`{objects{nodes{key}}}`).RequireStatus(200).RequireInBody("AccessDenied")
+	w.query(`{a:object(key:"docs"){key} b:object(key:"docs/"){key}}`).RequireStatus(200).RequireInBody(`{"data":{"a":null,"b":null}`)
+	w.query(`{object(key:"folder/"){size tags{name}}}`).RequireStatus(200).
+		RequireInBody(`{"data":{"object":{"size":15,"tags":[{"name":"album"}]}}`)
+	w.query(`{object(key:"moved"){size}}`).RequireStatus(200).RequireInBody(`{"data":{"object":{"size":0}}`)
 }
 
 func TestPointsCountInRateLimits(t *testing.T) {
 	w := start(t, open+"\n    rate_limits: {per_address: {requests_per_second: 1, window: 1m}}") // 60 requests
 	w.putPictures("", 50)
-	w.query(`{objects(first:30){nodes{contentType}}}`).is(200, `"cost":43`)
-	w.s3.Forget()
-	if r := w.query(`{objects{nodes{contentType}}}`).is(429, "SlowDown"); r.header.Get("Retry-After") == "" {
+	w.query(`{objects(first:30){nodes{contentType}}}`).RequireStatus(200).RequireInBody(`"cost":43`)
+	w.S3.Forget()
+	if r := w.query(`{objects{nodes{contentType}}}`).RequireStatus(429).RequireInBody("SlowDown"); r.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
-	if requests := w.s3.Requests(); len(requests) != 1 {
+	if requests := w.S3.Requests(); len(requests) != 1 {
 		t.Errorf("S3 got %v, want only the list", requests)
 	}
-	w.do("GET", "/photos/0000.png", "").is(429)
+	w.Do("GET", "/photos/0000.png").RequireStatus(429)
 }
 
 // repeat joins n copies of a text, in which # is the number of the copy.
@@ -164,21 +168,21 @@ func TestQueriesPastEachLimitAreRefusedInLittleMemory(t *testing.T) {
 		return cmp.Or(cases[a].atS3-cases[b].atS3, strings.Compare(a, b))
 	}) {
 		c := cases[name]
-		w.s3.Forget()
+		w.S3.Forget()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		r := w.query(c.query, header("Accept", "application/graphql-response+json"))
+		r := w.query(c.query, web.Header("Accept", "application/graphql-response+json"))
 		runtime.ReadMemStats(&after)
 		allocated := (after.TotalAlloc - before.TotalAlloc) >> 10
 		t.Logf("%s: %d KiB", name, allocated)
-		if r.status < 400 || !strings.Contains(r.body, c.want) || len(r.body) > 1024 {
-			t.Errorf("%s: %d with %.300s", name, r.status, r.body)
+		if r.Status < 400 || !strings.Contains(r.Text(), c.want) || len(r.Text()) > 1024 {
+			t.Errorf("%s: %d with %.300s", name, r.Status, r.Text())
 		}
-		if requests := len(w.s3.Requests()); allocated > 32<<10 || requests > c.atS3 {
+		if requests := len(w.S3.Requests()); allocated > 32<<10 || requests > c.atS3 {
 			t.Errorf("%s: %d KiB allocated, %d requests to S3", name, allocated, requests)
 		}
 	}
 	for range 6 { // more than the node has memory for, unless each answer and each refusal has freed its own
-		w.query("{objects(first:1000){nodes{"+repeat(25, "a#:key")+"}}}").is(200, `"a24":"0999.png"`)
+		w.query("{objects(first:1000){nodes{" + repeat(25, "a#:key") + "}}}").RequireStatus(200).RequireInBody(`"a24":"0999.png"`)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/coder/websocket"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 const live = `
@@ -34,12 +35,12 @@ const live = `
 const annsChanges = `subscription($p: String = "users/ann/"){changes(prefix:$p, cursors:true){id type key size}}`
 
 // events returns a function that reads the data of the next Server-Sent Event that is no later cursor.
-func (w *world) events(query string, client option) (next func() string) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
-	r := w.request("POST", "/photos?graphql", bodyOf(query), header("Accept", "text/event-stream"), client)
+func (w *world) events(query string, client web.Option) (next func() string) {
+	ctx, cancel := context.WithTimeout(w.T.Context(), time.Minute)
+	r := w.NewRequest("POST", "/photos?graphql", web.Body(bodyOf(query)), web.Header("Accept", "text/event-stream"), client)
 	res, err := http.DefaultTransport.RoundTrip(r.WithContext(ctx))
-	w.t.Cleanup(cancel)
-	testkit.Must(w.t, err)
+	w.T.Cleanup(cancel)
+	testkit.Must(w.T, err)
 	lines, isFirst := bufio.NewScanner(res.Body), true
 	return func() string {
 		for lines.Scan() {
@@ -54,32 +55,32 @@ func (w *world) events(query string, client option) (next func() string) {
 
 func expect(t *testing.T, got string, texts ...string) {
 	t.Helper()
-	if !hasAll(got, texts) {
+	if !testkit.ContainsAll(got, texts) {
 		t.Fatalf("got %s, want %q", got, texts)
 	}
 }
 
 func TestSubscriptionOverSSE(t *testing.T) {
 	w, ann := start(t, live), token("ann")
-	w.query(annsChanges, header("Accept", "text/event-stream"), token("bob")).is(403, "AccessDenied")
+	w.query(annsChanges, web.Header("Accept", "text/event-stream"), token("bob")).RequireStatus(403).RequireInBody("AccessDenied")
 	next := w.events(annsChanges, ann)
 	var first struct {
 		Data struct{ Changes struct{ ID string } }
 	}
 	testkit.Must(t, json.Unmarshal([]byte(next()), &first))
-	w.do("PUT", "/photos/users/bob/1", "hello", token("bob")).is(200)
-	w.do("PUT", "/photos/users/ann/1", "hello", ann).is(200)
+	w.Do("PUT", "/photos/users/bob/1", web.Body("hello"), token("bob")).RequireStatus(200)
+	w.Do("PUT", "/photos/users/ann/1", web.Body("hello"), ann).RequireStatus(200)
 	expect(t, next(), `"type":"CREATED","key":"users/ann/1","size":5`)
-	w.query(`{object(key:"users/ann/1"){size}}`, ann).is(200, `"size":5`)
-	w.do("PUT", "/photos/users/ann/1", "longer", ann).is(200)
+	w.query(`{object(key:"users/ann/1"){size}}`, ann).RequireStatus(200).RequireInBody(`"size":5`)
+	w.Do("PUT", "/photos/users/ann/1", web.Body("longer"), ann).RequireStatus(200)
 	expect(t, next(), `"size":6`)
-	w.query(`{object(key:"users/ann/1"){size}}`, ann).is(200, `"size":6`)
+	w.query(`{object(key:"users/ann/1"){size}}`, ann).RequireStatus(200).RequireInBody(`"size":6`)
 
 	resumed := w.events(`subscription{changes(prefix:"users/ann/", after:"`+first.Data.Changes.ID+`"){size}}`, ann)
 	expect(t, resumed()+resumed(), `"size":5`, `"size":6`)
 
 	w.buckets.Store(strings.ReplaceAll(live, "/users/", "/others/"))
-	w.reload()
+	w.Reload()
 	expect(t, next(), "AccessDenied")
 }
 
@@ -91,11 +92,11 @@ type socket struct {
 
 func (w *world) dial(origin string) (s *socket, status int) {
 	options := &websocket.DialOptions{Subprotocols: []string{"graphql-transport-ws"}, HTTPHeader: http.Header{"Origin": {origin}}}
-	conn, res, err := websocket.Dial(w.t.Context(), w.url+"/photos?graphql", options)
+	conn, res, err := websocket.Dial(w.T.Context(), w.URL+"/photos?graphql", options)
 	if err == nil {
-		w.t.Cleanup(func() { _ = conn.CloseNow() })
+		w.T.Cleanup(func() { _ = conn.CloseNow() })
 	}
-	return &socket{w.t, conn}, res.StatusCode
+	return &socket{w.T, conn}, res.StatusCode
 }
 
 // ask sends a message, unless it is empty, and returns the next one, or the status with which the socket is closed.
@@ -141,7 +142,7 @@ func TestOperationsOverWebSocket(t *testing.T) {
 	expect(t, s.ask(subscribe("1", `subscription{changes(prefix:"users/bob/"){id}}`)), `"error"`, "AccessDenied")
 	expect(t, s.ask(subscribe("1", "subscription{changes{"+repeat(501, "a#:id")+"}}")), `"error"`, "too many selections")
 	expect(t, s.ask(subscribe("1", annsChanges)), "CURSOR")
-	w.do("PUT", "/photos/users/ann/1", "hello", token("ann")).is(200)
+	w.Do("PUT", "/photos/users/ann/1", web.Body("hello"), token("ann")).RequireStatus(200)
 	got := s.ask("")
 	for strings.Contains(got, "CURSOR") {
 		got = s.ask("")
@@ -152,19 +153,16 @@ func TestOperationsOverWebSocket(t *testing.T) {
 	s = dial()
 	expect(t, s.ask(hello), "connection_ack")
 	w.buckets.Store(strings.ReplaceAll(live, "/users/", "/others/"))
-	w.reload()
+	w.Reload()
 	expect(t, s.ask(subscribe("1", size)), "AccessDenied")
 }
 
 func TestClientsFromNPM(t *testing.T) {
-	modules := os.Getenv("ROOKERY_GRAPHQL_JS")
-	if modules == "" {
-		t.Skip("run make test-graphql")
-	}
+	modules := testkit.Env(t, "ROOKERY_GRAPHQL_JS", "test-graphql")
 	w := start(t, live+strings.Replace(open, "name: photos", "name: open", 1))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	node := exec.CommandContext(ctx, "node", "testdata/clients.cjs", w.url, bearer("ann", time.Now().Add(time.Hour)))
+	node := exec.CommandContext(ctx, "node", "testdata/clients.cjs", w.URL, bearer("ann", time.Now().Add(time.Hour)))
 	node.Env = append(os.Environ(), "NODE_PATH="+modules+"/node_modules")
 	out, err := node.CombinedOutput()
 	t.Logf("%s", out)

@@ -12,19 +12,19 @@ import (
 
 // visiblePages returns all that a client sees of each page of a list.
 func (w *world) visiblePages(k *listKind, query string) (pages []string) {
-	w.t.Helper()
+	w.T.Helper()
 	for from := ""; len(pages) < 100; {
-		r := w.do(request{method: "GET", target: "/acme?" + k.query + "&" + query + from, accessKey: "ANN"}).is(200)
-		pages = append(pages, fmt.Sprintln(r.field("X-Cache"), r.field("Content-Length"), r.field("ETag"), r.body))
-		if !strings.Contains(r.body, "<IsTruncated>true") || !strings.Contains(r.body, "<"+k.next+">") {
+		r := w.do(request{method: "GET", target: "/acme?" + k.query + "&" + query + from, accessKey: "ANN"}).StatusIs(200)
+		pages = append(pages, fmt.Sprintln(r.Field("X-Cache"), r.Field("Content-Length"), r.Field("ETag"), r.Text()))
+		if !strings.Contains(r.Text(), "<IsTruncated>true") || !strings.Contains(r.Text(), "<"+k.next+">") {
 			return pages
 		}
-		from = "&" + k.marker + "=" + url.QueryEscape(elementText(r.body, k.next))
+		from = "&" + k.marker + "=" + url.QueryEscape(elementText(r.Text(), k.next))
 		if k.nextID != "" {
-			from += "&" + k.idMarker + "=" + elementText(r.body, k.nextID)
+			from += "&" + k.idMarker + "=" + elementText(r.Text(), k.nextID)
 		}
 	}
-	w.t.Fatalf("%s&%s does not end", k.query, query)
+	w.T.Fatalf("%s&%s does not end", k.query, query)
 	return nil
 }
 

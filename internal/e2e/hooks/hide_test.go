@@ -55,7 +55,7 @@ type listPage struct {
 
 // listAll pages through a list as clients do. It returns the entries in the order of their names, and each page's size.
 func (w *world) listAll(k *listKind, query string) (all []listed, sizes []int) {
-	w.t.Helper()
+	w.T.Helper()
 	decode := func(text string) string {
 		if strings.Contains(query, "encoding-type=url") && !strings.HasPrefix(text, "token:") {
 			text, _ = url.QueryUnescape(text)
@@ -63,10 +63,10 @@ func (w *world) listAll(k *listKind, query string) (all []listed, sizes []int) {
 		return text
 	}
 	for from := ""; len(sizes) < 100; {
-		r := w.do(request{method: "GET", target: "/acme?" + k.query + "&" + query + from, accessKey: "ANN"}).is(200)
+		r := w.do(request{method: "GET", target: "/acme?" + k.query + "&" + query + from, accessKey: "ANN"}).StatusIs(200)
 		var page listPage
-		if err := xml.Unmarshal([]byte(r.body), &page); err != nil || strings.Contains(r.body, "HID") {
-			w.t.Fatalf("%s: %v in %.2000s", r.request, err, r.body)
+		if err := xml.Unmarshal(r.Body, &page); err != nil || strings.Contains(r.Text(), "HID") {
+			w.T.Fatalf("%s: %v in %.2000s", r.Asked(), err, r.Text())
 		}
 		fields, before := map[string]string{}, len(all)
 		for _, c := range page.Children {
@@ -75,7 +75,7 @@ func (w *world) listAll(k *listKind, query string) (all []listed, sizes []int) {
 			}
 		}
 		if sizes = append(sizes, len(all)-before); fields["KeyCount"] != fmt.Sprint(len(all)-before) {
-			w.t.Errorf("%s: wrong count in %s", r.request, r.body)
+			w.T.Errorf("%s: wrong count in %s", r.Asked(), r.Text())
 		}
 		if fields["IsTruncated"] != "true" {
 			slices.SortStableFunc(all, func(a, b listed) int { return cmp.Compare(a.name, b.name) })
@@ -85,7 +85,7 @@ func (w *world) listAll(k *listKind, query string) (all []listed, sizes []int) {
 			from += "&" + k.idMarker + "=" + fields[k.nextID]
 		}
 	}
-	w.t.Fatalf("%s&%s does not end", k.query, query)
+	w.T.Fatalf("%s&%s does not end", k.query, query)
 	return nil, nil
 }
 
@@ -150,8 +150,8 @@ func TestListsThatCannotBeFilteredAreRefused(t *testing.T) {
 		w, _ := startHiding(t, settings, "", names)
 		for _, query := range []string{"abac", "acl&versions", "versions&uploads", "prefix=a&prefix=s", "prefix=many/&delimiter=-"} {
 			r := w.do(request{method: "GET", target: "/acme?" + query, accessKey: "ANN"})
-			if r.status < 400 || strings.Contains(r.body, "HID") {
-				t.Errorf("%s: %d with %.300s", r.request, r.status, r.body)
+			if r.Status < 400 || strings.Contains(r.Text(), "HID") {
+				t.Errorf("%s: %d with %.300s", r.Asked(), r.Status, r.Text())
 			}
 		}
 	}
@@ -182,11 +182,11 @@ func TestAHookThatHidesHoldsWhereverItStands(t *testing.T) {
 				w.reload(text)
 				switch r := w.get("/b/" + c.path); {
 				case effect == "deny: true":
-					r.is(403)
+					r.StatusIs(403)
 				case c.object == "": // the test's S3 does not take names for paths
-					r.is(404)
+					r.StatusIs(404)
 				default:
-					r.equals(c.object + " #")
+					r.StatusIs(200).BodyIs(c.object + " #")
 				}
 			}
 		}
@@ -197,9 +197,9 @@ func TestLifetimesLeaveErrorsAlone(t *testing.T) {
 	w := start(t, recipe(t, "A long lifetime for assets"))
 	w.put("acme-site/assets/a.js", "text/javascript", "script")
 	const year = "public, max-age=31536000, immutable"
-	w.get("/site/assets/a.js").equals("script").has("Cache-Control", year)
-	w.get("/site/assets/a.js", "If-None-Match", "*").is(304).has("Cache-Control", year)
-	if r := w.get("/site/assets/later.js").is(404); strings.Contains(r.field("Cache-Control"), "max-age") {
-		t.Errorf("a 404 has Cache-Control: %s", r.field("Cache-Control"))
+	w.get("/site/assets/a.js").StatusIs(200).BodyIs("script").HeaderIs("Cache-Control", year)
+	w.get("/site/assets/a.js", "If-None-Match", "*").StatusIs(304).HeaderIs("Cache-Control", year)
+	if r := w.get("/site/assets/later.js").StatusIs(404); strings.Contains(r.Field("Cache-Control"), "max-age") {
+		t.Errorf("a 404 has Cache-Control: %s", r.Field("Cache-Control"))
 	}
 }

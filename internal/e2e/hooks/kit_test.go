@@ -4,43 +4,33 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
-	"rookery/internal/config"
-	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
-func TestMain(m *testing.M) {
-	run.ServeIfWorker()
-	m.Run()
-}
+func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
-	secret = "0123456789abcdef0123456789abcdef"
+	secret = inproc.Secret
 	region = "eu-central-1"
 )
 
 // recipe returns the YAML below a heading of the manual.
 func recipe(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/features/hooks.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, "../../../docs/features/hooks.md")
 	found := regexp.MustCompile("(?s)\n## " + heading + "\n\n```yaml\n(.*?)```").FindSubmatch(page)
 	if found == nil {
 		t.Fatalf("docs/features/hooks.md has no recipe %q", heading)
@@ -50,12 +40,8 @@ func recipe(t *testing.T, heading string) string {
 
 // world is a node, its S3, and a service that replaces digits.
 type world struct {
-	t       *testing.T
-	cfg     *config.Config
-	s3      *s3test.Server
-	node    *run.Node
-	address string // the node's
-	file    string // the part of the configuration that the test has written
+	*inproc.World
+	file string // the part of the configuration that the test has written
 
 	writes       atomic.Int64 // that S3 has received
 	calls        atomic.Int64 // of the service
@@ -65,36 +51,19 @@ type world struct {
 // start starts a node. It adds the test's S3 to each region in the text, and replaces the address of the service.
 func start(t *testing.T, text string) *world {
 	t.Helper()
-	w := &world{t: t, s3: s3test.Start(t), file: text}
-	store, service := httptest.NewServer(w.store()), httptest.NewServer(http.HandlerFunc(w.redact))
-	t.Cleanup(store.Close)
-	t.Cleanup(service.Close)
+	w := &world{World: inproc.NewWorld(t, transport.RoundTrip), file: text}
+	store, service := web.Serve(t, w.store()), web.Serve(t, http.HandlerFunc(w.redact))
 	servers := strings.NewReplacer(
 		"region: "+region, fmt.Sprintf("region: %s, endpoint: %q, access_key: NODE, secret_key: %s", region, store.URL, secret),
 		"http://redact:8000", service.URL)
-	rest := fmt.Sprintf(`
-node: {name: rook, data_dir: %q}
-server: {address: 127.0.0.1, trusted_proxies: [127.0.0.1]}
-admin: {address: 127.0.0.1}
-cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h}}
-`, t.TempDir())
-	load := func() (*config.Config, []config.Warning, error) {
-		getenv := func(name string) (string, bool) { return secret, strings.HasSuffix(name, "_SECRET") }
-		return inproc.Parse(servers.Replace(w.file)+rest, getenv)
-	}
-	var err error
-	if w.cfg, _, err = load(); err != nil {
-		t.Fatal(err)
-	}
-	w.node = inproc.Start(t, w.cfg, run.Options{Load: load})
-	inproc.AwaitReady(t, w.node)
-	w.address = w.node.PublicAddr().String()
+	w.Getenv = func(name string) (string, bool) { return secret, strings.HasSuffix(name, "_SECRET") }
+	w.Start(func() string { return w.Config("", "", servers.Replace(w.file)) }, run.Options{})
 	return w
 }
 
-// store passes reads on to w.s3, and counts and accepts every write.
+// store passes reads on to w.S3, and counts and accepts every write.
 func (w *world) store() http.HandlerFunc {
-	to, _ := url.Parse(w.s3.URL)
+	to, _ := url.Parse(w.S3.URL)
 	reads := httputil.NewSingleHostReverseProxy(to)
 	reads.Transport = transport
 	return func(answer http.ResponseWriter, r *http.Request) {
@@ -132,25 +101,14 @@ func (w *world) redact(answer http.ResponseWriter, r *http.Request) {
 
 // put stores BUCKET/KEY at S3, with further header fields as name, value, name, value.
 func (w *world) put(path, contentType, body string, fields ...string) {
-	bucket, key, _ := strings.Cut(path, "/")
-	meta := s3test.Meta{Text: body, Header: headerOf(fields)}
+	meta := s3test.Meta{Header: web.Fields(fields...)}
 	meta.Header.Set("Content-Type", contentType)
-	w.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: body, Size: int64(len(body))}, meta)
-}
-
-func headerOf(fields []string) http.Header {
-	header := http.Header{}
-	for i := 0; i < len(fields); i += 2 {
-		header.Add(fields[i], fields[i+1])
-	}
-	return header
+	w.S3.PutText(path, body, meta)
 }
 
 // token returns a token with one claim.
 func token(claim, value string) string {
-	claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix(), claim: value}
-	text, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret)) // any key is valid
-	return text
+	return web.Token(secret, web.Claims{"exp": time.Now().Add(time.Hour).Unix(), claim: value})
 }
 
 // request is what a client sends.
@@ -160,70 +118,23 @@ type request struct {
 	accessKey            string   // signs it, unless empty
 }
 
-type reply struct {
-	t       *testing.T
-	request string
-	status  int
-	header  http.Header
-	body    string
-}
-
 var transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 
-func (w *world) get(target string, fields ...string) *reply {
-	w.t.Helper()
+func (w *world) get(target string, fields ...string) web.Response {
+	w.T.Helper()
 	return w.do(request{method: http.MethodGet, target: target, fields: fields})
 }
 
-func (w *world) do(q request) *reply {
-	w.t.Helper()
-	return send(w.t, w.address, q)
+func (w *world) do(q request) web.Response {
+	w.T.Helper()
+	return send(w.T, w.Address, q)
 }
 
-func send(t *testing.T, address string, q request) *reply {
+func send(t *testing.T, address string, q request) web.Response {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), q.method, "http://"+address+q.target, strings.NewReader(q.body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header = headerOf(q.fields)
+	options := []web.Option{web.Body(q.body), web.AddHeader(q.fields...)}
 	if q.accessKey != "" {
-		sigtest.Signer{AccessKey: q.accessKey, Secret: secret, Region: region}.Sign(r)
+		options = append(options, sigtest.Signer{AccessKey: q.accessKey, Secret: secret, Region: region}.Sign)
 	}
-	res, err := transport.RoundTrip(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &reply{t, fmt.Sprintf("%s %s %.40q", q.method, q.target, q.fields), res.StatusCode, res.Header, string(body)}
-}
-
-func (r *reply) is(status int) *reply {
-	r.t.Helper()
-	if r.status != status {
-		r.t.Errorf("%s: %d with %.300q, want %d", r.request, r.status, r.body, status)
-	}
-	return r
-}
-
-func (r *reply) equals(body string) *reply {
-	r.t.Helper()
-	if r.status != http.StatusOK || r.body != body {
-		r.t.Errorf("%s: %d with %.300q, want %q", r.request, r.status, r.body, body)
-	}
-	return r
-}
-
-func (r *reply) field(name string) string { return strings.Join(r.header.Values(name), ", ") }
-
-func (r *reply) has(name, value string) *reply {
-	r.t.Helper()
-	if got := r.field(name); got != value {
-		r.t.Errorf("%s: %s is %q, want %q", r.request, name, got, value)
-	}
-	return r
+	return web.Do(t, transport.RoundTrip, q.method, "http://"+address+q.target, options...)
 }

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"html"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"rookery/internal/testkit/web"
 )
 
 // listKind is one of S3's four lists.
@@ -67,8 +68,7 @@ type listStore struct {
 
 func startListStore(t *testing.T, names []string) *listStore {
 	s := &listStore{names: slices.Sorted(slices.Values(names))}
-	server := httptest.NewServer(s)
-	t.Cleanup(server.Close)
+	server := web.Serve(t, s)
 	s.url = server.URL
 	return s
 }

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit/web"
 )
 
 func TestSinglePageApplication(t *testing.T) {
@@ -12,21 +14,21 @@ func TestSinglePageApplication(t *testing.T) {
 	w.put("acme-app/index.html", "text/html", "the page")
 	w.put("acme-app/LICENSE", "text/plain", "the licence")
 	for _, path := range []string{"/", "/index.html", "/settings", "/settings/", "/settings/profile?tab=2"} {
-		w.get(path).equals("the page").has("Content-Type", "text/html")
+		w.get(path).StatusIs(200).BodyIs("the page").HeaderIs("Content-Type", "text/html")
 	}
-	w.get("/LICENSE").equals("the licence")
-	w.get("/main.js").is(404)
-	w.get("/settings", "If-None-Match", w.get("/").field("ETag")).is(304)
-	w.do(request{method: "HEAD", target: "/settings"}).equals("").has("Content-Length", "8")
+	w.get("/LICENSE").StatusIs(200).BodyIs("the licence")
+	w.get("/main.js").StatusIs(404)
+	w.get("/settings", "If-None-Match", w.get("/").Field("ETag")).StatusIs(304)
+	w.do(request{method: "HEAD", target: "/settings"}).StatusIs(200).BodyIs("").HeaderIs("Content-Length", "8")
 
-	w.get("/old/settings").is(308).has("Location", "/settings")
+	w.get("/old/settings").StatusIs(308).HeaderIs("Location", "/settings")
 	for _, name := range []string{"a b", "a?b#c", "a\r\nSet-Cookie: b", "100%", "ä", `\other.test`, "\t/other.test"} {
-		to, err := url.Parse(w.get("/old/" + url.PathEscape(name)).is(308).field("Location"))
+		to, err := url.Parse(w.get("/old/" + url.PathEscape(name)).StatusIs(308).Field("Location"))
 		if err != nil || to.Host != "" || to.Path != "/"+name || strings.ContainsAny(to.String(), "\\\t") {
 			t.Errorf("%q is redirected to %v: %v", name, to, err)
 		}
 	}
-	w.get("/old//other.test").is(400).has("Location", "")
+	w.get("/old//other.test").StatusIs(400).HeaderIs("Location", "")
 }
 
 func TestSecurityHeaders(t *testing.T) {
@@ -34,17 +36,17 @@ func TestSecurityHeaders(t *testing.T) {
 	w.put("acme-site/a.html", "text/html; charset=utf-8", "page", "X-Amz-Meta-Author", "ann")
 	w.put("acme-site/a.css", "text/css", "style")
 	const policy = "default-src 'self'"
-	for _, r := range []*reply{
-		w.get("/site/a.html").equals("page").has("Content-Security-Policy", policy),
-		w.get("/site/a.html").equals("page").has("Content-Security-Policy", policy).has("X-Cache", "HIT"),
-		w.get("/site/a.html", "Range", "bytes=1-2").is(206).has("Content-Security-Policy", policy),
-		w.get("/site/a.html", "If-None-Match", "*").is(304),
-		w.get("/site/a.css").equals("style").has("Content-Security-Policy", ""),
-		w.get("/site/none").is(404),
-		w.get("/site/").is(403),
+	for _, r := range []web.Response{
+		w.get("/site/a.html").StatusIs(200).BodyIs("page").HeaderIs("Content-Security-Policy", policy),
+		w.get("/site/a.html").StatusIs(200).BodyIs("page").HeaderIs("Content-Security-Policy", policy).HeaderIs("X-Cache", "HIT"),
+		w.get("/site/a.html", "Range", "bytes=1-2").StatusIs(206).HeaderIs("Content-Security-Policy", policy),
+		w.get("/site/a.html", "If-None-Match", "*").StatusIs(304),
+		w.get("/site/a.css").StatusIs(200).BodyIs("style").HeaderIs("Content-Security-Policy", ""),
+		w.get("/site/none").StatusIs(404),
+		w.get("/site/").StatusIs(403),
 	} {
-		r.has("Strict-Transport-Security", "max-age=31536000").has("X-Content-Type-Options", "nosniff")
-		r.has("X-Amz-Meta-Author", "").has("Vary", "")
+		r.HeaderIs("Strict-Transport-Security", "max-age=31536000").HeaderIs("X-Content-Type-Options", "nosniff")
+		r.HeaderIs("X-Amz-Meta-Author", "").HeaderIs("Vary", "")
 	}
 }
 
@@ -54,39 +56,40 @@ func TestDownloadsWithAFileName(t *testing.T) {
 	for _, name := range []string{
 		"Report.pdf", "Bericht für März.pdf", `a"; filename="b.exe`, "a\r\nSet-Cookie: b=c", `a\`, "100%25 'b'+c;d", "\x00\x7f",
 	} {
-		r := w.get("/files/7f3a?download="+strings.ReplaceAll(url.QueryEscape(name), "+", "%20")).equals("report").has("Set-Cookie", "")
-		kind, parameters, err := mime.ParseMediaType(r.field("Content-Disposition"))
+		r := w.get("/files/7f3a?download="+strings.ReplaceAll(url.QueryEscape(name), "+", "%20")).StatusIs(200).BodyIs("report").
+			HeaderIs("Set-Cookie", "")
+		kind, parameters, err := mime.ParseMediaType(r.Field("Content-Disposition"))
 		if err != nil || kind != "attachment" || len(parameters) != 1 || parameters["filename"] != name {
-			t.Errorf("%q gives %q: %v", name, r.field("Content-Disposition"), err)
+			t.Errorf("%q gives %q: %v", name, r.Field("Content-Disposition"), err)
 		}
 	}
-	w.get("/files/7f3a").equals("report").has("Content-Disposition", "inline")
-	w.get("/files/7f3a?download").equals("report")
-	w.get("/files/7f3a?download=%FF").equals("report")
-	w.get("/files/none?download=a").is(404).has("Content-Disposition", "")
+	w.get("/files/7f3a").StatusIs(200).BodyIs("report").HeaderIs("Content-Disposition", "inline")
+	w.get("/files/7f3a?download").StatusIs(200).BodyIs("report")
+	w.get("/files/7f3a?download=%FF").StatusIs(200).BodyIs("report")
+	w.get("/files/none?download=a").StatusIs(404).HeaderIs("Content-Disposition", "")
 }
 
 func TestAFolderForEachUser(t *testing.T) {
 	w := start(t, recipe(t, "A folder for each user"))
 	w.put("acme-home/users/ann/a.txt", "text/plain", "of Ann")
 	w.put("acme-home/users/bob/a.txt", "text/plain", "of Bob")
-	as := func(user, path string) *reply {
+	as := func(user, path string) web.Response {
 		return w.get("/home/"+path, "Authorization", "Bearer "+token("sub", user))
 	}
 	for range 2 {
-		as("ann", "me/a.txt").equals("of Ann").has("Cache-Control", "private")
-		as("bob", "me/a.txt").equals("of Bob").has("Cache-Control", "private")
+		as("ann", "me/a.txt").StatusIs(200).BodyIs("of Ann").HeaderIs("Cache-Control", "private")
+		as("bob", "me/a.txt").StatusIs(200).BodyIs("of Bob").HeaderIs("Cache-Control", "private")
 	}
-	as("ann", "users/ann/a.txt").equals("of Ann")
-	as("ann", "me/none").is(404)
-	as("ann", "users/bob/a.txt").is(403)
-	as("ann", "me/../bob/a.txt").is(400)
-	as("ann", "me/%2E%2E/bob/a.txt").is(400)
-	w.get("/home/me/a.txt").is(403)
-	w.get("/home/me/a.txt", "Authorization", "Bearer "+token("sub", "ann")+"x").is(403)
-	for _, r := range []*reply{as("ann/../bob", "me/a.txt"), w.get("/home/me/a.txt", "Authorization", "Bearer "+token("name", "ann"))} {
-		if r.status < 400 {
-			t.Errorf("%s: %d", r.request, r.status)
+	as("ann", "users/ann/a.txt").StatusIs(200).BodyIs("of Ann")
+	as("ann", "me/none").StatusIs(404)
+	as("ann", "users/bob/a.txt").StatusIs(403)
+	as("ann", "me/../bob/a.txt").StatusIs(400)
+	as("ann", "me/%2E%2E/bob/a.txt").StatusIs(400)
+	w.get("/home/me/a.txt").StatusIs(403)
+	w.get("/home/me/a.txt", "Authorization", "Bearer "+token("sub", "ann")+"x").StatusIs(403)
+	for _, r := range []web.Response{as("ann/../bob", "me/a.txt"), w.get("/home/me/a.txt", "Authorization", "Bearer "+token("name", "ann"))} {
+		if r.Status < 400 {
+			t.Errorf("%s: %d", r.Asked(), r.Status)
 		}
 	}
 }
@@ -95,14 +98,14 @@ func TestPathsThatLookLikeSQLInjection(t *testing.T) {
 	w := start(t, recipe(t, "Refuse paths that look like SQL injection"))
 	for _, name := range []string{"a' OR '1'='1", "a'--", "a'; DROP TABLE users", "1 UNION ALL\nSELECT a", "1;drop table a"} {
 		w.put("acme-assets/"+name, "text/plain", "text")
-		w.get("/assets/" + url.PathEscape(name)).is(403)
+		w.get("/assets/" + url.PathEscape(name)).StatusIs(403)
 	}
-	if asked := w.s3.Requests(); len(asked) > 0 {
+	if asked := w.S3.Requests(); len(asked) > 0 {
 		t.Errorf("S3 got %v", asked)
 	}
 	for _, name := range []string{"O'Reilly.pdf", "union/selection.txt", "rock 'n' roll and more.mp3", "a--b;c=d"} {
 		w.put("acme-assets/"+name, "text/plain", "text")
-		w.get("/assets/" + url.PathEscape(name)).equals("text")
+		w.get("/assets/" + url.PathEscape(name)).StatusIs(200).BodyIs("text")
 	}
 }
 
@@ -111,25 +114,23 @@ func TestARedactingService(t *testing.T) {
 	for _, name := range []string{"patients/a", "patients/b", "prices"} {
 		w.put("acme-records/"+name, "text/plain", "born 1970")
 	}
-	w.get("/records/patients/a").equals("born ####")
-	w.do(request{method: "GET", target: "/records/patients/a", accessKey: "ANY"}).equals("born ####")
-	if r := w.get("/records/patients/a", "Range", "bytes=5-").is(206); r.body != "####" {
-		t.Errorf("a range has %q", r.body)
-	}
+	w.get("/records/patients/a").StatusIs(200).BodyIs("born ####")
+	w.do(request{method: "GET", target: "/records/patients/a", accessKey: "ANY"}).StatusIs(200).BodyIs("born ####")
+	w.get("/records/patients/a", "Range", "bytes=5-").StatusIs(206).BodyIs("####")
 	if calls := w.calls.Load(); calls != 1 {
 		t.Errorf("%d calls of the service", calls)
 	}
 	for _, way := range []string{"?partNumber=1", "?transform=", "?transform=none", "?versionId=null", "?attributes"} {
-		if r := w.get("/records/patients/a" + way); strings.Contains(r.body, "born 1970") {
-			t.Errorf("%s has the original", r.request)
+		if r := w.get("/records/patients/a" + way); strings.Contains(r.Text(), "born 1970") {
+			t.Errorf("%s has the original", r.Asked())
 		}
 	}
-	w.get("/records/prices").equals("born 1970")
-	w.get("/records/prices?transform=redact").equals("born ####")
+	w.get("/records/prices").StatusIs(200).BodyIs("born 1970")
+	w.get("/records/prices?transform=redact").StatusIs(200).BodyIs("born ####")
 
 	w.serviceFails.Store(true)
-	if r := w.get("/records/patients/b").is(502); strings.Contains(r.body, "born") {
-		t.Errorf("the error has the original: %s", r.body)
+	if r := w.get("/records/patients/b").StatusIs(502); strings.Contains(r.Text(), "born") {
+		t.Errorf("the error has the original: %s", r.Text())
 	}
 }
 
@@ -137,8 +138,8 @@ func TestSecurityHeadersOnAnswersWithoutAContentType(t *testing.T) {
 	listed := strings.Replace(recipe(t, "Security headers"), "    hooks:", "    anonymous_lists: true\n    hooks:", 1)
 	w := start(t, listed+"        - {when: \"object['x-amz-meta-kind'] == 'a'\", set: {X-Kind: a}}\n")
 	w.put("acme-site/a", "", "text", "X-Amz-Meta-Kind", "a")
-	w.get("/site/a").equals("text").has("X-Kind", "a")
+	w.get("/site/a").StatusIs(200).BodyIs("text").HeaderIs("X-Kind", "a")
 	for _, target := range []string{"/site/", "/site?list-type=2", "/site?location", "/site/a?tagging"} {
-		w.get(target).is(200).has("X-Content-Type-Options", "nosniff").has("X-Kind", "")
+		w.get(target).StatusIs(200).HeaderIs("X-Content-Type-Options", "nosniff").HeaderIs("X-Kind", "")
 	}
 }

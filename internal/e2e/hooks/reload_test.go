@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // hooked is a bucket with a transform of some version, and with hooks.
@@ -17,36 +20,34 @@ buckets:
 }
 
 func (w *world) reload(text string) {
-	w.t.Helper()
+	w.T.Helper()
 	w.file = text
-	if err := w.node.Reload(w.t.Context()); err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.T, w.Node.Reload(w.T.Context()))
 }
 
 func TestReloadsChangeHooksForCachedObjects(t *testing.T) {
 	w := start(t, hooked("1", ""))
 	w.put("acme/a", "text/plain", "a 1", "X-Amz-Meta-Author", "ann")
 	w.put("acme/other", "text/plain", "other")
-	isPlain := func() *reply {
-		return w.get("/b/a").equals("a 1").has("X-Amz-Meta-Author", "ann").has("X-Hook", "").has("Vary", "").has("Cache-Control", "")
+	isPlain := func() web.Response {
+		return w.get("/b/a").StatusIs(200).BodyIs("a 1").HeaderIs("X-Amz-Meta-Author", "ann", "X-Hook", "", "Vary", "", "Cache-Control", "")
 	}
 	isPlain()
-	for hooks, check := range map[string]func(r *reply){
-		`request: [{match: a, deny: true}]`:         func(r *reply) { r.is(403) },
-		`request: [{match: a, rewrite: "'other'"}]`: func(r *reply) { r.equals("other") },
-		`request: [{match: a, redirect: "'/to'"}]`:  func(r *reply) { r.is(302).has("Location", "/to") },
-		`request: [{match: a, transform: redact}]`:  func(r *reply) { r.equals("a #") },
-		`response: [{remove: ["x-amz-meta-*"]}]`:    func(r *reply) { r.has("X-Amz-Meta-Author", "") },
-		`response: [{compute: {X-Hook: "address"}}]`: func(r *reply) {
-			r.has("X-Hook", "127.0.0.1").has("Cache-Control", "private")
+	for hooks, check := range map[string]func(r web.Response){
+		`request: [{match: a, deny: true}]`:         func(r web.Response) { r.StatusIs(403) },
+		`request: [{match: a, rewrite: "'other'"}]`: func(r web.Response) { r.StatusIs(200).BodyIs("other") },
+		`request: [{match: a, redirect: "'/to'"}]`:  func(r web.Response) { r.StatusIs(302).HeaderIs("Location", "/to") },
+		`request: [{match: a, transform: redact}]`:  func(r web.Response) { r.StatusIs(200).BodyIs("a #") },
+		`response: [{remove: ["x-amz-meta-*"]}]`:    func(r web.Response) { r.HeaderIs("X-Amz-Meta-Author", "") },
+		`response: [{compute: {X-Hook: "address"}}]`: func(r web.Response) {
+			r.HeaderIs("X-Hook", "127.0.0.1").HeaderIs("Cache-Control", "private")
 		},
-		`response: [{when: "!('a' in headers)", set: {X-Hook: b}}]`: func(r *reply) { r.has("X-Hook", "b").has("Vary", "A") },
+		`response: [{when: "!('a' in headers)", set: {X-Hook: b}}]`: func(r web.Response) { r.HeaderIs("X-Hook", "b").HeaderIs("Vary", "A") },
 	} {
 		w.reload(hooked("1", hooks))
 		check(w.get("/b/a"))
 		w.reload(hooked("1", ""))
-		isPlain().has("X-Cache", "HIT")
+		isPlain().HeaderIs("X-Cache", "HIT")
 	}
 }
 
@@ -55,10 +56,10 @@ func TestARefusedReloadKeepsTheHooks(t *testing.T) {
 	w.put("acme/a", "text/plain", "a 1")
 	for _, hook := range []string{`{when: "key ==", deny: true}`, `{rewrite: "1"}`, `{transform: unknown}`} {
 		w.file = hooked("1", "request: ["+hook+"]")
-		if err := w.node.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "test:6:") {
+		if err := w.Node.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "test:6:") {
 			t.Errorf("%s: the reload gives %v", hook, err)
 		}
-		w.get("/b/a").is(403)
+		w.get("/b/a").StatusIs(403)
 	}
 }
 
@@ -71,7 +72,7 @@ func TestOnlyAReloadWithAnotherVersionCallsTheServiceAgain(t *testing.T) {
 		calls   int64
 	}{{"1", 1}, {"1", 1}, {"2", 2}} {
 		w.reload(hooked(step.version, enforced))
-		if w.get("/b/a").equals("a #"); w.calls.Load() != step.calls {
+		if w.get("/b/a").StatusIs(200).BodyIs("a #"); w.calls.Load() != step.calls {
 			t.Errorf("%+v: %d calls", step, w.calls.Load())
 		}
 	}

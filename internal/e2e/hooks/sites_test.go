@@ -3,6 +3,8 @@ package hooks
 import (
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit/web"
 )
 
 func TestCleanURLs(t *testing.T) {
@@ -10,14 +12,14 @@ func TestCleanURLs(t *testing.T) {
 	for _, name := range []string{"index.html", "about.html", "v1.2.html", "docs/index.html", "shop-2019/a"} {
 		w.put("acme-site/"+name, "text/html", name)
 	}
-	w.get("/").equals("index.html")
-	w.get("/about").equals("about.html")
-	w.get("/v1.2").equals("v1.2.html")
-	w.get("/docs").is(302).has("Location", "/docs/")
-	w.get("/none").is(404)
-	w.get("/shop-2019/a").is(410)
-	w.get("/blog/2024/05/hello").is(301).has("Location", "/posts/2024/hello")
-	w.get("/blog/2024/05/a%3Fb%20c?ref=a%26b&x").is(301).has("Location", "/posts/2024/a%3Fb%20c?ref=a%26b&x")
+	w.get("/").StatusIs(200).BodyIs("index.html")
+	w.get("/about").StatusIs(200).BodyIs("about.html")
+	w.get("/v1.2").StatusIs(200).BodyIs("v1.2.html")
+	w.get("/docs").StatusIs(302).HeaderIs("Location", "/docs/")
+	w.get("/none").StatusIs(404)
+	w.get("/shop-2019/a").StatusIs(410)
+	w.get("/blog/2024/05/hello").StatusIs(301).HeaderIs("Location", "/posts/2024/hello")
+	w.get("/blog/2024/05/a%3Fb%20c?ref=a%26b&x").StatusIs(301).HeaderIs("Location", "/posts/2024/a%3Fb%20c?ref=a%26b&x")
 }
 
 func TestASiteForEachHost(t *testing.T) {
@@ -25,16 +27,16 @@ func TestASiteForEachHost(t *testing.T) {
 	for _, name := range []string{"a.example.com/index.html", "a.example.com/docs/index.html", "b.example.com/index.html", "private/a"} {
 		w.put("acme-sites/"+name, "text/html", name)
 	}
-	get := func(host, target string) *reply {
+	get := func(host, target string) web.Response {
 		return w.get(target, "X-Forwarded-Host", host, "X-Forwarded-Proto", "https")
 	}
-	get("a.example.com", "/").equals("a.example.com/index.html").has("Vary", "X-Forwarded-Proto")
-	get("B.example.com", "/").equals("b.example.com/index.html")
-	get("a.example.com", "/docs?a=b").is(302).has("Location", "/docs/?a=b")
-	get("a.example.com", "/docs/").equals("a.example.com/docs/index.html")
-	get("b.example.com", "/docs").is(404)
-	get("private", "/a").is(404)
-	w.get("/docs/?a=b", "X-Forwarded-Host", "a.example.com").is(308).has("Location", "https://a.example.com/docs/?a=b")
+	get("a.example.com", "/").StatusIs(200).BodyIs("a.example.com/index.html").HeaderIs("Vary", "X-Forwarded-Proto")
+	get("B.example.com", "/").StatusIs(200).BodyIs("b.example.com/index.html")
+	get("a.example.com", "/docs?a=b").StatusIs(302).HeaderIs("Location", "/docs/?a=b")
+	get("a.example.com", "/docs/").StatusIs(200).BodyIs("a.example.com/docs/index.html")
+	get("b.example.com", "/docs").StatusIs(404)
+	get("private", "/a").StatusIs(404)
+	w.get("/docs/?a=b", "X-Forwarded-Host", "a.example.com").StatusIs(308).HeaderIs("Location", "https://a.example.com/docs/?a=b")
 }
 
 func TestLifetimesByTheKindOfFile(t *testing.T) {
@@ -43,9 +45,9 @@ func TestLifetimesByTheKindOfFile(t *testing.T) {
 		"app.3f9a1c27.js": "max-age=31536000, immutable", "INDEX.HTML": "no-cache", "IMG_0001.JPG": "max-age=3600", "app.js": "max-age=3600",
 	} {
 		w.put("acme-site/"+name, "text/plain", "x")
-		w.get("/site/"+name).has("Cache-Control", want)
+		w.get("/site/"+name).HeaderIs("Cache-Control", want)
 	}
-	if got := w.get("/site/missing.3f9a1c27.js").is(404).field("Cache-Control"); strings.Contains(got, "max-age") {
+	if got := w.get("/site/missing.3f9a1c27.js").StatusIs(404).Field("Cache-Control"); strings.Contains(got, "max-age") {
 		t.Errorf("a 404 has %q", got)
 	}
 }
@@ -53,12 +55,12 @@ func TestLifetimesByTheKindOfFile(t *testing.T) {
 func TestRecipesAcceptOrdinaryNames(t *testing.T) {
 	w := start(t, recipe(t, "A single-page application"))
 	w.put("acme-app/index.html", "text/html", "the page")
-	w.get("/users/john.doe").equals("the page")
-	w.get("/v1.2/docs").equals("the page")
-	w.get("/LOGO.PNG").is(404)
+	w.get("/users/john.doe").StatusIs(200).BodyIs("the page")
+	w.get("/v1.2/docs").StatusIs(200).BodyIs("the page")
+	w.get("/LOGO.PNG").StatusIs(404)
 	w = start(t, recipe(t, "Refuse paths that look like SQL injection"))
 	for _, name := range []string{"Reunion selection.jpg", "union selected.pdf"} {
 		w.put("acme-assets/"+name, "image/jpeg", "x")
-		w.get("/assets/" + strings.ReplaceAll(name, " ", "%20")).is(200)
+		w.get("/assets/" + strings.ReplaceAll(name, " ", "%20")).StatusIs(200)
 	}
 }

@@ -3,45 +3,42 @@ package hooks
 import (
 	"cmp"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
 	"rookery/internal/cli/try"
+	"rookery/internal/testkit/web"
 )
 
 // compareWithTry checks that try predicts the node's answer to a request. with has what S3 has for it, and may have
 // claims in place of the request's token.
 func (w *world) compareWithTry(q request, with try.Request) *try.Report {
-	w.t.Helper()
-	u, err := url.Parse("http://" + w.address + q.target)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	with.Method, with.URL, with.Header, with.Address = q.method, *u, headerOf(q.fields), netip.MustParseAddr("127.0.0.1")
+	w.T.Helper()
+	u := web.URL(w.T, "http://"+w.Address+q.target)
+	with.Method, with.URL, with.Header, with.Address = q.method, *u, web.Fields(q.fields...), netip.MustParseAddr("127.0.0.1")
 	with.AccessKey, with.Status, with.Size = q.accessKey, cmp.Or(with.Status, 200), int64(cmp.Or(len(q.body), 1000))
 	if with.Claims != nil {
 		with.Header.Del("Authorization")
 	}
-	report, err := try.Run(w.t.Context(), w.cfg, with)
+	report, err := try.Run(w.T.Context(), w.Node.Config(), with)
 	if err != nil {
-		w.t.Fatalf("%s: %v", q.target, err)
+		w.T.Fatalf("%s: %v", q.target, err)
 	}
-	got := w.do(q).is(report.Status).has("Vary", strings.Join(report.Vary, ", "))
+	got := w.do(q).StatusIs(report.Status).HeaderIs("Vary", strings.Join(report.Vary, ", "))
 	var fields []string
 	for _, f := range report.Header {
 		fields = append(fields, f.Name, f.Value)
 	}
 	for _, name := range []string{"Location", "Cache-Control", "X-Special", "Content-Disposition", "Content-Security-Policy"} {
-		got.has(name, strings.Join(headerOf(fields).Values(name), ", "))
+		got.HeaderIs(name, strings.Join(web.Fields(fields...).Values(name), ", "))
 	}
-	if report.Private != strings.Contains(got.field("Cache-Control"), "private") {
-		w.t.Errorf("%s: private is %t for %v", got.request, report.Private, got.header)
+	if report.Private != strings.Contains(got.Field("Cache-Control"), "private") {
+		w.T.Errorf("%s: private is %t for %v", got.Asked(), report.Private, got.Header)
 	}
-	if name, isText := strings.CutSuffix(strings.ReplaceAll(got.body, "####", "1970"), " 1970"); isText {
-		if isRedacted := strings.HasSuffix(got.body, "#"); name != report.FinalKey || isRedacted != (report.Transform != "") {
-			w.t.Errorf("%s: the node gives %q, try %+v", got.request, got.body, report)
+	if name, isText := strings.CutSuffix(strings.ReplaceAll(got.Text(), "####", "1970"), " 1970"); isText {
+		if isRedacted := strings.HasSuffix(got.Text(), "#"); name != report.FinalKey || isRedacted != (report.Transform != "") {
+			w.T.Errorf("%s: the node gives %q, try %+v", got.Asked(), got.Text(), report)
 		}
 	}
 	return report
@@ -52,7 +49,7 @@ func TestTryAgreesWithANode(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			w := startByClient(t, d.condition)
 			for i, effect := range effects {
-				with := try.Request{Object: headerOf([]string{kind, "text/plain", "Cache-Control", "public, max-age=600"})}
+				with := try.Request{Object: web.Fields(kind, "text/plain", "Cache-Control", "public, max-age=600")}
 				if effect == "fallback" {
 					with.Status = 404
 				}

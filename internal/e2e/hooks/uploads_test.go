@@ -51,12 +51,12 @@ type uploadCase struct {
 
 // checkUploads also checks that S3 gets exactly the uploads that are not refused.
 func (w *world) checkUploads(cases []uploadCase) {
-	w.t.Helper()
+	w.T.Helper()
 	for _, c := range cases {
 		before := w.writes.Load()
 		r := w.do(c.request)
-		if arrived := w.writes.Load() > before; r.status != c.status || arrived != (c.status < 300) {
-			w.t.Errorf("%s: %d with %q, want %d; S3 got it: %t", c.name, r.status, r.body, c.status, arrived)
+		if arrived := w.writes.Load() > before; r.Status != c.status || arrived != (c.status < 300) {
+			w.T.Errorf("%s: %d with %q, want %d; S3 got it: %t", c.name, r.Status, r.Text(), c.status, arrived)
 		}
 	}
 }
@@ -97,8 +97,8 @@ func TestOnlyImagesAsUploads(t *testing.T) {
 		{"a copy as a page", upload("PUT", "a.png", "", source, "/photos/old.png", directive, "REPLACE", kind, "text/html"), 403},
 		{"a copy to another name", upload("PUT", "a.html", "", source, "/photos/old.png"), 403},
 	})
-	w.do(upload("GET", "old.png", "")).equals("pixels")
-	w.do(upload("DELETE", "a.html", "")).is(204)
+	w.do(upload("GET", "old.png", "")).StatusIs(200).BodyIs("pixels")
+	w.do(upload("DELETE", "a.html", "")).StatusIs(204)
 }
 
 // The manual's text below the recipe has this hook.

@@ -1,7 +1,6 @@
 package hooks
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -11,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 // eagerVCL stores all that RFC 9111 allows. Varnish's built-in rules alone would store no request with a cookie, and
@@ -24,36 +25,21 @@ sub vcl_backend_response { set beresp.ttl = 1h; }
 
 // startVarnish runs Varnish in front of the node, and returns its address.
 func (w *world) startVarnish() string {
-	t, dir := w.t, w.t.TempDir()
+	t, dir := w.T, w.T.TempDir()
 	t.Helper()
-	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	file := filepath.Join(dir, "vcl")
-	host, port, _ := net.SplitHostPort(w.address)
-	if err := os.WriteFile(file, fmt.Appendf(nil, eagerVCL, host, port), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	host, port, _ := net.SplitHostPort(w.Address)
+	testkit.Must(t, os.WriteFile(file, fmt.Appendf(nil, eagerVCL, host, port), 0o600))
 	command := exec.Command("/usr/sbin/varnishd", "-j", "none", "-F", "-n", filepath.Join(dir, "varnish"), "-a", address, "-f", file,
 		"-s", "malloc,32m", "-p", "http_gzip_support=off", "-p", "thread_pool_min=10") // with gzip support it would decompress by itself
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, command.Start())
 	t.Cleanup(func() {
 		_ = command.Process.Signal(syscall.SIGTERM)
 		_ = command.Wait() // the error is the signal
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for again := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-again {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			conn.Close()
-			return address
-		}
-	}
-	t.Fatal("Varnish does not listen")
-	return ""
+	testkit.Wait{Patience: 2 * time.Minute}.Until(t, "Varnish listens", func() bool { return ports.Accepts(address) })
+	return address
 }
 
 func needVarnish(t *testing.T) {
@@ -63,29 +49,29 @@ func needVarnish(t *testing.T) {
 	}
 }
 
-// content is what must not depend on a cache in front.
-func (r *reply) content() string {
-	body := r.body
-	if r.status >= 400 {
+// contentOf is what must not depend on a cache in front.
+func contentOf(r web.Response) string {
+	body := r.Text()
+	if r.Status >= 400 {
 		body = "" // it has the request's id
 	}
-	return fmt.Sprintf("%d %q %q %q %q", r.status, r.field("Location"), r.field("X-Special"), r.field("Content-Encoding"), body)
+	return fmt.Sprintf("%d %q %q %q %q", r.Status, r.Field("Location"), r.Field("X-Special"), r.Field("Content-Encoding"), body)
 }
 
 // checkBehind lets clients take turns, and checks that each gets through the cache what it gets from the node. The
 // first two must get different answers. It returns how many answers the cache had stored.
 func (w *world) checkBehind(cache, target string, clients ...[]string) (hits int) {
-	w.t.Helper()
-	if w.get(target, clients[0]...).content() == w.get(target, clients[1]...).content() {
-		w.t.Errorf("%s: both clients get %.100s", target, w.get(target, clients[0]...).content())
+	w.T.Helper()
+	if contentOf(w.get(target, clients[0]...)) == contentOf(w.get(target, clients[1]...)) {
+		w.T.Errorf("%s: both clients get %.100s", target, contentOf(w.get(target, clients[0]...)))
 	}
 	seen := map[string]bool{}
 	for _, fields := range clients {
-		got := send(w.t, cache, request{method: "GET", target: target, fields: fields})
-		if want := w.get(target, fields...); got.content() != want.content() {
-			w.t.Errorf("%s: Varnish gives %.100s with %v, the node %.100s", got.request, got.content(), got.header, want.content())
+		got := send(w.T, cache, request{method: "GET", target: target, fields: fields})
+		if want := w.get(target, fields...); contentOf(got) != contentOf(want) {
+			w.T.Errorf("%s: Varnish gives %.100s with %v, the node %.100s", got.Asked(), contentOf(got), got.Header, contentOf(want))
 		}
-		if id := got.field("X-Request-Id"); seen[id] {
+		if id := got.Field("X-Request-Id"); seen[id] {
 			hits++
 		} else {
 			seen[id] = true

@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // readRepo reads a model in every way, and returns the replies.
-func (w *world) readRepo(id, commit string, fields ...string) []*reply {
+func (w *world) readRepo(id, commit string, fields ...string) []web.Response {
 	w.t.Helper()
 	files, documents := "/hf/"+id+"/resolve/", "/hf/api/models/"+id
-	return []*reply{
+	return []web.Response{
 		w.head(files+"main/config.json", fields...), w.get(files+commit+"/config.json", fields...),
 		w.get(files+commit+"/model.safetensors", fields...), w.get(documents, fields...),
 		w.get(documents+"/revision/"+commit, fields...), w.get(documents+"/tree/main", fields...),
@@ -30,9 +30,9 @@ func (w *world) mayRead(id, commit string, fields ...string) {
 	w.t.Helper()
 	for i, got := range w.readRepo(id, commit, fields...) {
 		if i == 0 {
-			got.is(307)
+			got.RequireStatus(307)
 		} else {
-			got.is(200)
+			got.RequireStatus(200)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func (w *world) mayNotRead(status int, id, commit string, fields ...string) {
 	w.t.Helper()
 	w.asksHub(0, func() {
 		for _, got := range w.readRepo(id, commit, fields...) {
-			got.is(status, "X-Error-Code", "RepoNotFound", "X-Repo-Commit", "")
+			got.RequireStatus(status).FirstHeaderIs("X-Error-Code", "RepoNotFound", "X-Repo-Commit", "")
 		}
 	})
 }
@@ -50,7 +50,7 @@ func TestOnlyTheHubGetsATokenAndOnlyTheNodes(t *testing.T) {
 	w := start(t, withToken)
 	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
 	w.mayRead("acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient", "Cookie", "token=OfTheClient")
-	w.get(api + "/tree/main/sub?token=OfTheClient").is(200)
+	w.get(api + "/tree/main/sub?token=OfTheClient").RequireStatus(200)
 	for _, r := range w.hub.Requests() {
 		if hasToken := r.Header.Get("Authorization") != ""; hasToken == r.IsForCDN || strings.Contains(fmt.Sprint(r), "OfTheClient") {
 			t.Errorf("%v", r)
@@ -70,7 +70,7 @@ func TestOtherRepositoriesAreRefusedEvenIfTheyAreCached(t *testing.T) {
 	w.mayNotRead(404, "rival/tiny", commit)
 	w.mayNotRead(404, "acme", commit)
 	w.asksHub(0, func() {
-		w.get("/hf/api/datasets/acme/tiny").is(404)
+		w.get("/hf/api/datasets/acme/tiny").RequireStatus(404)
 		if task := w.warm(`"keys": ["models/rival/other/refs/main", "models/acme/../rival/x/refs/main"]`); task.Failed != 2 {
 			t.Errorf("prewarming: %+v", task)
 		}
@@ -83,7 +83,7 @@ func TestWhatATokenHasReadIsNotServedWithoutIt(t *testing.T) {
 	w.mayRead("acme/tiny", w.commit)
 	w.reload(open)
 	for _, got := range w.readRepo("acme/tiny", w.commit) {
-		got.is(401, "X-Error-Code", "RepoNotFound")
+		got.RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 	}
 }
 
@@ -98,7 +98,7 @@ func TestRequestsThatAreNeverPassedOn(t *testing.T) {
 			"/hf/api/resolve-cache/models/acme/tiny/COMMIT/f", "/hf/api/models/datasets/acme", "/hf/api/buckets/acme/tiny",
 			api + "/auth-check/write", "/hf/api/organizations/acme/overview",
 		} {
-			w.get(target).is(404, "X-Error-Code", "")
+			w.get(target).RequireStatus(404).FirstHeaderIs("X-Error-Code", "")
 		}
 		for _, target := range []string{
 			resolve + "main/../../../../rival/x/resolve/main/f", resolve + "COMMIT/%2e%2e/f", resolve + "COMMIT/..%2Ff", resolve + "COMMIT/a/./b",
@@ -106,36 +106,29 @@ func TestRequestsThatAreNeverPassedOn(t *testing.T) {
 			api + "/tree/main/..", api + "/tree/..", api + "/revision/%2E", api + "/tree/main?recursive=perhaps", api + "?expand=a%26b",
 			resolve + "COMMIT/" + strings.Repeat("x", 1024), resolve + ":all/f", api + "/revision/:access",
 		} {
-			w.get(target).is(400)
+			w.get(target).RequireStatus(400)
 		}
 		for _, method := range []string{"PUT", "DELETE", "POST", "PATCH"} {
-			w.do(method, resolve+"main/config.json", "x").is(405)
-			w.do(method, api, "x").is(405)
+			w.do(method, resolve+"main/config.json", "x").RequireStatus(405)
+			w.do(method, api, "x").RequireStatus(405)
 		}
-		w.get(api+"/paths-info/main").is(405, "Allow", "POST")
+		w.get(api+"/paths-info/main").RequireStatus(405).FirstHeaderIs("Allow", "POST")
 	})
 }
 
 func TestAPostToAnotherBucketIsStillRefused(t *testing.T) {
 	s3 := s3test.Start(t)
 	w := start(t, open+fmt.Sprintf(`, {name: plain, s3: {bucket: plain, endpoint: %q, anonymous: true}}`, s3.URL))
-	w.post("/plain/api/models/acme/tiny/paths-info/main", "paths=a").is(405)
-	w.post("/", "").is(405)
+	w.post("/plain/api/models/acme/tiny/paths-info/main", "paths=a").RequireStatus(405)
+	w.post("/", "").RequireStatus(405)
 }
 
 func TestAMirrorIsNoSourceOfACopy(t *testing.T) {
 	w := start(t, open+`, {name: own, writes: true, s3: {bucket: own, endpoint: HUB, anonymous: true},
 		auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, write]}]}}}`)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+w.node.PublicAddr().String()+"/own/copy", nil)
-	testkit.Must(t, err)
-	r.Header.Set("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main")
-	sigtest.Signer{AccessKey: "ANN", Secret: secret}.Sign(r)
-	res, err := transport.RoundTrip(r)
-	testkit.Must(t, err)
-	defer res.Body.Close()
-	if res.StatusCode != http.StatusNotImplemented {
-		t.Errorf("the copy gets %s", res.Status)
-	}
+	web.Do(t, transport.RoundTrip, http.MethodPut, "http://"+w.node.PublicAddr().String()+"/own/copy",
+		web.Header("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main"), sigtest.Signer{AccessKey: "ANN", Secret: secret}.Sign,
+	).StatusIs(http.StatusNotImplemented)
 }
 
 func TestARedirectToAnotherRepositoryGoesToTheClient(t *testing.T) {
@@ -143,12 +136,12 @@ func TestARedirectToAnotherRepositoryGoesToTheClient(t *testing.T) {
 	commit := w.hub.Commit("models/rival/secret", "main", tiny)
 	w.hub.Alias("models/acme/sold", "models/rival/secret")
 	for _, got := range w.readRepo("acme/sold", commit) {
-		to := strings.TrimSuffix(got.is(307).header.Get("Location"), "/revision/main")
-		if !strings.HasSuffix(strings.Replace(got.request, "acme/sold", "rival/secret", 1), to) {
-			t.Errorf("%s leads to %s", got.request, to)
+		to := strings.TrimSuffix(got.RequireStatus(307).Header.Get("Location"), "/revision/main")
+		if !strings.HasSuffix(strings.Replace(got.Request.URL.String(), "acme/sold", "rival/secret", 1), to) {
+			t.Errorf("%s leads to %s", got.Asked(), to)
 		}
 	}
-	w.get("/hf/acme/Tiny/resolve/COMMIT/empty").is(307, "Location", resolve+w.commit+"/empty")
+	w.get("/hf/acme/Tiny/resolve/COMMIT/empty").RequireStatus(307).FirstHeaderIs("Location", resolve+w.commit+"/empty")
 	if n := w.hub.Count(func(r hubtest.Request) bool { return strings.Contains(r.Target, "rival") }); n > 0 {
 		t.Errorf("%d requests for the other repository", n)
 	}
@@ -161,10 +154,10 @@ func TestRedirectsOfTheHubAreChecked(t *testing.T) {
 	port := w.hub.CDN[strings.LastIndexByte(w.hub.CDN, ':'):]
 	for _, to := range []string{"http://0.0.0.0" + port + "/f", "ftp://127.0.0.1/f", "", strings.Replace(w.hub.CDN, "//", "//ann:x@", 1)} {
 		w.answer(isFirst, 302, "", "Location", to)
-		w.asksHub(1, func() { w.get(weights).is(502) })
+		w.asksHub(1, func() { w.get(weights).RequireStatus(502) })
 	}
 	w.answer(isFirst, 302, "", "Location", "/acme/tiny/resolve/main/loop")
-	w.asksHub(6, func() { w.get(weights).is(502) })
+	w.asksHub(6, func() { w.get(weights).RequireStatus(502) })
 
 	for _, to := range []string{"/api/whoami-v2", w.hub.CDN + "/acme/tiny/resolve/main/f", "/acme/tiny/resolve/main/%2e%2e/%2e%2e/x"} {
 		before := len(w.hub.Requests())
@@ -179,11 +172,11 @@ func TestRedirectsOfTheHubAreChecked(t *testing.T) {
 func TestClaimsDecideByTheNamesOfObjects(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB},
 		auth: {enabled: true, jwt: {algorithm: HS256, secret: SECRET, claims: [{path: "/models/${sub}/**"}]}}}`)
-	w.mayRead("acme/tiny", w.commit, bearer(t, "acme")...)
-	w.mayNotRead(403, "acme/tiny", w.commit, bearer(t, "rival")...)
+	w.mayRead("acme/tiny", w.commit, bearer("acme")...)
+	w.mayNotRead(403, "acme/tiny", w.commit, bearer("rival")...)
 	w.mayNotRead(403, "acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient")
 	w.mayNotRead(403, "acme/tiny", w.commit)
-	w.get("/hf/api/whoami-v2").is(403)
+	w.get("/hf/api/whoami-v2").RequireStatus(403)
 }
 
 func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
@@ -193,7 +186,7 @@ func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
 	commit := w.hub.Commit("models/rival/tiny", "main", tiny)
 	w.mayRead("acme/tiny", w.commit)
 	w.mayNotRead(403, "rival/tiny", commit)
-	w.head(resolve+"main/page.html").is(403, "X-Linked-Etag", "")
-	w.get(resolve + "COMMIT/page.html").is(403)
-	w.get(weights).is(200, "X-Seen", "hook", "X-Repo-Commit", w.commit)
+	w.head(resolve+"main/page.html").RequireStatus(403).FirstHeaderIs("X-Linked-Etag", "")
+	w.get(resolve + "COMMIT/page.html").RequireStatus(403)
+	w.get(weights).RequireStatus(200).FirstHeaderIs("X-Seen", "hook", "X-Repo-Commit", w.commit)
 }

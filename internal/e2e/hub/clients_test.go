@@ -16,6 +16,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // cluster is three nodes as processes, and their Hub.
@@ -30,10 +31,7 @@ func mirrorOf(hub *hubtest.Hub, refresh string) string {
 }
 
 func startCluster(t *testing.T, refresh string) *cluster {
-	program := os.Getenv("ROOKERY_HUB")
-	if program == "" {
-		t.Skip("needs the clients of Hugging Face: make test-hub")
-	}
+	program := testkit.Env(t, "ROOKERY_HUB", "test-hub")
 	hub := hubtest.Start(t)
 	o := nodes.Options{Program: program, Nodes: 3, Buckets: mirrorOf(hub, refresh), MemoryMiB: 256, DiskMiB: 2048}
 	return &cluster{t, hub, nodes.Run(t, o)}
@@ -137,7 +135,7 @@ func TestTwentyClientsAndThenNoHub(t *testing.T) {
 	clients.Wait()
 	c.client(1, loaded, "load", "acme/bert", "acme/rows")
 	c.client(2, sums, "download", "acme/bert")
-	if !strings.Contains(send(t, "GET", "http://"+c.nodes[2].Admin+"/metrics", "").body, `outcome="stale"`) {
+	if !strings.Contains(web.Do(t, transport.RoundTrip, "GET", "http://"+c.nodes[2].Admin+"/metrics").Text(), `outcome="stale"`) {
 		t.Error("no commit was stale")
 	}
 	t.Log("without the Hub and after a restart of all nodes, new clients have loaded the model, its tokenizer and a data set")
@@ -162,7 +160,7 @@ func TestClientsNeedNoHubAfterPrewarming(t *testing.T) {
 
 func (c *cluster) purge(prefix string) {
 	order := fmt.Sprintf(`{"bucket": "hf", "prefix": %q, "wait": "1m"}`, prefix)
-	send(c.t, "POST", "http://"+c.nodes[0].Admin+"/admin/cache/purge", order, "Authorization", "Bearer bench").is(200)
+	c.nodes[0].Purge(c.t, order)
 }
 
 // checkRequests checks what twenty downloads of the model have cost.

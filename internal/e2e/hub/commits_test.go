@@ -22,7 +22,7 @@ func with(files hubtest.Files, path string, f hubtest.File) hubtest.Files {
 // awaitCommit waits until the branch main of acme/tiny announces a commit.
 func (w *world) awaitCommit(commit string) {
 	w.t.Helper()
-	testkit.Until(w.t, "the commit "+commit, func() bool { return w.get(api).header.Get("X-Repo-Commit") == commit })
+	testkit.Until(w.t, "the commit "+commit, func() bool { return w.get(api).Header.Get("X-Repo-Commit") == commit })
 }
 
 // push commits to the branch main of acme/tiny, and waits until the mirror announces that.
@@ -35,7 +35,7 @@ func (w *world) push(files hubtest.Files) string {
 
 func (w *world) purge(scope string) {
 	w.t.Helper()
-	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "wait": "1m", `+scope+`}`).is(200)
+	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "wait": "1m", `+scope+`}`).RequireStatus(200)
 }
 
 // awaitMetric waits until a series of the bucket is above 0.
@@ -43,7 +43,7 @@ func (w *world) awaitMetric(name, label string) {
 	w.t.Helper()
 	series := fmt.Sprintf(`%s{bucket="hf",%s} `, name, label)
 	testkit.Until(w.t, series, func() bool {
-		all := w.admin("GET", "/metrics", "").body
+		all := w.admin("GET", "/metrics", "").Text()
 		return strings.Contains(all, series) && !strings.Contains(all, series+"0\n")
 	})
 }
@@ -78,9 +78,9 @@ func TestEqualBytesAreFetchedOnceForEachRepository(t *testing.T) {
 		w.startNode()
 		w.costsCDN(0, func() {
 			pinned := resolve + w.hub.Commit(repo, "other", hubtest.Files{"moved": large}) + "/moved"
-			w.get(pinned, "Range", "bytes=5-99").is(206).has(large, 5, 100)
-			w.get(pinned, "Range", "bytes=99999999-").is(416)
-			w.get(pinned).is(200, "ETag", `"`+large.ID()+`"`).has(large, 0, size)
+			wantRange(w.get(pinned, "Range", "bytes=5-99").RequireStatus(206), large, 5, 100)
+			w.get(pinned, "Range", "bytes=99999999-").RequireStatus(416)
+			wantRange(w.get(pinned).RequireStatus(200).FirstHeaderIs("ETag", `"`+large.ID()+`"`), large, 0, size)
 		})
 		w.hub.Commit("models/rival/tiny", "main", hubtest.Files{"f": large})
 		w.costsCDN(size, func() { w.loadModel("rival/tiny", hubtest.Files{"f": large}) })
@@ -96,10 +96,10 @@ func TestAPurgedFileGetsNoBytesOfAnotherCommit(t *testing.T) {
 				w.loadModel("acme/tiny", tiny)
 				scope, target := strings.NewReplacer("R", repo, "C", commit).Replace(scope), resolve+commit+"/model.safetensors"
 				w.purge(scope)
-				w.costsCDN(3*mib+17, func() { w.get(target).is(200) })
+				w.costsCDN(3*mib+17, func() { w.get(target).RequireStatus(200) })
 				w.hub.SetAccess(repo, hubtest.Gated)
 				w.purge(scope)
-				w.get(target).is(401, "X-Error-Code", "GatedRepo")
+				w.get(target).RequireStatus(401).FirstHeaderIs("X-Error-Code", "GatedRepo")
 			})
 		})
 	}
@@ -109,11 +109,11 @@ func TestAFileLoadsAfterItsFirstCommitIsGone(t *testing.T) {
 	for _, cached := range []string{"bytes=0-9", "bytes=-10", "bytes=0-"} {
 		t.Run(cached, func(t *testing.T) {
 			w := start(t, open)
-			w.get(weights, "Range", cached).is(206)
+			w.get(weights, "Range", cached).RequireStatus(206)
 			commit := w.hub.Commit(repo, "main", tiny)
 			w.hub.Forget(repo, w.commit)
 			w.hub.ExpireURLs()
-			w.get(resolve+commit+"/model.safetensors").is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
+			wantRange(w.get(resolve+commit+"/model.safetensors").RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 		})
 	}
 }
@@ -149,13 +149,13 @@ func TestWrongBytesArePurged(t *testing.T) {
 			right := hubtest.Large("right", size)
 			target := resolve + w.hub.Commit(repo, "main", hubtest.Files{"f": right}) + "/f"
 			w.hub.SendInstead(right, hubtest.Large("wrong", size))
-			w.get(target, "Range", "bytes=-10").is(206)
+			w.get(target, "Range", "bytes=-10").RequireStatus(206)
 			w.hub.SendInstead(right, right)
-			w.get(target).is(200)
+			w.get(target).RequireStatus(200)
 			w.awaitMetric("rookery_hub_hash_checks_total", `outcome="mismatch"`)
-			w.get(target).is(200).has(right, 0, size)
+			wantRange(w.get(target).RequireStatus(200), right, 0, size)
 			w.awaitMetric("rookery_hub_hash_checks_total", `outcome="match"`)
-			w.asksHub(0, func() { w.get(target).is(200) })
+			w.asksHub(0, func() { w.get(target).RequireStatus(200) })
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 const api = "/hf/api/models/acme/tiny"
@@ -16,15 +17,15 @@ func TestSpellingsOfADocumentShareOneObject(t *testing.T) {
 	w := start(t, open)
 	w.asksHub(2, func() {
 		for _, route := range []string{"", "/", "/revision/main", "/revision/COMMIT", "?blobs=False&unknown=1"} {
-			got := w.get(api+route).is(200, "Content-Type", "application/json; charset=utf-8")
-			if !strings.Contains(got.body, `"sha":"`+w.commit) || !strings.Contains(got.header.Get("Cache-Control"), "no-store") {
-				t.Errorf("%s: %s with %v", route, got.body, got.header)
+			got := w.get(api+route).RequireStatus(200).FirstHeaderIs("Content-Type", "application/json; charset=utf-8")
+			if !strings.Contains(got.Text(), `"sha":"`+w.commit) || !strings.Contains(got.Header.Get("Cache-Control"), "no-store") {
+				t.Errorf("%s: %s with %v", route, got.Text(), got.Header)
 			}
 		}
 	})
 	w.asksHub(1, func() {
 		for _, route := range []string{"sub%2Fdeep?recursive=True&expand=False", "sub/deep/?expand=&recursive=1"} {
-			if got := w.get(api + "/tree/main/" + route).is(200).paths(); !slices.Equal(got, []string{"sub/deep/ü?#.bin"}) {
+			if got := pathsIn(w.get(api + "/tree/main/" + route).RequireStatus(200)); !slices.Equal(got, []string{"sub/deep/ü?#.bin"}) {
 				t.Errorf("%s: %q", route, got)
 			}
 		}
@@ -37,11 +38,11 @@ func TestPagesOfATreeNameTheMirrorAndOneCommit(t *testing.T) {
 	proxy := []string{"X-Forwarded-Host", "mirror.test", "X-Forwarded-Proto", "https"}
 	var all []string
 	for target := api + "/tree/main?recursive=True"; target != ""; {
-		page := w.get(target, proxy...).is(200)
-		if all = append(all, page.paths()...); strings.Contains(page.body, "xet") {
-			t.Errorf("a page shows Xet: %s", page.body)
+		page := w.get(target, proxy...).RequireStatus(200)
+		if all = append(all, pathsIn(page)...); strings.Contains(page.Text(), "xet") {
+			t.Errorf("a page shows Xet: %s", page.Text())
 		}
-		link := page.header.Get("Link")
+		link := page.Header.Get("Link")
 		if link != "" && !strings.HasPrefix(link, "<https://mirror.test"+api+"/tree/"+w.commit+"?") {
 			t.Fatalf("the link is %s", link)
 		}
@@ -59,34 +60,34 @@ func TestPathsInfo(t *testing.T) {
 	const target = api + "/paths-info/main"
 	form := url.Values{"paths": {"model.safetensors", "sub/a b+c%20d.txt", "missing"}, "expand": {"False"}}
 	w.asksHub(2, func() {
-		for _, got := range []*reply{
+		for _, got := range []web.Response{
 			w.post(target, form.Encode()),
 			w.post(target, `{"paths": ["model.safetensors", "sub/a b+c%20d.txt", "missing"]}`, "Content-Type", "application/json"),
 		} {
-			if !slices.Equal(got.is(200).paths(), form["paths"][:2]) || strings.Contains(got.body, "xet") {
-				t.Errorf("%s", got.body)
+			if !slices.Equal(pathsIn(got.RequireStatus(200)), form["paths"][:2]) || strings.Contains(got.Text(), "xet") {
+				t.Errorf("%s", got.Text())
 			}
 		}
 	})
-	if got := w.post(target, `{"paths": "empty"}`, "Content-Type", "application/json").is(200).paths(); len(got) != 1 {
+	if got := pathsIn(w.post(target, `{"paths": "empty"}`, "Content-Type", "application/json").RequireStatus(200)); len(got) != 1 {
 		t.Errorf("a single path gives %q", got)
 	}
 	for len(form["paths"]) < 100 {
 		form.Add("paths", fmt.Sprint("a/long/name/that/is/missing/", len(form["paths"])))
 	}
-	if got := w.post(target, form.Encode()).is(200).paths(); !slices.Equal(got, form["paths"][:2]) {
+	if got := pathsIn(w.post(target, form.Encode()).RequireStatus(200)); !slices.Equal(got, form["paths"][:2]) {
 		t.Errorf("100 paths give %q", got)
 	}
 	w.asksHub(0, func() {
-		w.post(target, form.Encode()+"&paths=more").is(400)
-		w.post(target, "paths="+strings.Repeat("x", 2000)).is(400)
-		w.post(target, "paths="+strings.Repeat("x", 128<<10)).is(413)
+		w.post(target, form.Encode()+"&paths=more").RequireStatus(400)
+		w.post(target, "paths="+strings.Repeat("x", 2000)).RequireStatus(400)
+		w.post(target, "paths="+strings.Repeat("x", 128<<10)).RequireStatus(413)
 		for _, body := range []string{"", "paths=%zz", "paths=../other", "paths=a&expand=perhaps"} {
-			w.post(target, body).is(400)
+			w.post(target, body).RequireStatus(400)
 		}
 	})
 	w.answer(isForHub, 200, `["`+strings.Repeat("x", mib)+`"]`)
-	w.post(target, "paths=large").is(400)
+	w.post(target, "paths=large").RequireStatus(400)
 }
 
 func TestInvalidDocumentsAreNotStored(t *testing.T) {
@@ -98,23 +99,23 @@ func TestInvalidDocumentsAreNotStored(t *testing.T) {
 	} {
 		for _, body := range bodies {
 			w.answer(isForHub, 200, body)
-			w.get(target).is(502)
+			w.get(target).RequireStatus(502)
 		}
 	}
 	w.hub.Intercept(nil)
-	w.get(api + "/tree/main").is(200)
-	w.get(api).is(200)
+	w.get(api + "/tree/main").RequireStatus(200)
+	w.get(api).RequireStatus(200)
 	w.answer(isForHub, 200, "[]", "Link", `<http://hub.test/next?page=2>; rel="next"`)
-	w.get(api + "/tree/COMMIT/sub").is(502)
+	w.get(api + "/tree/COMMIT/sub").RequireStatus(502)
 }
 
 func TestTheLimitOfDocuments(t *testing.T) {
 	w := start(t, open)
 	document := `["` + strings.Repeat("x", 16*mib-4) + `"]`
 	w.answer(isForHub, 200, document)
-	if got := w.get(api + "/tree/COMMIT").is(200).body; got != document {
+	if got := w.get(api + "/tree/COMMIT").RequireStatus(200).Text(); got != document {
 		t.Errorf("%d other bytes", len(got))
 	}
 	w.answer(isForHub, 200, document+" ")
-	w.get(api+"/tree/COMMIT/sub").is(422, "X-Error-Message", "The Hub's document is larger than the mirror's 16 MiB.")
+	w.get(api+"/tree/COMMIT/sub").RequireStatus(422).FirstHeaderIs("X-Error-Message", "The Hub's document is larger than the mirror's 16 MiB.")
 }

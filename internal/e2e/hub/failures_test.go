@@ -19,18 +19,20 @@ func TestErrorsHaveTheCodesOfTheHubAndAreCached(t *testing.T) {
 	missing := func() {
 		for _, target := range []string{resolve + "main/none", resolve + "COMMIT/none", api + "/tree/main/none"} {
 			fields := []string{"X-Error-Code", "EntryNotFound", "X-Repo-Commit", w.commit, "ETag", ""}
-			w.get(target, "Range", "bytes=5-9").is(404, fields...)
-			w.get(target, "If-None-Match", "*").is(404, fields...)
-			w.head(target).is(404, fields...)
+			w.get(target, "Range", "bytes=5-9").RequireStatus(404).FirstHeaderIs(fields...)
+			w.get(target, "If-None-Match", "*").RequireStatus(404).FirstHeaderIs(fields...)
+			w.head(target).RequireStatus(404).FirstHeaderIs(fields...)
 		}
 	}
 	missing()
 	w.asksHub(0, missing)
-	w.get(resolve+"none/config.json").is(404, "X-Error-Code", "RevisionNotFound", "X-Error-Message", "Invalid rev id: none")
-	w.get(resolve+strings.Repeat("a", 40)+"/config.json").is(404, "X-Error-Code", "RevisionNotFound", "X-Repo-Commit", "")
-	w.head("/hf/acme/gated/resolve/main/config.json").is(401, "X-Error-Code", "GatedRepo")
-	w.get("/hf/api/models/acme/private").is(401, "X-Error-Code", "RepoNotFound")
-	w.post("/hf/api/models/acme/none/paths-info/main", "paths=a").is(401, "X-Error-Code", "RepoNotFound")
+	w.get(resolve+"none/config.json").RequireStatus(404).
+		FirstHeaderIs("X-Error-Code", "RevisionNotFound", "X-Error-Message", "Invalid rev id: none")
+	w.get(resolve+strings.Repeat("a", 40)+"/config.json").RequireStatus(404).
+		FirstHeaderIs("X-Error-Code", "RevisionNotFound", "X-Repo-Commit", "")
+	w.head("/hf/acme/gated/resolve/main/config.json").RequireStatus(401).FirstHeaderIs("X-Error-Code", "GatedRepo")
+	w.get("/hf/api/models/acme/private").RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
+	w.post("/hf/api/models/acme/none/paths-info/main", "paths=a").RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 }
 
 func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
@@ -49,18 +51,18 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 				bucket = strings.Replace(hasty, "HUB", `HUB, token: TOKEN, repos: "*"`, 1)
 			}
 			simulate(t, bucket, func(t *testing.T, w *world) {
-				w.get(api).is(200)
+				w.get(api).RequireStatus(200)
 				fail(w)
 				before := len(w.hub.Requests())
 				testkit.Until(t, "a failed request to the Hub", func() bool {
-					w.get(api).is(200, "X-Repo-Commit", w.commit)
+					w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 					return len(w.hub.Requests()) > before
 				})
-				w.get(api).is(200, "X-Repo-Commit", w.commit)
+				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 
 				commit := w.hub.Commit("models/acme/tiny", "main", tiny)
 				w.hub.Intercept(nil)
-				testkit.Until(t, "the new commit", func() bool { return w.get(api).is(200).header.Get("X-Repo-Commit") == commit })
+				testkit.Until(t, "the new commit", func() bool { return w.get(api).RequireStatus(200).Header.Get("X-Repo-Commit") == commit })
 			})
 		})
 	}
@@ -68,11 +70,11 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 
 func TestTheLastCommitIsServedWhileTheHubHangs(t *testing.T) {
 	simulate(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s, timeout: 10m}}`, func(t *testing.T, w *world) {
-		w.get(api).is(200)
+		w.get(api).RequireStatus(200)
 		w.hub.Intercept(func(http.ResponseWriter, hubtest.Request) bool { <-t.Context().Done(); return true })
 		before := len(w.hub.Requests())
 		testkit.Until(t, "a request to the Hub", func() bool {
-			w.get(api).is(200, "X-Repo-Commit", w.commit)
+			w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 			return len(w.hub.Requests()) > before
 		})
 	})
@@ -82,10 +84,10 @@ func TestAColdReadGetsTheHubs429(t *testing.T) {
 	w := start(t, open)
 	w.answerAll(429, "RateLimit", `"resolvers";r=0;t=55`)
 	w.asksHub(1, func() {
-		w.get(weights).is(429, "Retry-After", "55", "RateLimit", `"resolvers";r=0;t=55`, "X-Error-Code", "")
+		w.get(weights).RequireStatus(429).FirstHeaderIs("Retry-After", "55", "RateLimit", `"resolvers";r=0;t=55`, "X-Error-Code", "")
 	})
 	w.answerAll(429, "Retry-After", "1")
-	w.asksHub(1, func() { w.get(api).is(429, "Retry-After", "10") })
+	w.asksHub(1, func() { w.get(api).RequireStatus(429).FirstHeaderIs("Retry-After", "10") })
 }
 
 func TestEachQuotaRestsByItself(t *testing.T) {
@@ -94,42 +96,42 @@ func TestEachQuotaRestsByItself(t *testing.T) {
 		t.Run(quota, func(t *testing.T) {
 			w := start(t, open)
 			w.answerAll(429, "RateLimit", `"`+quota+`";r=0;t=3000`)
-			w.get(targets[quota]).is(429)
+			w.get(targets[quota]).RequireStatus(429)
 			w.hub.Intercept(nil)
 			w.asksHub(0, func() {
 				got := w.get(strings.Replace(targets[quota], "tiny", "other", 1))
-				got.is(429, "RateLimit", `"`+quota+`";r=0;t=`+got.header.Get("Retry-After"))
+				got.RequireStatus(429).FirstHeaderIs("RateLimit", `"`+quota+`";r=0;t=`+got.Header.Get("Retry-After"))
 			})
-			w.get(targets[other]).is(200)
+			w.get(targets[other]).RequireStatus(200)
 		})
 	}
 }
 
 func TestTheNodesOwnLimitNamesItsWait(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB}, rate_limits: {total: {requests_per_second: 1}}}`)
-	testkit.Until(t, "a 429 with RateLimit", func() bool { return w.get(api).header.Get("RateLimit") == `"rookery";r=0;t=1` })
+	testkit.Until(t, "a 429 with RateLimit", func() bool { return w.get(api).Header.Get("RateLimit") == `"rookery";r=0;t=1` })
 }
 
 func TestTheHubAndItsCDNFailApart(t *testing.T) {
 	const impatient = `{name: hf, huggingface: {endpoint: HUB, retry: {max_attempts: 1}, circuit_breaker: {failure_threshold: 1}}}`
 	t.Run("the Hub", func(t *testing.T) {
 		w := start(t, impatient)
-		w.head(weights).is(200)
+		w.head(weights).RequireStatus(200)
 		w.hub.Intercept(func(to http.ResponseWriter, r hubtest.Request) bool {
 			if !r.IsForCDN {
 				to.WriteHeader(500)
 			}
 			return !r.IsForCDN
 		})
-		w.get(api).is(502)
+		w.get(api).RequireStatus(502)
 		w.awaitMetric("rookery_origin_breaker_opened_total", `replica="primary"`)
-		w.get(weights).is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
+		wantRange(w.get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 	})
 	t.Run("the CDN", func(t *testing.T) {
 		w := start(t, impatient)
 		w.answer(isForCDN, 500, "")
-		w.get(weights).is(502)
-		w.get(api).is(200)
+		w.get(weights).RequireStatus(502)
+		w.get(api).RequireStatus(200)
 		w.awaitMetric("rookery_origin_breaker_opened_total", `replica="cdn"`)
 	})
 }
@@ -148,11 +150,11 @@ func TestARestartWithoutTheHub(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		w.hub.Alias("models/tiny", "models/acme/tiny")
 		read := func() {
-			w.head("/hf/tiny/resolve/main/config.json").is(307, "Location", resolve+"main/config.json")
-			w.head(resolve+"main/model.safetensors").is(307, "X-Repo-Commit", w.commit)
-			w.get(weights).is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
-			w.head(resolve+"main/none").is(404, "X-Error-Code", "EntryNotFound")
-			w.get(api + "/tree/main").is(200)
+			w.head("/hf/tiny/resolve/main/config.json").RequireStatus(307).FirstHeaderIs("Location", resolve+"main/config.json")
+			w.head(resolve+"main/model.safetensors").RequireStatus(307).FirstHeaderIs("X-Repo-Commit", w.commit)
+			wantRange(w.get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+			w.head(resolve+"main/none").RequireStatus(404).FirstHeaderIs("X-Error-Code", "EntryNotFound")
+			w.get(api + "/tree/main").RequireStatus(200)
 		}
 		read()
 		w.hub.Close()
@@ -160,10 +162,10 @@ func TestARestartWithoutTheHub(t *testing.T) {
 		w.startNode()
 		testkit.Until(t, "a stale commit", func() bool {
 			read()
-			return strings.Contains(w.admin("GET", "/metrics", "").body, `outcome="stale"`)
+			return strings.Contains(w.admin("GET", "/metrics", "").Text(), `outcome="stale"`)
 		})
-		if got := w.get(resolve + "COMMIT/empty"); got.status != 503 { // the breaker may have opened by now
-			got.is(502, "X-Error-Code", "")
+		if got := w.get(resolve + "COMMIT/empty"); got.Status != 503 { // the breaker may have opened by now
+			got.RequireStatus(502).FirstHeaderIs("X-Error-Code", "")
 		}
 		testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.log.String(), "check huggingface.endpoint") })
 	})
@@ -172,10 +174,10 @@ func TestARestartWithoutTheHub(t *testing.T) {
 func TestAWrongTokenIsTheNodesFault(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}}`)
 	testkit.Until(t, "the check at the start", func() bool { return strings.Contains(w.log.String(), "the check of the bucket failed") })
-	w.get(api).is(502)
+	w.get(api).RequireStatus(502)
 	if log := w.log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {
 		t.Errorf("the log: %s", log)
 	}
 	w.reload(withToken)
-	w.get(api).is(200)
+	w.get(api).RequireStatus(200)
 }

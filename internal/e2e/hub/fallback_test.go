@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 // outages are the ways in which new weights cannot be fetched.
@@ -52,7 +53,7 @@ func TestABranchGivesTheNewestCommitThatLoads(t *testing.T) {
 				w.hub.Intercept(nil)
 				testkit.Must(t, w.node.Close(t.Context()))
 				w.startNode()
-				w.get(api).is(200, "X-Repo-Commit", loads) // a fallback lasts
+				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", loads) // a fallback lasts
 			})
 		})
 		t.Run(name+" after a load", func(t *testing.T) {
@@ -70,13 +71,13 @@ func TestABranchGivesTheNewestCommitThatLoads(t *testing.T) {
 
 func TestAFileThatNobodyReadsHoldsNoCommitBack(t *testing.T) {
 	simulate(t, hasty, func(_ *testing.T, w *world) {
-		w.get(api).is(200)
-		w.get(resolve + "COMMIT/config.json").is(200)
+		w.get(api).RequireStatus(200)
+		w.get(resolve + "COMMIT/config.json").RequireStatus(200)
 		commit := w.push(with(retrained, "model.onnx", hubtest.Large("onnx", mib)))
 		w.answerAll(500)
 		w.awaitRefresh()
-		w.get(api).is(200, "X-Repo-Commit", commit)
-		w.get(resolve+commit+"/config.json").is(200).has(tiny["config.json"], 0, 4013)
+		w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
+		wantRange(w.get(resolve+commit+"/config.json").RequireStatus(200), tiny["config.json"], 0, 4013)
 	})
 }
 
@@ -95,10 +96,10 @@ func TestACommitIsAnnouncedOnlyWithItsSmallFiles(t *testing.T) {
 func TestTheListOfBranchesHasTheCommitThatLoads(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		lists := func(commit string) func() bool {
-			return func() bool { return strings.Contains(w.get(api+"/refs").is(200).body, commit) }
+			return func() bool { return strings.Contains(w.get(api+"/refs").RequireStatus(200).Text(), commit) }
 		}
 		testkit.Until(t, "the first commit", lists(w.commit))
-		w.get(weights).is(200)
+		w.get(weights).RequireStatus(200)
 		testkit.Until(t, "the new commit", lists(w.hub.Commit(repo, "main", retrained)))
 		w.answerAll(500)
 		testkit.Until(t, "the first commit again", lists(w.commit))
@@ -118,7 +119,7 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 					t.Errorf("the log has no warning: %s", log)
 				}
 				w.purge(strings.NewReplacer("R", repo, "C", w.commit).Replace(scope))
-				w.get(api).is(401, "X-Error-Code", "RepoNotFound")
+				w.get(api).RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 			})
 		})
 		t.Run("former commit: "+scope, func(t *testing.T) {
@@ -128,7 +129,7 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 				w.answer(isForCDN, 500, "")
 				w.awaitCommit(w.commit)
 				w.purge(strings.NewReplacer("R", repo, "C", w.commit).Replace(scope))
-				w.get(api).is(200, "X-Repo-Commit", newest)
+				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", newest)
 			})
 		})
 	}
@@ -137,13 +138,13 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 func TestARenameKeepsTheBytesAndOutlastsTheHub(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		w.loadModel("acme/tiny", tiny)
-		w.get(api + "/refs").is(200)
+		w.get(api + "/refs").RequireStatus(200)
 		w.hub.Rename(repo, "models/acme/small")
-		testkit.Until(t, "the redirect", func() bool { return w.get(api).status == 307 })
+		testkit.Until(t, "the redirect", func() bool { return w.get(api).Status == 307 })
 		w.answerAll(500)
 		w.awaitRefresh()
-		w.get(api).is(307, "Location", "/hf/api/models/acme/small/revision/main")
-		w.get(w.get(api + "/refs").is(307).header.Get("Location")).is(200)
+		w.get(api).RequireStatus(307).FirstHeaderIs("Location", "/hf/api/models/acme/small/revision/main")
+		w.get(w.get(api + "/refs").RequireStatus(307).Header.Get("Location")).RequireStatus(200)
 		w.loadModel("acme/small", tiny)
 	})
 }
@@ -152,12 +153,12 @@ func TestAReusedNameNeverGivesTheFormerRepository(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		w.loadModel("acme/tiny", tiny)
 		w.hub.Rename(repo, "models/acme/small")
-		testkit.Until(t, "the redirect", func() bool { return w.get(api).status == 307 })
+		testkit.Until(t, "the redirect", func() bool { return w.get(api).Status == 307 })
 		w.hub.Commit(repo, "other", tiny) // it has the id of the former repository's commit
 		commit := w.push(retrained)
 		w.answerAll(500)
 		w.awaitRefresh()
-		w.get(api).is(200, "X-Repo-Commit", commit)
+		w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
 	})
 }
 
@@ -169,36 +170,36 @@ func TestAWarmedModelNeedsNoHub(t *testing.T) {
 				w.hub.Alias("models/"+id, repo)
 				w.warm(`"prefix": "models/` + strings.Replace("-/"+id, "-/acme", "acme", 1) + `/"`)
 				w.hub.Close()
-				follow := func(method, target, form string) *reply {
+				follow := func(method, target, form string) web.Response {
 					got := w.do(method, target, form)
-					for got.status == 307 {
-						got = w.do(method, got.header.Get("Location"), form)
+					for got.Status == 307 {
+						got = w.do(method, got.Header.Get("Location"), form)
 					}
 					return got
 				}
 				files, documents := "/hf/"+id+"/resolve/", "/hf/api/models/"+id
 				for _, revision := range []string{"main", "COMMIT"} {
-					follow("GET", files+revision+"/model.safetensors", "").is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
+					wantRange(follow("GET", files+revision+"/model.safetensors", "").RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 					for _, target := range []string{files + "R/none", files + "R/sub", documents + "/tree/R/su", documents + "/tree/R/none?expand=1"} {
-						follow("GET", strings.Replace(target, "R", revision, 1), "").is(404, "X-Error-Code", "EntryNotFound")
+						follow("GET", strings.Replace(target, "R", revision, 1), "").RequireStatus(404).FirstHeaderIs("X-Error-Code", "EntryNotFound")
 					}
 					tree := documents + "/tree/" + revision
-					for want, got := range map[string]*reply{
+					for want, got := range map[string]web.Response{
 						"config.json,empty,model.safetensors,page.html,sub": follow("GET", tree, ""),
 						"sub/a b+c%20d.txt,sub/deep":                        follow("GET", tree+"/sub", ""),
 						"sub/a b+c%20d.txt,sub/deep,sub/deep/ü?#.bin":       follow("GET", tree+"/sub?recursive=1", ""),
 						"empty,sub": follow("POST", documents+"/paths-info/"+revision, "paths=empty&paths=none&paths=sub"),
 					} {
-						if paths := strings.Join(got.is(200).paths(), ","); paths != want {
-							t.Errorf("%s has %s, want %s", got.request, paths, want)
+						if paths := strings.Join(pathsIn(got.RequireStatus(200)), ","); paths != want {
+							t.Errorf("%s has %s, want %s", got.Asked(), paths, want)
 						}
 					}
 				}
 				for _, route := range []string{"/refs", "/auth-check", "?expand=sha&expand=siblings&expand=pipeline_tag"} {
-					follow("GET", documents+route, "").is(200)
+					follow("GET", documents+route, "").RequireStatus(200)
 				}
-				if got := follow("GET", documents+"?securityStatus=1", ""); got.status < 500 {
-					t.Errorf("a verdict that the mirror lacks has the status %d, want a failure", got.status)
+				if got := follow("GET", documents+"?securityStatus=1", ""); got.Status < 500 {
+					t.Errorf("a verdict that the mirror lacks has the status %d, want a failure", got.Status)
 				}
 			})
 		})
@@ -208,11 +209,11 @@ func TestAWarmedModelNeedsNoHub(t *testing.T) {
 func TestOnlyAWholeTreeSaysThatAFileIsMissing(t *testing.T) {
 	simulate(t, open, func(_ *testing.T, w *world) {
 		w.hub.PageSize = 3
-		w.get(api + "/tree/COMMIT?recursive=1").is(200)
-		w.get(resolve + "COMMIT/page.html").is(200)
+		w.get(api + "/tree/COMMIT?recursive=1").RequireStatus(200)
+		w.get(resolve + "COMMIT/page.html").RequireStatus(200)
 		w.warm(`"prefix": "models/acme/tiny/"`)
-		w.asksHub(0, func() { w.get(resolve+"COMMIT/none", "Range", "bytes=70000-").is(404) })
+		w.asksHub(0, func() { w.get(resolve+"COMMIT/none", "Range", "bytes=70000-").RequireStatus(404) })
 		w.purge(`"key": "` + repo + `/files/` + w.commit + `/none"`)
-		w.asksHub(1, func() { w.get(resolve + "COMMIT/none").is(404) })
+		w.asksHub(1, func() { w.get(resolve + "COMMIT/none").RequireStatus(404) })
 	})
 }

@@ -24,16 +24,16 @@ func TestFilesHaveTheHubsBytesAndFieldsAndAreFetchedOnce(t *testing.T) {
 	readAll := func() {
 		for path, f := range tiny {
 			size, etag := f.Open().Size(), `"`+f.ID()+`"`
-			redirect := w.head(resolve+"main/"+escaped(path)).is(307, "X-Repo-Commit", w.commit, "X-Linked-Etag", etag,
+			redirect := w.head(resolve+"main/"+escaped(path)).RequireStatus(307).FirstHeaderIs("X-Repo-Commit", w.commit, "X-Linked-Etag", etag,
 				"X-Linked-Size", strconv.FormatInt(size, 10), "Cache-Control", "no-store")
-			to := redirect.header.Get("Location")
+			to := redirect.Header.Get("Location")
 			if got, _ := url.PathUnescape(to); got != resolve+w.commit+"/"+path {
 				t.Fatalf("%s leads to %s", path, to)
 			}
 			fields := []string{"X-Repo-Commit", w.commit, "ETag", etag, "Content-Length", strconv.FormatInt(size, 10), "X-Xet-Hash", "", "Link", ""}
-			w.head(to).is(200, fields...)
-			w.get(to).is(200, fields...).has(f, 0, size)
-			w.get(to, "If-None-Match", etag).is(304, "X-Repo-Commit", w.commit)
+			w.head(to).RequireStatus(200).FirstHeaderIs(fields...)
+			wantRange(w.get(to).RequireStatus(200).FirstHeaderIs(fields...), f, 0, size)
+			w.get(to, "If-None-Match", etag).RequireStatus(304).FirstHeaderIs("X-Repo-Commit", w.commit)
 		}
 	}
 	readAll()
@@ -41,7 +41,7 @@ func TestFilesHaveTheHubsBytesAndFieldsAndAreFetchedOnce(t *testing.T) {
 	if got, want := w.hub.CDNBytes(), int64(3*mib+17+1000); got != want {
 		t.Errorf("the CDN has sent %d bytes, want %d", got, want)
 	}
-	w.get(resolve+"COMMIT/page.html").is(200, "Content-Type", "text/plain; charset=utf-8")
+	w.get(resolve+"COMMIT/page.html").RequireStatus(200).FirstHeaderIs("Content-Type", "text/plain; charset=utf-8")
 }
 
 func TestColdRanges(t *testing.T) {
@@ -50,12 +50,13 @@ func TestColdRanges(t *testing.T) {
 		size := f.Open().Size()
 		for header, want := range map[string][2]int64{"bytes=8-99": {8, 100}, "bytes=-10": {size - 10, size}, "bytes=3000-": {3000, size}} {
 			target := resolve + w.hub.Commit("models/acme/tiny", fmt.Sprint(i), hubtest.Files{"f": f}) + "/f"
-			w.get(target, "Range", header).is(206, "Content-Range", fmt.Sprintf("bytes %d-%d/%d", want[0], want[1]-1, size)).has(f, want[0], want[1])
-			w.get(target).is(200).has(f, 0, size)
+			wantRange(w.get(target, "Range", header).RequireStatus(206).
+				FirstHeaderIs("Content-Range", fmt.Sprintf("bytes %d-%d/%d", want[0], want[1]-1, size)), f, want[0], want[1])
+			wantRange(w.get(target).RequireStatus(200), f, 0, size)
 		}
 	}
-	w.get(weights, "Range", "bytes=99999999-").is(416)
-	w.get(resolve+"COMMIT/empty", "Range", "bytes=0-").is(416)
+	w.get(weights, "Range", "bytes=99999999-").RequireStatus(416)
+	w.get(resolve+"COMMIT/empty", "Range", "bytes=0-").RequireStatus(416)
 }
 
 func TestRoutesOfAllKindsOfRepositories(t *testing.T) {
@@ -68,30 +69,30 @@ func TestRoutesOfAllKindsOfRepositories(t *testing.T) {
 		commit := w.hub.Commit(name, "refs/pr/1", hubtest.Files{"f": f})
 		for _, base := range []string{"/hf/", "/a%20b/mirror/"} {
 			to := base + route + "/resolve/" + commit + "/f?download=true"
-			w.get(base+route+"/resolve/refs%2Fpr%2F1/f?download=true").is(307, "Location", to)
-			w.get(to).is(200).has(f, 0, 100)
-			w.get(base+"api/"+name+"/tree/refs%2Fpr%2F1").is(200, "X-Repo-Commit", commit)
+			w.get(base+route+"/resolve/refs%2Fpr%2F1/f?download=true").RequireStatus(307).FirstHeaderIs("Location", to)
+			wantRange(w.get(to).RequireStatus(200), f, 0, 100)
+			w.get(base+"api/"+name+"/tree/refs%2Fpr%2F1").RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
 		}
 	}
 }
 
 func TestADownloadStaysAtItsCommitWhileTheBranchMoves(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
-		first := w.head(resolve + "main/model.safetensors").is(307).header.Get("Location")
+		first := w.head(resolve + "main/model.safetensors").RequireStatus(307).Header.Get("Location")
 		newer := hubtest.Large("newer", 3*mib+17)
 		commit := w.hub.Commit("models/acme/tiny", "main", hubtest.Files{"model.safetensors": newer})
 		testkit.Until(t, "the new commit", func() bool {
-			return w.head(resolve+"main/model.safetensors").is(307).header.Get("X-Repo-Commit") == commit
+			return w.head(resolve+"main/model.safetensors").RequireStatus(307).Header.Get("X-Repo-Commit") == commit
 		})
-		w.get(first).is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
-		w.get(resolve+commit+"/model.safetensors").is(200).has(newer, 0, 3*mib+17)
+		wantRange(w.get(first).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+		wantRange(w.get(resolve+commit+"/model.safetensors").RequireStatus(200), newer, 0, 3*mib+17)
 	})
 }
 
 func TestALocationServesManyRangesAndIsRenewedOnce(t *testing.T) {
 	w := start(t, open)
 	read := func(from int64) {
-		w.get(weights, "Range", fmt.Sprintf("bytes=%d-%d", from, from+9)).is(206).has(tiny["model.safetensors"], from, from+10)
+		wantRange(w.get(weights, "Range", fmt.Sprintf("bytes=%d-%d", from, from+9)).RequireStatus(206), tiny["model.safetensors"], from, from+10)
 	}
 	read(3 * mib)
 	read(2 * mib)
@@ -123,10 +124,10 @@ func TestWrongResponsesOfTheCDNReachNoClient(t *testing.T) {
 		{404, "", []string{"X-Error-Code", "EntryNotFound"}},
 	} {
 		w.answer(isForCDN, wrong.status, wrong.body, wrong.fields...)
-		w.get(target).is(502)
+		w.get(target).RequireStatus(502)
 	}
 	w.hub.Intercept(nil)
-	w.get(target).is(200).has(tiny["sub/deep/ü?#.bin"], 0, 1000)
+	wantRange(w.get(target).RequireStatus(200), tiny["sub/deep/ü?#.bin"], 0, 1000)
 	if strings.Contains(w.log.String(), "Signature") {
 		t.Error("the log has a signed URL")
 	}
@@ -135,7 +136,7 @@ func TestWrongResponsesOfTheCDNReachNoClient(t *testing.T) {
 func TestAFileOfAnotherCommitIsRefused(t *testing.T) {
 	w := start(t, open)
 	w.answer(isForHub, 200, "other", "X-Repo-Commit", strings.Repeat("a", 40), "ETag", `"a"`, "Content-Length", "5")
-	w.get(weights).is(502)
+	w.get(weights).RequireStatus(502)
 }
 
 func TestCompressionLeavesHeadsAndPagesAlone(t *testing.T) {
@@ -147,10 +148,11 @@ func TestCompressionLeavesHeadsAndPagesAlone(t *testing.T) {
 	w.hub.PageSize = 60
 	w.hub.Commit("models/acme/many", "main", files)
 	gzip := []string{"Accept-Encoding", "gzip"}
-	w.get(resolve+"COMMIT/config.json", gzip...).is(200, "Content-Encoding", "gzip", "X-Repo-Commit", w.commit)
-	w.head(resolve+"COMMIT/config.json", gzip...).is(200, "Content-Length", "4013", "ETag", `"`+tiny["config.json"].ID()+`"`)
-	w.get(resolve+"COMMIT/missing.json", gzip...).is(http.StatusNotFound, "X-Error-Code", "EntryNotFound")
-	if w.get("/hf/api/models/acme/many/tree/main", gzip...).is(200).header.Get("Link") == "" {
+	w.get(resolve+"COMMIT/config.json", gzip...).RequireStatus(200).FirstHeaderIs("Content-Encoding", "gzip", "X-Repo-Commit", w.commit)
+	w.head(resolve+"COMMIT/config.json", gzip...).RequireStatus(200).
+		FirstHeaderIs("Content-Length", "4013", "ETag", `"`+tiny["config.json"].ID()+`"`)
+	w.get(resolve+"COMMIT/missing.json", gzip...).RequireStatus(http.StatusNotFound).FirstHeaderIs("X-Error-Code", "EntryNotFound")
+	if w.get("/hf/api/models/acme/many/tree/main", gzip...).RequireStatus(200).Header.Get("Link") == "" {
 		t.Error("the first page has no link")
 	}
 }

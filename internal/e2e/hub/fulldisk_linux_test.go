@@ -11,9 +11,7 @@ import (
 )
 
 func TestAMirrorWithAFullDiskServesAndRecovers(t *testing.T) {
-	if os.Getenv("ROOKERY_HUB") == "" {
-		t.Skip("mounts a file system: make test-hub")
-	}
+	testkit.Env(t, "ROOKERY_HUB", "test-hub")
 	const size = 256 * mib
 	w := prepare(t, open)
 	if err := syscall.Mount("tmpfs", w.dir, "tmpfs", 0, "size=256m"); err != nil {
@@ -37,7 +35,7 @@ func TestAMirrorWithAFullDiskServesAndRecovers(t *testing.T) {
 		w.loadModel("acme/new", files)
 		w.loadModel("acme/tiny", tiny)
 	}
-	w.get("/hf/acme/new/resolve/main/none").is(404, "X-Error-Code", "EntryNotFound")
+	w.get("/hf/acme/new/resolve/main/none").RequireStatus(404).FirstHeaderIs("X-Error-Code", "EntryNotFound")
 
 	testkit.Must(t, os.Remove(filler))
 	testkit.Until(t, "the model is cached", func() bool {

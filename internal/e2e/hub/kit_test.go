@@ -3,7 +3,6 @@ package hub
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -14,21 +13,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
-	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/memnet"
 	"rookery/internal/testkit/nodes/inproc"
+	"rookery/internal/testkit/web"
 )
 
-func TestMain(m *testing.M) {
-	run.ServeIfWorker()
-	m.Run()
-}
+func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
 	secret = "0123456789abcdef0123456789abcdef"
@@ -58,7 +52,7 @@ type world struct {
 	dir     string
 	disk    int64        // replaces cache.disk unless it is 0; may be below the configuration's minimum
 	buckets atomic.Value // the text that a reload reads
-	log     gatewaytest.Log
+	log     testkit.Log
 	network run.Network // nil for real sockets
 	client  *http.Transport
 }
@@ -126,94 +120,50 @@ func (w *world) reload(buckets string) {
 	testkit.Must(w.t, w.node.Reload(w.t.Context()))
 }
 
-// reply is a response with its body.
-type reply struct {
-	t       *testing.T
-	request string
-	status  int
-	header  http.Header
-	body    string
-}
-
 var transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 
-// send sends a request, and follows no redirect. fields are pairs of names and values.
-func send(t *testing.T, method, url, body string, fields ...string) *reply {
-	t.Helper()
-	return sendVia(t, transport, method, url, body, fields...)
-}
-
-func sendVia(t *testing.T, client *http.Transport, method, url, body string, fields ...string) *reply {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	testkit.Must(t, err)
-	for i := 0; i < len(fields); i += 2 {
-		r.Header.Set(fields[i], fields[i+1])
-	}
-	res, err := client.RoundTrip(r)
-	testkit.Must(t, err)
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	testkit.Must(t, err)
-	return &reply{t, method + " " + url, res.StatusCode, res.Header, string(text)}
-}
-
 // do sends a request to the node. COMMIT in the target stands for that of acme/tiny.
-func (w *world) do(method, target, body string, fields ...string) *reply {
+func (w *world) do(method, target, body string, fields ...string) web.Response {
 	w.t.Helper()
 	url := "http://" + w.node.PublicAddr().String() + strings.ReplaceAll(target, "COMMIT", w.commit)
-	return sendVia(w.t, w.client, method, url, body, fields...)
+	return web.Do(w.t, w.client.RoundTrip, method, url, web.Body(body), web.Header(fields...))
 }
 
-func (w *world) get(target string, fields ...string) *reply {
+func (w *world) get(target string, fields ...string) web.Response {
 	w.t.Helper()
 	return w.do(http.MethodGet, target, "", fields...)
 }
 
-func (w *world) head(target string, fields ...string) *reply {
+func (w *world) head(target string, fields ...string) web.Response {
 	w.t.Helper()
 	return w.do(http.MethodHead, target, "", fields...)
 }
 
-func (w *world) post(target, form string, fields ...string) *reply {
+func (w *world) post(target, form string, fields ...string) web.Response {
 	w.t.Helper()
 	return w.do(http.MethodPost, target, form, append([]string{"Content-Type", "application/x-www-form-urlencoded"}, fields...)...)
 }
 
 // admin calls the admin API.
-func (w *world) admin(method, path, body string) *reply {
+func (w *world) admin(method, path, body string) web.Response {
 	w.t.Helper()
-	return sendVia(w.t, w.client, method, "http://"+w.node.AdminAddr().String()+path, body, "Authorization", "Bearer "+secret)
+	return web.Do(w.t, w.client.RoundTrip, method, "http://"+w.node.AdminAddr().String()+path, web.Body(body), web.Bearer(secret))
 }
 
-// is checks the status, and pairs of the names and values of fields.
-func (r *reply) is(status int, fields ...string) *reply {
-	r.t.Helper()
-	if r.status != status {
-		r.t.Fatalf("%s: status %d, want %d: %.300s", r.request, r.status, status, r.body)
-	}
-	for i := 0; i < len(fields); i += 2 {
-		if got := r.header.Get(fields[i]); got != fields[i+1] {
-			r.t.Errorf("%s: %s is %q, want %q", r.request, fields[i], got, fields[i+1])
-		}
-	}
-	return r
-}
-
-// has checks that the body is a range of a file.
-func (r *reply) has(f hubtest.File, from, to int64) {
-	r.t.Helper()
+// wantRange checks that the body is a range of a file.
+func wantRange(r web.Response, f hubtest.File, from, to int64) {
+	r.T.Helper()
 	want := make([]byte, to-from)
-	if _, err := f.Open().ReadAt(want, from); len(want) > 0 && err != nil || r.body != string(want) {
-		r.t.Errorf("%s: %d other bytes than those from %d to %d (%v)", r.request, len(r.body), from, to, err)
+	if _, err := f.Open().ReadAt(want, from); len(want) > 0 && err != nil || r.Text() != string(want) {
+		r.T.Errorf("%s: %d other bytes than those from %d to %d (%v)", r.Asked(), len(r.Text()), from, to, err)
 	}
 }
 
-// paths returns the paths in a list of entries.
-func (r *reply) paths() (all []string) {
-	r.t.Helper()
+// pathsIn returns the paths in a list of entries.
+func pathsIn(r web.Response) (all []string) {
+	r.T.Helper()
 	var entries []struct{ Path string }
-	testkit.Must(r.t, json.Unmarshal([]byte(r.body), &entries))
+	testkit.Must(r.T, json.Unmarshal(r.Body, &entries))
 	for _, e := range entries {
 		all = append(all, e.Path)
 	}
@@ -237,10 +187,7 @@ func (w *world) answerAll(status int, fields ...string) {
 
 // answer makes the Hub and the CDN give one response to some requests.
 func (w *world) answer(applies func(hubtest.Request) bool, status int, body string, fields ...string) {
-	header := http.Header{}
-	for i := 0; i < len(fields); i += 2 {
-		header.Set(fields[i], fields[i+1])
-	}
+	header := web.Fields(fields...)
 	w.hub.Intercept(func(to http.ResponseWriter, r hubtest.Request) bool {
 		if !applies(r) || r.IsProbe() {
 			return false
@@ -256,10 +203,7 @@ func isForCDN(r hubtest.Request) bool { return r.IsForCDN }
 func isForHub(r hubtest.Request) bool { return !r.IsForCDN }
 
 // bearer returns the Authorization of a client with a JWT.
-func bearer(t *testing.T, subject string) []string {
-	t.Helper()
-	claims := jwt.MapClaims{"sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	testkit.Must(t, err)
-	return []string{"Authorization", "Bearer " + token}
+func bearer(subject string) []string {
+	claims := web.Claims{"sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
+	return []string{"Authorization", "Bearer " + web.Token(secret, claims)}
 }

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 // gguf returns a model of one layer whose weights are all 0, in version 3 of the format GGUF.
@@ -63,7 +64,7 @@ func TestLlamaRunsAModelAlsoAfterACommitAndWithoutTheHub(t *testing.T) {
 	await := func(commit string) {
 		t.Helper()
 		testkit.Until(t, "the commit "+commit, func() bool {
-			return send(t, "GET", "http://"+c.nodes[0].Client+api, "").header.Get("X-Repo-Commit") == commit
+			return web.Do(t, transport.RoundTrip, "GET", "http://"+c.nodes[0].Client+api).Header.Get("X-Repo-Commit") == commit
 		})
 	}
 	first := c.hub.Commit(repo, "main", hubtest.Files{"tiny-Q4_K_M.gguf": gguf("the-first-model")})

@@ -15,10 +15,10 @@ import (
 func (w *world) warm(keys string) prewarm.Task {
 	w.t.Helper()
 	var started admin.PrewarmStarted
-	testkit.Must(w.t, json.Unmarshal([]byte(w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).is(202).body), &started))
+	w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).RequireStatus(202).RequireJSON(&started)
 	task := started.Task
 	testkit.Until(w.t, "the end of the task", func() bool {
-		testkit.Must(w.t, json.Unmarshal([]byte(w.admin("GET", "/admin/cache/prewarm/"+task.ID, "").is(200).body), &task))
+		w.admin("GET", "/admin/cache/prewarm/"+task.ID, "").RequireStatus(200).RequireJSON(&task)
 		return task.State.Ended()
 	})
 	return task
@@ -32,10 +32,10 @@ func TestPrewarmingARepository(t *testing.T) {
 		t.Fatalf("%+v", task)
 	}
 	w.asksHub(0, func() {
-		w.get(api + "/revision/main").is(200)
-		w.get(api + "/tree/COMMIT?recursive=True&expand=False").is(200)
+		w.get(api + "/revision/main").RequireStatus(200)
+		w.get(api + "/tree/COMMIT?recursive=True&expand=False").RequireStatus(200)
 		for path, f := range tiny {
-			w.get(resolve+"COMMIT/"+escaped(path)).is(200).has(f, 0, f.Open().Size())
+			wantRange(w.get(resolve+"COMMIT/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
 		}
 	})
 	w.hub.Alias("models/former", "models/acme/tiny")
@@ -63,7 +63,7 @@ func TestPrewarmingSomeFiles(t *testing.T) {
 	for _, keys := range []string{
 		`"include": ["["]`, `"exclude": [""]`, `"include": ["a"], "keys": ["a"]`, `"include": ["a"], "manifest": "a"`,
 	} {
-		w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).is(400)
+		w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).RequireStatus(400)
 	}
 }
 
@@ -87,9 +87,9 @@ func TestAPurgeOfARepositoryEndsWhatTheHubHasWithdrawn(t *testing.T) {
 	w.mayRead("acme/tiny", w.commit)
 	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
 	w.mayRead("acme/tiny", w.commit)
-	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`).is(200)
+	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`).RequireStatus(200)
 	for _, got := range w.readRepo("acme/tiny", w.commit) {
-		got.is(401, "X-Error-Code", "RepoNotFound")
+		got.RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 	}
 }
 
@@ -100,8 +100,8 @@ func TestAPurgeWarnsOfPrefixesThatAreNoRepositorys(t *testing.T) {
 		"models/acme/tiny/": "", "datasets/": "", "models/acme/tiny/api/c/tree/a%2Fb?recursive=true": "",
 	} {
 		var result struct{ Warnings []string }
-		got := w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "`+prefix+`", "wait": "1m"}`).is(200)
-		testkit.Must(t, json.Unmarshal([]byte(got.body), &result))
+		got := w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "`+prefix+`", "wait": "1m"}`).RequireStatus(200)
+		testkit.Must(t, json.Unmarshal(got.Body, &result))
 		if all := strings.Join(result.Warnings, ""); (all == "") != (meant == "") || !strings.Contains(all, meant) {
 			t.Errorf("%s: %q", prefix, all)
 		}
@@ -110,12 +110,12 @@ func TestAPurgeWarnsOfPrefixesThatAreNoRepositorys(t *testing.T) {
 
 func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
 	w := start(t, open)
-	w.get(weights).is(200)
-	w.get(weights).is(200, "X-Cache", "HIT")
+	w.get(weights).RequireStatus(200)
+	w.get(weights).RequireStatus(200).FirstHeaderIs("X-Cache", "HIT")
 	testkit.Until(t, "a hit in the metrics", func() bool {
-		return strings.Contains(w.admin("GET", "/metrics", "").body, `outcome="hit",code="2xx"} 1`)
+		return strings.Contains(w.admin("GET", "/metrics", "").Text(), `outcome="hit",code="2xx"} 1`)
 	})
-	if got := w.admin("GET", "/admin/savings", "").is(200).body; strings.Contains(got, `"hf"`) {
+	if got := w.admin("GET", "/admin/savings", "").RequireStatus(200).Text(); strings.Contains(got, `"hf"`) {
 		t.Errorf("the savings have the mirror: %s", got)
 	}
 }
@@ -123,7 +123,7 @@ func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
 func TestThePredictionWarnsWhileThereIsAMirror(t *testing.T) {
 	w := start(t, open)
 	warns := func() bool {
-		return strings.Contains(w.admin("GET", "/admin/savings/what-if", "").is(200).body, "a mirror of Hugging Face")
+		return strings.Contains(w.admin("GET", "/admin/savings/what-if", "").RequireStatus(200).Text(), "a mirror of Hugging Face")
 	}
 	if !warns() {
 		t.Error("no warning with a mirror")

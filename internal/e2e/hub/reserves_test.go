@@ -1,7 +1,6 @@
 package hub
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -13,10 +12,10 @@ import (
 // loadModel reads the branch, the tree and all files of a model, and checks their bytes.
 func (w *world) loadModel(id string, files hubtest.Files) {
 	w.t.Helper()
-	commit := w.get("/hf/api/models/" + id + "/revision/main").is(200).header.Get("X-Repo-Commit")
-	w.get("/hf/api/models/" + id + "/tree/" + commit).is(200)
+	commit := w.get("/hf/api/models/" + id + "/revision/main").RequireStatus(200).Header.Get("X-Repo-Commit")
+	w.get("/hf/api/models/" + id + "/tree/" + commit).RequireStatus(200)
 	for path, f := range files {
-		w.get("/hf/"+id+"/resolve/"+commit+"/"+escaped(path)).is(200).has(f, 0, f.Open().Size())
+		wantRange(w.get("/hf/"+id+"/resolve/"+commit+"/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
 	}
 }
 
@@ -32,7 +31,7 @@ func (w *world) addModel(id string, count int) hubtest.Files {
 
 func (w *world) stats() (s admin.Stats) {
 	w.t.Helper()
-	testkit.Must(w.t, json.Unmarshal([]byte(w.admin("GET", "/admin/cache/stats", "").is(200).body), &s))
+	w.admin("GET", "/admin/cache/stats", "").RequireStatus(200).RequireJSON(&s)
 	return s
 }
 

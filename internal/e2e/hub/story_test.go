@@ -12,6 +12,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "the first seed of TestStories")
@@ -100,7 +101,7 @@ func (s *story) endFallbacks() {
 	}
 	order, err := json.Marshal(map[string]any{"bucket": "hf", "keys": names, "soft": true, "wait": "1m"})
 	testkit.Must(s.t, err)
-	send(s.t, "POST", "http://"+s.nodes[0].Admin+"/admin/cache/purge", string(order), "Authorization", "Bearer bench").is(200)
+	s.nodes[0].Purge(s.t, string(order))
 }
 
 func (s *story) restart() {
@@ -109,33 +110,35 @@ func (s *story) restart() {
 	for _, each := range s.nodes {
 		testkit.Until(s.t, each.Name+" has all nodes in its ring and its council", func() bool {
 			members, err := each.Metric(s.t.Context(), "rookery_ring_members")
-			order, target := `{"bucket": "hf", "prefix": "models/none/none/", "wait": "10s"}`, "http://"+each.Admin+"/admin/cache/purge"
-			return err == nil && members == 3 && send(s.t, "POST", target, order, "Authorization", "Bearer bench").status == 200
+			order := `{"bucket": "hf", "prefix": "models/none/none/", "wait": "10s"}`
+			target := "http://" + each.Admin + "/admin/cache/purge"
+			return err == nil && members == 3 &&
+				web.Do(s.t, transport.RoundTrip, "POST", target, web.Body(order), web.Bearer(nodes.AdminToken)).Status == 200
 		})
 	}
 }
 
 // get reads through any node, and follows redirects.
-func (s *story) get(target string) *reply {
+func (s *story) get(target string) web.Response {
 	s.t.Helper()
 	for range 10 {
 		s.requests++
-		got := send(s.t, http.MethodGet, "http://"+s.nodes[s.requests%len(s.nodes)].Client+target, "")
-		if target = got.header.Get("Location"); got.status != http.StatusTemporaryRedirect {
-			return got.is(200)
+		got := web.Do(s.t, transport.RoundTrip, http.MethodGet, "http://"+s.nodes[s.requests%len(s.nodes)].Client+target)
+		if target = got.Header.Get("Location"); got.Status != http.StatusTemporaryRedirect {
+			return got.RequireStatus(200)
 		}
 	}
 	s.t.Fatalf("%s redirects for ever", target)
-	return nil
+	return web.Response{}
 }
 
 // load resolves the branch once, and checks that all files are those of that commit.
 func (s *story) load() {
-	commit := s.get(api).header.Get("X-Repo-Commit")
+	commit := s.get(api).Header.Get("X-Repo-Commit")
 	s.loaded[commit] = true
 	s.get(api + "/tree/" + commit + "?recursive=true")
 	for path, f := range s.commits[commit] {
-		s.get(resolve+commit+"/"+escaped(path)).has(f, 0, f.Open().Size())
+		wantRange(s.get(resolve+commit+"/"+escaped(path)), f, 0, f.Open().Size())
 		if f.IsLarge {
 			s.distinct[f.ID()] = f.Open().Size()
 		}
@@ -148,9 +151,10 @@ func (s *story) load() {
 func TestADownloadGoesOnAtOtherOwnersWithoutTheHub(t *testing.T) {
 	c, large := startCluster(t, "1h"), model["model-2.safetensors"]
 	target := "http://" + c.nodes[0].Client + resolve + c.hub.Commit(repo, "main", hubtest.Files{"f": large}) + "/f"
-	send(t, http.MethodHead, target, "").is(200)
+	web.Do(t, transport.RoundTrip, http.MethodHead, target).RequireStatus(200)
 	(&world{hub: c.hub}).answer(isForHub, 500, "")
 	for from := int64(0); from < large.Pattern.Size; from += 64 * mib {
-		send(t, http.MethodGet, target, "", "Range", fmt.Sprintf("bytes=%d-%d", from, from+9)).is(206).has(large, from, from+10)
+		wantRange(web.Do(t, transport.RoundTrip, http.MethodGet, target, web.Header("Range", fmt.Sprintf("bytes=%d-%d", from, from+9))).
+			RequireStatus(206), large, from, from+10)
 	}
 }

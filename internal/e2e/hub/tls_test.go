@@ -7,20 +7,19 @@ import (
 	"log"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // withTLS starts a proxy with TLS and HTTP/2 in front of a server. All such proxies have the same certificate.
 func withTLS(t *testing.T, server string) (address, caFile string) {
 	t.Helper()
-	to, err := url.Parse(server)
-	testkit.Must(t, err)
+	to := web.URL(t, server)
 	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(to))
 	proxy.EnableHTTP2, proxy.Config.ErrorLog = true, log.New(io.Discard, "", 0)
 	proxy.StartTLS()
@@ -36,7 +35,7 @@ func TestAHubWithTLSNeedsItsCA(t *testing.T) {
 	w.hub.URL, caFile = withTLS(t, w.hub.URL)
 	w.hub.CDN, _ = withTLS(t, w.hub.CDN)
 	w.startNode()
-	w.asksHub(0, func() { w.get(weights).is(502) })
+	w.asksHub(0, func() { w.get(weights).RequireStatus(502) })
 	testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.log.String(), "huggingface.ca_file") })
 
 	w.reload(strings.Replace(withToken, "HUB", fmt.Sprintf("HUB, ca_file: %q", caFile), 1))
@@ -49,8 +48,8 @@ func TestAHubWithTLSCannotRedirectToACDNWithout(t *testing.T) {
 	w.hub.URL, caFile = withTLS(t, w.hub.URL)
 	w.buckets.Store(fmt.Sprintf(`{name: hf, huggingface: {endpoint: HUB, ca_file: %q}}`, caFile))
 	w.startNode()
-	w.get(api).is(200)
-	w.get(weights).is(502)
+	w.get(api).RequireStatus(200)
+	w.get(weights).RequireStatus(502)
 	if n := w.hub.Count(isForCDN); n > 0 {
 		t.Errorf("the CDN got %d requests", n)
 	}

@@ -18,7 +18,7 @@ func TestHooksVaryOnTheCredentialsThatChangeThem(t *testing.T) {
         - {match: own, rewrite: "claims.?sub.orValue('a')"}`)
 	w.put("b/a", "text/plain", record)
 	for name, want := range map[string]string{"a": "", "alias": "Authorization", "missing": "Authorization", "own": "Authorization Cookie"} {
-		w.get("/b/" + name).equals(record).varies(want)
+		wantVary(w.Get("/b/"+name).RequireStatus(200).BodyIs(string(record)), want)
 	}
 }
 
@@ -27,7 +27,7 @@ func TestALinkToAPosterGivesNoFilmThatIsTypedAsAPage(t *testing.T) {
 	w.put("b/film", "text/html", []byte("\x00\x00\x00\x10ftypisom\x00\x00\x00\x00"+place))
 	w.put("b/page", "text/html", []byte("<p>"))
 	for _, query := range []string{"?poster", "?hls", "?poster=jaws"} {
-		w.get("/b/film"+query, signedURL).hasNoPlace()
-		w.get("/b/page"+query, signedURL).is(200, "<p>")
+		wantNoPlace(w.Get("/b/film"+query, signedURL))
+		w.Get("/b/page"+query, signedURL).RequireStatus(200).RequireInBody("<p>")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit/imagetest"
+	"rookery/internal/testkit/web"
 )
 
 type info struct {
@@ -17,32 +18,32 @@ type info struct {
 	Format, ThumbHash     string
 }
 
-func (r *reply) info() (i info) {
-	r.t.Helper()
-	if err := json.Unmarshal(r.is(200).has("Content-Type", "application/json").body, &i); err != nil || i.ThumbHash == "" {
-		r.t.Fatalf("%s: %q, %v", r.request, r.body, err)
+func infoIn(r web.Response) (i info) {
+	r.T.Helper()
+	if err := json.Unmarshal(r.RequireStatus(200).HeaderIs("Content-Type", "application/json").Body, &i); err != nil || i.ThumbHash == "" {
+		r.T.Fatalf("%s: %q, %v", r.Asked(), r.Body, err)
 	}
 	return i
 }
 
 // infoAgrees checks that a target with the parameter info has the status of the target itself, and the info that the
 // target's bytes have as an object of the bucket plain.
-func (w *world) infoAgrees(target string, options ...option) {
-	w.t.Helper()
+func (w *world) infoAgrees(target string, options ...web.Option) {
+	w.T.Helper()
 	separator := "?"
 	if strings.Contains(target, "?") {
 		separator = "&"
 	}
-	picture, got := w.get(target, options...), w.get(target+separator+"info", options...)
-	if got.is(picture.status).status != 200 {
+	picture, got := w.Get(target, options...), w.Get(target+separator+"info", options...)
+	if got.RequireStatus(picture.Status).Status != 200 {
 		return
 	}
-	name := fmt.Sprint("plain/", len(w.s3.Requests()))
-	w.put(name, "image/png", picture.body)
-	if want := w.get("/" + name + "?info").info(); got.info() != want {
-		w.t.Errorf("%s: %+v, want %+v", got.request, got.info(), want)
+	name := fmt.Sprint("plain/", len(w.S3.Requests()))
+	w.put(name, "image/png", picture.Body)
+	if want := infoIn(w.Get("/" + name + "?info")); infoIn(got) != want {
+		w.T.Errorf("%s: %+v, want %+v", got.Asked(), infoIn(got), want)
 	}
-	got.has("Cache-Control", picture.header.Get("Cache-Control")).has("Vary", strings.Join(picture.header.Values("Vary"), ", "))
+	got.HeaderIs("Cache-Control", picture.Header.Get("Cache-Control")).HeaderIs("Vary", strings.Join(picture.Header.Values("Vary"), ", "))
 }
 
 func TestInfoDescribesTheSource(t *testing.T) {
@@ -56,14 +57,14 @@ func TestInfoDescribesTheSource(t *testing.T) {
 	} {
 		a := "/presets/" + want.Format
 		w.put(a[1:], "application/octet-stream", file)
-		got := w.get(a + "?info").info()
-		if want.ThumbHash = got.ThumbHash; got != want || w.get(a+"?info=1").has("X-Cache", "HIT").info() != want {
+		got := infoIn(w.Get(a + "?info"))
+		if want.ThumbHash = got.ThumbHash; got != want || infoIn(w.Get(a+"?info=1").HeaderIs("X-Cache", "HIT")) != want {
 			t.Errorf("%+v, want %+v", got, want)
 		}
-		w.get(a + "?info=other").equals(file)
+		w.Get(a + "?info=other").RequireStatus(200).BodyIs(string(file))
 	}
-	w.do(http.MethodHead, "/presets/png?info").is(200).has("Content-Type", "application/json")
-	w.get("/presets/missing?info").is(404)
+	w.Do(http.MethodHead, "/presets/png?info").RequireStatus(200).HeaderIs("Content-Type", "application/json")
+	w.Get("/presets/missing?info").RequireStatus(404)
 }
 
 func TestInfoShowsWhatTheClientGets(t *testing.T) {
@@ -71,7 +72,7 @@ func TestInfoShowsWhatTheClientGets(t *testing.T) {
 	marks := fmt.Sprintf(`watermarks: [{match: "marked*", marks: [`+cover+`], original_claims: [{claim: plan, operator: exists}]},
       {match: "named*", marks: [`+cover+`]}]`, "##", "{{jwt.sub}}")
 	w := start(t, bucket("plain", "")+bucket("any", "allow: any, "+marks)+bucket("signed", "allow: signed")+privateBucket("private", ""))
-	clients := []option{header("Accept", "image/webp"), token("sub", "ann"), token("sub", "WW", "plan", "paid")}
+	clients := []web.Option{web.Header("Accept", "image/webp"), token("sub", "ann"), token("sub", "WW", "plan", "paid")}
 	for _, path := range []string{"any/a", "any/marked", "any/named", "signed/a", "private/a"} {
 		w.put(path, "image/png", photo)
 		for _, query := range []string{"", "?preset=thumb", "?w=20&fmt=jpeg", "?fmt=auto", "?w=9&fmt=auto", "?cw=5", "?w=x"} {
@@ -84,9 +85,9 @@ func TestInfoShowsWhatTheClientGets(t *testing.T) {
 		}
 	}
 	for path, isPrivate := range map[string]bool{"any/a": false, "any/marked": true, "private/a": true} {
-		w.get("/"+path+"?info", signedURL).is(200).isPrivate(isPrivate)
+		wantPrivate(w.Get("/"+path+"?info", signedURL).RequireStatus(200), isPrivate)
 	}
-	if w.get("/any/marked?info").info() == w.get("/any/a?info").info() {
+	if infoIn(w.Get("/any/marked?info")) == infoIn(w.Get("/any/a?info")) {
 		t.Error("the hash does not show the mark")
 	}
 }
@@ -94,43 +95,44 @@ func TestInfoShowsWhatTheClientGets(t *testing.T) {
 func TestInfoFollowsTransforms(t *testing.T) {
 	w := startFiles(t)
 	w.put("files/secret/a.jpg", "image/png", photo) // the service's result is no image
-	w.get("/files/secret/a.jpg?info").equals(append([]byte("en: "), photo...))
-	w.get("/files/secret/a.txt?info").equals(redacted)
+	w.Get("/files/secret/a.jpg?info").RequireStatus(200).BodyIs(string(append([]byte("en: "), photo...)))
+	w.Get("/files/secret/a.txt?info").RequireStatus(200).BodyIs(string(redacted))
 	w.put("files/secret/replaced", "image/png", photo)
-	if got := w.get("/files/secret/replaced?info&w=20").info(); got.Width != 5 {
+	if got := infoIn(w.Get("/files/secret/replaced?info&w=20")); got.Width != 5 {
 		t.Errorf("%+v is not the service's picture", got)
 	}
-	if got := w.get("/files/secret/replaced?info", signedBy("OWNER")).has("Cache-Control", "private").info(); got.Width != 64 {
+	if got := infoIn(w.Get("/files/secret/replaced?info", signedBy("OWNER")).HeaderIs("Cache-Control", "private")); got.Width != 64 {
 		t.Errorf("%+v is not the original", got)
 	}
 	w.put("files/secret/a.png", "image/png", photo)
-	w.get("/files/secret/a.png?info").is(403)
+	w.Get("/files/secret/a.png?info").RequireStatus(403)
 }
 
 func TestALinkToAnInfoGivesNoObject(t *testing.T) {
 	w := start(t, privateBucket("private", "")+"\n    compress: {enabled: true, min_size: 1}")
-	escape := func(_ *testing.T, r *http.Request) {
+	escape := func(r *http.Request) {
 		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "info", "%69nfo", 1)
 	}
 	w.put("private/a", "image/png", photo)
-	w.get("/private/a?info", signedURL, escape).info()
-	w.get("/private/a?info", header("Accept-Encoding", "gzip"), signedURL).info()
+	infoIn(w.Get("/private/a?info", signedURL, escape))
+	infoIn(w.Get("/private/a?info", web.Header("Accept-Encoding", "gzip"), signedURL))
 	page := bytes.Repeat([]byte(place), 50)
 	for name, c := range map[string][2]string{"heic": {"image/heic", heic}, "page.html": {"text/html", string(page)}} {
 		w.put("private/"+name, c[0], []byte(c[1]))
-		w.get("/private/"+name+"?info", signedURL).is(415).hasNoPlace()
-		w.get("/private/"+name+"?info", header("Accept-Encoding", "gzip"), signedURL).is(415)
+		wantNoPlace(w.Get("/private/"+name+"?info", signedURL).RequireStatus(415))
+		w.Get("/private/"+name+"?info", web.Header("Accept-Encoding", "gzip"), signedURL).RequireStatus(415)
 	}
 	w.put("private/film", "video/mp4", page)
 	for _, name := range []string{"heic", "page.html", "film"} {
 		for _, query := range []string{"info", "info&preset=thumb", "preset=thumb&info=1"} {
-			for _, link := range []option{signedURL, presignedBy("DEFAULT")} {
-				w.get("/private/"+name+"?"+query, link).is(415).hasNoPlace()
-				w.get("/private/"+name+"?"+query, link, header("Authorization", "Basic eDp5")).is(415).hasNoPlace()
+			for _, link := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+				wantNoPlace(w.Get("/private/"+name+"?"+query, link).RequireStatus(415))
+				wantNoPlace(w.Get("/private/"+name+"?"+query, link, web.Header("Authorization", "Basic eDp5")).RequireStatus(415))
 			}
 		}
 	}
-	w.get("/private/film?info&preset=thumb", signedBy("DEFAULT")).equals(page)
-	w.get("/private/page.html?info", token("sub", "ann")).equals(page)
-	w.get("/private/page.html?info", header("Accept-Encoding", "gzip"), token("sub", "ann")).is(200).has("Content-Encoding", "gzip")
+	w.Get("/private/film?info&preset=thumb", signedBy("DEFAULT")).RequireStatus(200).BodyIs(string(page))
+	w.Get("/private/page.html?info", token("sub", "ann")).RequireStatus(200).BodyIs(string(page))
+	w.Get("/private/page.html?info", web.Header("Accept-Encoding", "gzip"), token("sub", "ann")).RequireStatus(200).
+		HeaderIs("Content-Encoding", "gzip")
 }

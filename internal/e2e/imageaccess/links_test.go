@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -21,10 +22,10 @@ func privateBucket(name, images string) string {
 	return strings.Replace(bucket(name, images), "public: true", "public: false", 1)
 }
 
-func (r *reply) hasNoPlace() {
-	r.t.Helper()
-	if bytes.Contains(r.body, []byte(place)) {
-		r.t.Errorf("%s: got the source", r.request)
+func wantNoPlace(r web.Response) {
+	r.T.Helper()
+	if bytes.Contains(r.Body, []byte(place)) {
+		r.T.Errorf("%s: got the source", r.Asked())
 	}
 }
 
@@ -54,18 +55,18 @@ func TestALinkToAVariantGivesNoUnreadableImage(t *testing.T) {
 			})
 		}
 		thumb := fmt.Sprint("/private/", i, "?preset=thumb")
-		w.get(thumb, token("sub", "ann")).equals(source) // so the cluster has stored that the source is unchanged
-		w.get(thumb, signedBy("DEFAULT")).equals(source)
-		for _, link := range []option{signedURL, presignedBy("DEFAULT")} {
-			w.get(thumb, link).is(415, "UnsupportedImage").hasNoPlace()
-			w.get(thumb, header("Range", "bytes=1-"), link).is(415)
-			w.get(thumb, header("If-None-Match", "*"), link).is(415)
-			w.do(http.MethodHead, thumb, link).is(415)
-			w.get(fmt.Sprint("/private/", i, "?w=20"), link).is(403).hasNoPlace()
-			w.get(fmt.Sprint("/private/", i, "?preset=removed"), link).is(400).hasNoPlace()
-			w.get(fmt.Sprint("/public/", i, "?preset=thumb"), link).equals(source)
+		w.Get(thumb, token("sub", "ann")).RequireStatus(200).BodyIs(string(source)) // so the cluster has stored that the source is unchanged
+		w.Get(thumb, signedBy("DEFAULT")).RequireStatus(200).BodyIs(string(source))
+		for _, link := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+			wantNoPlace(w.Get(thumb, link).RequireStatus(415).RequireInBody("UnsupportedImage"))
+			w.Get(thumb, web.Header("Range", "bytes=1-"), link).RequireStatus(415)
+			w.Get(thumb, web.Header("If-None-Match", "*"), link).RequireStatus(415)
+			w.Do(http.MethodHead, thumb, link).RequireStatus(415)
+			wantNoPlace(w.Get(fmt.Sprint("/private/", i, "?w=20"), link).RequireStatus(403))
+			wantNoPlace(w.Get(fmt.Sprint("/private/", i, "?preset=removed"), link).RequireStatus(400))
+			w.Get(fmt.Sprint("/public/", i, "?preset=thumb"), link).RequireStatus(200).BodyIs(string(source))
 		}
-		w.get(fmt.Sprint("/private/", i), signedURL).equals(source)
+		w.Get(fmt.Sprint("/private/", i), signedURL).RequireStatus(200).BodyIs(string(source))
 	}
 }
 
@@ -75,19 +76,19 @@ func TestTheFirstBytesDecideWhatIsAnImage(t *testing.T) {
 	for i, contentType := range []string{"image/x-png", "image/*", "multipart/form-data", "text/html", "image/svg+xml", "image/heic"} {
 		a := fmt.Sprint("/private/", i)
 		w.put(a[1:], contentType, located)
-		w.get(a+"?preset=thumb", signedURL).isWide(16).has("Content-Type", "image/png").hasNoPlace()
-		w.get(a+"?w=20", signedURL).is(403, "images.allow")
+		wantNoPlace(wantWidth(w.Get(a+"?preset=thumb", signedURL), 16).HeaderIs("Content-Type", "image/png"))
+		w.Get(a+"?w=20", signedURL).RequireStatus(403).RequireInBody("images.allow")
 		w.put(fmt.Sprint("private/marked", i), contentType, photo)
-		w.get(fmt.Sprint("/private/marked", i), signedURL).isMarked(true)
+		wantMarked(w.Get(fmt.Sprint("/private/marked", i), signedURL), true)
 	}
 	small := imagetest.PNG(imagetest.Solid(8, 8, imagetest.Blue))
 	w.put("private/small", "image/png", small)
-	w.get("/private/small?preset=thumb", signedURL).equals(small)
+	w.Get("/private/small?preset=thumb", signedURL).RequireStatus(200).BodyIs(string(small))
 	for i, c := range [][2]string{{"image/svg+xml", "<svg/>"}, {"text/html", "<p>"}, {"application/pdf", "%PDF-"}, {"text/css", ""}} {
 		a := fmt.Sprint("/private/other", i)
 		w.put(a[1:], c[0], []byte(c[1]))
-		w.get(a+"?preset=thumb", signedURL).equals([]byte(c[1]))
-		w.get(a+"?q=shoes", signedURL).equals([]byte(c[1]))
+		w.Get(a+"?preset=thumb", signedURL).RequireStatus(200).BodyIs(string([]byte(c[1])))
+		w.Get(a+"?q=shoes", signedURL).RequireStatus(200).BodyIs(string([]byte(c[1])))
 	}
 }
 
@@ -112,9 +113,9 @@ func TestRulesThatDemandParametersKeepUnreadableImages(t *testing.T) {
 	for name, want := range map[string]int{
 		"denied": 415, "moved": 415, "replaced": 415, "staff": 415, "free": 200, "alias": 200, "missing": 200,
 	} {
-		w.get("/hooked/" + name + "?preset=thumb").is(want)
+		w.Get("/hooked/" + name + "?preset=thumb").RequireStatus(want)
 	}
-	w.get("/hooked/staff?preset=thumb", token("role", "staff")).is(200, place).has("Cache-Control", "private")
-	w.get("/judged/a?w=20", host("s3.test"), signedBy("ANN")).is(200, place)
-	w.get("/judged/a?w=20", host("s3.test"), presignedBy("ANN")).is(415)
+	w.Get("/hooked/staff?preset=thumb", token("role", "staff")).RequireStatus(200).RequireInBody(place).HeaderIs("Cache-Control", "private")
+	w.Get("/judged/a?w=20", web.Host("s3.test"), signedBy("ANN")).RequireStatus(200).RequireInBody(place)
+	w.Get("/judged/a?w=20", web.Host("s3.test"), presignedBy("ANN")).RequireStatus(415)
 }

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"rookery/internal/derive/image/probe"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // bucket returns a public bucket with images. S3 has it under the same name.
@@ -26,31 +28,31 @@ func TestWhoMayChooseParameters(t *testing.T) {
 	for _, name := range []string{"presets", "signed", "any"} {
 		a := "/" + name + "/a.png"
 		w.put(a[1:], "image/png", photo)
-		w.get(a).equals(photo)
-		w.get(a + "?utm_source=mail&bg=000").equals(photo)
-		w.get(a, signedBy("DEFAULT")).equals(photo)
-		w.get(a, signedURL).equals(photo)
-		w.get(a + "?preset=thumb").isWide(16)
-		w.get(a+"?preset=other").is(400, "images.presets")
-		w.get(a+"?w=x").is(400, "parameter w")
-		w.get(a+"?preset=thumb&partNumber=1").is(400, "partNumber")
-		for _, sign := range []option{signedURL, presignedBy("DEFAULT")} {
-			w.get(a, sign, appended("&w=20")).is(403)
-			w.get(a+"?w=20", sign, appended("&blur=3")).is(403)
+		w.Get(a).RequireStatus(200).BodyIs(string(photo))
+		w.Get(a + "?utm_source=mail&bg=000").RequireStatus(200).BodyIs(string(photo))
+		w.Get(a, signedBy("DEFAULT")).RequireStatus(200).BodyIs(string(photo))
+		w.Get(a, signedURL).RequireStatus(200).BodyIs(string(photo))
+		wantWidth(w.Get(a+"?preset=thumb"), 16)
+		w.Get(a + "?preset=other").RequireStatus(400).RequireInBody("images.presets")
+		w.Get(a + "?w=x").RequireStatus(400).RequireInBody("parameter w")
+		w.Get(a + "?preset=thumb&partNumber=1").RequireStatus(400).RequireInBody("partNumber")
+		for _, sign := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+			w.Get(a, sign, appended("&w=20")).RequireStatus(403)
+			w.Get(a+"?w=20", sign, appended("&blur=3")).RequireStatus(403)
 		}
-		if gets := w.s3.Count(http.MethodGet, name, "a.png"); gets != 1 {
+		if gets := w.S3.Count(http.MethodGet, name, "a.png"); gets != 1 {
 			t.Errorf("%s: %d GETs", a, gets)
 		}
 	}
 	for query, width := range map[string]int{"?w=20": 20, "?w=50%": 32, "?preset=thumb&dpr=2": 32, "?preset=thumb&w=8": 8} {
-		w.get("/any/a.png" + query).isWide(width)
-		w.get("/presets/a.png"+query).is(403, "images.allow")
-		w.get("/signed/a.png"+query).is(403, "images.allow")
-		w.get("/signed/a.png"+query, token("sub", "ann")).is(403, "images.allow")
+		wantWidth(w.Get("/any/a.png"+query), width)
+		w.Get("/presets/a.png" + query).RequireStatus(403).RequireInBody("images.allow")
+		w.Get("/signed/a.png" + query).RequireStatus(403).RequireInBody("images.allow")
+		w.Get("/signed/a.png"+query, token("sub", "ann")).RequireStatus(403).RequireInBody("images.allow")
 	}
-	for _, sign := range []option{signedURL, signedBy("DEFAULT"), presignedBy("DEFAULT")} {
-		w.get("/signed/a.png?w=20", sign).isWide(20)
-		w.get("/presets/a.png?w=20", sign).is(403, "images.allow")
+	for _, sign := range []web.Option{signedURL, signedBy("DEFAULT"), presignedBy("DEFAULT")} {
+		wantWidth(w.Get("/signed/a.png?w=20", sign), 20)
+		w.Get("/presets/a.png?w=20", sign).RequireStatus(403).RequireInBody("images.allow")
 	}
 }
 
@@ -58,14 +60,14 @@ func TestWhoMayChooseParameters(t *testing.T) {
 func TestASignedURLCannotLoseParameters(t *testing.T) {
 	w := start(t, bucket("signed", "allow: signed"))
 	w.put("signed/a.png", "image/png", photo)
-	escape := func(_ *testing.T, r *http.Request) {
+	escape := func(r *http.Request) {
 		r.URL.RawQuery = strings.NewReplacer("w=20", "%77=20", "preset=", "pres%65t=").Replace(r.URL.RawQuery)
 	}
-	for _, sign := range []option{signedURL, presignedBy("DEFAULT")} {
-		w.get("/signed/a.png?w=20", sign, escape).isWide(20)
-		w.get("/signed/a.png?preset=thumb", sign, escape).isWide(16)
+	for _, sign := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+		wantWidth(w.Get("/signed/a.png?w=20", sign, escape), 20)
+		wantWidth(w.Get("/signed/a.png?preset=thumb", sign, escape), 16)
 	}
-	w.get("/signed/a.png?w=20", escape).is(403, "images.allow")
+	w.Get("/signed/a.png?w=20", escape).RequireStatus(403).RequireInBody("images.allow")
 }
 
 func TestASignatureThatNobodyChecksAllowsNothing(t *testing.T) {
@@ -75,9 +77,9 @@ func TestASignatureThatNobodyChecksAllowsNothing(t *testing.T) {
     auth: {enabled: true, public: true, signed_urls: {keys: [{id: web, secret: `+secret+`}]}}
     images: {enabled: true, allow: signed}`)
 	w.put("signed/a.png", "image/png", photo)
-	w.get("/signed/a.png?w=20", signedURL).isWide(20)
-	w.get("/signed/a.png?w=20", signedBy("NOBODY")).is(403)
-	w.get("/signed/a.png?w=20", presignedBy("NOBODY")).is(403)
+	wantWidth(w.Get("/signed/a.png?w=20", signedURL), 20)
+	w.Get("/signed/a.png?w=20", signedBy("NOBODY")).RequireStatus(403)
+	w.Get("/signed/a.png?w=20", presignedBy("NOBODY")).RequireStatus(403)
 }
 
 func TestParametersWhereS3Decides(t *testing.T) {
@@ -87,12 +89,12 @@ func TestParametersWhereS3Decides(t *testing.T) {
     auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}
     images: {enabled: true, allow: signed}`)
 	w.put("judged/a.png", "image/png", photo)
-	w.get("/judged/a.png", host("s3.test"), signedBy("ANN")).equals(photo)
-	w.get("/judged/a.png?w=20", host("s3.test"), signedBy("ANN")).isWide(20)
-	w.get("/judged/a.png?w=20&other", host("s3.test"), signedBy("ANN")).is(501)
-	w.get("/judged/a.png?w=20", host("s3.test")).is(403)
-	w.s3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
-	w.get("/judged/a.png?w=20&x-id=GetObject", host("s3.test"), signedBy("BOB")).is(403)
+	w.Get("/judged/a.png", web.Host("s3.test"), signedBy("ANN")).RequireStatus(200).BodyIs(string(photo))
+	wantWidth(w.Get("/judged/a.png?w=20", web.Host("s3.test"), signedBy("ANN")), 20)
+	w.Get("/judged/a.png?w=20&other", web.Host("s3.test"), signedBy("ANN")).RequireStatus(501)
+	w.Get("/judged/a.png?w=20", web.Host("s3.test")).RequireStatus(403)
+	w.S3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
+	w.Get("/judged/a.png?w=20&x-id=GetObject", web.Host("s3.test"), signedBy("BOB")).RequireStatus(403)
 }
 
 func TestAutoFollowsAccept(t *testing.T) {
@@ -103,14 +105,14 @@ func TestAutoFollowsAccept(t *testing.T) {
 	for accept, want := range map[string]string{
 		"image/avif,image/webp,*/*": "image/webp", "image/*,*/*": "image/png", "image/webp;q=0": "image/png", "": "image/png",
 	} {
-		r := w.get(auto, header("Accept", accept)).isWide(20).has("Content-Type", want).has("Vary", "Accept")
-		w.get(auto, header("Accept", accept), header("If-None-Match", r.header.Get("ETag"))).is(304).has("Vary", "Accept")
-		w.get(auto, header("Accept", accept), header("Range", "bytes=99999-")).is(416).has("Vary", "Accept")
+		r := wantWidth(w.Get(auto, web.Header("Accept", accept)), 20).HeaderIs("Content-Type", want).HeaderIs("Vary", "Accept")
+		w.Get(auto, web.Header("Accept", accept), web.Header("If-None-Match", r.Header.Get("ETag"))).RequireStatus(304).HeaderIs("Vary", "Accept")
+		w.Get(auto, web.Header("Accept", accept), web.Header("Range", "bytes=99999-")).RequireStatus(416).HeaderIs("Vary", "Accept")
 	}
-	w.get("/any/a.png?fmt=auto").equals(photo).has("Vary", "Accept")
-	w.get("/any/cut.png?fmt=auto").is(422).has("Vary", "Accept")
-	w.get("/any/a.png?fmt=webp").has("Content-Type", "image/webp").has("Vary", "")
-	if made := w.count(`rookery_image_jobs_total{format="png"}`); made != 1 {
+	w.Get("/any/a.png?fmt=auto").RequireStatus(200).BodyIs(string(photo)).HeaderIs("Vary", "Accept")
+	w.Get("/any/cut.png?fmt=auto").RequireStatus(422).HeaderIs("Vary", "Accept")
+	w.Get("/any/a.png?fmt=webp").HeaderIs("Content-Type", "image/webp").HeaderIs("Vary", "")
+	if made := w.Count(`rookery_image_jobs_total{format="png"}`); made != 1 {
 		t.Errorf("%d PNGs were made for the clients without WebP", made)
 	}
 }
@@ -123,17 +125,17 @@ func TestOtherTypesPassUnchanged(t *testing.T) {
 			path := fmt.Sprint(name, "/", i)
 			w.put(path, contentType, text)
 			for _, query := range []string{"?preset=thumb", "?w=20", "?q=shoes"} {
-				w.get("/"+path+query).equals(text).has("Content-Type", contentType)
+				w.Get("/"+path+query).RequireStatus(200).BodyIs(string(text)).HeaderIs("Content-Type", contentType)
 			}
 		}
 	}
 	for name, data := range map[string][]byte{"small": text, "large": make([]byte, 9000), "empty": nil} {
 		w.put("any/"+name, "application/octet-stream", data)
-		w.get("/any/" + name + "?w=20").equals(data)
+		w.Get("/any/" + name + "?w=20").RequireStatus(200).BodyIs(string(data))
 	}
 	w.put("any/untyped", "application/octet-stream", photo)
-	w.get("/any/untyped?w=20").isWide(20).has("Content-Type", "image/png")
-	w.get("/any/missing?w=20").is(404)
+	wantWidth(w.Get("/any/untyped?w=20"), 20).HeaderIs("Content-Type", "image/png")
+	w.Get("/any/missing?w=20").RequireStatus(404)
 }
 
 // Uploaders often name an encoding that the bytes do not have. Browsers ignore it.
@@ -144,10 +146,10 @@ func TestTheBytesDecideWhetherAnImageIsEncoded(t *testing.T) {
 	}
 	for _, name := range []string{"base64", "UTF-8", "aws-chunked"} {
 		w.put("any/"+name, "image/png", photo, encoded(name))
-		w.get("/any/"+name+"?w=20").isWide(20).has("Content-Encoding", "")
+		wantWidth(w.Get("/any/"+name+"?w=20"), 20).HeaderIs("Content-Encoding", "")
 	}
 	w.put("any/gzip", "image/png", []byte("\x1f\x8b\x08 and so on"), encoded("gzip"))
-	w.get("/any/gzip?w=20").is(415, "UnsupportedImage")
+	w.Get("/any/gzip?w=20").RequireStatus(415).RequireInBody("UnsupportedImage")
 }
 
 func TestSourcesBeyondTheLimitsStartNoWorker(t *testing.T) {
@@ -178,14 +180,14 @@ func TestSourcesBeyondTheLimitsStartNoWorker(t *testing.T) {
 		{"image/png", nil, 422, "InvalidImage"},
 	} {
 		w.put(fmt.Sprint("any/", i), c.contentType, c.data)
-		w.get(fmt.Sprint("/any/", i, "?w=20")).is(c.status, c.text)
+		w.Get(fmt.Sprint("/any/", i, "?w=20")).RequireStatus(c.status).RequireInBody(c.text)
 	}
 	w.put("any/a.png", "image/png", photo)
-	w.get("/any/a.png?w=101&enlarge=1").is(400, "max_width")
-	if starts := w.count("rookery_derive_worker_starts_total"); starts != 0 {
+	w.Get("/any/a.png?w=101&enlarge=1").RequireStatus(400).RequireInBody("max_width")
+	if starts := w.Count("rookery_derive_worker_starts_total"); starts != 0 {
 		t.Errorf("%d workers were started", starts)
 	}
-	if refused := w.count(`rookery_image_errors_total{reason="too_large"}`); refused != 7 {
+	if refused := w.Count(`rookery_image_errors_total{reason="too_large"}`); refused != 7 {
 		t.Errorf("%d sources were counted as too large", refused)
 	}
 }
@@ -194,24 +196,25 @@ func TestVariantsOfASourceAreLimited(t *testing.T) {
 	w := start(t, bucket("any", "allow: any, max_variants: 2, max_width: 100"))
 	w.put("any/a.png", "image/png", photo)
 	w.put("any/b.png", "image/png", photo)
-	w.get("/any/a.png?w=101&enlarge=1").is(400) // it does not count
-	w.get("/any/a.png?w=10", from("192.0.2.1")).isWide(10)
-	w.get("/any/a.png?w=11", from("192.0.2.2")).isWide(11)
-	if r := w.get("/any/a.png?w=12", from("192.0.2.3")).is(429, "images.max_variants"); r.header.Get("Retry-After") == "" {
+	w.Get("/any/a.png?w=101&enlarge=1").RequireStatus(400) // it does not count
+	wantWidth(w.Get("/any/a.png?w=10", from("192.0.2.1")), 10)
+	wantWidth(w.Get("/any/a.png?w=11", from("192.0.2.2")), 11)
+	if r := w.Get("/any/a.png?w=12", from("192.0.2.3")).RequireStatus(429).
+		RequireInBody("images.max_variants"); r.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
-	w.get("/any/a.png?w=5&dpr=2").isWide(10).has("X-Cache", "HIT")
-	w.get("/any/a.png?preset=thumb").isWide(16)
-	w.get("/any/a.png?w=12", signedURL).isWide(12)
-	w.get("/any/b.png?w=12").isWide(12)
+	wantWidth(w.Get("/any/a.png?w=5&dpr=2"), 10).HeaderIs("X-Cache", "HIT")
+	wantWidth(w.Get("/any/a.png?preset=thumb"), 16)
+	wantWidth(w.Get("/any/a.png?w=12", signedURL), 12)
+	wantWidth(w.Get("/any/b.png?w=12"), 12)
 }
 
 // exhaust sends requests until one gets a 429. The limit allows one a second, so that ends unless it never counts.
-func exhaust(t *testing.T, send func(i int) *reply) {
+func exhaust(t *testing.T, send func(i int) web.Response) {
 	t.Helper()
 	for i := range 50 {
-		if r := send(i); r.status != 200 {
-			r.is(429, "images.new_variants").has("Retry-After", "1")
+		if r := send(i); r.Status != 200 {
+			r.RequireStatus(429).RequireInBody("images.new_variants").HeaderIs("Retry-After", "1")
 			return
 		}
 	}
@@ -222,23 +225,21 @@ func TestNewVariantsOfAClientAreLimited(t *testing.T) {
 	w := start(t, bucket("any", "allow: any, new_variants: {per_second: 1, burst: 1}"))
 	w.put("any/a.png", "image/png", photo)
 	w.put("any/page", "text/html", []byte("page"))
-	w.get("/any/a.png?h=9", from("192.0.2.9")).is(200)
-	exhaust(t, func(i int) *reply { return w.get(fmt.Sprint("/any/a.png?w=", 1+i)) })
+	w.Get("/any/a.png?h=9", from("192.0.2.9")).RequireStatus(200)
+	exhaust(t, func(i int) web.Response { return w.Get(fmt.Sprint("/any/a.png?w=", 1+i)) })
 	for i := range 5 {
-		w.get("/any/a.png?h=9").is(200).has("X-Cache", "HIT") // another client has had it made
-		w.get("/any/a.png?preset=thumb").is(200)
-		w.get(fmt.Sprint("/any/a.png?h=", 20+i), signedURL).is(200)
-		w.get(fmt.Sprint("/any/a.png?h=", 30+i), from(fmt.Sprint("192.0.2.", 1+i))).is(200)
-		w.get(fmt.Sprint("/any/a.png?h=", 40+i), token("sub", fmt.Sprint("user", i))).is(200)
-		w.get(fmt.Sprint("/any/page?q=", 1+i)).is(200, "page")
+		w.Get("/any/a.png?h=9").RequireStatus(200).HeaderIs("X-Cache", "HIT") // another client has had it made
+		w.Get("/any/a.png?preset=thumb").RequireStatus(200)
+		w.Get(fmt.Sprint("/any/a.png?h=", 20+i), signedURL).RequireStatus(200)
+		w.Get(fmt.Sprint("/any/a.png?h=", 30+i), from(fmt.Sprint("192.0.2.", 1+i))).RequireStatus(200)
+		w.Get(fmt.Sprint("/any/a.png?h=", 40+i), token("sub", fmt.Sprint("user", i))).RequireStatus(200)
+		w.Get(fmt.Sprint("/any/page?q=", 1+i)).RequireStatus(200).RequireInBody("page")
 	}
-	exhaust(t, func(i int) *reply {
-		return w.get(fmt.Sprint("/any/a.png?blur=1&w=", 1+i), from(fmt.Sprint("198.51.100.", i)), token("sub", "ann"))
+	exhaust(t, func(i int) web.Response {
+		return w.Get(fmt.Sprint("/any/a.png?blur=1&w=", 1+i), from(fmt.Sprint("198.51.100.", i)), token("sub", "ann"))
 	})
-	exhaust(t, func(i int) *reply {
-		if err := w.node.Reload(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		return w.get(fmt.Sprint("/any/a.png?blur=2&w=", 1+i))
+	exhaust(t, func(i int) web.Response {
+		testkit.Must(t, w.Node.Reload(t.Context()))
+		return w.Get(fmt.Sprint("/any/a.png?blur=2&w=", 1+i))
 	})
 }

@@ -3,11 +3,11 @@ package imageaccess
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const onlyKeys = "auth: {enabled: true, sigv4: {keys: [{access_key: DEFAULT, secret_key: " + secret + "}]}}"
@@ -18,8 +18,7 @@ func marksFor(word string) string {
 
 // enforcers returns a function like marksFor for an enforced transform.
 func enforcers(t *testing.T) func(word string) string {
-	service := httptest.NewServer(http.HandlerFunc(redact))
-	t.Cleanup(service.Close)
+	service := web.Serve(t, http.HandlerFunc(redact))
 	return func(word string) string {
 		return fmt.Sprintf(`transforms: {r: {url: "%s/?key=hidden", params: {lang: [en]}}}, hooks: {request: [{match: "%s*", transform: r}]}`,
 			service.URL, word)
@@ -68,19 +67,19 @@ func TestAProtectionFollowsTheKeyAtS3(t *testing.T) {
 					w.put("copy/"+key, "image/png", photo)
 				}
 				for path, status := range c.want {
-					var client []option
+					var client []web.Option
 					if strings.HasPrefix(path, "locked/") {
 						client = append(client, signedBy("DEFAULT"))
 					}
-					switch r := w.get("/"+path, client...); {
+					switch r := w.Get("/"+path, client...); {
 					case status == 200:
-						r.equals(photo)
+						r.RequireStatus(200).BodyIs(string(photo))
 					case status != 0:
-						r.is(status)
+						r.RequireStatus(status)
 					case kind == "watermarks":
-						r.isMarked(true)
+						wantMarked(r, true)
 					default:
-						r.is(200, "en: ")
+						r.RequireStatus(200).RequireInBody("en: ")
 					}
 				}
 			})
@@ -110,33 +109,36 @@ func TestEveryWayToAProtectedKeyIsRefused(t *testing.T) {
 		w.put("stock/"+name, "image/png", photo, func(m *s3test.Meta) { m.VersionID = "v1" })
 	}
 	for _, name := range []string{"paid/", "alias", "gone", "paid/transformed", "secret/marked"} { // a rule of the other kind does not count
-		w.get("/second/" + name).is(403)
+		w.Get("/second/" + name).RequireStatus(403)
 	}
-	w.get("/second/missing").is(404, "NoSuchKey")
+	w.Get("/second/missing").RequireStatus(404).RequireInBody("NoSuchKey")
 	for _, name := range []string{"paid/a", "secret/a"} {
 		a := "/second/" + name
-		w.get(a, signedBy("OWNER")).equals(photo).has("Cache-Control", "private").varies("Authorization")
+		wantVary(w.Get(a, signedBy("OWNER")).RequireStatus(200).BodyIs(string(photo)).HeaderIs("Cache-Control", "private"), "Authorization")
 		for _, query := range []string{"", "?versionId=v1", "?partNumber=1", "?w=20", "?transform=r", "?hls", "?poster"} {
-			w.get(a + query).is(403)
+			w.Get(a + query).RequireStatus(403)
 		}
-		for _, client := range []option{
-			header("Range", "bytes=0-"), header("Accept-Encoding", "gzip"), header("If-None-Match", "*"), signedURL, signedBy("WRITER"),
+		for _, client := range []web.Option{
+			web.Header("Range", "bytes=0-"), web.Header("Accept-Encoding", "gzip"), web.Header("If-None-Match", "*"), signedURL, signedBy("WRITER"),
 			token("plan", "paid"),
 		} {
-			w.get(a, client).is(403)
-			w.do(http.MethodHead, a, client).is(403)
+			w.Get(a, client).RequireStatus(403)
+			w.Do(http.MethodHead, a, client).RequireStatus(403)
 		}
-		w.get(a+"?attributes", header("X-Amz-Object-Attributes", "Checksum"), signedBy("DEFAULT")).is(403)
+		w.Get(a+"?attributes", web.Header("X-Amz-Object-Attributes", "Checksum"), signedBy("DEFAULT")).RequireStatus(403)
 		for _, target := range []string{"/second/free/copy", "/second/free/copy?uploadId=u&partNumber=1"} {
 			copies := func(key string) bool {
-				return w.reachesS3(func() *reply { return w.do(http.MethodPut, target, header("X-Amz-Copy-Source", a), signedBy(key)) })
+				return w.reachesS3(func() web.Response {
+					return w.Do(http.MethodPut, target, web.Header("X-Amz-Copy-Source", a), signedBy(key))
+				})
 			}
 			if copies("WRITER") || !copies("OWNER") {
 				t.Errorf("%s from %s: want only the owner's copy", target, a)
 			}
 		}
 		query := fmt.Appendf(nil, `{"query": "{object(key: \"%s\") {size url}}"}`, name)
-		w.do(http.MethodPost, "/second?graphql", header("Content-Type", "application/json"), body(query)).is(200, "AccessDenied")
+		w.Do(http.MethodPost, "/second?graphql", web.Header("Content-Type", "application/json"), web.Body(query)).RequireStatus(200).
+			RequireInBody("AccessDenied")
 	}
-	w.get("/second/free/a").equals(photo)
+	w.Get("/second/free/a").RequireStatus(200).BodyIs(string(photo))
 }

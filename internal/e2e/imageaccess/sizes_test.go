@@ -7,7 +7,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/derive/image"
-	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // sizedBucket is a public bucket that accepts signed sizes. replace changes its text.
@@ -16,18 +16,20 @@ func sizedBucket(name string, replace ...string) string {
 	return strings.NewReplacer(replace...).Replace(text)
 }
 
-func signedSize(t *testing.T, r *http.Request) {
+func signedSize(r *http.Request) {
 	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
 	sizes := auth.Sizes{IsParameter: image.IsParameter, Keys: []auth.SignedURLKey{{ID: "web", Secret: []byte(secret)}}}
 	query, err := sizes.Sign(bucket, name, r.URL.RawQuery)
-	testkit.Must(t, err)
+	if err != nil {
+		panic(err) // the test built the URL
+	}
 	r.URL.RawQuery = query
 }
 
-func (r *reply) isPrivate(want bool) {
-	r.t.Helper()
-	if got := r.is(200).header.Get("Cache-Control"); strings.Contains(got, "private") != want {
-		r.t.Errorf("Cache-Control is %q, want private: %t", got, want)
+func wantPrivate(r web.Response, want bool) {
+	r.T.Helper()
+	if got := r.RequireStatus(200).Header.Get("Cache-Control"); strings.Contains(got, "private") != want {
+		r.T.Errorf("Cache-Control is %q, want private: %t", got, want)
 	}
 }
 
@@ -36,15 +38,15 @@ func TestASignedSizeGivesNoOtherRight(t *testing.T) {
 	for _, path := range []string{"open/a.png", "open/b.png", "closed/a.png", "plain/a.png"} {
 		w.put(path, "image/png", photo)
 	}
-	w.get("/open/a.png?w=32", signedSize).isWide(32).isPrivate(false)
-	w.get("/open/a.png?w=32", signedSize, appended("&v=2")).isWide(32)
-	w.get("/open/a.png?w=32", signedSize, appended("&h=8")).is(403)
-	w.get("/open/a.png?w=32", signedSize, appended("&%68=8")).is(403)
-	w.get("/open/a.png?w=32", signedSize, func(_ *testing.T, r *http.Request) { r.URL.Path = "/open/b.png" }).is(403)
-	w.get("/open/a.png?w=32&rk-size=web.").is(403)
-	w.get("/plain/a.png?w=32", signedSize).is(403)
-	w.get("/closed/a.png?w=32", signedSize).is(403)
-	w.get("/closed/a.png?w=32", signedSize, token("sub", "ann")).isWide(32)
+	wantPrivate(wantWidth(w.Get("/open/a.png?w=32", signedSize), 32), false)
+	wantWidth(w.Get("/open/a.png?w=32", signedSize, appended("&v=2")), 32)
+	w.Get("/open/a.png?w=32", signedSize, appended("&h=8")).RequireStatus(403)
+	w.Get("/open/a.png?w=32", signedSize, appended("&%68=8")).RequireStatus(403)
+	w.Get("/open/a.png?w=32", signedSize, func(r *http.Request) { r.URL.Path = "/open/b.png" }).RequireStatus(403)
+	w.Get("/open/a.png?w=32&rk-size=web.").RequireStatus(403)
+	w.Get("/plain/a.png?w=32", signedSize).RequireStatus(403)
+	w.Get("/closed/a.png?w=32", signedSize).RequireStatus(403)
+	wantWidth(w.Get("/closed/a.png?w=32", signedSize, token("sub", "ann")), 32)
 }
 
 func TestSignedURLsForOpenSourcesAreNotPrivate(t *testing.T) {
@@ -55,10 +57,10 @@ func TestSignedURLsForOpenSourcesAreNotPrivate(t *testing.T) {
 		sizedBucket("marked", "allow: signed", marks))
 	for name, isPrivate := range map[string]bool{"open": false, "closed": true, "filtered": true, "hooked": true, "marked": true} {
 		w.put(name+"/a.png", "image/png", photo)
-		w.get("/"+name+"/a.png?w=32", signedURL).isPrivate(isPrivate)
+		wantPrivate(w.Get("/"+name+"/a.png?w=32", signedURL), isPrivate)
 		if name != "marked" { // A marked bucket refuses presigned URLs.
-			w.get("/"+name+"/a.png?w=32", presignedBy("DEFAULT")).isPrivate(isPrivate)
+			wantPrivate(w.Get("/"+name+"/a.png?w=32", presignedBy("DEFAULT")), isPrivate)
 		}
 	}
-	w.get("/open/a.png?v=1", signedURL).isPrivate(true)
+	wantPrivate(w.Get("/open/a.png?v=1", signedURL), true)
 }

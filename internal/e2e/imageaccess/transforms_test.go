@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 var (
@@ -94,8 +94,7 @@ const isPublic = "public, max-age=600"
 // startFiles starts the buckets with pairs of texts to replace.
 func startFiles(t *testing.T, replace ...string) *world {
 	t.Helper()
-	service := httptest.NewServer(http.HandlerFunc(redact))
-	t.Cleanup(service.Close)
+	service := web.Serve(t, http.HandlerFunc(redact))
 	w := start(t, strings.NewReplacer(append(replace, "SERVICE", service.URL)...).Replace(files))
 	for _, name := range []string{"open/a.txt", "secret/a.txt", "secret/index.txt", "staff/a.txt", "lab/a.txt", "broken/a.txt"} {
 		w.putRecord("files/" + name)
@@ -111,89 +110,92 @@ func (w *world) putRecord(path string) (etag string) {
 	})
 }
 
-// hides checks the status of a refusal, and that it has neither the record nor the service's URL.
-func (r *reply) hides(status int, texts ...string) {
-	r.t.Helper()
-	if all := fmt.Sprint(r.header, string(r.is(status, texts...).body)); strings.Contains(all, "number") || strings.Contains(all, "hidden") {
-		r.t.Errorf("%s: got %s", r.request, all)
+// wantHidden checks the status of a refusal, and that it has neither the record nor the service's URL.
+func wantHidden(r web.Response, status int, texts ...string) {
+	r.T.Helper()
+	if all := fmt.Sprint(r.Header, r.RequireStatus(status).RequireInBody(texts...).Text()); strings.Contains(all, "number") ||
+		strings.Contains(all, "hidden") {
+		r.T.Errorf("%s: got %s", r.Asked(), all)
 	}
 }
 
 func TestClientsChooseTransforms(t *testing.T) {
 	w := startFiles(t)
 	const a = "/files/open/a.txt"
-	w.get(a+"?lang=de").equals(record).has("Cache-Control", isPublic)
-	w.get(a+"?transform=redact", token("sub", "ann")).equals(redacted).has("Content-Type", "text/x-redacted")
-	w.get(a+"?lang=en&page=2&transform=redact").equals(redacted).has("X-Cache", "HIT").has("Cache-Control", isPublic)
-	w.get(a+"?transform=redact&lang=de").is(200, "de: ")
+	w.Get(a+"?lang=de").RequireStatus(200).BodyIs(string(record)).HeaderIs("Cache-Control", isPublic)
+	w.Get(a+"?transform=redact", token("sub", "ann")).RequireStatus(200).BodyIs(string(redacted)).HeaderIs("Content-Type", "text/x-redacted")
+	w.Get(a+"?lang=en&page=2&transform=redact").RequireStatus(200).BodyIs(string(redacted)).
+		HeaderIs("X-Cache", "HIT", "Cache-Control", isPublic)
+	w.Get(a + "?transform=redact&lang=de").RequireStatus(200).RequireInBody("de: ")
 	for _, query := range []string{"other", "", "redact&transform=redact", "redact&lang=fr", "redact&lang=de&lang=en", "redact&lang=%"} {
-		w.get(a + "?transform=" + query).hides(400)
+		wantHidden(w.Get(a+"?transform="+query), 400)
 	}
 	w.putRecord("judged/a.txt")
-	w.get("/judged/a.txt?lang=de&transform=redact", host("s3.test"), signedBy("ANN")).is(200, "de: ")
+	w.Get("/judged/a.txt?lang=de&transform=redact", web.Host("s3.test"), signedBy("ANN")).RequireStatus(200).RequireInBody("de: ")
 }
 
 func TestAFailedTransformNeverGivesTheOriginal(t *testing.T) {
 	w := startFiles(t)
 	for _, name := range []string{"error", "partial", "redirect", "encoded", "cut", "oversized", "slow"} {
 		w.putRecord("files/secret/" + name)
-		w.get("/files/secret/"+name, header("Accept-Encoding", "gzip")).hides(502, "TransformFailed")
+		wantHidden(w.Get("/files/secret/"+name, web.Header("Accept-Encoding", "gzip")), 502, "TransformFailed")
 	}
-	if n := w.count(`rookery_derive_jobs_total{kind="transform",outcome="failed"}`); n != 7 {
+	if n := w.Count(`rookery_derive_jobs_total{kind="transform",outcome="failed"}`); n != 7 {
 		t.Errorf("%d failures are counted", n)
 	}
 	w.putRecord("files/open/error")
-	w.get("/files/open/error?transform=redact").hides(502)
+	wantHidden(w.Get("/files/open/error?transform=redact"), 502)
 	w.put("files/secret/large", "text/plain", bytes.Repeat(record, 100))
-	w.get("/files/secret/large").hides(413, "transforms.redact.max_input")
-	w.get("/files/broken/a.txt").hides(500)
+	wantHidden(w.Get("/files/secret/large"), 413, "transforms.redact.max_input")
+	wantHidden(w.Get("/files/broken/a.txt"), 500)
 }
 
 func TestEveryReadIsTransformed(t *testing.T) {
 	w := startFiles(t)
 	const a = "/files/secret/a.txt"
-	ofSource := w.get(a, signedBy("OWNER")).equals(record).has("Cache-Control", "private").header.Get("ETag")
-	etag := w.get(a).equals(redacted).has("Cache-Control", isPublic).header.Get("ETag")
+	ofSource := w.Get(a, signedBy("OWNER")).RequireStatus(200).BodyIs(string(record)).HeaderIs("Cache-Control", "private").Header.Get("ETag")
+	etag := w.Get(a).RequireStatus(200).BodyIs(string(redacted)).HeaderIs("Cache-Control", isPublic).Header.Get("ETag")
 	for _, target := range []string{
 		a + "?versionId=v1", a + "?lang=de", a + "?transform=redact", a + "?w=10",
 		"/files/%73ecret%2Fa.txt", "/files/secret/", "/files/alias/a.txt", "/files/app/missing",
 	} {
-		w.get(target, header("Accept-Encoding", "gzip, br")).equals(redacted)
+		w.Get(target, web.Header("Accept-Encoding", "gzip, br")).RequireStatus(200).BodyIs(string(redacted))
 	}
 	for _, name := range []string{"./secret/a.txt", "/secret/a.txt", `secret\a.txt`} {
 		w.putRecord("files/" + name)
-		w.get("/files/" + name).equals(redacted)
+		w.Get("/files/" + name).RequireStatus(200).BodyIs(string(redacted))
 	}
-	w.get(a, signedURL).equals(redacted)
-	for _, client := range []option{signedBy("DEFAULT"), presignedBy("WRITER")} {
-		w.get(a, client).equals(redacted)
-		w.do(http.MethodHead, a, client).is(200).has("ETag", etag).has("Content-Length", fmt.Sprint(len(redacted)))
-		w.get(a, header("Range", "bytes=19-"), header("If-Match", etag), client).is(206, string(redacted[19:]))
-		w.get(a, header("If-None-Match", etag), client).is(304)
-		w.get(a, header("If-Match", ofSource), client).hides(412)
+	w.Get(a, signedURL).RequireStatus(200).BodyIs(string(redacted))
+	for _, client := range []web.Option{signedBy("DEFAULT"), presignedBy("WRITER")} {
+		w.Get(a, client).RequireStatus(200).BodyIs(string(redacted))
+		w.Do(http.MethodHead, a, client).RequireStatus(200).HeaderIs("ETag", etag).HeaderIs("Content-Length", fmt.Sprint(len(redacted)))
+		w.Get(a, web.Header("Range", "bytes=19-"), web.Header("If-Match", etag), client).RequireStatus(206).RequireInBody(string(redacted[19:]))
+		w.Get(a, web.Header("If-None-Match", etag), client).RequireStatus(304)
+		wantHidden(w.Get(a, web.Header("If-Match", ofSource), client), 412)
 	}
-	w.get(a, header("X-Amz-Checksum-Mode", "ENABLED"), signedBy("DEFAULT")).equals(redacted).has("X-Amz-Checksum-Crc32", "")
+	w.Get(a, web.Header("X-Amz-Checksum-Mode", "ENABLED"), signedBy("DEFAULT")).RequireStatus(200).BodyIs(string(redacted)).
+		HeaderIs("X-Amz-Checksum-Crc32", "")
 	w.putRecord("judged/secret/a.txt")
-	w.get("/judged/secret/a.txt", host("s3.test"), signedBy("ANN")).equals(redacted)
+	w.Get("/judged/secret/a.txt", web.Host("s3.test"), signedBy("ANN")).RequireStatus(200).BodyIs(string(redacted))
 }
 
 func TestOtherWaysToATransformedObjectAreRefused(t *testing.T) {
 	w := startFiles(t)
 	const a = "/files/secret/a.txt"
-	w.get(a + "?transform=hasty").hides(403)
-	w.get(a + "?transform=redact&lang=de").hides(403)
-	w.get(a + "?hls").hides(403)
-	w.get(a + "?poster=1").hides(403)
-	w.get(a + "?partNumber=1").hides(400)
-	w.get("/files/missing").hides(404, "NoSuchKey") // the error document is withheld
-	attributes := header("X-Amz-Object-Attributes", "Checksum")
-	w.get(a+"?attributes", attributes, signedBy("DEFAULT")).hides(403)
-	w.get(a+"?attributes", attributes, signedBy("OWNER")).is(200)
-	w.get("/judged/secret/a.txt?attributes", attributes, host("s3.test"), signedBy("ANN")).hides(403, "AccessDenied")
+	wantHidden(w.Get(a+"?transform=hasty"), 403)
+	wantHidden(w.Get(a+"?transform=redact&lang=de"), 403)
+	wantHidden(w.Get(a+"?hls"), 403)
+	wantHidden(w.Get(a+"?poster=1"), 403)
+	wantHidden(w.Get(a+"?partNumber=1"), 400)
+	wantHidden(w.Get("/files/missing"), 404, "NoSuchKey") // the error document is withheld
+	attributes := web.Header("X-Amz-Object-Attributes", "Checksum")
+	wantHidden(w.Get(a+"?attributes", attributes, signedBy("DEFAULT")), 403)
+	w.Get(a+"?attributes", attributes, signedBy("OWNER")).RequireStatus(200)
+	wantHidden(w.Get("/judged/secret/a.txt?attributes", attributes, web.Host("s3.test"), signedBy("ANN")), 403, "AccessDenied")
 
-	copies := func(target, source string, client ...option) bool {
-		return w.reachesS3(func() *reply {
-			return w.do(http.MethodPut, target, append([]option{header("X-Amz-Copy-Source", source)}, client...)...)
+	copies := func(target, source string, client ...web.Option) bool {
+		return w.reachesS3(func() web.Response {
+			return w.Do(http.MethodPut, target, append([]web.Option{web.Header("X-Amz-Copy-Source", source)}, client...)...)
 		})
 	}
 	for _, target := range []string{"/files/open/copy", "/drop/copy", "/drop/copy?uploadId=u&partNumber=1"} {
@@ -206,7 +208,7 @@ func TestOtherWaysToATransformedObjectAreRefused(t *testing.T) {
 			t.Errorf("%s: an open object was not copied", target)
 		}
 	}
-	if copies("/judged/copy", "files/secret/a.txt", host("s3.test"), signedBy("ANN")) {
+	if copies("/judged/copy", "files/secret/a.txt", web.Host("s3.test"), signedBy("ANN")) {
 		t.Error("S3 was asked to copy the original")
 	}
 
@@ -216,7 +218,7 @@ func TestOtherWaysToATransformedObjectAreRefused(t *testing.T) {
 	} {
 		method, target, _ := strings.Cut(request, " ")
 		passes := func(key string) bool {
-			return w.reachesS3(func() *reply { return w.do(method, target, signedBy(key)) })
+			return w.reachesS3(func() web.Response { return w.Do(method, target, signedBy(key)) })
 		}
 		if passes("WRITER") || !passes("OWNER") {
 			t.Errorf("%s: want only the owner's request at S3", request)
@@ -229,12 +231,13 @@ func TestConditionalTransformsAreNotShared(t *testing.T) {
 	w.putRecord("files/./staff/a.txt")
 	for range 2 { // the header of a hit is cached
 		for _, a := range []string{"/files/staff/a.txt", "/files/./staff/a.txt"} {
-			w.get(a, token("role", "staff")).equals(record).has("Cache-Control", "private")
-			w.get(a, token("role", "guest")).equals(redacted).has("Cache-Control", "private")
-			w.get(a).equals(redacted).has("Cache-Control", "private")
+			w.Get(a, token("role", "staff")).RequireStatus(200).BodyIs(string(record)).HeaderIs("Cache-Control", "private")
+			w.Get(a, token("role", "guest")).RequireStatus(200).BodyIs(string(redacted)).HeaderIs("Cache-Control", "private")
+			w.Get(a).RequireStatus(200).BodyIs(string(redacted)).HeaderIs("Cache-Control", "private")
 		}
-		w.get("/files/lab/a.txt", header("X-Lab", "1")).equals(record).has("Cache-Control", "private")
-		if vary := w.get("/files/lab/a.txt").equals(redacted).header.Get("Vary"); !strings.EqualFold(vary, "x-lab, Authorization") {
+		w.Get("/files/lab/a.txt", web.Header("X-Lab", "1")).RequireStatus(200).BodyIs(string(record)).HeaderIs("Cache-Control", "private")
+		if vary := w.Get("/files/lab/a.txt").RequireStatus(200).
+			BodyIs(string(redacted)).Header.Get("Vary"); !strings.EqualFold(vary, "x-lab, Authorization") {
 			t.Errorf("Vary is %q", vary)
 		}
 	}
@@ -246,11 +249,12 @@ func TestNoTransformGetsAroundAWatermark(t *testing.T) {
 		w.put("files/"+name+"/a.png", "image/png", photo, func(m *s3test.Meta) { m.Header.Set("Cache-Control", isPublic) })
 	}
 	result := append([]byte("en: "), photo...)
-	w.get("/files/open/a.png").isMarked(true)
-	w.get("/files/staff/a.png", token("role", "staff")).isMarked(true)
+	wantMarked(w.Get("/files/open/a.png"), true)
+	wantMarked(w.Get("/files/staff/a.png", token("role", "staff")), true)
 	for _, target := range []string{"/files/open/a.png?transform=redact", "/files/secret/a.png", "/files/staff/a.png?w=20"} {
-		w.get(target, token("plan", "paid")).equals(result).has("Cache-Control", "private")
-		w.get(target).is(403)
+		w.Get(target, token("plan", "paid")).RequireStatus(200).BodyIs(string(result)).HeaderIs("Cache-Control", "private")
+		w.Get(target).RequireStatus(403)
 	}
-	w.get("/files/staff/a.png", token("role", "staff", "plan", "paid")).equals(photo).has("Cache-Control", "private")
+	w.Get("/files/staff/a.png", token("role", "staff", "plan", "paid")).RequireStatus(200).BodyIs(string(photo)).
+		HeaderIs("Cache-Control", "private")
 }

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 var uploaded = time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -29,27 +31,27 @@ func TestDatesDoNotValidateVariants(t *testing.T) {
 	w.put("files/open/long", "text/plain", long, dated)
 	w.put("files/open/short.txt", "text/plain", record, dated)
 	w.put("files/open/index.txt", "text/plain", record, dated)
-	date, gzip, part := uploaded.Format(http.TimeFormat), header("Accept-Encoding", "gzip"), header("Range", "bytes=5-")
+	date, gzip, part := uploaded.Format(http.TimeFormat), web.Header("Accept-Encoding", "gzip"), web.Header("Range", "bytes=5-")
 	for target, isVariant := range map[string]bool{
 		"open/a.png": true, "open/photo?w=20": true, "open/photo?w=64": true, "secret/a.txt": true, "open/short.txt?transform=redact": true,
 		"open/long.txt": true, "open/long": true, "open/photo": false, "open/short.txt": false, "open/": false,
 	} {
 		target = "/files/" + target
-		whole := w.get(target, gzip).is(200).has("Last-Modified", date)
-		etag := whole.header.Get("ETag")
-		w.get(target, gzip, header("If-None-Match", etag), header("If-Modified-Since", date)).is(304)
-		if whole.header.Get("Content-Encoding") == "" {
-			w.get(target, gzip, part, header("If-Range", etag)).is(206)
+		whole := w.Get(target, gzip).RequireStatus(200).HeaderIs("Last-Modified", date)
+		etag := whole.Header.Get("ETag")
+		w.Get(target, gzip, web.Header("If-None-Match", etag), web.Header("If-Modified-Since", date)).RequireStatus(304)
+		if whole.Header.Get("Content-Encoding") == "" {
+			w.Get(target, gzip, part, web.Header("If-Range", etag)).RequireStatus(206)
 		}
-		since, resumed := w.get(target, gzip, header("If-Modified-Since", date)), w.get(target, gzip, part, header("If-Range", date))
+		since, resumed := w.Get(target, gzip, web.Header("If-Modified-Since", date)), w.Get(target, gzip, part, web.Header("If-Range", date))
 		if !isVariant {
-			since.is(304)
-			resumed.is(206)
+			since.RequireStatus(304)
+			resumed.RequireStatus(206)
 			continue
 		}
-		since.equals(whole.body)
-		resumed.equals(whole.body)
-		w.do(http.MethodHead, target, gzip, header("If-Modified-Since", date)).is(200)
+		since.RequireStatus(200).BodyIs(whole.Text())
+		resumed.RequireStatus(200).BodyIs(whole.Text())
+		w.Do(http.MethodHead, target, gzip, web.Header("If-Modified-Since", date)).RequireStatus(200)
 	}
 }
 
@@ -58,19 +60,19 @@ func TestOnlyItsOwnDateValidatesAnObjectThatAHookChose(t *testing.T) {
 	w := startFiles(t, "'secret/", "'open/")
 	w.put("files/open/a.txt", "text/plain", record, dated)
 	w.put("files/open/index.txt", "text/plain", record, dated)
-	own, later := header("If-Modified-Since", uploaded.Format(http.TimeFormat)), uploaded.Add(time.Hour).Format(http.TimeFormat)
+	own, later := web.Header("If-Modified-Since", uploaded.Format(http.TimeFormat)), uploaded.Add(time.Hour).Format(http.TimeFormat)
 	for target, want := range map[string]int{"alias/a.txt": 200, "app/deleted": 200, "open/a.txt": 304, "open/": 304} {
-		w.get("/files/"+target, own).is(304)
-		w.get("/files/"+target, header("If-Modified-Since", later)).is(want)
+		w.Get("/files/"+target, own).RequireStatus(304)
+		w.Get("/files/"+target, web.Header("If-Modified-Since", later)).RequireStatus(want)
 	}
 }
 
-// varies checks the names in Vary, which want has sorted.
-func (r *reply) varies(want string) {
-	r.t.Helper()
-	names := strings.Fields(strings.ReplaceAll(strings.Join(r.header.Values("Vary"), " "), ",", " "))
+// wantVary checks the names in Vary, which want has sorted.
+func wantVary(r web.Response, want string) {
+	r.T.Helper()
+	names := strings.Fields(strings.ReplaceAll(strings.Join(r.Header.Values("Vary"), " "), ",", " "))
 	if slices.Sort(names); strings.Join(names, " ") != want {
-		r.t.Errorf("%s: Vary has %q, want %q", r.request, names, want)
+		r.T.Errorf("%s: Vary has %q, want %q", r.Asked(), names, want)
 	}
 }
 
@@ -96,9 +98,7 @@ func TestResponsesVaryOnTheCredentialsThatChangeThem(t *testing.T) {
 			i, links+c.auth, rules)
 	}
 	authorities := filepath.Join(t.TempDir(), "ca.crt")
-	if err := os.WriteFile(authorities, certtest.PEM(certtest.NewCA(t, "clients")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(authorities, certtest.PEM(certtest.NewCA(t, "clients")), 0o600))
 	w := startWith(t, fmt.Sprintf(", client_cert_header: true, tls: {client_ca: %q}", authorities), buckets)
 	for i, c := range cases {
 		for name, want := range map[string]string{
@@ -106,17 +106,17 @@ func TestResponsesVaryOnTheCredentialsThatChangeThem(t *testing.T) {
 		} {
 			path := fmt.Sprintf("b%d/%s", i, name)
 			w.put(path, "image/png", photo)
-			first := w.get("/" + path).is(200)
-			first.varies(want)
-			w.get("/"+path, header("If-None-Match", first.header.Get("ETag"))).is(304).varies(want)
+			first := w.Get("/" + path).RequireStatus(200)
+			wantVary(first, want)
+			wantVary(w.Get("/"+path, web.Header("If-None-Match", first.Header.Get("ETag"))).RequireStatus(304), want)
 		}
 		w.put(fmt.Sprintf("b%d/index", i), "text/html", record)
-		w.get(fmt.Sprintf("/b%d/", i)).is(200).varies(c.byKey)
+		wantVary(w.Get(fmt.Sprintf("/b%d/", i)).RequireStatus(200), c.byKey)
 	}
-	w.get("/b0/paid", token("plan", "paid")).equals(photo).varies("Authorization")
-	w.get("/b3/all", signedBy("OWNER")).equals(photo).varies("Authorization")
-	w.get("/b3/free?w=20", signedBy("OWNER")).isWide(20).varies("Authorization")
+	wantVary(w.Get("/b0/paid", token("plan", "paid")).RequireStatus(200).BodyIs(string(photo)), "Authorization")
+	wantVary(w.Get("/b3/all", signedBy("OWNER")).RequireStatus(200).BodyIs(string(photo)), "Authorization")
+	wantVary(wantWidth(w.Get("/b3/free?w=20", signedBy("OWNER")), 20), "Authorization")
 
 	w = startFiles(t)
-	w.get("/files/secret/a.txt").equals(redacted).varies("Authorization")
+	wantVary(w.Get("/files/secret/a.txt").RequireStatus(200).BodyIs(string(redacted)), "Authorization")
 }

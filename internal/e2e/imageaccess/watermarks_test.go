@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const text = `{type: text, text: "%s", position: center, opacity: 1, font_size: 12}`
@@ -71,26 +72,28 @@ func startShop(t *testing.T, isPublic bool) *world {
 
 func TestEveryReadIsMarked(t *testing.T) {
 	w := startShop(t, true)
-	w.get("/shop/free/a.png").equals(photo) // so the source may be in the cache under another name
-	w.get("/shop/paid/a.png", signedBy("OWNER")).equals(photo)
-	marked := w.get("/shop/paid/a.png").isMarked(true).has("Cache-Control", "public, max-age=600")
+	w.Get("/shop/free/a.png").RequireStatus(200).BodyIs(string(photo)) // so the source may be in the cache under another name
+	w.Get("/shop/paid/a.png", signedBy("OWNER")).RequireStatus(200).BodyIs(string(photo))
+	marked := wantMarked(w.Get("/shop/paid/a.png"), true).HeaderIs("Cache-Control", "public, max-age=600")
 	for _, target := range []string{
 		"/shop/paid/a.png?versionId=v1", "/pictures/paid/a.png", "/shop/%70aid%2Fa.png", "/shop/paid/", "/shop/never+sold/a.png",
 		"/shop/paid/a.png?w=60", "/shop/paid/a.png?fmt=png", "/shop/paid/a.png?fmt=webp", "/shop/paid/a.png?preset=thumb",
 		"/shop/paid/a.png?w=60&h=60&fit=contain", "/shop/paid/a.png?torrent=page",
 	} {
-		w.get(target, header("Accept-Encoding", "gzip, br")).isMarked(true)
+		wantMarked(w.Get(target, web.Header("Accept-Encoding", "gzip, br")), true)
 	}
-	for _, client := range []option{signedURL, token("sub", "ann"), token("plan", "free")} {
-		w.get("/shop/paid/a.png", client).equals(marked.body)
+	for _, client := range []web.Option{signedURL, token("sub", "ann"), token("plan", "free")} {
+		w.Get("/shop/paid/a.png", client).RequireStatus(200).BodyIs(marked.Text())
 	}
-	w.get("/shop/never+sold/a.png", token("plan", "paid")).isMarked(true)
-	if part := w.get("/shop/paid/a.png", header("Range", "bytes=20-")).is(206); !bytes.Equal(part.body, marked.body[20:]) {
+	wantMarked(w.Get("/shop/never+sold/a.png", token("plan", "paid")), true)
+	if part := w.Get("/shop/paid/a.png", web.Header("Range", "bytes=20-")).RequireStatus(206); !bytes.Equal(part.Body, marked.Body[20:]) {
 		t.Error("a range is not of the marked image")
 	}
-	w.do(http.MethodHead, "/shop/paid/a.png").is(200).has("ETag", marked.header.Get("ETag"))
-	w.get("/shop/missing").is(404, "NoSuchKey") // the error document is withheld
-	w.get("/shop/missing", token("plan", "paid"), header("Range", "bytes=0-")).has("Content-Type", "image/png").has("Cache-Control", "private")
+	w.Do(http.MethodHead, "/shop/paid/a.png").RequireStatus(200).HeaderIs("ETag", marked.Header.Get("ETag"))
+	w.Get("/shop/missing").RequireStatus(404).RequireInBody("NoSuchKey") // the error document is withheld
+	w.Check = nil                                                        // the error document is the photo, and this client may see it
+	w.Get("/shop/missing", token("plan", "paid"), web.Header("Range", "bytes=0-")).
+		HeaderIs("Content-Type", "image/png", "Cache-Control", "private")
 }
 
 // Some stores take names for paths.
@@ -98,19 +101,21 @@ func TestOtherSpellingsOfANameAreMarked(t *testing.T) {
 	w := startShop(t, true)
 	for _, name := range []string{"./paid/a.png", "/paid/a.png", `paid\a.png`} {
 		w.put("stock/site/"+name, "image/png", photo)
-		w.get("/shop/" + name).isMarked(true)
+		wantMarked(w.Get("/shop/"+name), true)
 	}
 }
 
 func TestOriginalsArePrivate(t *testing.T) {
 	w := startShop(t, true)
-	for _, client := range []option{token("plan", "paid"), signedBy("OWNER"), presignedBy("OWNER")} {
+	for _, client := range []web.Option{token("plan", "paid"), signedBy("OWNER"), presignedBy("OWNER")} {
 		for range 2 { // the header of a hit is cached
-			r := w.get("/shop/paid/a.png", client).equals(photo).has("Cache-Control", "private").has("Cdn-Cache-Control", "private")
-			w.get("/shop/paid/a.png", header("If-None-Match", r.header.Get("ETag")), client).is(304).has("Cache-Control", "private")
-			w.get("/shop/paid/a.png", header("If-None-Match", r.header.Get("ETag"))).isMarked(true)
-			w.get("/shop/paid/a.png?w=40&h=40", client).isWide(40).isMarked(false).has("Cache-Control", "private")
-			w.get("/shop/free/a.png", client).equals(photo).has("Cache-Control", "public, max-age=600")
+			r := w.Get("/shop/paid/a.png", client).RequireStatus(200).BodyIs(string(photo)).
+				HeaderIs("Cache-Control", "private", "Cdn-Cache-Control", "private")
+			w.Get("/shop/paid/a.png", web.Header("If-None-Match", r.Header.Get("ETag")), client).RequireStatus(304).
+				HeaderIs("Cache-Control", "private")
+			wantMarked(w.Get("/shop/paid/a.png", web.Header("If-None-Match", r.Header.Get("ETag"))), true)
+			wantMarked(wantWidth(w.Get("/shop/paid/a.png?w=40&h=40", client), 40), false).HeaderIs("Cache-Control", "private")
+			w.Get("/shop/free/a.png", client).RequireStatus(200).BodyIs(string(photo)).HeaderIs("Cache-Control", "public, max-age=600")
 		}
 	}
 }
@@ -118,43 +123,43 @@ func TestOriginalsArePrivate(t *testing.T) {
 func TestReadsThatCannotBeMarkedAreRefused(t *testing.T) {
 	w := startShop(t, true)
 	const a = "/shop/paid/a.png"
-	for _, client := range []option{signedBy("DEFAULT"), signedBy("WRITER"), presignedBy("DEFAULT")} {
-		w.get(a, client).is(403)
-		w.get(a+"?w=20", client).is(403)
-		w.do(http.MethodHead, a, client).is(403)
+	for _, client := range []web.Option{signedBy("DEFAULT"), signedBy("WRITER"), presignedBy("DEFAULT")} {
+		w.Get(a, client).RequireStatus(403)
+		w.Get(a+"?w=20", client).RequireStatus(403)
+		w.Do(http.MethodHead, a, client).RequireStatus(403)
 	}
-	w.get(a + "?partNumber=1").is(403)
-	w.get(a + "?w=x").is(400)
+	w.Get(a + "?partNumber=1").RequireStatus(403)
+	w.Get(a + "?w=x").RequireStatus(400)
 	for _, query := range []string{
 		"?cw=10", "?w=20&h=20", "?r=90", "?flip=h", "?w=60&h=99&fit=pad", "?preset=thumb&g=n", "?w=200&enlarge=1",
 		"?brightness=-100", "?contrast=-100", "?saturation=-100", "?saturation=50", "?grayscale=1", "?blur=100", "?sharpen=5",
 	} {
-		w.get(a+query).is(403, "preset")
-		w.get(a+query, signedURL).is(200)
+		w.Get(a + query).RequireStatus(403).RequireInBody("preset")
+		w.Get(a+query, signedURL).RequireStatus(200)
 	}
 	for i, contentType := range []string{"image/svg+xml", "text/html", "image/tiff", "application/octet-stream"} {
 		name := fmt.Sprint("paid/", i, ".svg")
 		w.put("stock/site/"+name, contentType, bytes.Repeat([]byte("<svg/>"), 500))
-		w.get("/shop/"+name, header("Accept-Encoding", "gzip")).is(403, "watermark")
-		w.get("/shop/" + name + "?w=x").is(400)
-		w.get("/shop/"+name, token("plan", "paid")).is(200, "<svg/>")
+		w.Get("/shop/"+name, web.Header("Accept-Encoding", "gzip")).RequireStatus(403).RequireInBody("watermark")
+		w.Get("/shop/" + name + "?w=x").RequireStatus(400)
+		w.Get("/shop/"+name, token("plan", "paid")).RequireStatus(200).RequireInBody("<svg/>")
 	}
 	w.put("stock/site/paid/cut.png", "image/png", photo[:len(photo)-20])
-	w.get("/shop/paid/cut.png").is(422)
-	if w.count(`rookery_denied_total{bucket="shop",reason="original"}`) != 10 {
+	w.Get("/shop/paid/cut.png").RequireStatus(422)
+	if w.Count(`rookery_denied_total{bucket="shop",reason="original"}`) != 10 {
 		t.Error("the refusals are not counted")
 	}
 }
 
 // reachesS3 reports whether S3 got a request while send ran. A request that does not must get a 403.
-func (w *world) reachesS3(send func() *reply) bool {
-	w.t.Helper()
-	w.s3.Forget()
+func (w *world) reachesS3(send func() web.Response) bool {
+	w.T.Helper()
+	w.S3.Forget()
 	r := send()
-	if slices.ContainsFunc(w.s3.Requests(), func(q s3test.Request) bool { return q.Method != http.MethodHead }) {
+	if slices.ContainsFunc(w.S3.Requests(), func(q s3test.Request) bool { return q.Method != http.MethodHead }) {
 		return true
 	}
-	r.is(403)
+	r.RequireStatus(403)
 	return false
 }
 
@@ -162,8 +167,8 @@ func TestCopiesOfMarkedObjectsAreRefused(t *testing.T) {
 	w := startShop(t, true)
 	for _, target := range []string{"/shop/free/copy.png", "/drop/copy.png", "/drop/copy.png?uploadId=u&partNumber=1"} {
 		copies := func(source, accessKey string) bool {
-			return w.reachesS3(func() *reply {
-				return w.do(http.MethodPut, target, header("X-Amz-Copy-Source", source), signedBy(accessKey))
+			return w.reachesS3(func() web.Response {
+				return w.Do(http.MethodPut, target, web.Header("X-Amz-Copy-Source", source), signedBy(accessKey))
 			})
 		}
 		for _, source := range []string{"shop/paid/a.png", "/shop/%70aid/a.png?versionId=v1", "shop/never+sold/a.png", "shop/./paid/a.png"} {
@@ -175,8 +180,8 @@ func TestCopiesOfMarkedObjectsAreRefused(t *testing.T) {
 			t.Errorf("%s: a free object was not copied", target)
 		}
 	}
-	inQuery := func() *reply {
-		return w.do(http.MethodPut, "/drop/copy.png?x-amz-copy-source=shop/paid/a.png", presignedBy("WRITER"))
+	inQuery := func() web.Response {
+		return w.Do(http.MethodPut, "/drop/copy.png?x-amz-copy-source=shop/paid/a.png", presignedBy("WRITER"))
 	}
 	if w.reachesS3(inQuery) {
 		t.Error("a source in the query was copied")
@@ -185,8 +190,8 @@ func TestCopiesOfMarkedObjectsAreRefused(t *testing.T) {
 		"stock/site/paid/a.png": false, "stock/site/never+sold/a.png": false, "judged/../stock/site/paid/a.png": false,
 		"stock/site/free/a.png": true,
 	} {
-		send := func() *reply {
-			return w.do(http.MethodPut, "/judged/copy.png", host("s3.test"), header("X-Amz-Copy-Source", source), signedBy("ANN"))
+		send := func() web.Response {
+			return w.Do(http.MethodPut, "/judged/copy.png", web.Host("s3.test"), web.Header("X-Amz-Copy-Source", source), signedBy("ANN"))
 		}
 		if got := w.reachesS3(send); got != want {
 			t.Errorf("a copy of %s where S3 decides: passed on is %v", source, got)
@@ -198,7 +203,7 @@ func TestPassedOnRequestsForMarkedObjectsAreRefused(t *testing.T) {
 	w := startShop(t, false)
 	passes := func(request, accessKey string) bool {
 		method, target, _ := strings.Cut(request, " ")
-		return w.reachesS3(func() *reply { return w.do(method, target, signedBy(accessKey)) })
+		return w.reachesS3(func() web.Response { return w.Do(method, target, signedBy(accessKey)) })
 	}
 	for _, request := range []string{
 		"GET /shop/paid/a.png?torrent", "POST /shop/paid/a.png?select&select-type=2", "PUT /shop/paid/a.png?acl", "PUT /shop?policy",
@@ -219,14 +224,14 @@ func TestRulesOfEveryBucket(t *testing.T) {
 	w := start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, "+marks+"}")
 	w.put("one/a.png", "image/png", photo)
 	w.put("two/a.png", "image/png", photo)
-	if bytes.Equal(w.get("/one/a.png").isMarked(true).body, w.get("/two/a.png").isMarked(true).body) {
+	if bytes.Equal(wantMarked(w.Get("/one/a.png"), true).Body, wantMarked(w.Get("/two/a.png"), true).Body) {
 		t.Error("both have the same text")
 	}
 
 	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}}\n  - {name: shop, s3: {S3, bucket: stock}, "+marks+"}")
 	w.put("stock/a.png", "image/png", photo)
-	w.get("/shop/a.png").isMarked(true)
-	w.get("/stock/a.png").is(404, "NoSuchBucket")
+	wantMarked(w.Get("/shop/a.png"), true)
+	w.Get("/stock/a.png").RequireStatus(404).RequireInBody("NoSuchBucket")
 }
 
 // ruleFor returns a rule with one text, for the names that begin with a word.
@@ -244,26 +249,26 @@ func TestMarksWithAClientsDataArePrivate(t *testing.T) {
 	for _, name := range []string{"shop/sub", "shop/ip", "shop/header", "shop/date", "shop/path", "slow/a"} {
 		w.put(name, "image/png", photo, func(m *s3test.Meta) { m.Header.Set("Cache-Control", "public, max-age=600") })
 	}
-	for target, clients := range map[string][2]option{
+	for target, clients := range map[string][2]web.Option{
 		"/shop/sub": {token("sub", "ann"), token("sub", "bob")}, "/shop/ip": {from("192.0.2.1"), from("192.9.9.9")},
-		"/shop/header": {header("X-Name", "ann"), header("X-Name", `"}];`)},
+		"/shop/header": {web.Header("X-Name", "ann"), web.Header("X-Name", `"}];`)},
 	} {
-		first := w.get(target, clients[0]).isMarked(true).has("Cache-Control", "private")
-		if bytes.Equal(w.get(target, clients[1]).isMarked(true).body, first.body) {
+		first := wantMarked(w.Get(target, clients[0]), true).HeaderIs("Cache-Control", "private")
+		if bytes.Equal(wantMarked(w.Get(target, clients[1]), true).Body, first.Body) {
 			t.Errorf("%s: two clients got the same image", target)
 		}
-		made := w.count(`rookery_image_operations_total{type="watermark"}`)
-		w.get(target, clients[0]).equals(first.body)
-		if w.count(`rookery_image_operations_total{type="watermark"}`) != made+1 {
+		made := w.Count(`rookery_image_operations_total{type="watermark"}`)
+		w.Get(target, clients[0]).RequireStatus(200).BodyIs(first.Text())
+		if w.Count(`rookery_image_operations_total{type="watermark"}`) != made+1 {
 			t.Errorf("%s: the image was stored", target)
 		}
 	}
-	w.get("/shop/date").isMarked(true).has("Cache-Control", "private")
-	w.get("/shop/path").isMarked(true)
-	w.get("/shop/path").has("Cache-Control", "public, max-age=600").has("X-Cache", "HIT")
-	w.get("/shop/sub").is(403) // an empty text would leave the original
-	w.get("/shop/header", header("X-Name", "\u200b")).is(403)
-	exhaust(t, func(int) *reply { return w.get("/slow/a") })
+	wantMarked(w.Get("/shop/date"), true).HeaderIs("Cache-Control", "private")
+	wantMarked(w.Get("/shop/path"), true)
+	w.Get("/shop/path").HeaderIs("Cache-Control", "public, max-age=600").HeaderIs("X-Cache", "HIT")
+	w.Get("/shop/sub").RequireStatus(403) // an empty text would leave the original
+	w.Get("/shop/header", web.Header("X-Name", "\u200b")).RequireStatus(403)
+	exhaust(t, func(int) web.Response { return w.Get("/slow/a") })
 }
 
 func TestMarksFollowTheirImages(t *testing.T) {
@@ -279,16 +284,16 @@ func TestMarksFollowTheirImages(t *testing.T) {
     `+strings.Replace(publicAuth, "public: true", "public: false", 1))
 	w.put("shop/a.png", "image/png", photo)
 	w.put("shop/web", "image/png", photo)
-	w.get("/shop/web").is(503, "WatermarkUnavailable").has("Retry-After", "1")
-	w.get("/shop/a.png").is(503, "WatermarkUnavailable")
+	w.Get("/shop/web").RequireStatus(503).RequireInBody("WatermarkUnavailable").HeaderIs("Retry-After", "1")
+	w.Get("/shop/a.png").RequireStatus(503).RequireInBody("WatermarkUnavailable")
 	for _, logo := range [][]byte{imagetest.PNG(imagetest.Solid(8, 8, imagetest.Red)), imagetest.PNG(imagetest.Solid(8, 8, imagetest.Green))} {
-		w.do(http.MethodPut, "/logos/logo.png", body(logo), signedBy("WRITER")).is(200)
-		got := imagetest.Decode(w.get("/shop/a.png").is(200).body).At(32, 24)
+		w.Do(http.MethodPut, "/logos/logo.png", web.Body(logo), signedBy("WRITER")).RequireStatus(200)
+		got := imagetest.Decode(w.Get("/shop/a.png").RequireStatus(200).Body).At(32, 24)
 		if want := imagetest.Decode(logo).At(0, 0); !imagetest.Near(got, want, 4) {
 			t.Errorf("the mark is %v, want %v", got, want)
 		}
-		w.get("/shop/a.png").has("X-Cache", "HIT")
+		w.Get("/shop/a.png").HeaderIs("X-Cache", "HIT")
 	}
-	w.do(http.MethodPut, "/logos/logo.png", body([]byte("no image")), signedBy("WRITER")).is(200)
-	w.get("/shop/a.png").is(503, "WatermarkUnavailable")
+	w.Do(http.MethodPut, "/logos/logo.png", web.Body([]byte("no image")), signedBy("WRITER")).RequireStatus(200)
+	w.Get("/shop/a.png").RequireStatus(503).RequireInBody("WatermarkUnavailable")
 }

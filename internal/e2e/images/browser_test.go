@@ -3,13 +3,14 @@ package images
 import (
 	"fmt"
 	"image/color"
-	"os"
 	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
 
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/chromium"
 	"rookery/internal/testkit/imagetest"
 )
 
@@ -24,7 +25,7 @@ function look(n) {
 </script>`
 
 func TestChromiumShowsEachFormat(t *testing.T) {
-	chromium, err := exec.LookPath("chromium")
+	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("chromium is not installed")
 	}
@@ -55,24 +56,13 @@ func TestChromiumShowsEachFormat(t *testing.T) {
 	}
 	var tags string
 	for _, one := range cases {
-		if r := c.get(0, one.target); r.header.Get("Content-Type") != one.mediaType {
-			t.Errorf("%s: %v", one.target, r)
-		}
+		c.get(0, one.target).FirstHeaderIs("Content-Type", one.mediaType)
 		tags += `<img src="` + one.target + `">`
 	}
 	c.put("page", fmt.Appendf(nil, page, tags))
 
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(chromium), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-	}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
-	defer end()
-	if err := chromedp.Do(ctx, chromedp.Navigate(c.url(0, "page"))); err != nil {
-		t.Fatal(err)
-	}
+	ctx := chromium.Context(t, browser)
+	testkit.Must(t, chromedp.Do(ctx, chromedp.Navigate(c.url(0, "page"))))
 	for n, one := range cases {
 		seen, err := chromedp.Run(ctx, chromedp.Evaluate[[]int](fmt.Sprintf("look(%d)", n)))
 		if err != nil || len(seen) != 6 || seen[0] != 80 || seen[1] != 60 ||

@@ -11,9 +11,11 @@ import (
 	"sync"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 var writer = sigtest.Signer{AccessKey: "AKIDWRITER", Secret: "a-secret-that-is-long-enough", Region: "eu-1"}
@@ -26,7 +28,7 @@ func TestReadersOfANewVariantShareOneGetAndOneJob(t *testing.T) {
 	} {
 		key, width := fmt.Sprint("photo", n), []int{200, 1500}[n]
 		c.put(key, source)
-		responses := make([]response, 64)
+		responses := make([]web.Response, 64)
 		var readers sync.WaitGroup
 		for i := range responses {
 			readers.Go(func() { responses[i] = c.get(i, fmt.Sprintf("%s?w=%d", key, width)) })
@@ -34,11 +36,11 @@ func TestReadersOfANewVariantShareOneGetAndOneJob(t *testing.T) {
 		readers.Wait()
 		first := responses[0]
 		for i, r := range responses {
-			if r.status != http.StatusOK || !bytes.Equal(r.body, first.body) || r.header.Get("ETag") != first.header.Get("ETag") {
+			if r.Status != http.StatusOK || !bytes.Equal(r.Body, first.Body) || r.Header.Get("ETag") != first.Header.Get("ETag") {
 				t.Fatalf("reader %d got %v, and the first %v", i, r, first)
 			}
 		}
-		if h := imagetest.Header(first.body); h.Width != width || h.Height != width*3/4 {
+		if h := imagetest.Header(first.Body); h.Width != width || h.Height != width*3/4 {
 			t.Errorf("the variant is %+v", h)
 		}
 		gets, jobs := c.s3.Count(http.MethodGet, bucket, key), c.jobs()-n
@@ -54,29 +56,22 @@ func TestAVariantHasRangesAndConditions(t *testing.T) {
 	ofSource := c.put("photo", imagetest.PNG(imagetest.Photo(1, 600, 400)))
 	const target = "photo?w=500"
 	whole := c.get(0, target)
-	etag := whole.header.Get("ETag")
-	if whole.status != http.StatusOK || etag == "" || etag == ofSource {
+	etag := whole.Header.Get("ETag")
+	if whole.Status != http.StatusOK || etag == "" || etag == ofSource {
 		t.Fatal(whole)
 	}
 	for i := range c.nodes {
 		part := c.get(i, target, "Range", "bytes=1000-1999")
-		if part.status != http.StatusPartialContent || !bytes.Equal(part.body, whole.body[1000:2000]) {
+		if part.Status != http.StatusPartialContent || !bytes.Equal(part.Body, whole.Body[1000:2000]) {
 			t.Errorf("a range: %v", part)
 		}
-		if r := c.get(i, target, "If-None-Match", etag); r.status != http.StatusNotModified {
-			t.Errorf("If-None-Match: %v", r)
-		}
-		if r := c.get(i, target, "If-Match", ofSource); r.status != http.StatusPreconditionFailed {
+		c.get(i, target, "If-None-Match", etag).StatusIs(http.StatusNotModified)
+		if r := c.get(i, target, "If-Match", ofSource); r.Status != http.StatusPreconditionFailed {
 			t.Errorf("If-Match with the source's ETag: %v", r)
 		}
-		r := c.do(c.request(t.Context(), http.MethodHead, c.url(i, target), ""))
-		if r.header.Get("Content-Length") != fmt.Sprint(len(whole.body)) || r.header.Get("ETag") != etag {
-			t.Errorf("HEAD: %v", r)
-		}
+		c.do(http.MethodHead, i, target).FirstHeaderIs("Content-Length", fmt.Sprint(len(whole.Body))).FirstHeaderIs("ETag", etag)
 	}
-	if r := c.get(1, "missing?w=500"); r.status != http.StatusNotFound {
-		t.Errorf("a missing source: %v", r)
-	}
+	c.get(1, "missing?w=500").StatusIs(http.StatusNotFound)
 	if jobs := c.jobs(); jobs != 1 {
 		t.Errorf("%d jobs", jobs)
 	}
@@ -116,7 +111,7 @@ func TestEveryKindOfPurgeEndsTheVariants(t *testing.T) {
 	c.s3.Delete(bucket, "dir/a")
 	c.purge(1, `"bucket": "b", "key": "dir/a"`)
 	for i := range c.nodes {
-		if r := c.get(i, "dir/a?w=40"); r.status != http.StatusNotFound {
+		if r := c.get(i, "dir/a?w=40"); r.Status != http.StatusNotFound {
 			t.Errorf("a variant of a deleted source: %v", r)
 		}
 	}
@@ -126,24 +121,22 @@ func TestAWriteEndsTheVariants(t *testing.T) {
 	c := start(t, 3, anyImage+fmt.Sprintf(", writes: true, auth: {enabled: true, sigv4: {keys: [{access_key: %s, secret_key: %s, "+
 		"actions: [read, write]}]}}", writer.AccessKey, writer.Secret), "")
 	c.s3.Accept(func(r *s3test.Request, body []byte) string { return c.put(r.Key, body) })
-	signed := func(method string, i int, target string, body []byte) response {
-		r := c.request(t.Context(), method, c.url(i, target), string(body))
-		writer.Sign(r)
-		return c.do(r)
+	signed := func(method string, i int, target string, body []byte) web.Response {
+		return c.do(method, i, target, web.Body(body), writer.Sign)
 	}
 	for n := range 6 {
 		colour := color.NRGBA{uint8(40 * n), 100, 100, 255}
-		if r := signed(http.MethodPut, n, "a", solid(colour)); r.status != http.StatusOK {
+		if r := signed(http.MethodPut, n, "a", solid(colour)); r.Status != http.StatusOK {
 			t.Fatal(r)
 		}
 		for i := range 5 * len(c.nodes) {
 			shows(t, signed(http.MethodGet, i, "a?w=40", nil), 40, colour)
 		}
-		if r := signed(http.MethodGet, n, "a", nil); !bytes.Equal(r.body, solid(colour)) {
+		if r := signed(http.MethodGet, n, "a", nil); !bytes.Equal(r.Body, solid(colour)) {
 			t.Errorf("a signed request without a parameter: %v", r)
 		}
 	}
-	if r := c.get(0, "a?w=40"); r.status != http.StatusForbidden {
+	if r := c.get(0, "a?w=40"); r.Status != http.StatusForbidden {
 		t.Errorf("a cached variant without credentials: %v", r)
 	}
 }
@@ -168,9 +161,7 @@ func TestAReloadThatAddsAWatermarkCoversCachedPictures(t *testing.T) {
 	marked := c.buckets(`images: {enabled: true, allow: any, watermarks: [{match: "dir/*", marks: [
       {type: image, source: "s3://b/logo", position: center, opacity: 1, scale: 0.5}]}]}`)
 	for _, n := range c.nodes {
-		if err := n.ReloadBuckets(t.Context(), marked); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, n.ReloadBuckets(t.Context(), marked))
 	}
 	c.everyNodeShows(imagetest.Blue)
 	shows(t, c.get(0, "dir/a"), 400, imagetest.Blue)
@@ -187,16 +178,14 @@ func TestTextIsCompressedOnceAndPurged(t *testing.T) {
 		c.purge(n, `"bucket": "b", "key": "a.txt"`)
 		for i := range 3 * len(c.nodes) {
 			r := c.get(i, "a.txt", "Accept-Encoding", "gzip")
-			unpacked, err := gzip.NewReader(bytes.NewReader(r.body))
-			if err != nil || r.header.Get("Content-Encoding") != "gzip" || r.header.Get("Vary") != "Accept-Encoding" {
+			unpacked, err := gzip.NewReader(bytes.NewReader(r.Body))
+			if err != nil || r.Header.Get("Content-Encoding") != "gzip" || r.Header.Get("Vary") != "Accept-Encoding" {
 				t.Fatal(err, r)
 			}
 			if got, err := io.ReadAll(unpacked); err != nil || string(got) != text {
 				t.Errorf("%.20q, %v", got, err)
 			}
-			if r := c.get(i, "a.txt"); string(r.body) != text {
-				t.Errorf("without Accept-Encoding: %v", r)
-			}
+			c.get(i, "a.txt").BodyIs(text)
 		}
 		if jobs := c.jobs(); jobs != n+1 {
 			t.Errorf("%d jobs for %d versions", jobs, n+1)

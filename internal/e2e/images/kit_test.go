@@ -1,20 +1,18 @@
 package images
 
 import (
-	"context"
 	"fmt"
 	"hash/crc32"
 	"image/color"
-	"io"
 	"net/http"
-	"os"
-	"strings"
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -24,14 +22,7 @@ const (
 )
 
 // program returns the binary under test.
-func program(t *testing.T) string {
-	t.Helper()
-	path := os.Getenv("ROOKERY_IMAGES")
-	if path == "" {
-		t.Skip("ROOKERY_IMAGES names no program: make test-images does")
-	}
-	return path
-}
+func program(t *testing.T) string { return testkit.Env(t, "ROOKERY_IMAGES", "test-images") }
 
 // cluster is a cluster with one bucket, and its S3.
 type cluster struct {
@@ -61,7 +52,7 @@ func (c *cluster) buckets(keys string) string {
 // put stores a file at S3, and returns its ETag. header has names and values.
 func (c *cluster) put(key string, file []byte, header ...string) string {
 	o := pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(crc32.ChecksumIEEE(file)), Size: int64(len(file))}
-	h := fields(header)
+	h := web.Fields(header...)
 	if h.Get("Content-Type") == "" {
 		h.Set("Content-Type", http.DetectContentType(file))
 	}
@@ -69,76 +60,28 @@ func (c *cluster) put(key string, file []byte, header ...string) string {
 	return s3test.ETag(o)
 }
 
-func fields(namesAndValues []string) http.Header {
-	h := http.Header{}
-	for i := 0; i < len(namesAndValues); i += 2 {
-		h.Add(namesAndValues[i], namesAndValues[i+1])
-	}
-	return h
-}
-
-// response is a whole response. A failed request has the status 0, and the error as its body.
-type response struct {
-	status int
-	header http.Header
-	body   []byte
-}
-
-func (r response) String() string { return fmt.Sprintf("%d %v %.300q", r.status, r.header, r.body) }
-
 // url returns the address at node i of a key with its query.
 func (c *cluster) url(i int, target string) string {
 	return "http://" + c.nodes[i%len(c.nodes)].Client + "/" + bucket + "/" + target
 }
 
-func (c *cluster) get(i int, target string, header ...string) response {
-	return c.do(c.request(c.t.Context(), http.MethodGet, c.url(i, target), "", header...))
+func (c *cluster) get(i int, target string, header ...string) web.Response {
+	return c.do(http.MethodGet, i, target, web.AddHeader(header...))
 }
 
-func (c *cluster) request(ctx context.Context, method, url, body string, header ...string) *http.Request {
-	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		panic(err)
-	}
-	r.Header = fields(header)
-	return r
-}
-
-func (c *cluster) do(r *http.Request) response {
-	got, err := c.client.Do(r)
-	if err != nil {
-		return response{body: []byte(err.Error())}
-	}
-	defer got.Body.Close()
-	body, err := io.ReadAll(got.Body)
-	if err != nil {
-		return response{body: []byte(err.Error())}
-	}
-	return response{got.StatusCode, got.Header, body}
+// do sends a request to node i, in any goroutine. A failed request has the status 0.
+func (c *cluster) do(method string, i int, target string, options ...web.Option) web.Response {
+	return web.Try(c.t.Context(), c.client.Do, method, c.url(i, target), options...).In(c.t)
 }
 
 // purge sends a purge to node i, and waits until it is complete. scope has JSON members.
 func (c *cluster) purge(i int, scope string) {
 	c.t.Helper()
-	got := c.do(c.request(c.t.Context(), http.MethodPost, "http://"+c.nodes[i%len(c.nodes)].Admin+"/admin/cache/purge",
-		`{"wait": "1m", `+scope+"}", "Authorization", "Bearer bench"))
-	if got.status != http.StatusOK {
-		c.t.Fatalf("purge %s: %v", scope, got)
-	}
+	c.nodes[i%len(c.nodes)].Purge(c.t, `{"wait": "1m", `+scope+"}")
 }
 
 // metric returns the sum of a metric over all nodes.
-func (c *cluster) metric(name string) (sum int) {
-	c.t.Helper()
-	for _, n := range c.nodes {
-		value, err := n.Metric(c.t.Context(), name)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		sum += int(value)
-	}
-	return sum
-}
+func (c *cluster) metric(name string) int { return int(nodes.Sum(c.t, name, c.nodes...)) }
 
 func (c *cluster) jobs() int { return c.metric("rookery_derive_jobs_total") }
 
@@ -146,12 +89,12 @@ func (c *cluster) jobs() int { return c.metric("rookery_derive_jobs_total") }
 func solid(colour color.Color) []byte { return imagetest.PNG(imagetest.Solid(400, 300, colour)) }
 
 // shows checks that a response is a picture of a width, with a colour at its centre.
-func shows(t *testing.T, r response, width int, colour color.Color) {
+func shows(t *testing.T, r web.Response, width int, colour color.Color) {
 	t.Helper()
-	if r.status != http.StatusOK {
+	if r.Status != http.StatusOK {
 		t.Fatalf("no picture: %v", r)
 	}
-	img := imagetest.Decode(r.body)
+	img := imagetest.Decode(r.Body)
 	size := img.Bounds().Size()
 	if centre := imagetest.At(img, size.X/2, size.Y/2); size.X != width || !imagetest.Near(centre, colour, 8) {
 		t.Errorf("the picture has the size %v and the colour %v, want the width %d and %v", size, centre, width, colour)
@@ -162,12 +105,8 @@ func shows(t *testing.T, r response, width int, colour color.Color) {
 func (c *cluster) restart() {
 	c.t.Helper()
 	c.client.CloseIdleConnections()
-	if err := nodes.Stop(c.nodes); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, nodes.Stop(c.nodes))
 	for _, n := range c.nodes {
-		if err := n.Restart(c.t.Context()); err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, n.Restart(c.t.Context()))
 	}
 }

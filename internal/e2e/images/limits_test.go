@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rookery/internal/derive/image/probe"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/nodes"
 )
@@ -63,7 +64,7 @@ func TestBadImagesAreRefusedAndTheNodeLives(t *testing.T) {
 		from := time.Now()
 		r := c.get(0, key+"?w=100&fmt=jpeg")
 		slowest = max(slowest, time.Since(from))
-		if r.status/100 != 4 || !bytes.Contains(r.body, []byte(bad.message)) {
+		if r.Status/100 != 4 || !bytes.Contains(r.Body, []byte(bad.message)) {
 			t.Errorf("%s: %v, want a 4xx with %q", name, r, bad.message)
 		}
 	}
@@ -82,10 +83,7 @@ func TestOtherTypesPassUnchanged(t *testing.T) {
 	for key, file := range map[string][2]string{"a.svg": {svg, "image/svg+xml"}, "a.txt": {"text", "text/plain"}} {
 		etag := c.put(key, []byte(file[0]), "Content-Type", file[1])
 		for i := range 2 * len(c.nodes) {
-			r := c.get(i, key+"?w=5&fmt=webp")
-			if r.status != http.StatusOK || string(r.body) != file[0] || r.header.Get("Content-Type") != file[1] || r.header.Get("ETag") != etag {
-				t.Errorf("%s: %v", key, r)
-			}
+			c.get(i, key+"?w=5&fmt=webp").StatusIs(http.StatusOK).BodyIs(file[0]).FirstHeaderIs("Content-Type", file[1]).FirstHeaderIs("ETag", etag)
 		}
 	}
 }
@@ -93,9 +91,7 @@ func TestOtherTypesPassUnchanged(t *testing.T) {
 // A module that loads a library would make the binary fail in an image without files.
 func TestTheBinaryIsStatic(t *testing.T) {
 	file, err := elf.Open(program(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer func() { _ = file.Close() }()
 	for _, p := range file.Progs {
 		if p.Type == elf.PT_INTERP || p.Type == elf.PT_DYNAMIC {

@@ -14,13 +14,9 @@ func TestAutoChoosesAFormatThatFits(t *testing.T) {
 	cutout := imagetest.Solid(1600, 1600, imagetest.Red)
 	imagetest.Fill(cutout, image.Rect(0, 0, 1600, 50), imagetest.Transparent)
 	c.put("cutout", imagetest.PNG(cutout))
-	if r := c.get(0, "cutout?w=1500&fmt=webp"); r.status != http.StatusRequestEntityTooLarge {
-		t.Fatalf("WebP fits: %v", r)
-	}
+	c.get(0, "cutout?w=1500&fmt=webp").RequireStatus(http.StatusRequestEntityTooLarge)
 	for query, want := range map[string]string{"w=1500": "image/png", "w=100": "image/webp"} {
-		if r := c.get(0, "cutout?fmt=auto&"+query, "Accept", "image/webp"); r.header.Get("Content-Type") != want {
-			t.Errorf("%s: %v, want %s", query, r, want)
-		}
+		c.get(0, "cutout?fmt=auto&"+query, "Accept", "image/webp").FirstHeaderIs("Content-Type", want)
 	}
 }
 

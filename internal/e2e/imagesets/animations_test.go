@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 )
 
@@ -57,9 +58,7 @@ func TestPygif(t *testing.T) {
 		conf := parseConf(s.read(t, strings.TrimSuffix(name, "gif")+"conf"))
 		number := func(key string) int { n, _ := strconv.Atoi(conf[key]); return n }
 		answer, err := gif.DecodeAll(bytes.NewReader(s.get(t, s.read(t, name), "", http.StatusOK)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got, want := show(t, answer, conf["config.force-animation"] != "yes"), strings.Split(conf["config.frames"], ",")
 		if len(got) != len(want) {
 			t.Fatalf("%d frames, want %d", len(got), len(want))

@@ -15,8 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // set is the folder of one set, and a node that serves the files that tests upload.
@@ -29,10 +31,7 @@ type set struct {
 
 func openSet(t *testing.T, folder string) *set {
 	t.Helper()
-	root := os.Getenv("ROOKERY_IMAGE_SETS")
-	if root == "" {
-		t.Skip("ROOKERY_IMAGE_SETS names no folder: see make test-image-sets")
-	}
+	root := testkit.Env(t, "ROOKERY_IMAGE_SETS", "test-image-sets")
 	s := &set{dir: filepath.Join(root, folder)}
 	origin, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := strings.TrimPrefix(r.URL.Path, "/sets/")
@@ -46,9 +45,7 @@ func openSet(t *testing.T, folder string) *set {
 			http.NotFound(w, r)
 		}
 	}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { origin.Close() })
 	s.engine = cmp.Or(os.Getenv("ROOKERY_IMAGE_ENGINE"), "go")
 	all := nodes.Run(t, nodes.Options{
@@ -80,10 +77,7 @@ func (s *set) each(t *testing.T, count int, check func(t *testing.T, name string
 
 func (s *set) read(t *testing.T, name string) []byte {
 	t.Helper()
-	file, err := os.ReadFile(filepath.Join(s.dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	file := testkit.ReadFile(t, filepath.Join(s.dir, name))
 	return file
 }
 
@@ -93,16 +87,7 @@ var client = &http.Client{Timeout: time.Minute}
 func (s *set) get(t *testing.T, file []byte, query string, status int) []byte {
 	t.Helper()
 	s.objects.Store(t.Name(), file)
-	response, err := client.Get(s.url + t.Name() + "?flip=h" + query)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != status {
-		t.Fatalf("%s, %v: %.200q", response.Status, err, body)
-	}
-	return body
+	return web.Do(t, client.Do, http.MethodGet, s.url+t.Name()+"?flip=h"+query).RequireStatus(status).Body
 }
 
 // pixels returns the picture that the node sees in a file.
@@ -117,9 +102,7 @@ func mirror(img image.Image) *image.NRGBA { return imagetest.Stored(img, 2) }
 func decode(t *testing.T, decoder func(io.Reader) (image.Image, error), file []byte) image.Image {
 	t.Helper()
 	img, err := decoder(bytes.NewReader(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return img
 }
 

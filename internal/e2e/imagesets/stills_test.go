@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 )
 
@@ -30,9 +31,7 @@ func TestPngSuite(t *testing.T) {
 	s.each(t, 161, func(t *testing.T, name string) {
 		file, base := s.read(t, name), strings.TrimSuffix(path.Base(name), ".png")
 		var samples []int
-		if err := json.Unmarshal(s.read(t, "json/"+base+".json"), &samples); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal(s.read(t, "json/"+base+".json"), &samples))
 		got := s.pixels(t, file)
 		if len(samples) != len(got.Pix) {
 			t.Fatalf("%d samples, want %d", len(got.Pix), len(samples))
@@ -61,9 +60,7 @@ func TestJPEGSuite(t *testing.T) {
 			return
 		}
 		var size struct{ Width, Height int }
-		if err := json.Unmarshal(s.read(t, strings.TrimSuffix(name, "jpg")+"json"), &size); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal(s.read(t, strings.TrimSuffix(name, "jpg")+"json"), &size))
 		got := s.pixels(t, file)
 		if got.Rect.Size() != image.Pt(size.Width, size.Height) {
 			t.Fatalf("%v, want %v", got.Rect.Size(), size)

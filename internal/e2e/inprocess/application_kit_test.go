@@ -1,9 +1,7 @@
 package inprocess
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -16,6 +14,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // application is a cluster whose bucket has the default lifetimes, and a client that signs its reads and writes.
@@ -57,21 +56,10 @@ func newStoppedApplication(t *testing.T, nodes int, keys string, more change) ap
 }
 
 // call sends a signed request to node i. target begins with the bucket's name, and header has names and values.
-func (a application) call(i int, method, target string, body []byte, header ...string) (*http.Response, []byte) {
+func (a application) call(i int, method, target string, body []byte, header ...string) web.Response {
 	a.t.Helper()
 	address := "http://" + a.nodes[i].PublicAddr().String() + "/" + target
-	r, err := http.NewRequestWithContext(a.t.Context(), method, address, bytes.NewReader(body))
-	testkit.Must(a.t, err)
-	for k := 0; k < len(header); k += 2 {
-		r.Header.Set(header[k], header[k+1])
-	}
-	proxySigner.Sign(r)
-	response, err := a.client.Do(r)
-	testkit.Must(a.t, err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	testkit.Must(a.t, err)
-	return response, text
+	return web.Do(a.t, a.client.Do, method, address, web.Body(body), web.Header(header...), proxySigner.Sign)
 }
 
 // upload writes a version of an object through node i.
@@ -79,30 +67,25 @@ func (a application) upload(i int, target string, version int, size int64, heade
 	a.t.Helper()
 	_, key, _ := strings.Cut(target, "/")
 	o := pattern.Object{Bucket: bucket, Key: key, Version: strconv.Itoa(version), Size: size}
-	response, text := a.call(i, http.MethodPut, target, o.Bytes(0, size), append(header, versionHeader, o.Version)...)
-	if response.StatusCode != http.StatusOK {
-		a.t.Fatalf("PUT %s: got %s, want 200: %s", target, response.Status, text)
-	}
+	a.call(i, http.MethodPut, target, o.Bytes(0, size), append(header, versionHeader, o.Version)...).RequireStatus(http.StatusOK)
 	return o
 }
 
 // download reads an object through node i, and checks its bytes.
-func (a application) download(i int, o pattern.Object, header ...string) *http.Response {
+func (a application) download(i int, o pattern.Object, header ...string) web.Response {
 	a.t.Helper()
-	response, body := a.call(i, http.MethodGet, bucket+"/"+o.Key, nil, header...)
-	if err := o.Check(body, 0); err != nil || int64(len(body)) != o.Size {
-		a.t.Fatalf("GET %s through rook-%d: got %s and %d bytes, want %d: %v", o.Key, i, response.Status, len(body), o.Size, err)
+	got := a.call(i, http.MethodGet, bucket+"/"+o.Key, nil, header...)
+	if err := o.Check(got.Body, 0); err != nil || int64(len(got.Body)) != o.Size {
+		a.t.Fatalf("GET %s through rook-%d: got %d and %d bytes, want %d: %v", o.Key, i, got.Status, len(got.Body), o.Size, err)
 	}
-	return response
+	return got
 }
 
 // wantStatus sends a request through each node.
 func (a application) wantStatus(method, target string, want int) {
 	a.t.Helper()
 	for _, i := range a.running() {
-		if response, _ := a.call(i, method, target, nil); response.StatusCode != want {
-			a.t.Errorf("%s %s through rook-%d: got %s, want %d", method, target, i, response.Status, want)
-		}
+		a.call(i, method, target, nil).StatusIs(want)
 	}
 }
 
@@ -110,9 +93,9 @@ func (a application) wantStatus(method, target string, want int) {
 func (a application) wantListed(target, name string, want bool) {
 	a.t.Helper()
 	for _, i := range a.running() {
-		response, text := a.call(i, http.MethodGet, target, nil)
-		if got := bytes.Contains(text, []byte("<Key>"+name+"</Key>")); got != want || response.StatusCode != http.StatusOK {
-			a.t.Errorf("%s through rook-%d: got %s, and %s is listed: %v; want %v", target, i, response.Status, name, got, want)
+		list := a.call(i, http.MethodGet, target, nil).StatusIs(http.StatusOK)
+		if got := strings.Contains(list.Text(), "<Key>"+name+"</Key>"); got != want {
+			a.t.Errorf("%s through rook-%d: %s is listed: %v; want %v", target, i, name, got, want)
 		}
 	}
 }

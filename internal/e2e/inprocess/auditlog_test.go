@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"rookery/internal/config"
 	auditlog "rookery/internal/obs/audit"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -35,16 +35,11 @@ func TestANodesAuditLog(t *testing.T) {
 	c.read(0, o)
 	c.operators(0, "/admin/cluster", nil)
 	c.close(0)
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, path)
 	var got []string
 	for line := range strings.Lines(string(text)) {
 		var e auditlog.Entry
-		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal([]byte(line), &e))
 		got = append(got, fmt.Sprint(e.Event, " ", e.Node, " ", e.Key, e.Path, " ", e.Status))
 	}
 	if want := "read rook-0 o 200, admin rook-0 /admin/cluster 200"; strings.Join(got, ", ") != want {
@@ -80,9 +75,7 @@ func TestNodeNeedsItsAuditLogToStart(t *testing.T) {
 // bucket at the latest when it closes.
 func TestAuditLogOverTheNetwork(t *testing.T) {
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer server.Close()
 	stored := make(chan string, 10)
 	s3 := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -108,9 +101,7 @@ func TestAuditLogOverTheNetwork(t *testing.T) {
 	})
 	c.read(0, c.put("o", 1000, s3test.Meta{}))
 	message := make([]byte, 10_000)
-	if err := server.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, server.SetReadDeadline(time.Now().Add(10*time.Second)))
 	n, _, err := server.ReadFrom(message)
 	if err != nil || !strings.HasPrefix(string(message[:n]), "<134>1 ") || !strings.Contains(string(message[:n]), `"key":"o"`) {
 		t.Errorf("%v: %s", err, message[:n])

@@ -15,9 +15,7 @@ func (a application) answersAlone(i int, method, key string, status int) {
 	a.t.Helper()
 	testkit.Until(a.t, fmt.Sprintf("rook-%d answers %s %s itself", i, method, key), func() bool {
 		before := a.asked(i)
-		if response, _ := a.call(i, method, "b/"+key, nil); response.StatusCode != status {
-			a.t.Fatalf("%s %s: got %s, want %d", method, key, response.Status, status)
-		}
+		a.call(i, method, "b/"+key, nil).RequireStatus(status)
 		return a.asked(i) == before
 	})
 }
@@ -55,9 +53,9 @@ func TestHotHeadsAndAbsencesEndLikeOtherCopies(t *testing.T) {
 			owner, others := a.owner(key, 0)
 			a.answersAlone(others[0], http.MethodHead, key, before)
 			for _, header := range [][]string{create(key, owner), nil} {
-				response, _ := a.call(others[0], http.MethodHead, "b/"+key, nil, header...)
-				if got := response.Header.Get("Content-Length"); response.StatusCode != http.StatusOK || got != strconv.Itoa(size) {
-					t.Errorf("after a %d and a %s, got %s with %s bytes, want %d bytes", before, name, response.Status, got, size)
+				response := a.call(others[0], http.MethodHead, "b/"+key, nil, header...)
+				if got := response.Header.Get("Content-Length"); response.Status != http.StatusOK || got != strconv.Itoa(size) {
+					t.Errorf("after a %d and a %s, got %d with %s bytes, want %d bytes", before, name, response.Status, got, size)
 				}
 			}
 		}
@@ -73,8 +71,8 @@ func TestAHotHeadIsStillConfirmed(t *testing.T) {
 	a.answersAlone(others[0], http.MethodHead, "partial", http.StatusOK)
 	a.s3.Delete(bucket, "partial")
 	a.awaitAge(pastMaxAge)
-	if response, _ := a.call(others[0], http.MethodHead, "b/partial", nil); response.StatusCode != http.StatusNotFound {
-		t.Errorf("got %s for a deleted object whose bytes are not cached, want 404", response.Status)
+	if response := a.call(others[0], http.MethodHead, "b/partial", nil); response.Status != http.StatusNotFound {
+		t.Errorf("got %d for a deleted object whose bytes are not cached, want 404", response.Status)
 	}
 
 	a.put("empty", 0, s3test.Meta{})

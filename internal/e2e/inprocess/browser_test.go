@@ -15,6 +15,9 @@ import (
 	"github.com/chromedp/cdproto/accessibility"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/chromium"
 )
 
 // browser is a Chromium with one tab.
@@ -38,20 +41,10 @@ func newBrowser(t *testing.T) *browser {
 			t.Skip("chromium is not installed; ROOKERY_BROWSER can name another browser")
 		}
 	}
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(path), chromedp.Flag("lang", "en-US"),
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), // it cannot contact anything else
-	}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	ctx := chromium.Context(t, path, chromedp.Flag("lang", "en-US"))
 	b := &browser{t: t, ctx: ctx}
-	t.Cleanup(end)
 	// The first action starts the browser, which ends with the context of this action.
-	if err := errors.Join(chromedp.Do(ctx, chromedp.EmulateViewport(1200, 900)), chromedp.Listen(ctx, b.listen)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, chromedp.Do(ctx, chromedp.EmulateViewport(1200, 900)), chromedp.Listen(ctx, b.listen))
 	messages := chromedp.Console(ctx)
 	var reader sync.WaitGroup
 	reader.Go(func() {
@@ -66,10 +59,7 @@ func newBrowser(t *testing.T) *browser {
 			}
 		}
 	})
-	t.Cleanup(func() {
-		end()
-		reader.Wait()
-	})
+	t.Cleanup(reader.Wait) // the browser's context has ended with that of the test
 	return b
 }
 
@@ -125,15 +115,8 @@ func (b *browser) text(selector string) string {
 // await waits until an element contains a text.
 func (b *browser) await(selector, text string) {
 	b.t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !strings.Contains(b.text(selector), text) {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("%s never contains %q:\n%s", selector, text, b.screen())
-		}
-		<-tick.C
-	}
+	wait := testkit.Wait{Patience: 30 * time.Second, Every: 20 * time.Millisecond, Details: b.screen}
+	wait.Until(b.t, fmt.Sprintf("%s contains %q", selector, text), func() bool { return strings.Contains(b.text(selector), text) })
 }
 
 // open follows a link of the navigation.
@@ -146,9 +129,7 @@ func (b *browser) open(page string) {
 func (b *browser) named(page string) {
 	b.t.Helper()
 	tree, err := chromedp.Call(b.ctx, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testkit.Must(b.t, err)
 	controls := 0
 	for _, n := range tree.Nodes {
 		if n.Ignored || n.Role == nil {

@@ -4,13 +4,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // TestExpectedBucketOwner checks that a client that names another account as the bucket's owner
@@ -28,10 +28,7 @@ func TestExpectedBucketOwner(t *testing.T) {
 	}))
 	defer owned.Close()
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
-		target, err := url.Parse(cfg.Buckets[0].S3.Endpoint)
-		if err != nil {
-			t.Fatal(err)
-		}
+		target := web.URL(t, cfg.Buckets[0].S3.Endpoint)
 		s3 = httputil.NewSingleHostReverseProxy(target)
 		cfg.Buckets[0].S3.Endpoint = owned.URL
 	})
@@ -42,9 +39,9 @@ func TestExpectedBucketOwner(t *testing.T) {
 			if account != "" {
 				header.Set("X-Amz-Expected-Bucket-Owner", account)
 			}
-			response, text := c.do(0, http.MethodGet, c.target(0, o.Key), header)
-			if response.StatusCode != status || status == 200 && len(text) != 1000 {
-				t.Errorf("owned by %q: %s, %d bytes, want %d", account, response.Status, len(text), status)
+			response := c.do(0, http.MethodGet, c.target(0, o.Key), header)
+			if response.Status != status || status == 200 && len(response.Body) != 1000 {
+				t.Errorf("owned by %q: %s, %d bytes, want %d", account, response, len(response.Body), status)
 			}
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // counts has a number of requests for each cause.
@@ -183,13 +184,7 @@ var causeWorkloads = []struct {
 		gate := a.s3.Hold(bucket, "k", s3test.BeforeHeaders)
 		ctx, cancel := context.WithCancel(a.t.Context())
 		go func() { <-gate.Reached(); cancel() }()
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, a.target(0, "k").String(), nil)
-		testkit.Must(a.t, err)
-		r.Header.Set("Cache-Control", "no-store")
-		proxySigner.Sign(r)
-		if response, err := a.client.Do(r); err == nil {
-			response.Body.Close()
-		}
+		web.Try(ctx, a.client.Do, http.MethodGet, a.target(0, "k").String(), web.Header("Cache-Control", "no-store"), proxySigner.Sign)
 	}, counts{"abandoned": 1}},
 	{"an operator's question", "", func(a application) {
 		a.put("k", 1000, s3test.Meta{})

@@ -10,6 +10,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // putParts stores version n of an object with parts of these sizes.
@@ -22,7 +23,7 @@ func (c *testCluster) putParts(key string, n int, parts []int64) pattern.Object 
 	return o
 }
 
-func (c *testCluster) part(i int, method, key string, n int, header http.Header) (*http.Response, string) {
+func (c *testCluster) part(i int, method, key string, n int, header http.Header) web.Response {
 	u := c.target(i, key)
 	u.RawQuery = "partNumber=" + strconv.Itoa(n)
 	return c.do(i, method, u, header)
@@ -73,11 +74,11 @@ func TestPartsFollowTheirObject(t *testing.T) {
 				row.show(c, name)
 			}
 			for i := range c.nodes {
-				got, body := c.part(i, row.method, name, row.part, row.header)
-				if got.StatusCode != row.status || got.Header.Get("Content-Range") != row.contentRange {
-					t.Fatalf("rook-%d: %s, %v", i, got.Status, got.Header)
+				got := c.part(i, row.method, name, row.part, row.header)
+				if got.Status != row.status || got.Header.Get("Content-Range") != row.contentRange {
+					t.Fatalf("rook-%d: %v", i, got)
 				}
-				if err := o.Check([]byte(body), int64(row.part-1)*row.after[0]); err != nil {
+				if err := o.Check(got.Body, int64(row.part-1)*row.after[0]); err != nil {
 					t.Error(err)
 				}
 			}
@@ -116,10 +117,10 @@ func TestConditionsThatNameTheCurrentVersion(t *testing.T) {
 			}
 			o := pattern.Object{Bucket: bucket, Key: name, Version: "2", Size: size}
 			c.s3.Put(o, s3test.Meta{ETag: current, LastModified: s3test.LastModified.Add(time.Minute)})
-			got, body := c.do(1, http.MethodGet, c.target(1, name), row.header)
-			err := o.Check([]byte(body), row.from)
-			if got.StatusCode != row.status || int64(len(body)) != size-row.from || err != nil {
-				t.Errorf("%s, %d bytes: %v", got.Status, len(body), err)
+			got := c.do(1, http.MethodGet, c.target(1, name), row.header)
+			err := o.Check(got.Body, row.from)
+			if got.Status != row.status || int64(len(got.Body)) != size-row.from || err != nil {
+				t.Errorf("%s, %d bytes: %v", got, len(got.Body), err)
 			}
 			if row.cached == 0 {
 				c.requests(name, 0, 1)

@@ -12,6 +12,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // billedRead is a GET of which a client reads some bytes.
@@ -45,15 +46,13 @@ func billedLoads(c *testCluster, random *rand.Rand) map[string][]billedRead {
 
 func (c *testCluster) readAs(client string, i int, read billedRead) {
 	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.target(i, read.key).String(), nil)
-	testkit.Must(c.t, err)
-	if read.byteRange != "" {
-		r.Header.Set("Range", read.byteRange)
-	}
 	signer := proxySigner
 	signer.AccessKey = client
-	signer.Sign(r)
-	response, err := c.client.Do(r)
+	options := []web.Option{signer.Sign}
+	if read.byteRange != "" {
+		options = []web.Option{web.Header("Range", read.byteRange), signer.Sign}
+	}
+	response, err := web.Open(c.t.Context(), c.client.Do, http.MethodGet, c.target(i, read.key).String(), options...)
 	testkit.Must(c.t, err)
 	defer response.Body.Close()
 	body := io.Reader(response.Body)

@@ -29,16 +29,12 @@ func TestClientTLS(t *testing.T) {
 	})
 	o := c.put("o", 3<<20+5, s3test.Meta{})
 	u := c.target(0, o.Key)
-	if response, _ := c.do(0, http.MethodGet, u, nil); response.StatusCode != http.StatusBadRequest {
-		t.Errorf("plain HTTP: %s", response.Status)
-	}
+	c.do(0, http.MethodGet, u, nil).StatusIs(http.StatusBadRequest)
 	u.Scheme = "https"
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: files.Pool(t)}, ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
 	response, err := (&http.Client{Transport: transport}).Get(u.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer response.Body.Close()
 	if n, err := o.CheckReader(response.Body, 0, o.Size); n != o.Size || err != nil || response.Proto != "HTTP/2.0" {
 		t.Errorf("%s, %d bytes, %v", response.Proto, n, err)
@@ -46,9 +42,7 @@ func TestClientTLS(t *testing.T) {
 
 	shown := func() int64 {
 		conn, err := tls.Dial("tcp", u.Host, &tls.Config{InsecureSkipVerify: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.Int64()
 	}
@@ -98,17 +92,15 @@ func TestIPFilters(t *testing.T) {
 		if at.xff != "" {
 			header.Set("X-Forwarded-For", at.xff)
 		}
-		response, text := c.do(0, http.MethodGet, at.u, header)
-		if response.StatusCode != at.status || at.status == 403 && !strings.Contains(text, "<Code>AccessDenied</Code>") {
-			t.Errorf("%s from %q: %s, want %d: %s", at.u.Path, at.xff, response.Status, at.status, text)
+		response := c.do(0, http.MethodGet, at.u, header)
+		if response.Status != at.status || at.status == 403 && !strings.Contains(response.Text(), "<Code>AccessDenied</Code>") {
+			t.Errorf("%s from %q: %s, want %d: %s", at.u.Path, at.xff, response, at.status, response.Text())
 		}
 	}
 	c.requests(o.Key, 0, 1)
 	health := *u
 	health.Path = "/health"
-	if response, _ := c.do(0, http.MethodGet, &health, http.Header{"X-Forwarded-For": {"192.0.2.66"}}); response.StatusCode != 200 {
-		t.Errorf("/health: %s", response.Status)
-	}
+	c.do(0, http.MethodGet, &health, http.Header{"X-Forwarded-For": {"192.0.2.66"}}).StatusIs(200)
 	if lines := c.logged(0, "request", map[string]any{"remote": "198.51.100.1", "status": 403.0}); len(lines) != 2 {
 		t.Errorf("%d lines of the access log tell the client's address, want 2", len(lines))
 	}
@@ -149,14 +141,14 @@ func TestProxyProtocol(t *testing.T) {
 		replies := exchange(t, c.nodes[0].PublicAddr().String(), text, false)
 		switch {
 		case at.status == 0 && len(replies) != 0:
-			t.Errorf("without a header: %d", replies[0].status)
+			t.Errorf("without a header: %d", replies[0].Status)
 		case at.status == 0:
-		case len(replies) != 1 || replies[0].status != at.status:
+		case len(replies) != 1 || replies[0].Status != at.status:
 			t.Errorf("%q, %q: %+v, want %d", at.header, at.xff, replies, at.status)
 		case len(c.logged(0, "request", map[string]any{"remote": at.remote, "status": float64(at.status)})) != 1:
 			t.Errorf("%q, %q: no entry for %s", at.header, at.xff, at.remote)
 		case at.status == 200:
-			replies[0].is(t, o)
+			wantObject(t, replies[0], o)
 		}
 	}
 	c.requests(o.Key, 0, 1)
@@ -173,16 +165,12 @@ func TestProxyProtocolFromHAProxy(t *testing.T) {
 		p := &proxy{name: "haproxy", program: "haproxy"}
 		p.start(t, c.nodes[0].PublicAddr().String()+version)
 		conn, err := net.Dial("tcp", p.address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer conn.Close()
 		own := conn.LocalAddr().String()
 		transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
 		response, err := (&http.Client{Transport: transport}).Get("http://" + p.address + "/" + bucket + "/" + o.Key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer response.Body.Close()
 		if n, err := o.CheckReader(response.Body, 0, o.Size); n != o.Size || err != nil {
 			t.Errorf("%s: %s, %d bytes, %v", version, response.Status, n, err)

@@ -15,6 +15,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // TestViewsOfAllNodes reads objects through each node of a cluster. Each node then shows the same
@@ -44,8 +45,8 @@ func TestViewsOfAllNodes(t *testing.T) {
 	}
 	for i := range c.nodes {
 		var all admin.Nodes
-		if status, text := c.operators(i, "/admin/nodes", &all); status != http.StatusOK || len(all.Nodes) != 3 {
-			t.Fatalf("%d %s", status, text)
+		if got := c.operators(i, "/admin/nodes", &all); got.Status != http.StatusOK || len(all.Nodes) != 3 {
+			t.Fatalf("%d %s", got.Status, got.Text())
 		}
 		for k, n := range all.Nodes {
 			s := n.Status
@@ -132,9 +133,9 @@ func TestPurgedObjectsAreNotHeld(t *testing.T) {
 	check := func(after string, status int, isFresh bool) {
 		t.Helper()
 		var info admin.Info
-		got, text := c.operators(0, "/admin/cache/info?key=b:dir/a", &info)
-		if got != status || isFresh != (info.TTLSeconds > 0) {
-			t.Errorf("after %s: %d %s", after, got, text)
+		res := c.operators(0, "/admin/cache/info?key=b:dir/a", &info)
+		if res.Status != status || isFresh != (info.TTLSeconds > 0) {
+			t.Errorf("after %s: %d %s", after, res.Status, res.Text())
 		}
 	}
 	check("a read", http.StatusOK, true)
@@ -159,16 +160,10 @@ func TestOperatorsSeeWhatTheirTokenMayRead(t *testing.T) {
 	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
 		jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
 		SignedString([]byte(tokenSecret))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	get := func(c *testCluster, path string) (int, string) {
-		u, err := url.Parse("http://" + c.nodes[0].AdminAddr().String() + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer, body := c.do(0, http.MethodGet, u, http.Header{"Authorization": {"Bearer " + text}})
-		return answer.StatusCode, body
+		answer := c.admin(0, http.MethodGet, path, web.Bearer(text))
+		return answer.Status, answer.Text()
 	}
 	const isAdmin = ", admin_claims: [{claim: role, operator: equals, value: admin}]}"
 	for _, sources := range []string{

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 var compressible = strings.Repeat("<p>All work and no play.</p>\n", 400)
@@ -24,24 +25,16 @@ func withCompression(cfg *config.Config, _ *run.Options) {
 
 // putText stores the compressible text with a type, and further names and values of its header.
 func (c *testCluster) putText(key, contentType string, more ...string) {
-	c.put(key, int64(len(compressible)), s3test.Meta{Text: compressible, Header: fieldsOf(append(more, "Content-Type", contentType))})
-}
-
-func fieldsOf(pairs []string) http.Header {
-	h := http.Header{}
-	for pair := range slices.Chunk(pairs, 2) {
-		h.Add(pair[0], pair[1])
-	}
-	return h
+	c.put(key, int64(len(compressible)), s3test.Meta{Text: compressible, Header: web.Fields(append(more, "Content-Type", contentType)...)})
 }
 
 // wantCoding gets a key and compares the status, the encoding and whether the response varies by it, as in
 // "200 gzip varies". The body of a 200 must be the compressible text.
 func (c *testCluster) wantCoding(i int, key, want string, header ...string) http.Header {
 	c.t.Helper()
-	response, body := c.do(i, http.MethodGet, c.target(i, key), fieldsOf(header))
-	h := response.Header
-	got := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", h.Get("Content-Encoding")))
+	response := c.do(i, http.MethodGet, c.target(i, key), web.Fields(header...))
+	h, body := response.Header, response.Text()
+	got := strings.TrimSpace(fmt.Sprint(response.Status, " ", h.Get("Content-Encoding")))
 	if strings.Contains(strings.Join(h.Values("Vary"), ","), "Accept-Encoding") {
 		got += " varies"
 	}
@@ -50,13 +43,11 @@ func (c *testCluster) wantCoding(i int, key, want string, header ...string) http
 	}
 	if h.Get("Content-Encoding") == "gzip" {
 		r, err := gzip.NewReader(strings.NewReader(body))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, err)
 		text, _ := io.ReadAll(r)
 		body = string(text)
 	}
-	if response.StatusCode == http.StatusOK && h.Get("Content-Encoding") != "br" && body != compressible {
+	if response.Status == http.StatusOK && h.Get("Content-Encoding") != "br" && body != compressible {
 		c.t.Errorf("%s with %q: a wrong body of %d bytes", key, header, len(body))
 	}
 	return h
@@ -65,7 +56,7 @@ func (c *testCluster) wantCoding(i int, key, want string, header ...string) http
 // deriveMetric returns the sum over all nodes of a metric whose name begins with rookery_derive_.
 func (c *testCluster) deriveMetric(name string) (sum int) {
 	for _, i := range c.running() {
-		_, page := c.operators(i, "/metrics", nil)
+		page := c.operators(i, "/metrics", nil).Text()
 		_, rest, _ := strings.Cut(page, "\nrookery_derive_"+name+" ")
 		value, _, _ := strings.Cut(rest, "\n")
 		n, err := strconv.Atoi(value)
@@ -86,7 +77,7 @@ func TestCompressionOnceForTheCluster(t *testing.T) {
 		for i := range 2 {
 			h := c.wantCoding(i, key, "200 gzip varies", accept, "gzip, deflate")
 			etag = h.Get("ETag")
-			head, _ := c.do(i, http.MethodHead, c.target(i, key), fieldsOf([]string{accept, "gzip"}))
+			head := c.do(i, http.MethodHead, c.target(i, key), web.Fields(accept, "gzip"))
 			if h.Get("Content-Type") != "text/html" || head.Header.Get("Content-Length") != h.Get("Content-Length") {
 				t.Errorf("GET %v, HEAD %v", h, head.Header)
 			}

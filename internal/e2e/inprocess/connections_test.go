@@ -30,9 +30,7 @@ func TestConnectionLimits(t *testing.T) {
 	defer reading.Body.Close()
 	silent := func() net.Conn {
 		conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		t.Cleanup(func() { conn.Close() })
 		_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
 		_, _ = io.WriteString(conn, "GET / HTTP/1.1\r\nX: ") // the write may fail if the connection was closed; this is checked below
@@ -115,13 +113,9 @@ func TestSlowReadersUseLittleKernelMemory(t *testing.T) {
 	}
 	testkit.Until(t, "the first read is counted", func() bool { return sent() == 32*mib })
 	conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
-	if err := conn.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, conn.(*net.TCPConn).SetReadBuffer(4<<10))
 	if _, err := io.WriteString(conn, "GET /"+bucket+"/large HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}

@@ -3,20 +3,18 @@ package inprocess
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
 func TestNodeUsesItsDisksAndReportsABrokenOne(t *testing.T) {
 	good, broken := t.TempDir(), filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(broken, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(broken, nil, 0o600))
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		cfg.Cache.Disks = []config.Disk{{Path: good, Bytes: 512 * mib}, {Path: broken, Bytes: 512 * mib}}
 	})
@@ -32,9 +30,7 @@ func TestNodeUsesItsDisksAndReportsABrokenOne(t *testing.T) {
 		stats.Disk.CapacityBytes != 2<<30 {
 		t.Errorf("%+v of %+v", d, stats.Disk)
 	}
-	if _, text := c.operators(0, "/health", nil); !strings.Contains(text, "one of the disks is not used: "+broken) {
-		t.Errorf("health: %s", text)
-	}
+	c.operators(0, "/health", nil).BodyContains("one of the disks is not used: " + broken)
 	if n := c.metrics(0)["rookery_disks_given_up"]; n != 1 {
 		t.Errorf("%v disks are given up", n)
 	}

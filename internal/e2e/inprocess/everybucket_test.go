@@ -11,6 +11,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/run"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // everyBucket adds the bucket that shows all others.
@@ -38,25 +39,20 @@ func TestEveryBucket(t *testing.T) {
 			"/b/dir/k": {200, 100}, "/news/dir/k": {200, 400}, "/products/dir/k": {200, 800},
 			"/nosuch/dir/k": {404, 0}, "/news/nosuch": {404, 0}, "/News/dir/k": {404, 0},
 		} {
-			res, text := c.visit(i, target)
-			if res.StatusCode != want[0] || want[1] > 0 && len(text) != want[1] {
-				t.Errorf("%s: %s %s", target, res.Status, text)
+			res := c.visit(i, target)
+			if res.Status != want[0] || want[1] > 0 && len(res.Body) != want[1] {
+				t.Errorf("%s: %v", target, res)
 			}
 			etags[target] = res.Header.Get("ETag")
 		}
-		if res, text := c.visit(i, "/news/?prefix=dir/"); res.StatusCode != 200 ||
-			!strings.Contains(text, "<Name>news</Name>") || !strings.Contains(text, "<Key>dir/k</Key>") {
-			t.Errorf("a list: %s %s", res.Status, text)
-		}
-		if _, text := c.visit(i, "/"); strings.Count(text, "<Bucket>") != 3 || !strings.Contains(text, "<Name>news</Name>") {
+		c.visit(i, "/news/?prefix=dir/").StatusIs(200).BodyContains("<Name>news</Name>", "<Key>dir/k</Key>")
+		if text := c.visit(i, "/").Text(); strings.Count(text, "<Bucket>") != 3 || !strings.Contains(text, "<Name>news</Name>") {
 			t.Errorf("the buckets: %s", text)
 		}
 		for target, want := range map[string]int{"/news": 200, "/nosuch": 404, "/b": 200} {
 			u := c.target(i, "")
 			u.Path = target
-			if res, _ := c.do(i, http.MethodHead, u, nil); res.StatusCode != want {
-				t.Errorf("HEAD %s: %s", target, res.Status)
-			}
+			c.do(i, http.MethodHead, u, nil).StatusIs(want)
 		}
 	}
 	put("2")
@@ -66,15 +62,15 @@ func TestEveryBucket(t *testing.T) {
 		t.Fatalf("%d %+v", status, p)
 	}
 	for target, isPurged := range map[string]bool{"/news/dir/k": true, "/products/dir/k": false} {
-		if res, _ := c.visit(1, target); (res.Header.Get("ETag") != etags[target]) != isPurged {
+		if res := c.visit(1, target); (res.Header.Get("ETag") != etags[target]) != isPurged {
 			t.Errorf("%s after a purge: %s, before %s", target, res.Header.Get("ETag"), etags[target])
 		}
 	}
 	var info admin.Info
-	if status, text := c.operators(0, "/admin/cache/info?key=news:dir/k", &info); status != http.StatusOK && status != http.StatusNotFound {
-		t.Errorf("%d %s", status, text)
+	if got := c.operators(0, "/admin/cache/info?key=news:dir/k", &info); got.Status != http.StatusOK && got.Status != http.StatusNotFound {
+		t.Errorf("%d %s", got.Status, got.Text())
 	}
-	_, page := c.operators(0, "/metrics", nil)
+	page := c.operators(0, "/metrics", nil).Text()
 	for line := range strings.Lines(page) {
 		if strings.Contains(line, `bucket="news"`) || strings.Contains(line, `bucket="products"`) {
 			t.Errorf("a series for one of many buckets: %s", line)
@@ -101,20 +97,7 @@ func TestCopiesFromStrangersAreRefused(t *testing.T) {
 	for source, want := range map[string]int{"/news/k": http.StatusOK, "/stranger/k": http.StatusNotFound} {
 		u := c.target(0, "")
 		u.Path = "/news/copy"
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, u.String(), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("X-Amz-Copy-Source", source)
-		proxySigner.Sign(r)
-		res, err := c.client.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		res.Body.Close()
-		if res.StatusCode != want {
-			t.Errorf("a copy of %s: %s", source, res.Status)
-		}
+		web.Do(t, c.client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).StatusIs(want)
 	}
 	if n := c.s3.Count(http.MethodPut, "news", "copy"); n != 1 {
 		t.Errorf("S3 got %d copies", n)

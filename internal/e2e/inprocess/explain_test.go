@@ -19,9 +19,7 @@ const explainPath = "/admin/cache/explain?key="
 func (c *testCluster) explained(i int, key string) (string, admin.Explanation) {
 	c.t.Helper()
 	var v admin.Explanation
-	if status, text := c.operators(i, explainPath+url.QueryEscape("b:"+key), &v); status != http.StatusOK {
-		c.t.Fatalf("%s: %d %s", key, status, text)
-	}
+	c.operators(i, explainPath+url.QueryEscape("b:"+key), &v).RequireStatus(http.StatusOK)
 	var all []string
 	for _, r := range v.Reasons {
 		if !strings.Contains(r.Text, "no lease") { // a slow machine can lose one at any time

@@ -4,15 +4,12 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
@@ -22,6 +19,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // facadeNode is a node with a configuration of Yatagarasu.
@@ -55,30 +53,14 @@ buckets:
 }
 
 // do sends a request to the clients' port. role is that of the token; "" sends none.
-func (f *facadeNode) do(method, path, role, body string) (status int, header http.Header, text string) {
+func (f *facadeNode) do(method, path, role, body string) web.Response {
 	f.t.Helper()
-	r, err := http.NewRequestWithContext(f.t.Context(), method, "http://"+f.node.PublicAddr().String()+path, strings.NewReader(body))
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	options := []web.Option{web.Body(body)}
 	if role != "" {
-		signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
-			jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer "+signed)
+		claims := web.Claims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}
+		options = append(options, web.Bearer(web.Token(tokenSecret, claims)))
 	}
-	res, err := f.client.Do(r)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	defer res.Body.Close()
-	all, err := io.ReadAll(res.Body)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return res.StatusCode, res.Header, string(all)
+	return web.Do(f.t, f.client.Do, method, "http://"+f.node.PublicAddr().String()+path, options...)
 }
 
 func TestTheAdminAPIOfYatagarasu(t *testing.T) {
@@ -86,9 +68,7 @@ func TestTheAdminAPIOfYatagarasu(t *testing.T) {
 	f.s3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
 	read := func() {
 		t.Helper()
-		if status, _, text := f.do("GET", "/public/a/o", "", ""); status != 200 {
-			t.Fatalf("%d: %.200s", status, text)
-		}
+		f.do("GET", "/public/a/o", "", "").RequireStatus(200)
 	}
 	read()
 	testkit.Until(t, "the object is stored", func() bool {
@@ -129,12 +109,9 @@ func TestTheAdminAPIOfYatagarasu(t *testing.T) {
 		{"POST", "/admin/reload", "", 200, `{"status": "success", "config_generation": 2}`},
 	} {
 		for role, want := range map[string]int{"": 401, "reader": 401, "admin": c.status} {
-			status, _, text := f.do(c.method, c.path, role, c.body)
-			if status != want {
-				t.Errorf("%s %s %s as %q: %d, want %d: %.300s", c.method, c.path, c.body, role, status, want, text)
-			}
+			got := f.do(c.method, c.path, role, c.body).StatusIs(want)
 			if role == "admin" {
-				hasFields(t, c.method+" "+c.path, text, c.want)
+				hasFields(t, c.method+" "+c.path, got.Text(), c.want)
 			}
 		}
 	}
@@ -145,16 +122,12 @@ func TestBodiesOfStrangersAreNotRead(t *testing.T) {
 	f := newFacadeNode(t)
 	for _, path := range []string{"/admin/cache/purge", "/admin/cache/prewarm"} {
 		conn, err := net.Dial("tcp", f.node.PublicAddr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(time.Minute))
 		fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n\r\n", path)
 		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer response.Body.Close()
 		if response.StatusCode != 401 || !response.Close {
 			t.Errorf("%s: %d, closes: %v", path, response.StatusCode, response.Close)
@@ -166,9 +139,7 @@ func TestBodiesOfStrangersAreNotRead(t *testing.T) {
 func hasFields(t *testing.T, what, text, want string) {
 	t.Helper()
 	var got, fields map[string]any
-	if err := json.Unmarshal([]byte(want), &fields); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal([]byte(want), &fields))
 	if err := json.Unmarshal([]byte(text), &got); err != nil {
 		t.Errorf("%s: %v in %s", what, err, text)
 	}
@@ -191,60 +162,39 @@ func hasFields(t *testing.T, what, text, want string) {
 func TestPrewarmingAsInYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
 	f.s3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
-	status, _, text := f.do("POST", "/admin/cache/prewarm", "admin",
+	res := f.do("POST", "/admin/cache/prewarm", "admin",
 		`{"bucket": "public", "path": "/a/", "recursive": true, "max_depth": null}`)
 	var task struct {
 		ID string `json:"task_id"`
 	}
-	if err := json.Unmarshal([]byte(text), &task); err != nil || status != 201 || task.ID == "" {
-		t.Fatalf("%d %s: %v", status, text, err)
+	if err := json.Unmarshal(res.Body, &task); err != nil || res.Status != 201 || task.ID == "" {
+		t.Fatalf("%d %s: %v", res.Status, res.Text(), err)
 	}
 	testkit.Until(t, "the task completes", func() bool {
-		_, _, text = f.do("GET", "/admin/cache/prewarm/status/"+task.ID, "admin", "")
-		return strings.Contains(text, `"completed"`)
+		res = f.do("GET", "/admin/cache/prewarm/status/"+task.ID, "admin", "")
+		return strings.Contains(res.Text(), `"completed"`)
 	})
-	hasFields(t, "task", text, `{"bucket": "public", "path": "a/", "files_scanned": 1, "files_cached": 1, "bytes_cached": 1000}`)
-	if status, _, text := f.do("DELETE", "/admin/cache/prewarm/"+task.ID, "admin", ""); status != 409 {
-		t.Errorf("cancel a completed task: %d %s", status, text)
-	}
-	if _, _, text := f.do("GET", "/admin/cache/prewarm/tasks", "admin", ""); !strings.Contains(text, task.ID) {
-		t.Errorf("tasks: %s", text)
-	}
+	hasFields(t, "task", res.Text(), `{"bucket": "public", "path": "a/", "files_scanned": 1, "files_cached": 1, "bytes_cached": 1000}`)
+	f.do("DELETE", "/admin/cache/prewarm/"+task.ID, "admin", "").StatusIs(409)
+	f.do("GET", "/admin/cache/prewarm/tasks", "admin", "").BodyContains(task.ID)
 }
 
 func TestProbesOfYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
-	_, _, text := f.do("GET", "/health", "", "")
+	text := f.do("GET", "/health", "", "").Text()
 	hasFields(t, "/health", text, `{"status": "healthy", "version": "v1"}`)
-	_, _, text = f.do("GET", "/ready", "", "")
+	text = f.do("GET", "/ready", "", "").Text()
 	hasFields(t, "/ready", text, `{"status": "ready", "backends": {"public": {"status": "ready"}}}`)
-	if status, header, _ := f.do("OPTIONS", "/public/o", "", ""); status != 200 || header.Get("Allow") != "GET, HEAD, OPTIONS" {
-		t.Errorf("OPTIONS: %d %v", status, header)
-	}
+	f.do("OPTIONS", "/public/o", "", "").StatusIs(200).FirstHeaderIs("Allow", "GET, HEAD, OPTIONS")
 	f.node.Drain()
-	if status, _, text := f.do("GET", "/ready", "", ""); status != 503 || !strings.Contains(text, `"status":"unavailable"`) {
-		t.Errorf("draining: %d %s", status, text)
-	}
+	f.do("GET", "/ready", "", "").StatusIs(503).BodyContains(`"status":"unavailable"`)
 }
 
 // scrape reads the metrics as Prometheus does.
 func (f *facadeNode) scrape(address net.Addr) string {
 	f.t.Helper()
-	r, err := http.NewRequestWithContext(f.t.Context(), http.MethodGet, "http://"+address.String()+"/metrics", nil)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	r.Header.Set("Accept", "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5")
-	res, err := f.client.Do(r)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	defer res.Body.Close()
-	page, err := io.ReadAll(res.Body)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return string(page)
+	accept := web.Header("Accept", "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5")
+	return web.Do(f.t, f.client.Do, http.MethodGet, "http://"+address.String()+"/metrics", accept).Text()
 }
 
 // Both ports have all of Yatagarasu's metrics, with the values of this node.
@@ -261,17 +211,12 @@ func TestMetricsOfYatagarasu(t *testing.T) {
 		{"/private/o", "", 401},
 		{"/private/../o", "", 400},
 	} {
-		if status, _, text := f.do("GET", c.path, c.role, ""); status != c.status {
-			t.Errorf("%s: %d, want %d: %.200s", c.path, status, c.status, text)
-		}
+		f.do("GET", c.path, c.role, "").StatusIs(c.status)
 		testkit.Until(t, "the object is in memory", func() bool { // the first reader gets it before it is stored
 			return strings.Contains(f.scrape(f.node.AdminAddr()), "\n"+`yatagarasu_cache_items_by_layer{layer="memory"} 1`+"\n")
 		})
 	}
-	names, err := os.ReadFile("../../run/facade/testdata/metrics.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	names := testkit.ReadFile(t, "../../run/facade/testdata/metrics.txt")
 	for which, address := range map[string]net.Addr{"clients": f.node.PublicAddr(), "operators": f.node.AdminAddr()} {
 		page := f.scrape(address)
 		parser := expfmt.NewTextParser(model.LegacyValidation)

@@ -97,7 +97,7 @@ func throughTheOwner(c *testCluster) {
 		}
 		testkit.Until(c.t, "the owner has it in memory", func() bool {
 			var held admin.Info
-			status, _ := c.operators(owner, "/admin/cache/info?key=b:small", &held)
+			status := c.operators(owner, "/admin/cache/info?key=b:small", &held).Status
 			return status == http.StatusOK && held.Hot
 		})
 	}

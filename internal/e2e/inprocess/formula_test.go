@@ -89,9 +89,7 @@ func TestLedgerAndMetricsHaveTheSameCosts(t *testing.T) {
 		target := c.target(0, key)
 		target.RawQuery = query
 		for range times {
-			if res, _ := c.do(0, method, target, nil); res.StatusCode != want {
-				t.Fatalf("%s %s: %s, want %d", method, target, res.Status, want)
-			}
+			c.do(0, method, target, nil).RequireStatus(want)
 		}
 	}
 	o := c.put("dir/k", 1000, s3test.Meta{})
@@ -159,9 +157,7 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 	read(o.Key, false)
 	_, err := client.PutObject(t.Context(),
 		&s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("new"), Body: strings.NewReader("text")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	read(o.Key, true)
 	c.wantCost("a refused client, a write and a read", 5, 5)
 }

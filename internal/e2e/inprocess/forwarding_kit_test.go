@@ -21,6 +21,7 @@ import (
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // The access rules of a forwarding's bucket.
@@ -59,10 +60,8 @@ func newForwarding(t *testing.T, o forwardingOptions, object http.HandlerFunc) *
 	t.Cleanup(store.Close)
 	caFile := ""
 	if o.storeTLS {
-		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
-		testkit.Must(t, err)
-		store.TLS, caFile = &tls.Config{Certificates: []tls.Certificate{pair}}, ", ca_file: "+files.Cert
-		store.StartTLS()
+		files.StartTLS(t, store)
+		caFile = ", ca_file: " + files.Cert
 	} else {
 		store.Start()
 	}
@@ -96,16 +95,11 @@ func (f *forwarding) takeRequests() []*http.Request {
 func (f *forwarding) open(method, query, body string, header ...string) *http.Response {
 	f.t.Helper()
 	address := fmt.Sprintf("%s://%s/b/k?%s", f.scheme, f.nodes[0].PublicAddr(), query)
-	r, err := http.NewRequestWithContext(f.t.Context(), method, address, strings.NewReader(body))
-	testkit.Must(f.t, err)
-	r.Host = realS3Name
-	for i := 0; i < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
-	}
+	options := []web.Option{web.Body(body), web.Host(realS3Name), web.Header(header...)}
 	if !strings.Contains(query, "Signature=") {
-		sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret, KeepHeaders: true}.Sign(r)
+		options = append(options, sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret, KeepHeaders: true}.Sign)
 	}
-	res, err := f.toNode.Do(r)
+	res, err := web.Open(f.t.Context(), f.toNode.Do, method, address, options...)
 	testkit.Must(f.t, err)
 	return res
 }

@@ -62,7 +62,7 @@ func TestCustomerKeysLeaveNoTrace(t *testing.T) {
 		}
 	}
 	f.closeAll()
-	stored := fmt.Sprint(f.logs[0].lines())
+	stored := fmt.Sprint(jsonLines(f.logs[0]))
 	testkit.Must(t, filepath.WalkDir(f.dirs[0], func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err

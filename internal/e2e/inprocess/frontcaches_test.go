@@ -17,6 +17,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // frontCaches are the caches with the settings in docs/reference/caches-in-front.md. Varnish has only its
@@ -56,24 +57,17 @@ func startCache(t *testing.T, name, node string) string {
 	t.Helper()
 	c, dir := frontCaches[name], t.TempDir()
 	program := needFronts(t, c.program)
-	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	file := filepath.Join(dir, "conf")
 	host, port, _ := net.SplitHostPort(node)
 	fill := strings.NewReplacer("DIR", dir, "FILE", file, "ADDRESS", address, "NODE", node, "HOST", host, "PORT", port)
-	if err := os.WriteFile(file, []byte(fill.Replace(c.file)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(file, []byte(fill.Replace(c.file)), 0o600))
 	arguments := make([]string, len(c.arguments))
 	for i, a := range c.arguments {
 		arguments[i] = fill.Replace(a)
 	}
 	command := exec.Command(program, arguments...)
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, command.Start())
 	t.Cleanup(func() {
 		_ = command.Process.Signal(syscall.SIGTERM)
 		_ = command.Wait() // the error is the signal
@@ -106,22 +100,21 @@ func TestSharedCachesInFrontKeepAccessRules(t *testing.T) {
 			})
 			o := c.put("o", 1000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=600"}}})
 			address := startCache(t, name, c.nodes[0].PublicAddr().String())
-			get := func(path, from string) *http.Response {
+			get := func(path, from string) web.Response {
 				u := &url.URL{Scheme: "http", Host: address, Path: path + o.Key}
-				response, _ := c.do(0, http.MethodGet, u, http.Header{"X-Forwarded-For": {from}})
-				return response
+				return c.do(0, http.MethodGet, u, http.Header{"X-Forwarded-For": {from}})
 			}
 			first, second := get("/open/", "192.0.2.1"), get("/open/", "198.51.100.1")
 			id := first.Header.Get("X-Request-Id")
-			if first.StatusCode != 200 || second.StatusCode != 200 || id != second.Header.Get("X-Request-Id") {
-				t.Errorf("a public object is not cached: %s %v, %s %v", first.Status, first.Header, second.Status, second.Header)
+			if first.Status != 200 || second.Status != 200 || id != second.Header.Get("X-Request-Id") {
+				t.Errorf("a public object is not cached: %d %v, %d %v", first.Status, first.Header, second.Status, second.Header)
 			}
 			for _, c := range []struct {
 				from   string
 				status int
 			}{{"198.51.100.1", 403}, {"192.0.2.1", 200}, {"198.51.100.1", 403}, {"192.0.2.9", 200}} {
-				if got := get("/"+bucket+"/", c.from); got.StatusCode != c.status {
-					t.Errorf("from %s: %s, want %d: %v", c.from, got.Status, c.status, got.Header)
+				if got := get("/"+bucket+"/", c.from); got.Status != c.status {
+					t.Errorf("from %s: %d, want %d: %v", c.from, got.Status, c.status, got.Header)
 				}
 			}
 		})

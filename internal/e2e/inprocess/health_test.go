@@ -25,8 +25,8 @@ func reports(reasons []string, beginning, cure string) bool {
 func (c *testCluster) reasons(i int) []string {
 	c.t.Helper()
 	var h admin.Health
-	if status, text := c.operators(i, "/health", &h); status != http.StatusOK || (h.State == admin.HealthOK) != (len(h.Reasons) == 0) {
-		c.t.Fatalf("/health: %d %s", status, text)
+	if got := c.operators(i, "/health", &h); got.Status != http.StatusOK || (h.State == admin.HealthOK) != (len(h.Reasons) == 0) {
+		c.t.Fatalf("/health: %d %s", got.Status, got.Text())
 	}
 	return h.Reasons
 }
@@ -88,7 +88,7 @@ func TestAForgottenNodeLeavesEveryView(t *testing.T) {
 	c.crash(gone)
 	views := func(i int) (naming int) {
 		for _, path := range []string{"/admin/cluster", "/admin/nodes", "/admin/savings", "/admin/cache/hottest"} {
-			if _, text := c.operators(i, path, nil); strings.Contains(text, `"`+nodeName(gone)+`"`) {
+			if text := c.operators(i, path, nil).Text(); strings.Contains(text, `"`+nodeName(gone)+`"`) {
 				naming++
 			}
 		}

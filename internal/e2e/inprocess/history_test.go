@@ -11,24 +11,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // withOperatorAnn adds the bucket "secret", whose objects only their own users may read and list, and lets
 // the returned token of the user ann use the admin API.
 func withOperatorAnn(t *testing.T) (change, string) {
-	ann, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
-		jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
-		SignedString([]byte(tokenSecret))
-	if err != nil {
-		t.Fatal(err)
-	}
+	ann := web.Token(tokenSecret, web.Claims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()})
 	buckets := withBuckets(t,
 		"jwt: {enabled: true, algorithm: HS256, secret: "+tokenSecret+", admin_claims: [{claim: role, operator: equals, value: admin}]}",
 		map[string]string{"secret": `{enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}`})
@@ -41,15 +35,7 @@ func withOperatorAnn(t *testing.T) (change, string) {
 // asOperator sends a request without a body to node i's admin listener, and decodes the answer into v.
 func (c *testCluster) asOperator(token string, i int, method, path string, v any) int {
 	c.t.Helper()
-	u, err := url.Parse("http://" + c.nodes[i].AdminAddr().String() + path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	response, text := c.do(i, method, u, http.Header{"Authorization": {"Bearer " + token}})
-	if err := json.Unmarshal([]byte(text), v); err != nil {
-		c.t.Fatalf("%s: %v in %s", path, err, text)
-	}
-	return response.StatusCode
+	return c.admin(i, method, path, web.Bearer(token)).RequireJSON(v).Status
 }
 
 // pastPurges returns the history of purges that a token gets from node i, with a line for each.
@@ -128,10 +114,7 @@ func TestFoldersComeInPagesAndFollowTheAccessRules(t *testing.T) {
 	var pages [][]string
 	for next := ""; len(pages) == 0 || next != ""; {
 		var v admin.Folder
-		status, text := c.operators(0, "/admin/objects?bucket=b&prefix=d/&limit=2&page="+url.QueryEscape(next), &v)
-		if status != http.StatusOK {
-			t.Fatal(status, text)
-		}
+		c.operators(0, "/admin/objects?bucket=b&prefix=d/&limit=2&page="+url.QueryEscape(next), &v).RequireStatus(http.StatusOK)
 		for _, o := range v.Objects {
 			v.Folders = append(v.Folders, fmt.Sprint(o.Name, ":", o.SizeBytes))
 		}

@@ -37,12 +37,8 @@ func keyLines(letters string) []byte {
 func writeFile(t *testing.T, path string, text []byte) {
 	t.Helper()
 	next := path + ".next" // written completely, then renamed
-	if err := os.WriteFile(next, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(next, path); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(next, text, 0o600))
+	testkit.Must(t, os.Rename(next, path))
 }
 
 // identityCluster is a cluster whose nodes have keys or certificates in files, in a directory
@@ -88,7 +84,7 @@ func newIdentityCluster(t *testing.T, files func(node string) map[string][]byte,
 // figure returns the value of a metric at node i.
 func (c *testCluster) figure(i int, name string) string {
 	c.t.Helper()
-	_, page := c.operators(i, "/metrics", nil)
+	page := c.operators(i, "/metrics", nil).Text()
 	for line := range strings.Lines(page) {
 		if rest, ok := strings.CutPrefix(line, name+" "); ok {
 			return strings.TrimSpace(rest)
@@ -202,7 +198,7 @@ func TestGossipKeysRotateUnderLoad(t *testing.T) {
 		t.Errorf("the log tells %v", logged)
 	}
 	for _, lines := range c.logs {
-		for _, line := range lines.lines() {
+		for _, line := range jsonLines(lines) {
 			if strings.Contains(fmt.Sprint(line), strings.TrimSpace(string(keyLines("a")))) {
 				t.Fatalf("a key is in the log: %v", line)
 			}
@@ -253,7 +249,7 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 	}
 	testkit.Until(t, "the other's certificate is refused", func() bool {
 		// The files are written one by one, so an attempt before this one may have failed too.
-		isRefused := slices.ContainsFunc(c.logs[0].lines(),
+		isRefused := slices.ContainsFunc(jsonLines(c.logs[0]),
 			func(line map[string]any) bool { return strings.Contains(fmt.Sprint(line), "rook-7") })
 		count := c.figure(0, `rookery_file_reload_errors_total{files="peer_tls"}`)
 		return isRefused && count != "" && count != "0"
@@ -274,18 +270,14 @@ type ca struct {
 func newCA(t *testing.T) ca {
 	t.Helper()
 	made, err := certs.NewCA("test", time.Now(), 24*time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return ca{t, made}
 }
 
 func (c ca) files(node string) map[string][]byte {
 	c.t.Helper()
 	n, err := certs.NewNode(c.Issued, node, nil, time.Now(), time.Hour)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return map[string][]byte{"tls.crt": n.Cert, "tls.key": n.Key, "ca.crt": c.Cert}
 }
 
@@ -325,9 +317,7 @@ func TestAForgottenMemberIsRefused(t *testing.T) {
 	c.operators(0, "/admin/cluster", &seen)
 	refused := func(name string) bool {
 		id, err := peer.DeriveIdentity([][]byte{bytes.Repeat([]byte{7}, 32)}, "", name, time.Now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		client := peer.NewClient(peer.ClientOptions{
 			Self: name, Identity: id, Fingerprint: ring.Fingerprint(),
 			Resolve: func(string) (string, bool) { return seen.Members[0].PeerAddress, true },

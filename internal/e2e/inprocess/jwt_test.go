@@ -11,29 +11,23 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const tokenSecret = "0123456789abcdef0123456789abcdef"
 
 // tokenOf returns a token for a subject, valid for the given time.
-func tokenOf(t *testing.T, subject string, life time.Duration) string {
-	t.Helper()
-	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
-		jwt.MapClaims{"sub": subject, "exp": time.Now().Add(life).Unix()}).SignedString([]byte(tokenSecret))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
+func tokenOf(subject string, life time.Duration) string {
+	return web.Token(tokenSecret, web.Claims{"sub": subject, "exp": time.Now().Add(life).Unix()})
 }
 
 // withAuth adds a jwt section to every node's configuration, and an auth section to its bucket.
 func withAuth(t *testing.T, jwtSection, authSection string) change {
 	text := "jwt: " + jwtSection + "\nbuckets: [{name: b, s3: {bucket: o}, auth: " + authSection + "}]"
 	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return func(c *config.Config, _ *run.Options) { c.JWT, c.Buckets[0].Auth = file.JWT, file.Buckets[0].Auth }
 }
 
@@ -45,9 +39,7 @@ func withBuckets(t *testing.T, section string, auth map[string]string) change {
 		text += fmt.Sprintf("  - {name: %s, s3: {bucket: o}, auth: %s}\n", name, own)
 	}
 	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return func(c *config.Config, _ *run.Options) {
 		c.JWT = file.JWT
 		for i := range file.Buckets {
@@ -77,9 +69,7 @@ func (c *testCluster) checkForbidden(i int, path string) {
 	u := c.target(i, "")
 	u.Path = path
 	answer, err := c.send(c.t.Context(), i, http.MethodGet, u, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	answer.Body.Close()
 	if answer.StatusCode != http.StatusForbidden {
 		c.t.Errorf("%s: %s", path, answer.Status)
@@ -95,7 +85,7 @@ func TestTokensOpenWhatTheyMay(t *testing.T) {
 		`{enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}`))
 	o := c.put("users/7/o", 1000, s3test.Meta{})
 	c.put("users/8/o", 1000, s3test.Meta{})
-	right, late := tokenOf(t, "7", time.Hour), tokenOf(t, "7", -time.Hour)
+	right, late := tokenOf("7", time.Hour), tokenOf("7", -time.Hour)
 	for _, q := range []struct {
 		node             int
 		key, token, more string
@@ -118,9 +108,7 @@ func TestTokensOpenWhatTheyMay(t *testing.T) {
 			header.Set("Authorization", "Bearer "+q.token)
 		}
 		answer, err := c.send(t.Context(), q.node, http.MethodGet, u, header)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if answer.StatusCode != q.status {
 			t.Errorf("%+v: status %d", q, answer.StatusCode)
 		}
@@ -168,8 +156,8 @@ func TestBucketsWithIssuersOfTheirOwn(t *testing.T) {
 				if q.secret == secret {
 					want = http.StatusOK
 				}
-				if answer, _ := c.do(0, http.MethodGet, u, q.header); answer.StatusCode != want {
-					t.Errorf("bucket %s with a token of %s: %s, want %d", bucket, secret, answer.Status, want)
+				if answer := c.do(0, http.MethodGet, u, q.header); answer.Status != want {
+					t.Errorf("bucket %s with a token of %s: %s, want %d", bucket, secret, answer, want)
 				}
 			}
 		}
@@ -182,14 +170,12 @@ func TestExclusionsApplyToLists(t *testing.T) {
 	c := newCluster(t, 1, withAuth(t, "{enabled: true, algorithm: HS256, secret: "+tokenSecret+"}",
 		`{enabled: true, jwt: {claims: [{not: {path: "/secret/**"}}]}}`))
 	c.put("secret/merger-with-acme.pdf", 1000, s3test.Meta{})
-	header := http.Header{"Authorization": {"Bearer " + tokenOf(t, "7", time.Hour)}}
+	header := http.Header{"Authorization": {"Bearer " + tokenOf("7", time.Hour)}}
 	u := c.target(0, "secret/merger-with-acme.pdf")
-	if res, _ := c.do(0, http.MethodGet, u, header); res.StatusCode != 403 {
-		t.Fatalf("the object: %s", res.Status)
-	}
+	c.do(0, http.MethodGet, u, header).RequireStatus(403)
 	u = c.target(0, "")
 	u.Path, u.RawQuery = "/b", "list-type=2"
-	if res, text := c.do(0, http.MethodGet, u, header); res.StatusCode != 403 || strings.Contains(text, "merger") {
-		t.Errorf("a list: %s %s", res.Status, text)
+	if res := c.do(0, http.MethodGet, u, header); res.Status != 403 || strings.Contains(res.Text(), "merger") {
+		t.Errorf("a list: %v", res)
 	}
 }

@@ -6,12 +6,10 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,6 +22,7 @@ import (
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -42,7 +41,7 @@ type testCluster struct {
 	nodes   []*run.Node // nil for nodes that are not running
 	dirs    []string
 	gossip  []string // the current or last gossip address of each node
-	logs    []*logs
+	logs    []*testkit.Log
 	checker *purgeChecker // nil for none
 	noDNS   bool          // nodes start without addresses to join
 }
@@ -66,7 +65,7 @@ func newStoppedCluster(t *testing.T, nodes int, change change) *testCluster {
 		client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}},
 	}
 	for range nodes {
-		c.dirs, c.logs = append(c.dirs, t.TempDir()), append(c.logs, new(logs))
+		c.dirs, c.logs = append(c.dirs, t.TempDir()), append(c.logs, new(testkit.Log))
 	}
 	t.Cleanup(c.stop) // before the directories are removed
 	return c
@@ -91,9 +90,7 @@ func (c *testCluster) startAll() {
 func (c *testCluster) start(i int, gossip string) {
 	c.t.Helper()
 	if gossip == "127.0.0.1:0" { // no other test may get the port while its node is down
-		var err error
-		gossip, err = ports.TakeAddress()
-		testkit.Must(c.t, err)
+		gossip = ports.Address(c.t)
 	}
 	cfg := c.config(i)
 	cfg.Cluster.Copies = 0 // other nodes' chunks are read from their owners
@@ -108,9 +105,7 @@ func (c *testCluster) start(i int, gossip string) {
 		}
 	}
 	n, err := run.Start(c.t.Context(), cfg, options)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	c.nodes[i], c.gossip[i] = n, n.GossipAddress()
 	c.checker.setNodes(c)
 }
@@ -182,7 +177,7 @@ func (c *testCluster) stop() {
 		return
 	}
 	for i, l := range c.logs {
-		for _, line := range l.lines() {
+		for _, line := range jsonLines(l) {
 			if line["level"] != "INFO" {
 				c.t.Logf("rook-%d: %v", i, line)
 			}
@@ -210,11 +205,7 @@ func (c *testCluster) target(i int, key string) *url.URL {
 			fmt.Fprintf(&path, "%%%02X", key[k])
 		}
 	}
-	u, err := url.Parse("http://" + c.nodes[i].PublicAddr().String() + path.String())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return u
+	return web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+path.String())
 }
 
 // send sends one request to node i. It returns an error only if the connection fails.
@@ -241,9 +232,7 @@ func (c *testCluster) begin(ctx context.Context, i int, o pattern.Object) (*http
 func (c *testCluster) mustBegin(ctx context.Context, i int, o pattern.Object) *http.Response {
 	c.t.Helper()
 	response, err := c.begin(ctx, i, o)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return response
 }
 
@@ -274,42 +263,35 @@ func (c *testCluster) fetch(i int, o pattern.Object, from, to int64) (*http.Resp
 func (c *testCluster) read(i int, o pattern.Object) *http.Response {
 	c.t.Helper()
 	response, err := c.fetch(i, o, 0, o.Size)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return response
 }
 
-// do sends a request and returns the answer and its body.
-func (c *testCluster) do(i int, method string, u *url.URL, header http.Header) (*http.Response, string) {
+// do is send, but reads the whole response, and ends the test if the connection fails.
+func (c *testCluster) do(i int, method string, u *url.URL, header http.Header) web.Response {
 	c.t.Helper()
 	response, err := c.send(c.t.Context(), i, method, u, header)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return response, string(text)
+	got := web.Read(response).In(c.t)
+	testkit.Must(c.t, got.Err)
+	return got
 }
 
-// operators requests a path from node i's admin listener. It decodes the JSON into v, if v is
-// not nil, and returns the status and the body.
-func (c *testCluster) operators(i int, path string, v any) (int, string) {
+// admin calls the admin API of node i. The options may replace the operators' token.
+func (c *testCluster) admin(i int, method, path string, options ...web.Option) web.Response {
 	c.t.Helper()
-	u, err := url.Parse("http://" + c.nodes[i].AdminAddr().String() + path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	response, text := c.do(i, http.MethodGet, u, http.Header{"Authorization": {"Bearer " + token}})
+	return web.Do(c.t, c.client.Do, method, "http://"+c.nodes[i].AdminAddr().String()+path, web.Bearer(token), web.All(options...))
+}
+
+// operators requests a path from node i's admin listener. It decodes the JSON into v, if v is not nil.
+func (c *testCluster) operators(i int, path string, v any) web.Response {
+	c.t.Helper()
+	got := c.admin(i, http.MethodGet, path)
 	if v != nil {
-		if err := json.Unmarshal([]byte(text), v); err != nil {
-			c.t.Fatalf("%s: %v in %s", path, err, text)
-		}
+		got.RequireJSON(v)
 	}
-	return response.StatusCode, text
+	return got
 }
 
 // owner returns the node that owns the byte at offset, and the other nodes.
@@ -364,24 +346,10 @@ func (c *testCluster) fetchedOnce(o pattern.Object) {
 	}
 }
 
-// logs stores a node's log.
-type logs struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logs) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-// lines returns all lines so far.
-func (l *logs) lines() []map[string]any {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// jsonLines returns all lines of a log so far.
+func jsonLines(log *testkit.Log) []map[string]any {
 	var all []map[string]any
-	for line := range bytes.Lines(l.text.Bytes()) {
+	for line := range bytes.Lines([]byte(log.String())) {
 		fields := make(map[string]any)
 		if json.Unmarshal(line, &fields) == nil {
 			all = append(all, fields)
@@ -393,7 +361,7 @@ func (l *logs) lines() []map[string]any {
 // logged returns the lines of node i with a message and these fields.
 func (c *testCluster) logged(i int, message string, fields map[string]any) []map[string]any {
 	var found []map[string]any
-	for _, line := range c.logs[i].lines() {
+	for _, line := range jsonLines(c.logs[i]) {
 		fits := line["msg"] == message
 		for name, value := range fields {
 			fits = fits && line[name] == value

@@ -26,10 +26,10 @@ func TestObjectsWithTooLargeHeadersAreRefused(t *testing.T) {
 				if req.byteRange != "" {
 					reqHeader.Set("Range", req.byteRange)
 				}
-				response, text := c.do(i, req.method, c.target(i, o.Key), reqHeader)
-				if response.StatusCode != http.StatusBadGateway ||
-					req.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
-					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, req.method, req.byteRange, i == owner, response.StatusCode, text)
+				response := c.do(i, req.method, c.target(i, o.Key), reqHeader)
+				if response.Status != http.StatusBadGateway ||
+					req.method == "GET" && !strings.Contains(response.Text(), "<Code>InternalError</Code>") {
+					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, req.method, req.byteRange, i == owner, response.Status, response.Text())
 				}
 				if status := response.Header.Get("Cache-Status"); strings.Contains(status, "stored") {
 					t.Errorf("%s: %s %s: Cache-Status %q", name, req.method, req.byteRange, status)

@@ -30,7 +30,7 @@ func TestLazyUploadCostsOneHeadAtItsFirstRead(t *testing.T) {
 		}
 	}
 	o := a.upload(0, bucket+"/range", 1, 2*mib)
-	_, body := a.call(1, http.MethodGet, bucket+"/range", nil, "Range", "bytes=1500000-1500099")
+	body := a.call(1, http.MethodGet, bucket+"/range", nil, "Range", "bytes=1500000-1500099").Body
 	if len(body) != 100 || o.Check(body, 1_500_000) != nil {
 		t.Errorf("a range has %d bytes, or wrong ones; want 100", len(body))
 	}

@@ -24,10 +24,10 @@ func TestWritesWithoutAQuorum(t *testing.T) {
 			a.crash(2)
 			testkit.Until(t, "the lease ends", func() bool { _, lease := a.council(0); return !lease.Held })
 			for name, want := range wantStatus {
-				got, _ := a.call(0, http.MethodPut, bucket+"/"+name, nil)
+				got := a.call(0, http.MethodPut, bucket+"/"+name, nil)
 				isPending := got.Header.Get("X-Rookery-Purge") == "pending"
-				if got.StatusCode != want || isPending != (want == http.StatusOK) {
-					t.Errorf("PUT %s: got %s, pending: %t; want %d, and pending for a success", name, got.Status, isPending, want)
+				if got.Status != want || isPending != (want == http.StatusOK) {
+					t.Errorf("PUT %s: got %d, pending: %t; want %d, and pending for a success", name, got.Status, isPending, want)
 				}
 			}
 			a.download(0, a.upload(0, "twin/state.json", 2, 100))

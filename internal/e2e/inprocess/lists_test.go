@@ -13,6 +13,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // s3Bucket is the bucket's name at S3, which clients must not see.
@@ -49,18 +50,12 @@ func (c *testCluster) store(keys ...string) {
 }
 
 // list requests a page from node i.
-func (c *testCluster) list(i int, query string) (l listed, res *http.Response) {
+func (c *testCluster) list(i int, query string) (l listed, res web.Response) {
 	c.t.Helper()
-	u, err := url.Parse("http://" + c.nodes[i].PublicAddr().String() + "/" + bucket + "?" + query)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	res, text := c.do(i, http.MethodGet, u, nil)
-	if res.StatusCode != http.StatusOK {
-		c.t.Fatalf("%s: %s %s", query, res.Status, text)
-	}
-	if err := xml.Unmarshal([]byte(text), &l); err != nil {
-		c.t.Fatalf("%s: %v in %s", query, err, text)
+	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+"/"+bucket+"?"+query)
+	res = c.do(i, http.MethodGet, u, nil).RequireStatus(http.StatusOK)
+	if err := xml.Unmarshal(res.Body, &l); err != nil {
+		c.t.Fatalf("%s: %v in %s", query, err, res.Text())
 	}
 	if l.Name != bucket {
 		c.t.Errorf("%s: the bucket is %q", query, l.Name)

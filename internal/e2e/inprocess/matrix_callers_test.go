@@ -12,7 +12,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rookery/internal/auth"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // caller is a kind of client, with the buckets in which it may read and list the objects of
@@ -33,16 +35,12 @@ func (w *caller) may(b string, s *state) bool {
 
 // bearer returns a function that adds a token. change modifies the claims of a valid token.
 func bearer(secret string, change func(jwt.MapClaims)) func(*testing.T, *http.Request) {
-	return func(t *testing.T, r *http.Request) {
+	return func(_ *testing.T, r *http.Request) {
 		claims := jwt.MapClaims{"iss": "https://issuer.test", "aud": "rookery", "sub": "7", "exp": time.Now().Add(time.Hour).Unix()}
 		if change != nil {
 			change(claims)
 		}
-		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer "+text)
+		web.Bearer(web.Token(secret, claims))(r)
 	}
 }
 
@@ -84,9 +82,7 @@ func signedURL(change func(*auth.SignedURLKey, *auth.URLToSign), forge func(quer
 			change(&key, &u)
 		}
 		query, err := key.Sign(&u)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if forge != nil {
 			query = forge(query)
 		}

@@ -2,9 +2,9 @@ package inprocess
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -16,7 +16,9 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // matrixBuckets are the buckets of the matrix, which matrixFile configures. The policy server
@@ -46,9 +48,7 @@ buckets:
 func matrixConfig(t *testing.T, p policies) change {
 	urls := map[string]string{"POLICY": p.up.URL, "DOWN": p.down.URL}
 	file, _, err := config.Parse("matrix", []byte(matrixFile), func(name string) (string, bool) { u, is := urls[name]; return u, is })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return func(c *config.Config, _ *run.Options) {
 		template := c.Buckets[0]
 		c.JWT, c.Buckets = file.JWT, nil
@@ -66,10 +66,7 @@ func matrixConfig(t *testing.T, p policies) change {
 type policies struct{ up, down *httptest.Server }
 
 func newPolicies(t *testing.T) policies {
-	p := policies{httptest.NewServer(policy(t, "policy")), httptest.NewServer(policy(t, "undecided"))}
-	t.Cleanup(p.up.Close)
-	t.Cleanup(p.down.Close)
-	return p
+	return policies{web.Serve(t, policy(t, "policy")), web.Serve(t, policy(t, "undecided"))}
 }
 
 // policy returns the policy server of one bucket. It fails the test if it receives a request
@@ -169,8 +166,8 @@ func (m *matrix) make(b string, s *state) {
 			return
 		}
 		a := m.mustRequest(b, &states[0], allowedCaller(b, &states[0]), owner, o.Key)
-		if a.status != http.StatusOK || int64(len(a.body)) != o.Size {
-			m.t.Fatalf("warming %s:%s: %d", b, o.Key, a.status)
+		if a.Status != http.StatusOK || int64(len(a.Body)) != o.Size {
+			m.t.Fatalf("warming %s:%s: %d", b, o.Key, a.Status)
 		}
 	}
 }
@@ -207,36 +204,15 @@ func (m *matrix) ownerIn(b, key string) int {
 	return int(ring.Owner[len("rook-")] - '0')
 }
 
-// received is an answer.
-type received struct {
-	status int
-	header http.Header
-	body   []byte
-}
-
-func (m *matrix) mustRequest(b string, s *state, w *caller, node int, key string) received {
+func (m *matrix) mustRequest(b string, s *state, w *caller, node int, key string) web.Response {
 	m.t.Helper()
 	u := &url.URL{Scheme: "http", Host: m.testCluster.nodes[node].PublicAddr().String(), Path: "/" + b + "/" + key, RawQuery: s.query}
 	if s.query != "" {
 		u.Path = "/" + b
 	}
-	r := &http.Request{Method: http.MethodGet, URL: u, Host: u.Host, Header: http.Header{"X-Request-Id": {"matrix"}}}
-	if s.method != "" {
-		r.Method = s.method
-	}
-	for i := 0; i < len(s.header); i += 2 {
-		r.Header.Set(s.header[i], s.header[i+1])
-	}
-	w.proof(m.t, r)
-	response, err := m.client.Do(r.WithContext(m.t.Context()))
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		m.t.Fatalf("%s, %s:%s: %v", w.name, b, key, err)
-	}
-	response.Header.Del("Date")
-	return received{response.StatusCode, response.Header, bytes.ReplaceAll(body, []byte(u.Path), []byte("RESOURCE"))}
+	got := web.Do(m.t, m.client.Do, cmp.Or(s.method, http.MethodGet), u.String(),
+		web.Header("X-Request-Id", "matrix"), web.Header(s.header...), func(r *http.Request) { w.proof(m.t, r) })
+	got.Header.Del("Date")
+	got.Body = bytes.ReplaceAll(got.Body, []byte(u.Path), []byte("RESOURCE"))
+	return got
 }

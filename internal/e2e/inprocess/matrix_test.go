@@ -14,6 +14,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // work returns the numbers of lookups, requests between nodes and requests to S3 so far. A
@@ -78,7 +79,7 @@ func (m *matrix) settle() {
 // denied sends all requests that must be refused, and returns their number.
 func (m *matrix) denied(down bool) (count int) {
 	for _, b := range matrixBuckets {
-		first := map[string]received{} // by caller, method, and whether it is a list
+		first := map[string]web.Response{} // by caller, method, and whether it is a list
 		for i := range states {
 			s := &states[i]
 			for k := range callers {
@@ -115,7 +116,7 @@ var deniedWhy = map[string]string{
 	"signed URL, expired": "<Code>AccessDenied</Code><Message>Request has expired</Message>",
 }
 
-func (m *matrix) isDenied(b string, s *state, w *caller, got, want received) {
+func (m *matrix) isDenied(b string, s *state, w *caller, got, want web.Response) {
 	m.t.Helper()
 	texts := []string{deniedText}
 	if why := deniedWhy[w.name]; why != "" {
@@ -124,14 +125,14 @@ func (m *matrix) isDenied(b string, s *state, w *caller, got, want received) {
 	if s.method == http.MethodHead {
 		texts = []string{""}
 	}
-	leaks := got.status != http.StatusForbidden || !slices.Contains(texts, string(got.body)) ||
-		!bytes.Equal(got.body, want.body) || !reflect.DeepEqual(got.header, want.header)
+	leaks := got.Status != http.StatusForbidden || !slices.Contains(texts, string(got.Body)) ||
+		!bytes.Equal(got.Body, want.Body) || !reflect.DeepEqual(got.Header, want.Header)
 	for _, name := range []string{"X-Cache", "Cache-Status", "Age", "Etag", "Last-Modified", "Content-Range", "Accept-Ranges"} {
-		leaks = leaks || got.header.Get(name) != ""
+		leaks = leaks || got.Header.Get(name) != ""
 	}
 	if leaks {
 		m.leaks++
-		m.t.Errorf("%s, %s, %s: %d %v %s\nothers receive %v", w.name, b, s.name, got.status, got.header, got.body, want.header)
+		m.t.Errorf("%s, %s, %s: %d %v %s\nothers receive %v", w.name, b, s.name, got.Status, got.Header, got.Body, want.Header)
 	}
 }
 
@@ -162,27 +163,27 @@ func (m *matrix) isAllowed(b string, s *state, w *caller, number int) {
 		node = m.ownerIn(b, o.Key)
 	}
 	got := m.mustRequest(b, s, w, node, o.Key)
-	if got.status != s.status {
-		m.t.Errorf("%s: %d, want %d: %s", cell, got.status, s.status, got.body)
+	if got.Status != s.status {
+		m.t.Errorf("%s: %d, want %d: %s", cell, got.Status, s.status, got.Body)
 		return
 	}
 	if s.to > 0 {
-		if _, err := o.CheckReader(bytes.NewReader(got.body), s.from, s.to); err != nil {
+		if _, err := o.CheckReader(bytes.NewReader(got.Body), s.from, s.to); err != nil {
 			m.t.Errorf("%s: %v", cell, err)
 		}
 	}
-	if s.code != "" && !bytes.Contains(got.body, []byte("<Code>"+s.code+"</Code>")) {
-		m.t.Errorf("%s: %s, want %s", cell, got.body, s.code)
+	if s.code != "" && !bytes.Contains(got.Body, []byte("<Code>"+s.code+"</Code>")) {
+		m.t.Errorf("%s: %s, want %s", cell, got.Body, s.code)
 	}
-	if s.query != "" && !bytes.Contains(got.body, []byte("<Key>users/7/hot")) {
-		m.t.Errorf("%s: %s", cell, got.body)
+	if s.query != "" && !bytes.Contains(got.Body, []byte("<Key>users/7/hot")) {
+		m.t.Errorf("%s: %s", cell, got.Body)
 	}
-	if slices.Contains([]int{304}, s.status) && len(got.body) != 0 || s.method == http.MethodHead && len(got.body) != 0 {
-		m.t.Errorf("%s: has a body of %d bytes", cell, len(got.body))
+	if slices.Contains([]int{304}, s.status) && len(got.Body) != 0 || s.method == http.MethodHead && len(got.Body) != 0 {
+		m.t.Errorf("%s: has a body of %d bytes", cell, len(got.Body))
 	}
-	if s.cache != "" && got.header.Get("X-Cache") != s.cache || !strings.Contains(got.header.Get("Cache-Status"), s.detail) {
+	if s.cache != "" && got.Header.Get("X-Cache") != s.cache || !strings.Contains(got.Header.Get("Cache-Status"), s.detail) {
 		m.t.Errorf("%s: X-Cache %s, Cache-Status %s, want %s %s",
-			cell, got.header.Get("X-Cache"), got.header.Get("Cache-Status"), s.cache, s.detail)
+			cell, got.Header.Get("X-Cache"), got.Header.Get("Cache-Status"), s.cache, s.detail)
 	}
 }
 
@@ -202,9 +203,7 @@ func TestVisibleBuckets(t *testing.T) {
 		r.Host = r.URL.Host
 		w.proof(t, r)
 		response, err := m.client.Do(r.WithContext(t.Context()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		body, err := io.ReadAll(response.Body)
 		response.Body.Close()
 		if err != nil || response.StatusCode != http.StatusOK {

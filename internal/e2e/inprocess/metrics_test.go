@@ -3,7 +3,6 @@ package inprocess
 import (
 	"math"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // The prices on the metrics page are for one request, byte or second, and follow reloads.
@@ -47,16 +47,13 @@ func TestPricesAreMetrics(t *testing.T) {
 // The format is the one that Prometheus accepts. Without an Accept header it is the text format.
 func TestMetricsInOpenMetrics(t *testing.T) {
 	c := newCluster(t, 1, nil)
-	u, err := url.Parse("http://" + c.nodes[0].AdminAddr().String() + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/metrics")
 	for accept, want := range map[string]string{
 		"": "text/plain; version=0.0.4; charset=utf-8",
 		"application/openmetrics-text;version=1.0.0,text/plain;q=0.5": "application/openmetrics-text; version=1.0.0; charset=utf-8",
 	} {
-		response, text := c.do(0, http.MethodGet, u, http.Header{"Accept": {accept}})
-		if got := response.Header.Get("Content-Type"); got != want || !strings.Contains(text, "\nrookery_ring_members 1\n") {
+		response := c.do(0, http.MethodGet, u, http.Header{"Accept": {accept}})
+		if got := response.Header.Get("Content-Type"); got != want || !strings.Contains(response.Text(), "\nrookery_ring_members 1\n") {
 			t.Errorf("Accept: %s: %s, want %s", accept, got, want)
 		}
 	}
@@ -68,15 +65,12 @@ func TestTracesAreExemplars(t *testing.T) {
 	c := newCluster(t, 1, receiver.traced(1))
 	o := c.put("o", 1000, s3test.Meta{})
 	c.read(0, o)
-	u, err := url.Parse("http://" + c.nodes[0].AdminAddr().String() + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/metrics")
 	line := regexp.MustCompile(`rookery_request_duration_seconds_bucket\{bucket="b",source="origin",le="[^"]+"\} ` +
 		`1 # \{trace_id="([0-9a-f]{32})"\} `)
 	var found []string
 	testkit.Until(t, "the page has an exemplar", func() bool { // the client has its last byte before the request is counted
-		_, text := c.do(0, http.MethodGet, u, http.Header{"Accept": {"application/openmetrics-text;version=1.0.0"}})
+		text := c.do(0, http.MethodGet, u, http.Header{"Accept": {"application/openmetrics-text;version=1.0.0"}}).Text()
 		found = line.FindStringSubmatch(text)
 		return found != nil
 	})

@@ -30,11 +30,11 @@ func alone(cfg *config.Config, _ *run.Options) { cfg.Cluster.GossipKey = nil }
 func (c *testCluster) probe(i int, path string, status int) {
 	c.t.Helper()
 	u := &url.URL{Scheme: "http", Host: c.nodes[i].PublicAddr().String(), Path: path}
-	public, text := c.do(i, http.MethodGet, u, nil)
-	operators, _ := c.operators(i, path, nil)
-	if public.StatusCode != status || operators != status || strings.ContainsAny(text, "{:") {
+	public := c.do(i, http.MethodGet, u, nil)
+	operators := c.operators(i, path, nil).Status
+	if public.Status != status || operators != status || strings.ContainsAny(public.Text(), "{:") {
 		c.t.Errorf("%s: %d %q to clients, %d to operators, want %d, and no reasons for clients",
-			path, public.StatusCode, text, operators, status)
+			path, public.Status, public.Text(), operators, status)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestDrainingNodeCompletesAnswers(t *testing.T) {
 	node := c.nodes[0]
 	testkit.Until(t, "the node drains", func() bool { return !node.Ready() })
 	var r admin.Ready
-	status, _ := c.in(t).operators(0, "/ready", &r)
+	status := c.in(t).operators(0, "/ready", &r).Status
 	if status != http.StatusServiceUnavailable || !reports(r.Reasons, "the node is draining", "server.drain") {
 		t.Errorf("while it drains: /ready: %d, %q", status, r.Reasons)
 	}
@@ -151,19 +151,15 @@ func TestAnswersAreCutOffAfterTheDrainTimeout(t *testing.T) {
 func TestNodeWithAFailedDiskIsDegraded(t *testing.T) {
 	c := newCluster(t, 1, alone)
 	segments := filepath.Join(c.dirs[0], "cache", "segments")
-	if err := os.Remove(segments); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(segments, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Remove(segments))
+	testkit.Must(t, os.WriteFile(segments, nil, 0o600))
 	o := c.put("passed", 3*mib, s3test.Meta{})
 	for range 2 {
 		c.read(0, o)
 	}
 	testkit.Until(t, "a write has failed", func() bool { return c.metrics(0)["rookery_disk_full"] == 1 })
 	var h admin.Health
-	if status, _ := c.operators(0, "/health", &h); status != http.StatusOK || h.State != admin.HealthDegraded || len(h.Reasons) != 1 ||
+	if status := c.operators(0, "/health", &h).Status; status != http.StatusOK || h.State != admin.HealthDegraded || len(h.Reasons) != 1 ||
 		!reports(h.Reasons, "nothing can be stored", "node.data_dir") {
 		t.Errorf("/health: %d, %+v", status, h)
 	}
@@ -176,7 +172,7 @@ var sample = regexp.MustCompile(`^([a-z_][a-z0-9_]*(?:\{(?:[A-Za-z_]+="(?:[^"\\]
 // metrics parses node i's metrics page. Every line must be a sample, and none may occur twice.
 func (c *testCluster) metrics(i int) map[string]float64 {
 	c.t.Helper()
-	_, text := c.operators(i, "/metrics", nil)
+	text := c.operators(i, "/metrics", nil).Text()
 	page := make(map[string]float64)
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "# ") {
@@ -250,10 +246,7 @@ func TestEveryDocumentedMetricIsThere(t *testing.T) {
 		name, _, _ = strings.Cut(name, "{")
 		families[strings.TrimSuffix(name, "_bucket")] = true
 	}
-	text, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "metrics.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, filepath.Join("..", "..", "..", "docs", "metrics.md"))
 	for _, m := range documented.FindAllStringSubmatch(string(text), -1) {
 		if !families[m[1]] && !otherMetrics[m[1]] {
 			t.Errorf("/metrics has no %s, which docs/metrics.md lists: register it when the node starts. "+
@@ -354,9 +347,7 @@ func TestFailedStart(t *testing.T) {
 		}
 	}
 	n, err := start(func(*config.Config) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if err := n.Close(t.Context()); err != nil {
 		t.Error(err)
 	}

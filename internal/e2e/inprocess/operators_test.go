@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
-	"net/url"
 	"path/filepath"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // TestOperatorsTokens checks that the admin listener accepts tokens with the claims of an
@@ -23,9 +23,7 @@ import (
 func TestOperatorsTokens(t *testing.T) {
 	signed := func(claims jwt.MapClaims) string {
 		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tokenSecret))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return text
 	}
 	soon, ago := time.Now().Add(time.Hour).Unix(), time.Now().Add(-time.Hour).Unix()
@@ -44,16 +42,13 @@ func TestOperatorsTokens(t *testing.T) {
 			cfg.Admin.Token = ""
 		})
 		for token, status := range want {
-			u, err := url.Parse("http://" + c.nodes[0].AdminAddr().String() + "/admin/cluster")
-			if err != nil {
-				t.Fatal(err)
-			}
+			u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/admin/cluster")
 			header := http.Header{}
 			if token != "" {
 				header.Set("Authorization", "Bearer "+token)
 			}
-			if answer, text := c.do(0, http.MethodGet, u, header); answer.StatusCode != status {
-				t.Errorf("jwt%s: %q: %d %s, want %d", claims, token, answer.StatusCode, text, status)
+			if answer := c.do(0, http.MethodGet, u, header); answer.Status != status {
+				t.Errorf("jwt%s: %q: %d %s, want %d", claims, token, answer.Status, answer.Text(), status)
 			}
 		}
 	}
@@ -66,15 +61,11 @@ func TestAdminTLSReloadsItsCertificate(t *testing.T) {
 	dir := t.TempDir()
 	put := func() *x509.Certificate {
 		made, err := certs.NewNode(authority.Issued, "rook-0", []string{"127.0.0.1"}, time.Now(), time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		writeFile(t, filepath.Join(dir, "tls.key"), made.Key)
 		writeFile(t, filepath.Join(dir, "tls.crt"), made.Cert)
 		pair, err := tls.X509KeyPair(made.Cert, made.Key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return pair.Leaf
 	}
 	first := put()
@@ -88,9 +79,7 @@ func TestAdminTLSReloadsItsCertificate(t *testing.T) {
 	roots.AppendCertsFromPEM(authority.Cert)
 	shown := func() *x509.Certificate {
 		conn, err := tls.Dial("tcp", address, &tls.Config{RootCAs: roots})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0]
 	}

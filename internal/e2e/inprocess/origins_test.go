@@ -18,10 +18,10 @@ import (
 // refused requests an object that node i must refuse with a 503, and returns Retry-After.
 func (c *testCluster) refused(i int, key, code string) (retryAfter int) {
 	c.t.Helper()
-	response, text := c.do(i, http.MethodGet, c.target(i, key), nil)
+	response := c.do(i, http.MethodGet, c.target(i, key), nil)
 	retryAfter, err := strconv.Atoi(response.Header.Get("Retry-After"))
-	if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(text, "<Code>"+code+"</Code>") || err != nil {
-		c.t.Errorf("%s: %s, Retry-After %q, %s; want a 503 %s", key, response.Status, response.Header.Get("Retry-After"), text, code)
+	if response.Status != http.StatusServiceUnavailable || !strings.Contains(response.Text(), "<Code>"+code+"</Code>") || err != nil {
+		c.t.Errorf("%s: %s, Retry-After %q, %s; want a 503 %s", key, response, response.Header.Get("Retry-After"), response.Text(), code)
 	}
 	return retryAfter
 }
@@ -56,14 +56,10 @@ func TestRetryAfter(t *testing.T) {
 		c.read(i, hit)
 	}
 	c.requests("slow", 0, 5)
-	if _, text := c.operators(owner, "/health", nil); !strings.Contains(text, `"degraded"`) ||
-		!strings.Contains(text, "S3 fails, only cached objects are served of bucket b") {
-		t.Errorf("health says %s", text)
-	}
+	c.operators(owner, "/health", nil).BodyContains(`"degraded"`, "S3 fails, only cached objects are served of bucket b")
 	c.s3.Everything(nil)
 	testkit.Until(t, "S3 has recovered, without any reads", func() bool {
-		_, text := c.operators(owner, "/health", nil)
-		return !strings.Contains(text, "S3 fails")
+		return !strings.Contains(c.operators(owner, "/health", nil).Text(), "S3 fails")
 	})
 	c.requests("slow", 0, 5)
 }

@@ -2,7 +2,6 @@ package inprocess
 
 import (
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 
@@ -51,9 +50,7 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/health", "/ready"} {
-		if status, text := c.operators(0, path, nil); status != http.StatusOK {
-			t.Errorf("operators' %s: %d %s", path, status, text)
-		}
+		c.operators(0, path, nil).StatusIs(http.StatusOK)
 	}
 	page := c.metrics(0)
 	if page[`rookery_limits_hit_total{limit="waiting_reads"}`] != 2 || page[`rookery_limits_hit_total{limit="client_requests"}`] != 1 {
@@ -73,9 +70,6 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 // checkRefused checks that node 0 refuses a read at once.
 func (c *testCluster) checkRefused(key string) {
 	c.t.Helper()
-	r, body := c.do(0, http.MethodGet, c.target(0, key), nil)
-	if r.StatusCode != http.StatusServiceUnavailable || r.Header.Get("Retry-After") != "1" ||
-		!strings.Contains(body, "<Code>SlowDown</Code>") {
-		c.t.Errorf("%s: %d %v %s", key, r.StatusCode, r.Header, body)
-	}
+	c.do(0, http.MethodGet, c.target(0, key), nil).StatusIs(http.StatusServiceUnavailable).FirstHeaderIs("Retry-After", "1").
+		BodyContains("<Code>SlowDown</Code>")
 }

@@ -61,9 +61,7 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 		testkit.Until(t, "the other nodes have the list", func() bool { return messages() >= before+2 })
 		for i := range denied {
 			key := keyOf(name+"/", i)
-			if res, _ := c.do(i%3, http.MethodGet, c.target(i%3, key), nil); res.StatusCode != http.StatusForbidden {
-				t.Errorf("%s: got %s, want 403", key, res.Status)
-			}
+			c.do(i%3, http.MethodGet, c.target(i%3, key), nil).StatusIs(http.StatusForbidden)
 		}
 	}
 }

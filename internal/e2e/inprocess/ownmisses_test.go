@@ -142,8 +142,8 @@ func TestOnlyTheClientsOfS3GetWhatTheNodeMayNotRead(t *testing.T) {
 	}
 	for _, o := range objects {
 		for i := range c.nodes {
-			if res, _ := c.do(i, http.MethodGet, c.target(i, o.Key), nil); res.StatusCode != http.StatusForbidden {
-				t.Errorf("without auth.s3, node %d answers %s for %s, want 403", i, res.Status, o.Key)
+			if res := c.do(i, http.MethodGet, c.target(i, o.Key), nil); res.Status != http.StatusForbidden {
+				t.Errorf("without auth.s3, node %d answers %s for %s, want 403", i, res, o.Key)
 			}
 		}
 	}

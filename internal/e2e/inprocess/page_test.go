@@ -146,9 +146,7 @@ func TestPage(t *testing.T) {
 	})
 	b.step("a node that fails", func(t *testing.T) {
 		b.open("overview")
-		if err := c.nodes[2].Crash(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.nodes[2].Crash())
 		c.nodes[2] = nil
 		b.await("#state", "rook-2: ")
 		b.open("nodes")

@@ -17,9 +17,7 @@ import (
 // newRequestedBrowser is newBrowser for the longer tests, which only make test-page runs.
 func newRequestedBrowser(t *testing.T) *browser {
 	t.Helper()
-	if os.Getenv("ROOKERY_BROWSER") == "" {
-		t.Skip("make test-page runs this test")
-	}
+	testkit.Env(t, "ROOKERY_BROWSER", "test-page")
 	return newBrowser(t)
 }
 
@@ -135,7 +133,5 @@ func (b *browser) screenshot(scheme, file string) {
 	if err == nil {
 		err = os.WriteFile(file, png, 0o644)
 	}
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testkit.Must(b.t, err)
 }

@@ -39,9 +39,8 @@ func startMonth(t *testing.T) string {
 	var port int
 	for port == 0 || slices.ContainsFunc([]int{port + 1, port + 2, port + 920, port + 1000, port + 1001, port + 1002}, isBusy) {
 		var err error
-		if port, err = ports.Take(); err != nil {
-			t.Fatal(err)
-		}
+		port, err = ports.Take()
+		testkit.Must(t, err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	ready, ended := make(greeted), make(chan struct{})
@@ -64,9 +63,7 @@ func startMonth(t *testing.T) string {
 func number(t *testing.T, text string) float64 {
 	t.Helper()
 	n, err := strconv.ParseFloat(strings.NewReplacer("$", "", ",", "", "%", "").Replace(text), 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return n
 }
 
@@ -129,9 +126,7 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		b.do(chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, at[0], at[1]))
 		shownHour := func() time.Duration { // how long ago the hour in the legend began
 			shown, err := time.Parse("15:04", b.text("#day-reads-chart .u-value"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			now := time.Now()
 			return time.Duration((now.Hour()-shown.Hour()+24)*60+now.Minute()-shown.Minute()) * time.Minute % (24 * time.Hour)
 		}

@@ -83,8 +83,7 @@ func findInSegments(t *testing.T, dir string, wanted []byte) (name string, offse
 		files, err := filepath.Glob(filepath.Join(dir, "cache", "segments", "*.seg"))
 		testkit.Must(t, err)
 		for _, name = range files {
-			text, err := os.ReadFile(name)
-			testkit.Must(t, err)
+			text := testkit.ReadFile(t, name)
 			if offset = bytes.Index(text, wanted); offset >= 0 {
 				return true
 			}

@@ -16,6 +16,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -91,9 +92,7 @@ func TestOpenFGADecides(t *testing.T) {
 		"authorization: {type: openfga, openfga_url: \"" + policy.URL +
 		"\", openfga_store: S, token: fga-t0ken, openfga_timeout: 5s}}]"
 	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		cfg.JWT, cfg.Buckets[0].Auth, cfg.Buckets[0].Authorization = file.JWT, file.Buckets[0].Auth, file.Buckets[0].Authorization
 	})
@@ -111,11 +110,9 @@ func TestOpenFGADecides(t *testing.T) {
 		} {
 			header := http.Header{}
 			if q.subject != "" {
-				header.Set("Authorization", "Bearer "+tokenOf(t, q.subject, time.Hour))
+				header.Set("Authorization", "Bearer "+tokenOf(q.subject, time.Hour))
 			}
-			if answer, _ := c.do(0, http.MethodGet, c.target(0, q.key), header); answer.StatusCode != q.status {
-				t.Errorf("%+v: %s", q, answer.Status)
-			}
+			c.do(0, http.MethodGet, c.target(0, q.key), header).StatusIs(q.status)
 		}
 	}
 	if n := requests.Load(); n != 3 {
@@ -161,9 +158,7 @@ func TestPathsForAPolicyServer(t *testing.T) {
 	} {
 		u := c.target(0, "")
 		u.Path = path
-		if answer, _ := c.do(0, http.MethodGet, u, nil); answer.StatusCode != http.StatusOK {
-			t.Errorf("%s: %s", path, answer.Status)
-		}
+		c.do(0, http.MethodGet, u, nil).StatusIs(http.StatusOK)
 		select {
 		case got := <-paths:
 			if got != want {
@@ -184,9 +179,7 @@ func TestAPolicyServerWithATokenAndACertificate(t *testing.T) {
 	defer policy.Close()
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: policy.Certificate().Raw})
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(path, []byte("\ufeff"+strings.ReplaceAll(string(authority), "\n", "\r\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte("\ufeff"+strings.ReplaceAll(string(authority), "\n", "\r\n")), 0o600))
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		cfg.Buckets[0].OPA = &config.OPA{
 			PolicyPath: "authz/allow", PolicyServer: config.PolicyServer{

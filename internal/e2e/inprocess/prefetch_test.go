@@ -70,8 +70,7 @@ func TestAGuessLeavesNo404(t *testing.T) {
 		if isGuessedSoon(c, gone.Key) {
 			c.s3.Put(gone, s3test.Meta{})
 			testkit.Until(t, "the new object is served long before a 404 would expire", func() bool {
-				response, _ := c.do(0, http.MethodGet, c.target(0, gone.Key), nil)
-				return response.StatusCode == http.StatusOK
+				return c.do(0, http.MethodGet, c.target(0, gone.Key), nil).Status == http.StatusOK
 			})
 			return
 		}

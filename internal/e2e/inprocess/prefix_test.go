@@ -2,7 +2,6 @@ package inprocess
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // teams adds two buckets that show parts of the first one's bucket at S3.
@@ -25,12 +25,9 @@ func teams(cfg *config.Config, o *run.Options) {
 }
 
 // visit reads a target of node i.
-func (c *testCluster) visit(i int, target string) (*http.Response, string) {
+func (c *testCluster) visit(i int, target string) web.Response {
 	c.t.Helper()
-	u, err := url.Parse("http://" + c.nodes[i].PublicAddr().String() + target)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+target)
 	return c.do(i, http.MethodGet, u, nil)
 }
 
@@ -60,12 +57,12 @@ func TestPrefix(t *testing.T) {
 		{"/team-a/?prefix=%2Fteam-b/", 200, 0},
 	} {
 		for i := range c.nodes {
-			res, text := c.visit(i, r.target)
-			if res.StatusCode != r.status || r.bytes > 0 && len(text) != r.bytes {
-				t.Errorf("%s: %s %s", r.target, res.Status, text)
+			res := c.visit(i, r.target)
+			if res.Status != r.status || r.bytes > 0 && len(res.Body) != r.bytes {
+				t.Errorf("%s: %v", r.target, res)
 			}
-			if r.bytes == 0 && strings.Contains(text, "<Contents>") {
-				t.Errorf("%s reveals %s", r.target, text)
+			if r.bytes == 0 && strings.Contains(res.Text(), "<Contents>") {
+				t.Errorf("%s reveals %s", r.target, res.Text())
 			}
 		}
 	}
@@ -82,7 +79,7 @@ func TestPurgeOfAnObjectThatSeveralBucketsShow(t *testing.T) {
 	}
 	read := func() (all []string) {
 		for _, target := range []string{"/team-a/x", "/b/team-a/x", "/team-b/x", "/b/team-b/x"} {
-			res, _ := c.visit(1, target)
+			res := c.visit(1, target)
 			all = append(all, res.Header.Get("ETag"))
 		}
 		return all

@@ -14,27 +14,15 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // prewarm sends a request for a task to node i, and decodes the answer.
 func (c *testCluster) prewarm(i int, method, path, body string) (int, prewarm.Task) {
 	c.t.Helper()
-	target := "http://" + c.nodes[i].AdminAddr().String() + "/admin/cache/prewarm" + path
-	request, err := http.NewRequestWithContext(c.t.Context(), method, target, strings.NewReader(body))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	response, err := c.client.Do(request)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
 	var task prewarm.Task
-	if err := json.NewDecoder(response.Body).Decode(&task); err != nil {
-		c.t.Fatal(err)
-	}
-	return response.StatusCode, task
+	got := c.admin(i, method, "/admin/cache/prewarm"+path, web.Body(body)).RequireJSON(&task)
+	return got.Status, task
 }
 
 // warm starts a task at node i, and waits until it has ended.
@@ -112,9 +100,7 @@ func TestPrewarmingByList(t *testing.T) {
 		objects = append(objects, c.put(names[i], 10_000, s3test.Meta{}))
 	}
 	keys, err := json.Marshal(names[:20])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if task := c.warm(0, `{"keys":`+string(keys)+`,"bucket":"b"}`); task.State != prewarm.Complete ||
 		task.Fetched != 20 || task.Listed.Objects != 20 || len(task.Nodes) != 3 {
 		t.Errorf("%+v", task)

@@ -10,6 +10,7 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // openEveryBucket returns a file with an open "*", and the bucket "drop", to which AKIDPROXY may write. If protect
@@ -42,18 +43,7 @@ func (c *testCluster) copyStatus(source string) int {
 	c.t.Helper()
 	u := c.target(0, "")
 	u.Path = "/drop/copy"
-	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPut, u.String(), nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	r.Header.Set("X-Amz-Copy-Source", source)
-	proxySigner.Sign(r)
-	res, err := c.client.Do(r)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	res.Body.Close()
-	return res.StatusCode
+	return web.Do(c.t, c.client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).Status
 }
 
 // The object is cached under its name at S3 before a reload protects it.
@@ -74,16 +64,16 @@ func TestOpenEveryBucketHidesAProtectedOne(t *testing.T) {
 			}
 		}
 		for _, target := range []string{"/acme-payroll/hr/x", "/acme-payroll/?list-type=2", "/acme-payroll?location"} {
-			res, _ := r.visit(0, target)
-			expect(target, res.StatusCode, 200, 404)
+			res := r.visit(0, target)
+			expect(target, res.Status, 200, 404)
 		}
-		res, _ := r.visit(0, "/news/x")
-		expect("another bucket", res.StatusCode, 200, 200)
-		if _, text := r.visit(0, "/"); strings.Contains(text, "acme-payroll") == protect || !strings.Contains(text, "news") {
+		res := r.visit(0, "/news/x")
+		expect("another bucket", res.Status, 200, 200)
+		if text := r.visit(0, "/").Text(); strings.Contains(text, "acme-payroll") == protect || !strings.Contains(text, "news") {
 			t.Errorf("protected %v: the buckets: %s", protect, text)
 		}
 		expect("a copy", r.copyStatus("/acme-payroll/hr/x"), 200, 404)
-		status, _ := r.operators(0, "/admin/cache/copies?key=acme-payroll:hr/x", nil)
+		status := r.operators(0, "/admin/cache/copies?key=acme-payroll:hr/x", nil).Status
 		expect("the copies", status, 200, 400)
 		var task prewarm.Task
 		expect("prewarming", r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll"}`, &task), 202, 400)

@@ -52,9 +52,7 @@ func needFronts(t *testing.T, program string) string {
 	if err != nil {
 		path, err = exec.LookPath("/usr/sbin/" + program) // not in every user's PATH
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return path
 }
 
@@ -121,10 +119,7 @@ var haproxyLax = []string{"option accept-unsafe-violations-in-http-request", "op
 func (p *proxy) start(t *testing.T, node string) {
 	t.Helper()
 	program, dir := needFronts(t, p.program), t.TempDir()
-	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	p.address, p.log = address, filepath.Join(dir, "sent.log")
 	file, lax := filepath.Join(dir, "conf"), []string{""}
 	text, arguments := haproxyFile, []string{"-f", file}
@@ -140,23 +135,17 @@ func (p *proxy) start(t *testing.T, node string) {
 	for _, words := range lax {
 		filled := strings.NewReplacer("DIR", dir, "NAME", p.name, "LOG", p.log,
 			"ADDRESS", p.address, "NODE", node, "LAX", words).Replace(text)
-		if err := os.WriteFile(file, []byte(filled), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(file, []byte(filled), 0o600))
 		if p.program == "nginx" || exec.Command(program, "-c", "-f", file).Run() == nil {
 			break
 		}
 	}
 	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer out.Close()
 	p.command = exec.Command(program, arguments...)
 	p.command.Stdout = out
-	if err := p.command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, p.command.Start())
 	t.Cleanup(p.stop)
 	testkit.Until(t, p.name+" listens", func() bool {
 		conn, err := net.Dial("tcp", p.address)
@@ -185,9 +174,7 @@ type relay struct {
 func newRelay(t *testing.T, to string) *relay {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r := &relay{ln: ln}
 	r.under.Go(func() {
 		for {
@@ -223,10 +210,7 @@ type sentRequest struct{ id, status, target string }
 
 func (p *proxy) sent(t *testing.T) (all []sentRequest) {
 	t.Helper()
-	text, err := os.ReadFile(p.log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, p.log)
 	for line := range strings.Lines(string(text)) {
 		f := strings.SplitN(strings.TrimSpace(line), " ", 4)
 		if len(f) == 4 && strings.HasPrefix(f[0], p.name+"-") && f[1] != "-" && f[1] != "<NOSRV>" {
@@ -270,11 +254,11 @@ func (c *testCluster) passes(p *proxy) {
 		text := s.text(pieces{path: "/b/o", host: "h", hidden: "/b/" + seconds[n].Key, n: n})
 		for _, answer := range exchange(c.t, p.address, text, strings.HasPrefix(s.line, "HEAD")) {
 			switch {
-			case answer.status != http.StatusOK || len(answer.body) == 0:
-			case int64(len(answer.body)) == o.Size:
-				answer.is(c.t, o)
+			case answer.Status != http.StatusOK || len(answer.Body) == 0:
+			case int64(len(answer.Body)) == o.Size:
+				wantObject(c.t, answer, o)
 			default:
-				answer.is(c.t, seconds[n])
+				wantObject(c.t, answer, seconds[n])
 			}
 		}
 		for range 3 {

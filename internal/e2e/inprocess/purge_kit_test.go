@@ -2,14 +2,11 @@ package inprocess
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"rookery/admin"
@@ -18,6 +15,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // shortLeases sets the shortest lease that the configuration allows, and lets nodes detect
@@ -79,29 +77,16 @@ func (c *testCluster) checkVersion(key string, n int) {
 // nil.
 func (c *testCluster) post(i int, path, body string, v any) (status int) {
 	c.t.Helper()
-	status, text, err := c.tryPost(c.t.Context(), c.nodes[i].AdminAddr().String(), path, body)
-	if err == nil && v != nil {
-		err = json.Unmarshal([]byte(text), v)
+	got := c.admin(i, http.MethodPost, path, web.Body(body))
+	if v != nil {
+		got.RequireJSON(v)
 	}
-	if err != nil {
-		c.t.Fatalf("rook-%d: %s: %d %s: %v", i, path, status, text, err)
-	}
-	return status
+	return got.Status
 }
 
 func (c *testCluster) tryPost(ctx context.Context, address, path, body string) (status int, text string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+path, strings.NewReader(body))
-	if err != nil {
-		return 0, "", err
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	response, err := c.client.Do(request)
-	if err != nil {
-		return 0, "", err
-	}
-	defer response.Body.Close()
-	all, err := io.ReadAll(response.Body)
-	return response.StatusCode, string(all), err
+	got := web.Try(ctx, c.client.Do, http.MethodPost, "http://"+address+path, web.Body(body), web.Bearer(token))
+	return got.Status, got.Text(), got.Err
 }
 
 const purgePath = "/admin/cache/purge"
@@ -134,7 +119,7 @@ func nodeName(i int) string { return fmt.Sprintf("rook-%d", i) }
 // progress requests the progress of a purge from node i.
 func (c *testCluster) progress(i int, id string) (status int, p admin.Purge) {
 	c.t.Helper()
-	status, _ = c.operators(i, "/admin/cache/purges/"+url.PathEscape(id), &p)
+	status = c.operators(i, "/admin/cache/purges/"+url.PathEscape(id), &p).Status
 	return status, p
 }
 

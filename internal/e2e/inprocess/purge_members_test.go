@@ -17,9 +17,7 @@ import (
 // loseDisk gives node i an empty data directory, like a recreated pod without a volume.
 func (c *testCluster) loseDisk(i int) {
 	c.t.Helper()
-	if err := os.RemoveAll(c.dirs[i]); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, os.RemoveAll(c.dirs[i]))
 }
 
 // TestPurgeWhileMembersComeAndGo changes the members in many ways. The council stays the same,

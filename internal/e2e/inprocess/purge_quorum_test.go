@@ -66,12 +66,10 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 		c := c.in(t)
 		c.s3.Everything(&s3test.Stub{Drop: true})
 		defer c.s3.Everything(nil)
-		if response, _ := c.do(left, http.MethodGet, c.target(left, key), nil); response.StatusCode != http.StatusServiceUnavailable {
-			t.Errorf("while S3 fails too: %s", response.Status)
-		}
-		response, _ := c.do(left, http.MethodGet, also, nil)
-		if response.StatusCode != http.StatusOK || response.Header.Get("X-Cache") != "HIT" {
-			t.Errorf("a bucket that serves stale objects without a lease: %s, %q", response.Status, response.Header)
+		c.do(left, http.MethodGet, c.target(left, key), nil).In(t).StatusIs(http.StatusServiceUnavailable)
+		response := c.do(left, http.MethodGet, also, nil)
+		if response.Status != http.StatusOK || response.Header.Get("X-Cache") != "HIT" {
+			t.Errorf("a bucket that serves stale objects without a lease: %v", response)
 		}
 	})
 	c.write(key, 2)
@@ -220,7 +218,7 @@ func TestNodeWaitsForACouncil(t *testing.T) {
 	c.start(1, "127.0.0.1:0")
 	var r admin.Ready
 	testkit.Until(t, "the node reports that it waits for a lease", func() bool {
-		status, _ := c.operators(1, "/ready", &r)
+		status := c.operators(1, "/ready", &r).Status
 		return status == http.StatusServiceUnavailable && len(r.Reasons) == 1 && strings.Contains(r.Reasons[0], "lease")
 	})
 	if !strings.Contains(r.Reasons[0], "rook-0 founds one") {

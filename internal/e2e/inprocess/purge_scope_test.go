@@ -16,6 +16,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // twin is another route to the S3 bucket of b.
@@ -31,11 +32,7 @@ var similarNames = []string{
 // at returns the URL of a name under a route at node i.
 func (c *testCluster) at(i int, route, key string) *url.URL {
 	u := c.target(i, key)
-	u, err := url.Parse(strings.Replace(u.String(), "/"+bucket+"/", "/"+route+"/", 1))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return u
+	return web.URL(c.t, strings.Replace(u.String(), "/"+bucket+"/", "/"+route+"/", 1))
 }
 
 // purgeWays are the ways to purge one object. Each purges a name in b; S3's event also purges
@@ -43,9 +40,7 @@ func (c *testCluster) at(i int, route, key string) *url.URL {
 var purgeWays = map[string]func(c *testCluster, i int, key string){
 	"JSON": func(c *testCluster, i int, key string) {
 		text, err := json.Marshal(key)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, err)
 		c.purged(i, `"key": `+string(text))
 	},
 	"short form": func(c *testCluster, i int, key string) {
@@ -74,9 +69,7 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *config.Config, o *run.Options) {
 		longLeases(cfg, o)
 		cfg.Buckets[0].Lists = 5 * time.Minute
-		if err := addBucket(twin, bucket)(cfg); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, addBucket(twin, bucket)(cfg))
 	})
 	shown := map[string]map[string]int{bucket: {}, twin: {}} // the version by route and name
 	for _, key := range similarNames {
@@ -124,9 +117,7 @@ func (c *testCluster) show(i int, shown map[string]map[string]int) {
 	for route, names := range shown {
 		for key, want := range names {
 			response, err := c.send(c.t.Context(), i, http.MethodGet, c.at(i, route, key), nil)
-			if err != nil {
-				c.t.Fatal(err)
-			}
+			testkit.Must(c.t, err)
 			n, err := versionOf(key, response)
 			response.Body.Close()
 			if err != nil || n != want {
@@ -150,7 +141,7 @@ func (c *testCluster) lists(i int, route, key string, n int) {
 	c.t.Helper()
 	u := c.at(i, route, "")
 	u.RawQuery = "list-type=2&encoding-type=url&max-keys=1&prefix=" + url.QueryEscape(key)
-	_, text := c.do(i, http.MethodGet, u, nil)
+	text := c.do(i, http.MethodGet, u, nil).Text()
 	var page listed
 	if err := xml.Unmarshal([]byte(text), &page); err != nil {
 		c.t.Fatalf("%v in %s", err, text)
@@ -184,10 +175,10 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 				for _, l := range looks {
 					u := c.target(i, key)
 					u.RawQuery = l.query
-					response, _ := c.do(i, http.MethodGet, u, nil)
+					response := c.do(i, http.MethodGet, u, nil)
 					v, r := response.Header.Get("X-Amz-Meta-Version"), response.Header.Get("Content-Range")
 					if v != l.version || r != l.contentRange {
-						t.Errorf("rook-%d: ?%s is version %s, %q, want %+v (%s)", i, l.query, v, r, l, response.Status)
+						t.Errorf("rook-%d: ?%s is version %s, %q, want %+v (%s)", i, l.query, v, r, l, response)
 					}
 				}
 			}

@@ -80,23 +80,23 @@ func TestPurgeDuringAFill(t *testing.T) {
 	c.write("k", 1)
 	gate := c.s3.Hold(bucket, "k", 100)
 	owner, others := c.owner("k", 0)
-	type answer struct {
+	type versionRead struct {
 		n   int
 		err error
 	}
-	answers := make(chan answer, 1)
+	answers := make(chan versionRead, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	target := c.target(others[0], "k")
 	go func() {
 		response, err := c.send(ctx, others[0], http.MethodGet, target, nil)
 		if err != nil {
-			answers <- answer{0, err}
+			answers <- versionRead{0, err}
 			return
 		}
 		defer response.Body.Close()
 		n, err := versionOf("k", response)
-		answers <- answer{n, err}
+		answers <- versionRead{n, err}
 	}()
 	<-gate.Reached()
 	c.write("k", 2)

@@ -13,6 +13,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // purgeChecker overwrites, purges and reads objects through random nodes while a test changes
@@ -150,11 +151,7 @@ func (a *purgeChecker) read(ctx context.Context) {
 }
 
 func (a *purgeChecker) request(ctx context.Context, at addresses, key string) (n int, hit bool, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+at.public+"/"+bucket+"/"+key, nil)
-	if err != nil {
-		return 0, false, err
-	}
-	response, err := a.c.client.Do(request)
+	response, err := web.Open(ctx, a.c.client.Do, http.MethodGet, "http://"+at.public+"/"+bucket+"/"+key)
 	if err != nil {
 		return 0, false, err
 	}

@@ -20,6 +20,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/stores"
 )
 
@@ -55,9 +56,7 @@ func startRealS3(t *testing.T) *realS3 {
 // listen starts the proxy. Its connections end with the S3.
 func (s *realS3) listen(t *testing.T, to string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { ln.Close() })
 	s.address = ln.Addr().String()
 	go func() {
@@ -111,9 +110,7 @@ func newRealCluster(t *testing.T) (*testCluster, *realS3) {
 		t.Fatal(err)
 	}
 	_, err := root.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(realBucket), Policy: aws.String(realPolicy)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		fastGossip(cfg, o)
 		b := &cfg.Buckets[0]
@@ -167,9 +164,7 @@ func TestRealS3DecidesAboutClients(t *testing.T) {
 		}
 		for _, version := range []string{"1", "2"} {
 			o.Version = version
-			if err := put(at(0, aliceKey, aliceSecret)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, put(at(0, aliceKey, aliceSecret)))
 			for i := range c.nodes { // the second one has the former version
 				if err := read(at(i, aliceKey, aliceSecret), ""); err != nil {
 					t.Errorf("version %s through node %d: %v", version, i, err)

@@ -37,11 +37,11 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 			return strings.Contains(reason, "S3 refuses this node's credentials") && strings.Contains(reason, e.Code)
 		}
 		var ready admin.Ready
-		if status, text := c.operators(0, "/ready", &ready); status != http.StatusOK || !slices.ContainsFunc(ready.Reasons, reported) {
-			t.Errorf("%s: /ready: %d %s", e.Code, status, text)
+		if got := c.operators(0, "/ready", &ready); got.Status != http.StatusOK || !slices.ContainsFunc(ready.Reasons, reported) {
+			t.Errorf("%s: /ready: %d %s", e.Code, got.Status, got.Text())
 		}
 		var health admin.Health
-		_, text := c.operators(0, "/health", &health)
+		text := c.operators(0, "/health", &health).Text()
 		if health.State != admin.HealthDegraded || !slices.ContainsFunc(health.Reasons, reported) {
 			t.Errorf("%s: /health: %s", e.Code, text)
 		}
@@ -49,7 +49,7 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 	c.s3.Everything(nil)
 	c.read(0, other)
 	var ready admin.Ready
-	if _, text := c.operators(0, "/ready", &ready); len(ready.Reasons) > 0 {
+	if text := c.operators(0, "/ready", &ready).Text(); len(ready.Reasons) > 0 {
 		t.Errorf("after S3 has accepted them again: %s", text)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +20,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"rookery/internal/config"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // withTokens returns a file whose one bucket requires tokens.
@@ -41,16 +42,13 @@ func withAuthFile(t *testing.T, jwtSection, authSection string) file {
 // with reads an object with a token, and returns the status.
 func (r *reloading) with(token, key string) int {
 	r.t.Helper()
-	response, _ := r.do(0, http.MethodGet, r.target(0, key), http.Header{"Authorization": {"Bearer " + token}})
-	return response.StatusCode
+	return r.do(0, http.MethodGet, r.target(0, key), http.Header{"Authorization": {"Bearer " + token}}).Status
 }
 
 func tokenBy(t *testing.T, method jwt.SigningMethod, key any) string {
 	t.Helper()
 	text, err := jwt.NewWithClaims(method, jwt.MapClaims{"sub": "7", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return text
 }
 
@@ -86,18 +84,12 @@ func TestAReloadReadsKeyFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "key.pem")
 	write := func() *ecdsa.PrivateKey {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		der, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		text := string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
 		text = "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n") // as an editor on Windows saves it
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
 		return key
 	}
 	old := tokenBy(t, jwt.SigningMethodES256, write())
@@ -114,9 +106,7 @@ func TestAReloadReadsKeyFiles(t *testing.T) {
 	if was, is := c.with(old, "k"), c.with(young, "k"); was != 403 || is != 200 {
 		t.Errorf("the old key's token: %d, the new key's: %d", was, is)
 	}
-	if err := os.WriteFile(path, []byte("no key"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte("no key"), 0o600))
 	if status, _, text := c.post(0); status != 422 || !strings.Contains(text, path) {
 		t.Errorf("a broken file: %d %s", status, text)
 	}
@@ -144,11 +134,9 @@ func TestAReloadLosesNoPublishedKeys(t *testing.T) {
 func checkPublishedKeysAreKept(t *testing.T, with func(url string) file) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var down atomic.Bool
-	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	issuer := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if down.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
@@ -156,7 +144,6 @@ func checkPublishedKeysAreKept(t *testing.T, with func(url string) file) {
 		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"a","x":%q}]}`,
 			base64.RawURLEncoding.EncodeToString(public))
 	}))
-	t.Cleanup(issuer.Close)
 	section := func(path string) file { return with(issuer.URL + path) }
 	c := newReloading(t, 1, section("/keys"))
 	c.put("k", 1000, s3test.Meta{})

@@ -1,10 +1,8 @@
 package inprocess
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
-	"net/url"
 	"sync"
 	"testing"
 
@@ -12,7 +10,9 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // reloading is a cluster whose configuration files the test rewrites.
@@ -33,9 +33,7 @@ func newReloading(t *testing.T, nodes int, first file) *reloading {
 	r.testCluster = newStoppedCluster(t, nodes, func(cfg *config.Config, o *run.Options) {
 		longLeases(cfg, o)
 		if first != nil {
-			if err := first(cfg); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, first(cfg))
 		}
 		started := *cfg
 		o.Load = func() (*config.Config, []config.Warning, error) { return r.load(&started) }
@@ -70,18 +68,11 @@ func (r *reloading) write(i int, f file) {
 // post requests a reload of node i, with its current admin token.
 func (r *reloading) post(i int) (status int, done admin.Reloaded, text string) {
 	r.t.Helper()
-	u, err := url.Parse("http://" + r.nodes[i].AdminAddr().String() + "/admin/reload")
-	if err != nil {
-		r.t.Fatal(err)
+	got := r.admin(i, http.MethodPost, "/admin/reload", web.Bearer(string(r.nodes[i].Config().Admin.Token)))
+	if got.Status == http.StatusOK {
+		got.RequireJSON(&done)
 	}
-	token := string(r.nodes[i].Config().Admin.Token)
-	response, text := r.do(i, http.MethodPost, u, http.Header{"Authorization": {"Bearer " + token}})
-	if response.StatusCode == http.StatusOK {
-		if err := json.Unmarshal([]byte(text), &done); err != nil {
-			r.t.Fatal(err)
-		}
-	}
-	return response.StatusCode, done, text
+	return got.Status, done, got.Text()
 }
 
 // last returns the generation and the last reload that node i reports.

@@ -56,9 +56,7 @@ func TestReadsKeepTheirConfigurationAcrossAReload(t *testing.T) {
 			o := c.put("large", object.ExtentBytes+3*mib, s3test.Meta{})
 			response, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key),
 				http.Header{"Range": {fmt.Sprintf("bytes=%d-", from)}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			defer response.Body.Close()
 			if _, err := o.CheckReader(io.LimitReader(response.Body, 1000), from, from+1000); err != nil {
 				t.Fatal(err)
@@ -199,7 +197,7 @@ func TestReloadsUnderLoad(t *testing.T) {
 	close(s.done)
 	s.all.Wait()
 	t.Logf("%d reads, %d failed", s.reads.Load(), s.failures.Load())
-	if _, text := c.operators(1, "/metrics", nil); !strings.Contains(text, "\nrookery_config_generation 35\n") {
+	if text := c.operators(1, "/metrics", nil).Text(); !strings.Contains(text, "\nrookery_config_generation 35\n") {
 		t.Error("rook-1 did not do its 34 reloads")
 	}
 }

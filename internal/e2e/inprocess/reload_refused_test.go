@@ -86,7 +86,7 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 					t.Errorf("%s: %d", path, status)
 				}
 			}
-			if status, _ := c.operators(0, "/admin/cache/stats", nil); status != 200 {
+			if status := c.operators(0, "/admin/cache/stats", nil).Status; status != 200 {
 				t.Errorf("the token in use: %d", status)
 			}
 		})
@@ -94,7 +94,7 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 	if n := len(c.logged(0, "configuration refused, the previous one stays in use", nil)); n != len(cases) {
 		t.Errorf("%d refusals in the log, want %d", n, len(cases))
 	}
-	if _, text := c.operators(0, "/metrics", nil); !strings.Contains(text, "\nrookery_config_generation 1\n") {
+	if text := c.operators(0, "/metrics", nil).Text(); !strings.Contains(text, "\nrookery_config_generation 1\n") {
 		t.Error("the generation is not the first")
 	}
 	c.requests("k", 0, 1) // the object is still cached
@@ -177,7 +177,7 @@ func TestReloadUpdatesGauges(t *testing.T) {
 	const used = `rookery_origin_places{bucket="b",replica="primary"} `
 	shows := func(what, line string, want bool) {
 		t.Helper()
-		if _, text := c.operators(0, "/metrics", nil); strings.Contains(text, line) != want {
+		if text := c.operators(0, "/metrics", nil).Text(); strings.Contains(text, line) != want {
 			t.Errorf("%s: %q is there: %t", what, line, !want)
 		}
 	}

@@ -2,24 +2,21 @@ package inprocess
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
 	"rookery/internal/config"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // status requests a path from node i, and returns the status and the body.
 func (c *testCluster) status(i int, path string) (int, string) {
 	c.t.Helper()
-	u, err := url.Parse("http://" + c.nodes[i].PublicAddr().String() + path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	response, text := c.do(i, http.MethodGet, u, nil)
-	return response.StatusCode, text
+	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+path)
+	response := c.do(i, http.MethodGet, u, nil)
+	return response.Status, response.Text()
 }
 
 // TestReload adds a bucket with one reload and removes it with another. Both report what they
@@ -44,7 +41,7 @@ func TestReload(t *testing.T) {
 	if status, text := c.status(0, "/more/k"); status != 200 || len(text) != 1000 {
 		t.Errorf("added: %d, %d bytes", status, len(text))
 	}
-	if status, _ := c.operators(0, "/admin/cache/stats/more", nil); status != http.StatusUnauthorized {
+	if status := c.operators(0, "/admin/cache/stats/more", nil).Status; status != http.StatusUnauthorized {
 		t.Errorf("the old token: %d", status)
 	}
 	done = c.reload(0, changeBucket(func(b *config.Bucket) { b.PathPrefix = "/elsewhere" }))
@@ -61,10 +58,10 @@ func TestReload(t *testing.T) {
 	if status, _ := c.status(0, "/elsewhere/k"); status != 200 {
 		t.Errorf("at its new prefix: %d", status)
 	}
-	if status, text := c.operators(0, "/admin/cache/stats/more", nil); status != 404 && status != 400 {
-		t.Errorf("statistics of the removed bucket: %d %s", status, text)
+	if got := c.operators(0, "/admin/cache/stats/more", nil); got.Status != 404 && got.Status != 400 {
+		t.Errorf("statistics of the removed bucket: %d %s", got.Status, got.Text())
 	}
-	_, text := c.operators(0, "/metrics", nil)
+	text := c.operators(0, "/metrics", nil).Text()
 	for _, line := range []string{
 		"rookery_config_generation 3", `rookery_config_reloads_total{result="success"} 2`,
 		`rookery_config_reloads_total{result="failure"} 0`,

@@ -3,17 +3,17 @@ package inprocess
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
+	"rookery/internal/testkit/web"
 )
 
 // TestARedirectedUploadIsPaidFor needs the node's memory budget for the body, and s3.requester_pays at both addresses.
 func TestARedirectedUploadIsPaidFor(t *testing.T) {
-	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s3 := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		switch {
 		case r.Header.Get("X-Amz-Request-Payer") != "requester":
@@ -24,7 +24,6 @@ func TestARedirectedUploadIsPaidFor(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 		}
 	}))
-	t.Cleanup(s3.Close)
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		b := &cfg.Buckets[0]
 		b.Writes, b.S3.Endpoint, b.S3.RequesterPays = true, s3.URL, true

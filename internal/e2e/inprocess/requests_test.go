@@ -15,6 +15,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // TestRandomQueriesCauseOneFetch sends one object's path with many made-up queries. They all
@@ -103,12 +104,12 @@ func TestOriginsCannotInjectHeaders(t *testing.T) {
 			for _, header := range []http.Header{
 				nil, {"Range": {"bytes=5-9"}}, {"If-None-Match": {s3test.ETag(o)}}, {"If-Match": {`"x"`}},
 			} {
-				response, _ := c.do(i, method, c.target(i, "o"), header)
-				c.onlyFields(fmt.Sprintf("turn %d, %s %v: %s", turn, method, header, response.Status), response.Header, own)
+				response := c.do(i, method, c.target(i, "o"), header)
+				c.onlyFields(fmt.Sprintf("turn %d, %s %v: %s", turn, method, header, response), response.Header, own)
 			}
 		}
 	}
-	missing, _ := c.do(owner, http.MethodGet, c.target(owner, "none"), nil)
+	missing := c.do(owner, http.MethodGet, c.target(owner, "none"), nil)
 	c.onlyFields("an error", missing.Header, own)
 	if n := c.s3.Count(http.MethodGet, bucket, "o"); n != 1 { // a failed If-Match causes a HEAD, once a second
 		t.Errorf("S3 got %d GETs", n)
@@ -138,11 +139,11 @@ func TestClientHeadersAreNotSentToS3(t *testing.T) {
 		secret.Set(name, "of-the-client")
 	}
 	secret.Set("Accept-Encoding", "br, of-the-client")
-	response, text := c.do(0, http.MethodGet, c.target(0, "o"), secret)
-	if response.Header.Get("Content-Encoding") != "gzip" || len(text) != 1000 {
-		t.Errorf("%v, %d bytes: want the stored ones", response.Header, len(text))
+	response := c.do(0, http.MethodGet, c.target(0, "o"), secret)
+	if response.Header.Get("Content-Encoding") != "gzip" || len(response.Body) != 1000 {
+		t.Errorf("%v, %d bytes: want the stored ones", response.Header, len(response.Body))
 	}
-	c.sameBytes(o, text, 0, o.Size)
+	c.sameBytes(o, response.Text(), 0, o.Size)
 	c.do(1, http.MethodHead, c.target(1, "none"), secret)
 	for _, r := range c.s3.Requests() {
 		for name, values := range r.Header {
@@ -192,22 +193,22 @@ func TestHeadMatchesGet(t *testing.T) {
 // compareHead sends a HEAD and a GET for a key, and returns the GET's headers.
 func (c *testCluster) compareHead(i int, key, what string, headFirst bool) http.Header {
 	c.t.Helper()
-	request := func(method string) (*http.Response, string) {
+	request := func(method string) web.Response {
 		return c.do(i, method, c.target(i, key), http.Header{"Accept-Encoding": {"gzip, br"}})
 	}
-	var head *http.Response
+	var head web.Response
 	if headFirst {
-		head, _ = request(http.MethodHead)
+		head = request(http.MethodHead)
 	}
-	get, _ := request(http.MethodGet)
+	get := request(http.MethodGet)
 	if !headFirst {
-		head, _ = request(http.MethodHead)
+		head = request(http.MethodHead)
 	}
-	if head.StatusCode != get.StatusCode {
-		c.t.Errorf("%s, %s: HEAD %s, GET %s", key, what, head.Status, get.Status)
+	if head.Status != get.Status {
+		c.t.Errorf("%s, %s: HEAD %d, GET %d", key, what, head.Status, get.Status)
 	}
 	a, b := ofTheObject(head.Header), ofTheObject(get.Header)
-	if get.StatusCode == http.StatusNotFound {
+	if get.Status == http.StatusNotFound {
 		delete(a, "Content-Length") // an error document contains the request's id
 		delete(b, "Content-Length")
 	}
@@ -242,7 +243,7 @@ func TestCORS(t *testing.T) {
 			if origin != "" {
 				header.Set("Origin", origin)
 			}
-			response, _ := c.do(turn%2, http.MethodGet, c.target(turn%2, "o"), header)
+			response := c.do(turn%2, http.MethodGet, c.target(turn%2, "o"), header)
 			h := response.Header
 			got := strings.Join(h.Values("Access-Control-Allow-Origin"), "|")
 			if got != allowed || strings.Join(h.Values("Vary"), "|") != vary {
@@ -250,13 +251,13 @@ func TestCORS(t *testing.T) {
 			}
 		}
 	}
-	preflight, text := c.do(1, http.MethodOptions, c.target(1, "another"), http.Header{
+	preflight := c.do(1, http.MethodOptions, c.target(1, "another"), http.Header{
 		"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"GET"},
 		"Access-Control-Request-Headers": {"authorization,range"},
 	})
-	if preflight.StatusCode != http.StatusOK || text != "" ||
+	if preflight.Status != http.StatusOK || preflight.Text() != "" ||
 		preflight.Header.Get("Access-Control-Allow-Headers") != "authorization, range" {
-		t.Errorf("%s %v", preflight.Status, preflight.Header)
+		t.Errorf("%v", preflight)
 	}
 	c.requests("o", 0, 1)
 	c.requests("another", 0, 0)
@@ -273,15 +274,12 @@ func TestS3sCORSRules(t *testing.T) {
 			if origin != "" {
 				header.Set("Origin", origin)
 			}
-			response, _ := c.do(0, http.MethodGet, c.target(0, "o"), header)
-			if got := response.Header.Get("Access-Control-Allow-Origin"); response.StatusCode != http.StatusOK || got != want {
-				t.Errorf("%q: %s %v", origin, response.Status, response.Header)
+			response := c.do(0, http.MethodGet, c.target(0, "o"), header)
+			if got := response.Header.Get("Access-Control-Allow-Origin"); response.Status != http.StatusOK || got != want {
+				t.Errorf("%q: %v", origin, response)
 			}
 		}
 	}
 	c.requests("o", 0, 2) // the object, and the CORS check for the page
-	options, _ := c.do(0, http.MethodOptions, c.target(0, "o"), nil)
-	if options.StatusCode != http.StatusOK || options.Header.Get("Allow") != "GET, HEAD, OPTIONS" {
-		t.Errorf("%s %v", options.Status, options.Header)
-	}
+	c.do(0, http.MethodOptions, c.target(0, "o"), nil).StatusIs(http.StatusOK).FirstHeaderIs("Allow", "GET, HEAD, OPTIONS")
 }

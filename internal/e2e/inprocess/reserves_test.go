@@ -41,7 +41,7 @@ func TestAReservedModelSurvivesScansAndALeavingNode(t *testing.T) {
 		return used/mib == 12
 	})
 	const gauge = `rookery_reserve_size_bytes{bucket="` + bucket + `",match="mo\"del\\*"} 14680064`
-	if _, text := c.operators(0, "/metrics", nil); !strings.Contains(text, gauge) {
+	if text := c.operators(0, "/metrics", nil).Text(); !strings.Contains(text, gauge) {
 		t.Errorf("the metrics lack %s", gauge)
 	}
 

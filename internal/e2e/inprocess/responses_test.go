@@ -15,6 +15,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // TestWhatClientsSee checks that answers are the same for every source of the bytes.
@@ -136,10 +137,7 @@ func (c *testCluster) checkRich(h http.Header, o pattern.Object) {
 // checkHead checks that HEAD returns the same headers as GET.
 func (c *testCluster) checkHead(i int, o pattern.Object, get http.Header) {
 	c.t.Helper()
-	response, text := c.do(i, http.MethodHead, c.target(i, o.Key), nil)
-	if response.StatusCode != http.StatusOK || text != "" {
-		c.t.Errorf("HEAD: %s, %q", response.Status, text)
-	}
+	response := c.do(i, http.MethodHead, c.target(i, o.Key), nil).StatusIs(http.StatusOK).BodyIs("")
 	ofOneAnswer := func(field string, _ []string) bool {
 		return slices.Contains([]string{"Age", "Date", "Cache-Status", "X-Cache", "X-Request-Id", "X-Amz-Request-Id"}, field)
 	}
@@ -155,9 +153,7 @@ func (c *testCluster) checkHead(i int, o pattern.Object, get http.Header) {
 func (c *testCluster) checkPart(i int, o pattern.Object) {
 	c.t.Helper()
 	response, err := c.fetch(i, o, 100, 200)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	h := response.Header
 	if want := fmt.Sprintf("bytes 100-199/%d", o.Size); h.Get("Content-Range") != want || h.Get("X-Amz-Checksum-Crc32c") != "" ||
 		h.Get("X-Amz-Meta-Colour") != "grün" || h.Get("Content-Encoding") != "gzip" {
@@ -188,24 +184,24 @@ func (c *testCluster) checkConditions(i int, o pattern.Object) {
 		if want.field == "If-Range" {
 			header.Set("Range", "bytes=10-19")
 		}
-		response, text := c.do(i, http.MethodGet, c.target(i, o.Key), header)
-		if response.StatusCode != want.status {
-			c.t.Errorf("%s: %s: %s", want.field, want.value, response.Status)
+		response := c.do(i, http.MethodGet, c.target(i, o.Key), header)
+		if response.Status != want.status {
+			c.t.Errorf("%s: %s: %s", want.field, want.value, response)
 			continue
 		}
 		switch want.status {
 		case http.StatusOK:
-			c.sameBytes(o, text, 0, o.Size)
+			c.sameBytes(o, response.Text(), 0, o.Size)
 		case http.StatusPartialContent:
-			c.sameBytes(o, text, 10, 20)
+			c.sameBytes(o, response.Text(), 10, 20)
 		case http.StatusNotModified: // RFC 9110 §15.4.5
 			h := response.Header
-			if text != "" || h.Get("Etag") != etag || h.Get("Cache-Control") == "" ||
+			if response.Text() != "" || h.Get("Etag") != etag || h.Get("Cache-Control") == "" ||
 				h.Get("Content-Length") != "" || h.Get("X-Amz-Version-Id") == "" {
-				c.t.Errorf("304: %v, %q", h, text)
+				c.t.Errorf("304: %v, %q", h, response.Text())
 			}
 		case http.StatusPreconditionFailed:
-			c.checkError(response, text, "PreconditionFailed", o.Key)
+			c.checkError(response, "PreconditionFailed", o.Key)
 		}
 	}
 }
@@ -218,13 +214,13 @@ func (c *testCluster) sameBytes(o pattern.Object, text string, from, to int64) {
 }
 
 // checkError checks that the answer is an error in S3's format.
-func (c *testCluster) checkError(response *http.Response, text, code, key string) {
+func (c *testCluster) checkError(response web.Response, code, key string) {
 	c.t.Helper()
 	var document struct {
 		XMLName                            xml.Name `xml:"Error"`
 		Code, Message, Resource, RequestID string
 	}
-	text = strings.ReplaceAll(text, "RequestId>", "RequestID>")
+	text := strings.ReplaceAll(response.Text(), "RequestId>", "RequestID>")
 	if err := xml.Unmarshal([]byte(text), &document); err != nil {
 		c.t.Errorf("%v in %s", err, text)
 	}
@@ -280,9 +276,9 @@ func withoutStrongETag(c *testCluster) {
 	}
 	for i := range c.nodes {
 		for field, want := range map[string]int{"If-None-Match": http.StatusNotModified, "If-Match": http.StatusPreconditionFailed} {
-			response, _ := c.do(i, http.MethodGet, c.target(i, "weak"), http.Header{field: {`W/"weak"`}})
-			if response.StatusCode != want || want == http.StatusNotModified && response.Header.Get("Etag") != `W/"weak"` {
-				c.t.Errorf("rook-%d: %s: %s, %v", i, field, response.Status, response.Header)
+			response := c.do(i, http.MethodGet, c.target(i, "weak"), http.Header{field: {`W/"weak"`}})
+			if response.Status != want || want == http.StatusNotModified && response.Header.Get("Etag") != `W/"weak"` {
+				c.t.Errorf("rook-%d: %s: %v", i, field, response)
 			}
 		}
 		if h := c.read(i, none).Header; h.Get("Etag") != "" || h.Get("Last-Modified") != "" {
@@ -296,11 +292,11 @@ func emptyObjects(c *testCluster) {
 	ranged := c.put("empty, ranged first", 0, rich)
 	whole := c.put("empty", 0, rich)
 	for i := range c.nodes {
-		response, text := c.do(i, http.MethodGet, c.target(i, ranged.Key), first)
-		if response.StatusCode != http.StatusRequestedRangeNotSatisfiable || response.Header.Get("Content-Range") != "bytes */0" {
-			c.t.Errorf("rook-%d: a range of an empty object: %s, %v", i, response.Status, response.Header)
+		response := c.do(i, http.MethodGet, c.target(i, ranged.Key), first)
+		if response.Status != http.StatusRequestedRangeNotSatisfiable || response.Header.Get("Content-Range") != "bytes */0" {
+			c.t.Errorf("rook-%d: a range of an empty object: %v", i, response)
 		}
-		c.checkError(response, text, "InvalidRange", ranged.Key)
+		c.checkError(response, "InvalidRange", ranged.Key)
 		for _, o := range []pattern.Object{whole, ranged} {
 			h := c.read(i, o).Header
 			c.checkRich(h, o)
@@ -322,12 +318,12 @@ func versions(c *testCluster) {
 			for _, o := range all {
 				u := c.target(i, o.Key)
 				u.RawQuery = "versionId=" + strings.NewReplacer("+", "%2B", "/", "%2F", "=", "%3D", "&", "%26").Replace(o.Version)
-				response, text := c.do(i, http.MethodGet, u, nil)
-				if response.StatusCode != http.StatusOK || response.Header.Get("X-Amz-Version-Id") != o.Version {
-					c.t.Errorf("rook-%d: version %s: %s, %v", i, o.Version, response.Status, response.Header)
+				response := c.do(i, http.MethodGet, u, nil)
+				if response.Status != http.StatusOK || response.Header.Get("X-Amz-Version-Id") != o.Version {
+					c.t.Errorf("rook-%d: version %s: %v", i, o.Version, response)
 					continue
 				}
-				c.sameBytes(o, text, 0, o.Size)
+				c.sameBytes(o, response.Text(), 0, o.Size)
 			}
 			if h := c.read(i, all[2]).Header; h.Get("X-Amz-Version-Id") != "+/=&" {
 				c.t.Errorf("rook-%d: the newest is %s", i, h.Get("X-Amz-Version-Id"))
@@ -350,23 +346,17 @@ func errorsOfS3(c *testCluster) {
 		"secret": {http.StatusForbidden, "AccessDenied"},
 	} {
 		for i := range c.nodes {
-			response, text := c.do(i, http.MethodGet, c.target(i, key), nil)
-			if response.StatusCode != want.status {
-				c.t.Errorf("rook-%d: %s: %s", i, key, response.Status)
-			}
-			c.checkError(response, text, want.code, key)
-			response, text = c.do(i, http.MethodHead, c.target(i, key), nil)
-			if response.StatusCode != want.status || text != "" {
-				c.t.Errorf("rook-%d: HEAD of %s: %s, %q", i, key, response.Status, text)
+			response := c.do(i, http.MethodGet, c.target(i, key), nil).StatusIs(want.status)
+			c.checkError(response, want.code, key)
+			response = c.do(i, http.MethodHead, c.target(i, key), nil)
+			if response.Status != want.status || response.Text() != "" {
+				c.t.Errorf("rook-%d: HEAD of %s: %v", i, key, response)
 			}
 		}
 		c.requests(key, 0, 1) // the absence is cached for a while on all nodes
 	}
 	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError, Code: "InternalError"})
 	defer c.s3.Everything(nil)
-	response, text := c.do(0, http.MethodGet, c.target(0, "broken"), nil)
-	if response.StatusCode != http.StatusBadGateway {
-		c.t.Errorf("S3 fails: %s", response.Status)
-	}
-	c.checkError(response, text, "InternalError", "broken")
+	response := c.do(0, http.MethodGet, c.target(0, "broken"), nil).StatusIs(http.StatusBadGateway)
+	c.checkError(response, "InternalError", "broken")
 }

@@ -13,6 +13,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -38,9 +39,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		if responseErr, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
 			return responseErr.HTTPStatusCode()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer got.Body.Close()
 		if _, err := o.CheckReader(got.Body, 0, o.Size); err != nil {
 			t.Error(err)
@@ -80,9 +79,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 	if got := read(1); got != http.StatusOK {
 		t.Errorf("S3 allows it again: %d", got)
 	}
-	if res, _ := c.do(0, http.MethodGet, c.target(0, o.Key), nil); res.StatusCode != http.StatusForbidden {
-		t.Errorf("without a signature: %s", res.Status)
-	}
+	c.do(0, http.MethodGet, c.target(0, o.Key), nil).StatusIs(http.StatusForbidden)
 	c.s3.Close()
 	if got := read(1); got != http.StatusBadGateway {
 		t.Errorf("without S3: %d for a cached object", got)

@@ -1,7 +1,6 @@
 package inprocess
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -24,19 +23,7 @@ func (c *testCluster) savings(i int, query string) (v admin.Savings) {
 // getAdmin sends a GET to the admin listener of node i, and decodes the answer into v.
 func (c *testCluster) getAdmin(i int, path string, v any) {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+c.nodes[i].AdminAddr().String()+path, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	response, err := c.client.Do(request)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(v); err != nil || response.StatusCode != http.StatusOK {
-		c.t.Fatalf("%s: %v", response.Status, err)
-	}
+	c.admin(i, http.MethodGet, path).RequireStatus(http.StatusOK).RequireJSON(v)
 }
 
 // leave shuts a node down, and waits until gossip has told all others.

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // volume is a directory of files that change together, as Kubernetes mounts a Secret: each name is a
@@ -38,23 +38,15 @@ func (v *volume) set(files map[string]string) {
 	v.t.Helper()
 	v.versions++
 	version := fmt.Sprintf("..%d", v.versions)
-	if err := os.Mkdir(v.path(version), 0o700); err != nil {
-		v.t.Fatal(err)
-	}
+	testkit.Must(v.t, os.Mkdir(v.path(version), 0o700))
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(v.path(version), name), []byte(text), 0o600); err != nil {
-			v.t.Fatal(err)
-		}
+		testkit.Must(v.t, os.WriteFile(filepath.Join(v.path(version), name), []byte(text), 0o600))
 		if err := os.Symlink(filepath.Join("..data", name), v.path(name)); err != nil && !os.IsExist(err) {
 			v.t.Fatal(err)
 		}
 	}
-	if err := os.Symlink(version, v.path("..next")); err != nil {
-		v.t.Fatal(err)
-	}
-	if err := os.Rename(v.path("..next"), v.path("..data")); err != nil {
-		v.t.Fatal(err)
-	}
+	testkit.Must(v.t, os.Symlink(version, v.path("..next")))
+	testkit.Must(v.t, os.Rename(v.path("..next"), v.path("..data")))
 }
 
 // signedS3 verifies the signature of each request to an S3 test server.
@@ -67,10 +59,7 @@ type signedS3 struct {
 
 func newSignedS3(t *testing.T, s3 string) *signedS3 {
 	t.Helper()
-	target, err := url.Parse(s3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	target := web.URL(t, s3)
 	s, forward := &signedS3{t: t}, httputil.NewSingleHostReverseProxy(target)
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who, err := s.keys.Load().Identify(r.Context(),
@@ -95,9 +84,7 @@ func (s *signedS3) accept(accessKeys ...string) {
 		all = append(all, sigv4.Key{AccessKey: key, Secret: secretOf(key)})
 	}
 	keys, err := sigv4.New(all, nil)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	testkit.Must(s.t, err)
 	s.keys.Store(keys)
 }
 
@@ -131,9 +118,7 @@ func newRotating(t *testing.T) *rotating {
 		path := filepath.Join(t.TempDir(), "rookery.yaml")
 		writeFile(t, path, []byte(text))
 		loaded, _, err := config.Load(path, os.LookupEnv)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		*cfg = *loaded
 	})
 	r.s3 = newSignedS3(t, r.testCluster.s3.URL)
@@ -145,12 +130,7 @@ func newRotating(t *testing.T) *rotating {
 // admits returns the status of a request to node i's admin API with this token.
 func (r *rotating) admits(i int, token string) int {
 	r.t.Helper()
-	u, err := url.Parse("http://" + r.nodes[i].AdminAddr().String() + "/admin/cluster")
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	response, _ := r.do(i, http.MethodGet, u, http.Header{"Authorization": {"Bearer " + token}})
-	return response.StatusCode
+	return r.admin(i, http.MethodGet, "/admin/cluster", web.Bearer(token)).Status
 }
 
 // TestSecretsRotateUnderLoad replaces S3's credentials and the admin token, and then revokes the old
@@ -160,9 +140,7 @@ func TestSecretsRotateUnderLoad(t *testing.T) {
 	const from = object.ExtentBytes - 3*mib // the range is in two extents, each of which needs a GET
 	large := c.put("large", object.ExtentBytes+3*mib, s3test.Meta{})
 	early, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, large.Key), http.Header{"Range": {fmt.Sprintf("bytes=%d-", from)}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer early.Body.Close()
 	if _, err := large.CheckReader(io.LimitReader(early.Body, 1000), from, from+1000); err != nil {
 		t.Fatal(err)
@@ -197,8 +175,7 @@ func TestSecretsRotateUnderLoad(t *testing.T) {
 func TestUnusableSecretsKeepTheFormer(t *testing.T) {
 	c := newRotating(t)
 	health := func(i int) string {
-		_, text := c.operators(i, "/health", nil)
-		return text
+		return c.operators(i, "/health", nil).Text()
 	}
 	broken := secretsFor("NEW", "new-token")
 	broken["credentials"] = "[default]\naws_access_key_id = NEW\n"

@@ -10,13 +10,14 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
 // No line of the log, at any level, and no span has a query, a token or a signature, whatever becomes
 // of the request.
 func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
-	r, written := startReceiver(t), new(logs)
+	r, written := startReceiver(t), new(testkit.Log)
 	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		r.traced(1)(cfg, o)
 		cfg.Log.Slow = 1
@@ -53,9 +54,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 		}
 	}
 	c.closeAll()
-	written.mu.Lock()
-	defer written.mu.Unlock()
-	text := written.text.String()
+	text := written.String()
 	if slow := strings.Count(text, `"slow request"`); slow != requests {
 		t.Errorf("%d slow requests are logged, want %d", slow, requests)
 	}

@@ -2,7 +2,6 @@ package inprocess
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // newSharedCluster has the bucket b, which anybody and the key of team-ml may read, and the bucket other. Each has a
@@ -36,22 +36,14 @@ func newSharedCluster(t *testing.T) *testCluster {
 }
 
 // withToken calls the admin API of the first node.
-func (c *testCluster) withToken(token, method, path, body string) (status int, text string) {
+func (c *testCluster) withToken(token, method, path, body string) web.Response {
 	c.t.Helper()
 	return c.withTokenAt(0, token, method, path, body)
 }
 
-func (c *testCluster) withTokenAt(i int, token, method, path, body string) (status int, text string) {
+func (c *testCluster) withTokenAt(i int, token, method, path, body string) web.Response {
 	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.nodes[i].AdminAddr().String()+path, strings.NewReader(body))
-	testkit.Must(c.t, err)
-	r.Header.Set("Authorization", "Bearer "+token)
-	response, err := c.client.Do(r)
-	testkit.Must(c.t, err)
-	defer response.Body.Close()
-	all, err := io.ReadAll(response.Body)
-	testkit.Must(c.t, err)
-	return response.StatusCode, string(all)
+	return c.admin(i, method, path, web.Bearer(token), web.Body(body))
 }
 
 func TestANamedTokenStaysInItsBuckets(t *testing.T) {
@@ -62,12 +54,12 @@ func TestANamedTokenStaysInItsBuckets(t *testing.T) {
 		{"/admin/cache/purge/b/merger/old", ""},
 		{"/admin/cache/prewarm", `{"bucket": "b", "prefix": "merger/"}`},
 	} {
-		foreign, _ := c.withToken("other", http.MethodPost, call[0], call[1])
-		if own, text := c.withToken(bucket, http.MethodPost, call[0], call[1]); own/100 != 2 || foreign != http.StatusForbidden {
-			t.Errorf("%v: got %d (%s), and %d with the other token; want 2xx and 403", call, own, text, foreign)
+		foreign := c.withToken("other", http.MethodPost, call[0], call[1]).Status
+		if got := c.withToken(bucket, http.MethodPost, call[0], call[1]); got.Status/100 != 2 || foreign != http.StatusForbidden {
+			t.Errorf("%v: got %d (%s), and %d with the other token; want 2xx and 403", call, got.Status, got.Text(), foreign)
 		}
 	}
-	if status, _ := c.withToken(bucket, http.MethodPost, "/admin/cache/purge", `{"all": true}`); status != http.StatusForbidden {
+	if status := c.withToken(bucket, http.MethodPost, "/admin/cache/purge", `{"all": true}`).Status; status != http.StatusForbidden {
 		t.Errorf("a purge of all buckets: got %d, want 403", status)
 	}
 	if _, v := c.pastPurges(token, 1, ""); len(v.Purges) != 2 || v.Purges[0].Token != "ci-b" {
@@ -80,7 +72,7 @@ func TestANamedTokenStaysInItsBuckets(t *testing.T) {
 		"cache/copies?key=b:merger/plan", "cache/explain?key=b:merger/plan",
 	} {
 		shows := func(token string) bool {
-			_, text := c.withToken(token, http.MethodGet, "/admin/"+strings.Replace(path, "TOKEN", token, 1), "")
+			text := c.withToken(token, http.MethodGet, "/admin/"+strings.Replace(path, "TOKEN", token, 1), "").Text()
 			return names.MatchString(text)
 		}
 		before := shows("other")
@@ -110,17 +102,13 @@ func TestWhoAndWhyInTailLogAndSavings(t *testing.T) {
 	}
 	forger := proxySigner
 	forger.Secret = "a guess"
-	forged, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.target(1, "a").String(), nil)
-	testkit.Must(t, err)
-	forged.Header.Set("X-Amz-Checksum-Mode", "ENABLED") // send adds it
-	forger.Sign(forged)
 	poll(0)
 	c.sendSigned(http.MethodGet, 1, o, nil)
 	poll(1)
 	c.awaitFetches()
 	c.read(0, o)
 	poll(2)
-	c.do(1, http.MethodGet, forged.URL, forged.Header)
+	web.Do(t, c.client.Do, http.MethodGet, c.target(1, "a").String(), web.Header("X-Amz-Checksum-Mode", "ENABLED"), forger.Sign)
 	poll(3)
 	if got := c.logged(1, "request", map[string]any{"client": "team-ml", "reason": "uncached"}); len(got) != 1 {
 		t.Errorf("the log has %v, want the miss of team-ml", got)

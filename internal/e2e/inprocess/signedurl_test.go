@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -20,9 +21,7 @@ func TestSignedURLs(t *testing.T) {
 	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
 	sign := func(own, from string, life time.Duration) string {
 		query, err := key.Sign(&auth.URLToSign{Bucket: bucket, Name: o.Key, Query: own, Expires: time.Now().Add(life), From: from})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return query
 	}
 	for _, q := range []struct {
@@ -42,9 +41,7 @@ func TestSignedURLs(t *testing.T) {
 			u := c.target(i, q.key)
 			u.RawQuery = q.query
 			answer, err := c.send(t.Context(), i, http.MethodGet, u, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			if answer.StatusCode != q.status {
 				t.Errorf("%+v: %s", q, answer.Status)
 			}

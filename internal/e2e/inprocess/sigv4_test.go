@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const signingSecret = "a secret of the proxy's own"
@@ -80,9 +81,7 @@ func (c *testCluster) presigned(t *testing.T) {
 	signed, err := signer.PresignGetObject(t.Context(), &s3.GetObjectInput{
 		Bucket: aws.String(bucket), Key: aws.String("a b"), ResponseContentDisposition: aws.String(`attachment; filename="a b+c"`),
 	}, s3.WithPresignExpires(time.Hour))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	unsigned, _, _ := strings.Cut(signed.URL, "?")
 	for target, status := range map[string]int{
 		signed.URL: http.StatusOK,
@@ -91,14 +90,9 @@ func (c *testCluster) presigned(t *testing.T) {
 		strings.Replace(signed.URL, "X-Amz-Expires=3600", "X-Amz-Expires=3601", 1): http.StatusForbidden,
 		unsigned: http.StatusForbidden,
 	} {
-		u, err := url.Parse(target)
-		if err != nil {
-			t.Fatal(err)
-		}
+		u := web.URL(t, target)
 		answer, err := c.send(t.Context(), 0, http.MethodGet, u, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if answer.StatusCode != status {
 			t.Errorf("%s: %s", target, answer.Status)
 		}

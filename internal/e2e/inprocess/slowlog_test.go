@@ -44,8 +44,8 @@ func TestSlowRequestsNameThePhase(t *testing.T) {
 			_ = c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 && all[len(all)-1].Key == o.Key })
 			time.AfterFunc(400*time.Millisecond, gate.Open)
 		}()
-		if response, _ := c.do(at, http.MethodGet, c.target(at, o.Key), nil); (response.StatusCode != http.StatusOK) != test.fails {
-			t.Errorf("%s: %s", o.Key, response.Status)
+		if response := c.do(at, http.MethodGet, c.target(at, o.Key), nil); (response.Status != http.StatusOK) != test.fails {
+			t.Errorf("%s: %s", o.Key, response)
 		}
 		<-arrived
 		slow := func() []map[string]any { return c.logged(at, "slow request", map[string]any{"key": o.Key}) }

@@ -15,8 +15,10 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // stream is an invalid or unusual HTTP/2 request.
@@ -116,9 +118,7 @@ type streamConn struct {
 func openStreams(t *testing.T, address string, roots *tls.Config) *streamConn {
 	t.Helper()
 	conn, err := tls.Dial("tcp", address, roots)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
 	c := &streamConn{t: t, framer: http2.NewFramer(conn, conn)}
@@ -128,9 +128,7 @@ func openStreams(t *testing.T, address string, roots *tls.Config) *streamConn {
 	if _, err := io.WriteString(conn, http2.ClientPreface); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.framer.WriteSettings(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.framer.WriteSettings())
 	return c
 }
 
@@ -205,7 +203,7 @@ func TestRequestSmugglingOverHTTP2(t *testing.T) {
 			status, body, ended := conn.answer(1)
 			switch {
 			case s.served:
-				(&reply{status: atoi(status), body: body}).is(t, o)
+				wantObject(t, web.Response{Status: atoi(status), Body: body}, o)
 			case status != "" && (status < "400" || status == "404" || status > "505"):
 				t.Errorf("%s: %.100q", status, body)
 			}
@@ -217,7 +215,7 @@ func TestRequestSmugglingOverHTTP2(t *testing.T) {
 			if status == "" && ended {
 				return
 			}
-			(&reply{status: atoi(status), body: body}).is(t, o)
+			wantObject(t, web.Response{Status: atoi(status), Body: body}, o)
 		})
 	}
 	c.requests("second", 0, 0)

@@ -13,32 +13,23 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
-
-// reply is an answer from a raw connection.
-type reply struct {
-	status int
-	header http.Header
-	body   []byte
-}
 
 // exchange sends text unchanged, and returns all answers until the connection is closed, which
 // must happen within 20 s. heads is true if the first request is a HEAD.
-func exchange(t *testing.T, address, text string, heads bool) []reply {
+func exchange(t *testing.T, address, text string, heads bool) []web.Response {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	if _, err := io.WriteString(conn, text); err != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal("the server does not read")
 	}
-	var all []reply
+	var all []web.Response
 	for r := bufio.NewReader(conn); ; {
 		request := &http.Request{Method: http.MethodGet}
 		if heads && len(all) == 0 {
@@ -51,23 +42,23 @@ func exchange(t *testing.T, address, text string, heads bool) []reply {
 		if err != nil {
 			return all
 		}
-		body, err := io.ReadAll(answer.Body)
+		got := web.Read(answer)
 		answer.Body.Close()
-		if err != nil {
-			t.Errorf("an answer is incomplete: %v", err)
+		if got.Err != nil {
+			t.Errorf("an answer is incomplete: %v", got.Err)
 		}
-		all = append(all, reply{answer.StatusCode, answer.Header, body})
+		all = append(all, got)
 	}
 }
 
-// is checks that the answer is a complete object.
-func (r *reply) is(t *testing.T, o pattern.Object) {
+// wantObject checks that the answer is a complete object.
+func wantObject(t *testing.T, r web.Response, o pattern.Object) {
 	t.Helper()
-	if r.status != http.StatusOK || int64(len(r.body)) != o.Size {
-		t.Errorf("%d with %d bytes, want %s: %.200s", r.status, len(r.body), o.Key, r.body)
+	if r.Status != http.StatusOK || int64(len(r.Body)) != o.Size {
+		t.Errorf("%d with %d bytes, want %s: %.200s", r.Status, len(r.Body), o.Key, r.Body)
 		return
 	}
-	if err := o.Check(r.body, 0); err != nil {
+	if err := o.Check(r.Body, 0); err != nil {
 		t.Error(err)
 	}
 }
@@ -102,18 +93,18 @@ func (c *testCluster) checkShape(n int, o pattern.Object) {
 	}
 	switch {
 	case s.reads == refused:
-		if answers[0].status < 400 || answers[0].status == http.StatusNotFound || answers[0].status > 505 {
-			t.Errorf("%d %s, want a refusal", answers[0].status, answers[0].body)
+		if answers[0].Status < 400 || answers[0].Status == http.StatusNotFound || answers[0].Status > 505 {
+			t.Errorf("%d %s, want a refusal", answers[0].Status, answers[0].Body)
 		}
 	case heads:
-		if answers[0].status != http.StatusOK || len(answers[0].body) != 0 {
+		if answers[0].Status != http.StatusOK || len(answers[0].Body) != 0 {
 			t.Errorf("HEAD: %+v", answers[0])
 		}
 	default:
-		answers[0].is(t, o)
+		wantObject(t, answers[0], o)
 	}
 	if s.reads == both {
-		answers[1].is(t, second)
+		wantObject(t, answers[1], second)
 	}
 	for id, times := range map[string]int{firstID(n): want[1], secondID(n): want[2]} {
 		if lines := c.logged(0, "request", map[string]any{"request_id": id, "status": 200.0}); len(lines) != times {

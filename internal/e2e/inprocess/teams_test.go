@@ -37,9 +37,9 @@ func newTwoTeams(t *testing.T) *testCluster {
 // decoded calls the admin API of a node with a token, and decodes the response.
 func decoded[T any](c *testCluster, i int, token, method, path, body string) (v T) {
 	c.t.Helper()
-	status, text := c.withTokenAt(i, token, method, path, body)
-	if err := json.Unmarshal([]byte(text), &v); err != nil || status >= http.StatusMultipleChoices {
-		c.t.Fatalf("%s %s with the token %s: got %d, %s", method, path, token, status, text)
+	got := c.withTokenAt(i, token, method, path, body)
+	if err := json.Unmarshal(got.Body, &v); err != nil || got.Status >= http.StatusMultipleChoices {
+		c.t.Fatalf("%s %s with the token %s: got %d, %s", method, path, token, got.Status, got.Text())
 	}
 	return v
 }
@@ -92,7 +92,7 @@ func TestTheWebhookPurgesOnlyTheBucketsOfItsToken(t *testing.T) {
 		for i, route := range []string{"/" + bucket, "/other"} {
 			u := c.target(0, "k")
 			u.Path = route + "/k"
-			response, _ := c.do(0, http.MethodGet, u, nil)
+			response := c.do(0, http.MethodGet, u, nil)
 			got[i] = response.Header.Get("X-Cache") == "HIT"
 			c.awaitFetches()
 		}
@@ -177,13 +177,12 @@ func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
 	await := func(want int) {
 		t.Helper()
 		testkit.Until(t, fmt.Sprint("the token gets ", want, ", and /health agrees"), func() bool {
-			status, _ := c.withToken("secret", http.MethodGet, "/admin/token", "")
-			_, health := c.withToken(token, http.MethodGet, "/health", "")
+			status := c.withToken("secret", http.MethodGet, "/admin/token", "").Status
+			health := c.withToken(token, http.MethodGet, "/health", "").Text()
 			return status == want && strings.Contains(health, "matches nothing: ci") == (want == http.StatusUnauthorized)
 		})
 		testkit.Until(t, "a reload succeeds", func() bool { // the watch of the files may still have its turn
-			status, _ := c.withToken(token, http.MethodPost, "/admin/reload", "")
-			return status == http.StatusOK
+			return c.withToken(token, http.MethodPost, "/admin/reload", "").Status == http.StatusOK
 		})
 	}
 	await(http.StatusUnauthorized)
@@ -191,7 +190,7 @@ func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
 	await(http.StatusOK)
 	testkit.Must(t, os.Remove(file))
 	await(http.StatusUnauthorized)
-	if status, _ := c.withToken("", http.MethodGet, "/admin/token", ""); status != http.StatusUnauthorized {
+	if status := c.withToken("", http.MethodGet, "/admin/token", "").Status; status != http.StatusUnauthorized {
 		t.Errorf("an empty token gets %d, want 401", status)
 	}
 }

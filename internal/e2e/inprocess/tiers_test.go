@@ -17,6 +17,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/videotest"
+	"rookery/internal/testkit/web"
 )
 
 // traces is a cluster that remembers some bytes of everything that passes it, to look for them in files.
@@ -33,9 +34,7 @@ func withTiers(t *testing.T, c *testCluster, s *shouter, tiers string) file {
      auth: {enabled: true, public: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: %q, actions: [read, list, write]}]}},
      `, tiers, signingSecret), 1)
 	parsed, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	s.addTo(&parsed.Buckets[0])
 	return func(cfg *config.Config) error {
 		cfg.Buckets = parsed.Buckets
@@ -67,10 +66,11 @@ func (c *traces) readMarked(what, target string, header ...string) string {
 	var body string
 	for _, i := range slices.Repeat(c.running(), 4) {
 		u, _ := c.target(i, "").Parse(target)
-		var response *http.Response
-		if response, body = c.do(i, http.MethodGet, u, fieldsOf(header)); response.StatusCode >= 300 {
-			c.t.Fatalf("%s: %s: %s", target, response.Status, body)
+		got := c.do(i, http.MethodGet, u, web.Fields(header...))
+		if got.Status >= 300 {
+			c.t.Fatalf("%s: got %v, want a success", target, got)
 		}
+		body = got.Text()
 	}
 	if what != "" {
 		c.mark(what, []byte(body))
@@ -81,7 +81,7 @@ func (c *traces) readMarked(what, target string, header ...string) string {
 // readObjects reads, prewarms and uploads objects whose names begin with dir.
 func (c *traces) readObjects(dir string) {
 	for what, size := range map[string]int64{"small": 1000, "medium": mib + 5, "large": 2*mib + 1} {
-		o := c.put(dir+what, size, s3test.Meta{Header: fieldsOf([]string{"X-Amz-Meta-Note", "the header of " + dir + what})})
+		o := c.put(dir+what, size, s3test.Meta{Header: web.Fields("X-Amz-Meta-Note", "the header of "+dir+what)})
 		if err := o.Check([]byte(c.readMarked(what, o.Key)), 0); err != nil {
 			c.t.Error(err)
 		}
@@ -106,7 +106,7 @@ func (c *traces) readObjects(dir string) {
 // readVariants reads a compressed text, its transform, and a segment of a film.
 func (c *traces) readVariants(dir string) {
 	text := fmt.Sprintf("%x", pattern.Object{Key: dir}.Bytes(0, 5000))
-	c.put(dir+"text", int64(len(text)), s3test.Meta{Text: text, Header: fieldsOf([]string{"Content-Type", "text/plain"})})
+	c.put(dir+"text", int64(len(text)), s3test.Meta{Text: text, Header: web.Fields("Content-Type", "text/plain")})
 	if c.readMarked("compressed", dir+"text", "Accept-Encoding", "gzip") == text {
 		c.t.Error("the text is not compressed")
 	}
@@ -117,7 +117,7 @@ func (c *traces) readVariants(dir string) {
 	for _, frame := range made.Video { // each dir has a film with other bytes
 		pattern.Object{Key: dir}.At(film[frame.Offset:][:frame.Size], frame.Offset)
 	}
-	c.put(dir+"film.mp4", int64(len(film)), s3test.Meta{Text: string(film), Header: fieldsOf([]string{"Content-Type", "video/mp4"})})
+	c.put(dir+"film.mp4", int64(len(film)), s3test.Meta{Text: string(film), Header: web.Fields("Content-Type", "video/mp4")})
 	address := c.target(0, dir+"film.mp4")
 	address.RawQuery = "hls"
 	for range 2 { // the list of streams, and that of a stream's segments
@@ -144,9 +144,7 @@ func (c *traces) found() []string {
 			}
 			return err
 		})
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, err)
 	}
 	return slices.Sorted(maps.Keys(found))
 }
@@ -203,16 +201,15 @@ func TestLargeHitsReturnTheirMemory(t *testing.T) {
 			{"Range", "bytes=5-9", "If-Range", `"other"`},
 			{"X-Amz-Expected-Bucket-Owner", "x"},
 		} {
-			c.do(i, http.MethodGet, c.target(i, "k"), fieldsOf(header))
-			c.do(i, http.MethodHead, c.target(i, "k"), fieldsOf(header))
+			c.do(i, http.MethodGet, c.target(i, "k"), web.Fields(header...))
+			c.do(i, http.MethodHead, c.target(i, "k"), web.Fields(header...))
 		}
 		c.mustBegin(t.Context(), i, o).Body.Close()
 	}
 	for i := range c.nodes {
 		c.reload(i, changeBucket(func(b *config.Bucket) { b.Tiers.NoMemory = true }))
 		testkit.Until(t, "the hot set is empty", func() bool {
-			_, page := c.operators(i, "/metrics", nil)
-			return strings.Contains(page, "\nrookery_hot_used_bytes 0\n")
+			return strings.Contains(c.operators(i, "/metrics", nil).Text(), "\nrookery_hot_used_bytes 0\n")
 		})
 	}
 }

@@ -2,13 +2,13 @@ package inprocess
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"rookery/internal/config"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // answersWithin returns a file with a request_timeout.
@@ -25,15 +25,9 @@ func TestAnAnswerThatDoesNotBegin(t *testing.T) {
 	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	defer gate.Open()
 
-	type answer struct {
-		response *http.Response
-		text     string
-	}
-	impatient, patient := make(chan answer, 1), make(chan error, 1)
-	go func() {
-		response, text := c.do(0, http.MethodGet, c.target(0, o.Key), nil)
-		impatient <- answer{response, text}
-	}()
+	impatient, patient := make(chan web.Response, 1), make(chan error, 1)
+	target, asSDK := c.target(0, o.Key).String(), web.Header("X-Amz-Checksum-Mode", "ENABLED")
+	go func() { impatient <- web.Try(t.Context(), c.client.Do, http.MethodGet, target, asSDK) }()
 	testkit.Until(t, "it waits for S3", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 1 })
 	if done := c.reload(0, answersWithin(0)); len(done.Changed) != 1 || done.Changed[0] != "server.request_timeout" {
 		t.Errorf("changed: %v", done.Changed)
@@ -44,11 +38,7 @@ func TestAnAnswerThatDoesNotBegin(t *testing.T) {
 	}()
 	testkit.Until(t, "both wait", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 2 })
 
-	late := <-impatient
-	if late.response.StatusCode != http.StatusGatewayTimeout ||
-		!strings.Contains(late.text, "<Code>ServiceUnavailable</Code>") || late.response.Header.Get("Etag") != "" {
-		t.Errorf("%s %v %s", late.response.Status, late.response.Header, late.text)
-	}
+	(<-impatient).In(t).StatusIs(http.StatusGatewayTimeout).BodyContains("<Code>ServiceUnavailable</Code>").HeaderIs("Etag", "")
 	testkit.Until(t, "one waits", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 1 })
 	gate.Open()
 	if err := <-patient; err != nil {

@@ -126,10 +126,10 @@ func TestATraceAcrossNodes(t *testing.T) {
 	o := c.put("o", 5000, s3test.Meta{})
 	owner, others := c.owner(o.Key, 0)
 	names := strings.NewReplacer(fmt.Sprintf("rook-%d", owner), "owner", fmt.Sprintf("rook-%d", others[0]), "node")
-	response, _ := c.do(others[0], http.MethodGet, c.target(others[0], o.Key),
+	response := c.do(others[0], http.MethodGet, c.target(others[0], o.Key),
 		http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
-	if response.StatusCode != http.StatusOK {
-		t.Fatal(response.Status)
+	if response.Status != http.StatusOK {
+		t.Fatal(response)
 	}
 	c.awaitFetches()
 	for range 2 {
@@ -225,9 +225,7 @@ func TestSharedFetchesAreLinked(t *testing.T) {
 	defer gate.Open()
 	var readers sync.WaitGroup
 	readers.Go(func() { c.read(0, o) })
-	if err := c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 }); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 }))
 	readers.Go(func() { c.read(0, o) })
 	testkit.Until(t, "two reads wait", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 2 })
 	gate.Open()
@@ -265,9 +263,7 @@ func TestOnlyJoinedFetchesAreWaitedFor(t *testing.T) {
 			defer gate.Open()
 			first, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key),
 				http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			defer first.Body.Close()
 			second := c.mustBegin(t.Context(), 0, o)
 			defer second.Body.Close()

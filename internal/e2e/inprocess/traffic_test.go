@@ -45,9 +45,7 @@ func (c *testCluster) expectStatus(want, i int, method, key, query string, heade
 	c.t.Helper()
 	u := c.target(i, key)
 	u.RawQuery = query
-	if res, text := c.do(i, method, u, header); res.StatusCode != want {
-		c.t.Fatalf("%s %s: got %s, want %d: %s", method, u, res.Status, want, text)
-	}
+	c.do(i, method, u, header).RequireStatus(want)
 }
 
 // withSignedWrites lets everybody read the bucket, and sendSigned write to it.
@@ -105,8 +103,8 @@ func TestARefusingBucketIsShownOnlyToOperators(t *testing.T) {
 	}
 	for i := range c.nodes {
 		for _, path := range []string{"/health", "/ready"} {
-			if status, text := c.operators(i, path, nil); status != http.StatusOK || strings.Contains(text, "most requests") {
-				t.Errorf("%s of rook-%d: got %d %s, want 200 without the bucket", path, i, status, text)
+			if res := c.operators(i, path, nil); res.Status != http.StatusOK || strings.Contains(res.Text(), "most requests") {
+				t.Errorf("%s of rook-%d: got %d %s, want 200 without the bucket", path, i, res.Status, res.Text())
 			}
 		}
 	}

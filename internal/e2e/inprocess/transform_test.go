@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // shouter is a service that returns its name, the number of the call, and the object in upper case.
@@ -26,11 +26,10 @@ type shouter struct {
 
 func newShouter(t *testing.T, name string) *shouter {
 	s := new(shouter)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %d %s", name, s.calls.Add(1), bytes.ToUpper(body))
 	}))
-	t.Cleanup(server.Close)
 	s.url = server.URL
 	return s
 }
@@ -109,7 +108,7 @@ func TestNodesWithDifferentServicesKeepTheirResultsApart(t *testing.T) {
 	r.reload(owner, changeBucket(after.addTo))
 	u := r.target(owner, "text")
 	u.RawQuery = "transform=shout"
-	if _, got := r.do(owner, http.MethodGet, u, nil); !strings.HasPrefix(got, "new ") {
+	if got := r.do(owner, http.MethodGet, u, nil).Text(); !strings.HasPrefix(got, "new ") {
 		t.Errorf("after the reload: %q", got)
 	}
 }

@@ -57,7 +57,7 @@ func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 		t.Helper()
 		target := c.target(0, "k")
 		target.Path, target.RawPath = "/open/k", ""
-		if _, got := c.do(0, http.MethodGet, target, nil); got != text || fetches.Load() != fetched {
+		if got := c.do(0, http.MethodGet, target, nil).Text(); got != text || fetches.Load() != fetched {
 			t.Errorf("%q after %d fetches, want %q after %d", got, fetches.Load(), text, fetched)
 		}
 	}
@@ -80,8 +80,8 @@ func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 	if err == nil {
 		t.Error("Bob may read")
 	}
-	status, text := c.operators(0, "/admin/savings?by=prefix", nil)
-	if status != http.StatusOK || !strings.Contains(text, "open") || strings.Contains(text, "made-up") {
-		t.Errorf("%d %s", status, text)
+	res := c.operators(0, "/admin/savings?by=prefix", nil)
+	if res.Status != http.StatusOK || !strings.Contains(res.Text(), "open") || strings.Contains(res.Text(), "made-up") {
+		t.Errorf("%d %s", res.Status, res.Text())
 	}
 }

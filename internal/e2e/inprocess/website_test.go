@@ -22,12 +22,12 @@ func TestIndexAndErrorDocument(t *testing.T) {
 			"/b/docs/": {200, 111}, "/b/docs": {200, 111}, "/b/nosuch": {404, 222}, "/b/": {404, 222},
 		} {
 			// the client follows redirects
-			if res, text := c.visit(i, target); res.StatusCode != want[0] || len(text) != want[1] {
-				t.Errorf("%s: %s %s", target, res.Status, text)
+			if res := c.visit(i, target); res.Status != want[0] || len(res.Body) != want[1] {
+				t.Errorf("%s: %v", target, res)
 			}
 		}
 	}
-	if res, _ := c.do(0, http.MethodHead, c.target(0, "nosuch"), nil); res.StatusCode != 404 || res.ContentLength != 222 {
-		t.Errorf("HEAD: %s, %d bytes", res.Status, res.ContentLength)
+	if res := c.do(0, http.MethodHead, c.target(0, "nosuch"), nil); res.Status != 404 || res.ContentLength != 222 {
+		t.Errorf("HEAD: %s, %d bytes", res, res.ContentLength)
 	}
 }

@@ -1,9 +1,7 @@
 package inprocess
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"testing"
@@ -13,27 +11,14 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // sendSigned sends a request for an object through a node, with a signature that does not cover the
 // body, and returns the body of the answer.
 func (c *testCluster) sendSigned(method string, i int, o pattern.Object, body []byte) []byte {
 	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.t.Context(), method, c.target(i, o.Key).String(), bytes.NewReader(body))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	proxySigner.Sign(r)
-	response, err := c.client.Do(r)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		c.t.Fatalf("%s %s: %s, %v: %.300s", method, o.Key, response.Status, err, text)
-	}
-	return text
+	return web.Do(c.t, c.client.Do, method, c.target(i, o.Key).String(), web.Body(body), proxySigner.Sign).RequireStatus(200).Body
 }
 
 // TestUploadsAreCached uploads objects through each node, and reads them through each.

@@ -19,6 +19,7 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // old is a configuration file of Yatagarasu, in sections that a test may set. S3 is the test
@@ -56,19 +57,13 @@ func (c *testCluster) from(address, path string) int {
 	c.t.Helper()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 	client := &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}}
-	response, err := client.Get("http://" + c.nodes[0].PublicAddr().String() + path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	response.Body.Close()
-	return response.StatusCode
+	return web.Do(c.t, client.Do, http.MethodGet, "http://"+c.nodes[0].PublicAddr().String()+path).Status
 }
 
 // get reads a key and returns the status.
 func (c *testCluster) get(key string) int {
 	c.t.Helper()
-	response, _ := c.do(0, http.MethodGet, c.target(0, key), nil)
-	return response.StatusCode
+	return c.do(0, http.MethodGet, c.target(0, key), nil).Status
 }
 
 // TestOldKeysForClients checks the effect of Yatagarasu's keys for clients' requests.
@@ -175,7 +170,7 @@ func isStale(stale bool) func(*testing.T, *testCluster) {
 	return func(t *testing.T, c *testCluster) {
 		c.get("o")
 		c.awaitFetches()
-		response, _ := c.do(0, http.MethodGet, c.target(0, "o"), nil)
+		response := c.do(0, http.MethodGet, c.target(0, "o"), nil)
 		if got := response.Header.Get("X-Cache"); (got != "HIT") != stale {
 			t.Errorf("the second read is a %s", got)
 		}
@@ -186,18 +181,14 @@ func isStale(stale bool) func(*testing.T, *testCluster) {
 func (c *testCluster) raw(text string) string {
 	c.t.Helper()
 	conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	defer conn.Close()
 	if _, err := conn.Write([]byte(text)); err != nil {
 		c.t.Fatal(err)
 	}
 	answer := make([]byte, 1000)
 	n, err := conn.Read(answer)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return string(answer[:n])
 }
 
@@ -284,9 +275,7 @@ func TestOldKeysForS3(t *testing.T) {
 func signedBy(t *testing.T, s3 *s3test.Server, bucket, access, secret, region string) {
 	t.Helper()
 	scheme, err := sigv4.New([]sigv4.Key{{AccessKey: access, Secret: secret}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	all := s3.Requests()
 	if len(all) == 0 {
 		t.Fatal("S3 received no request")

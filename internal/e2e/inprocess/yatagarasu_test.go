@@ -2,31 +2,26 @@ package inprocess
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/lib/pattern"
 	auditlog "rookery/internal/obs/audit"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // TestAnOldFileServes starts a node with a complete configuration file of Yatagarasu. It checks
 // public and protected buckets, address filters, rate limits and the audit log.
 func TestAnOldFileServes(t *testing.T) {
 	s3, dir := s3test.Start(t), t.TempDir()
-	text, err := os.ReadFile("../../config/testdata/yatagarasu.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, "../../config/testdata/yatagarasu.yaml")
 	audited := filepath.Join(dir, "audit.log")
 	here := strings.NewReplacer(
 		"http://127.0.0.1:9000", s3.URL, "/var/cache/yatagarasu", dir, "/var/log/yatagarasu/audit.log",
@@ -34,38 +29,20 @@ func TestAnOldFileServes(t *testing.T) {
 	).Replace(string(text))
 	secrets := map[string]string{"S3_ACCESS_KEY": "A", "S3_SECRET_KEY": "S", "JWT_SECRET": tokenSecret}
 	cfg, _, err := inproc.Parse(here, func(name string) (string, bool) { v, ok := secrets[name]; return v, ok })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	n := inproc.Start(t, cfg, run.Options{})
 	token := func(role string) string {
-		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
-			jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return text
+		return web.Token(tokenSecret, web.Claims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()})
 	}
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	get := func(path, header, value string) (int, []byte) {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.PublicAddr().String()+path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		var options []web.Option
 		if header != "" {
-			r.Header.Set(header, value)
+			options = append(options, web.Header(header, value))
 		}
-		res, err := transport.RoundTrip(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer res.Body.Close()
-		body, err := io.ReadAll(res.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return res.StatusCode, body
+		got := web.Do(t, transport.RoundTrip, http.MethodGet, "http://"+n.PublicAddr().String()+path, options...)
+		return got.Status, got.Body
 	}
 	for _, bucket := range []string{"acme-public", "acme-private"} {
 		s3.Put(pattern.Object{Bucket: bucket, Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
@@ -106,15 +83,10 @@ func TestAnOldFileServes(t *testing.T) {
 		t.Error(err)
 	}
 	var reasons []string
-	written, err := os.ReadFile(audited)
-	if err != nil {
-		t.Fatal(err)
-	}
+	written := testkit.ReadFile(t, audited)
 	for line := range strings.Lines(string(written)) {
 		var e auditlog.Entry
-		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal([]byte(line), &e))
 		reasons = append(reasons, e.Bucket+" "+e.Reason+" "+e.Subject)
 	}
 	if got := strings.Join(reasons, ", "); got != "public no_credentials , private no_credentials , private claims ann" {

@@ -21,9 +21,7 @@ func newZones(t *testing.T, spread string) *testCluster {
 		c.start(i, "127.0.0.1:0")
 	}
 	for _, n := range c.nodes {
-		if err := n.AwaitReady(t.Context(), zones*each); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, n.AwaitReady(t.Context(), zones*each))
 	}
 	return c
 }

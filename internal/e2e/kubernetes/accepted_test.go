@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // The API server accepts all parts of the chart and of the Kustomize manifests that TestKubernetes does not
@@ -12,9 +14,7 @@ import (
 func TestTheServerAcceptsAllParts(t *testing.T) {
 	w := newWorld(t.Context(), t, "accepted")
 	writeValues(t, w, 5)
-	if err := os.Mkdir(filepath.Join(w.dir, "all"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(filepath.Join(w.dir, "all"), 0o700))
 	w.write(t, "all/kustomization.yaml", `
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/reads"
+	"rookery/internal/testkit/web"
 )
 
 const podIDs = "kubectl get pods -l app=rookery -o jsonpath='{.items[*].metadata.uid}'"
@@ -109,10 +109,8 @@ func startRedis(t *testing.T, w *world) string {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("redis-server is missing")
 	}
-	s3, err := url.Parse(w.s3.URL)
-	testkit.Must(t, err)
-	free, err := ports.TakeAddress()
-	testkit.Must(t, err)
+	s3 := web.URL(t, w.s3.URL)
+	free := ports.Address(t)
 	_, port, _ := net.SplitHostPort(free)
 	server := exec.CommandContext(t.Context(), "redis-server", "--bind", s3.Hostname(), "--port", port, "--requirepass", "test", "--save", "")
 	testkit.Must(t, server.Start())

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // writeValues writes the chart's values, with the image that make test-k8s builds. drain is server.drain in seconds.
@@ -50,10 +52,7 @@ cache: {memory: 400MiB, disk: 1800MiB}
 
 func chartVersion(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../deploy/helm/rookery/Chart.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, "../../../deploy/helm/rookery/Chart.yaml")
 	_, rest, _ := strings.Cut(string(text), "\nversion: ")
 	return strings.Fields(rest)[0]
 }
@@ -64,18 +63,13 @@ const oldChart = "old/deploy/helm/rookery"
 func (w *world) copyOldChart(t *testing.T) {
 	t.Helper()
 	root, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	w.must(t.Context(), t, fmt.Sprintf("set -o pipefail; git -C '%s' archive --prefix=old/ 9d94ec2 deploy/helm/rookery | tar -x", root))
 }
 
 // replace replaces texts in a file by others.
 func (w *world) replace(t *testing.T, path string, pairs ...string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(w.dir, path))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, filepath.Join(w.dir, path))
 	w.write(t, path, strings.NewReplacer(pairs...).Replace(string(text)))
 }

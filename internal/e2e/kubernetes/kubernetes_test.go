@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/reads"
 )
 
@@ -167,7 +168,5 @@ func (w *world) bucketsYAML() string {
 
 func (w *world) write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(w.dir, path), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(filepath.Join(w.dir, path), []byte(text), 0o600))
 }

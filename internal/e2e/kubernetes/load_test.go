@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/reads"
 	"rookery/internal/testkit/s3test"
@@ -46,9 +47,7 @@ func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogu
 	if err := <-purge; err != nil {
 		t.Errorf("%s: %v", s.name, err)
 	}
-	if err := nodes.Pause(ctx, early); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes.Pause(ctx, early))
 	samples, took := l.End(), l.Now()
 	samples = append(samples, reads.Sweep(ctx, w.client, objects.Everything())...)
 	problems := judge(s, samples, began)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	docs "rookery/internal/testkit/manual"
 )
 
@@ -24,9 +25,7 @@ type manual struct {
 func readManual(t *testing.T, dir string, env []string) *manual {
 	t.Helper()
 	page, err := docs.Read("../../../docs/guide/kubernetes.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	m := &manual{commands: map[string]bool{}, dir: dir, env: env}
 	for _, command := range page.Commands() {
 		m.commands[command] = false
@@ -63,9 +62,7 @@ func (m *manual) set(t *testing.T, name, value string) {
 	if err == nil {
 		_, err = fmt.Fprintf(file, "%s='%s'\n", name, value)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	file.Close()
 }
 

@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // tokenPod mounts the token of a service account as docs/features/sessions.md does. The image has no shell, so the pod sends the
@@ -103,13 +103,5 @@ func (w *world) podToken(t *testing.T, account, audience string) string {
 
 func (w *world) readWith(t *testing.T, session sigtest.Signer, path string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, w.client.url+path, http.NoBody)
-	testkit.Must(t, err)
-	session.Sign(r)
-	response, err := w.client.fresh.Do(r)
-	testkit.Must(t, err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	testkit.Must(t, err)
-	return string(body)
+	return web.Do(t, w.client.fresh.Do, http.MethodGet, w.client.url+path, session.Sign).Text()
 }

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // podWatch follows every change of the nodes' pods.
@@ -32,9 +34,7 @@ func (w *world) watchPods(ctx context.Context, t *testing.T) *podWatch {
 	if err == nil {
 		err = c.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { p.end() })
 	lines := bufio.NewScanner(output)
 	for len(p.isUp) < len(w.pods) && lines.Scan() {

@@ -43,9 +43,7 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 		}
 	}
 	dir := t.TempDir()
-	if err := os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS("../../../deploy")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS("../../../deploy")))
 	w := &world{namespace: fmt.Sprintf("rookery-%s-%d", name, os.Getpid()), pods: names(3)}
 	w.manual = readManual(t, dir, os.Environ())
 	config := filepath.Join(dir, "kubeconfig")
@@ -68,9 +66,8 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 	w.labelMachines(ctx, t)
 	host := w.must(ctx, t, `kubectl get nodes -o jsonpath='{.items[0].status.addresses[?(@.type=="InternalIP")].address}'`)
 	var err error
-	if w.s3, err = s3test.Listen(thisMachine(t, host) + ":0"); err != nil {
-		t.Fatal(err)
-	}
+	w.s3, err = s3test.Listen(thisMachine(t, host) + ":0")
+	testkit.Must(t, err)
 	t.Cleanup(w.s3.Close)
 	w.client = newService(host)
 	w.set(t, "ACCESS_KEY", "first")
@@ -103,9 +100,7 @@ func (w *world) labelMachines(ctx context.Context, t *testing.T) {
 func thisMachine(t *testing.T, host string) string {
 	t.Helper()
 	connection, err := net.Dial("udp", net.JoinHostPort(host, "9"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer connection.Close()
 	return connection.LocalAddr().(*net.UDPAddr).IP.String()
 }
@@ -114,9 +109,7 @@ func thisMachine(t *testing.T, host string) string {
 func (w *world) must(ctx context.Context, t *testing.T, command string) string {
 	t.Helper()
 	text, err := w.other(ctx, command)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return strings.TrimSpace(text)
 }
 

@@ -2,10 +2,10 @@ package model
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 )
 
@@ -28,16 +28,6 @@ var (
 	unstored    = bucket{name: "unstored", unstored: true}
 )
 
-// needProgram returns the program that ROOKERY_MODEL names, and skips the test without one.
-func needProgram(t *testing.T) string {
-	t.Helper()
-	program := os.Getenv("ROOKERY_MODEL")
-	if program == "" {
-		t.Skip("ROOKERY_MODEL names no program: make test-model does")
-	}
-	return program
-}
-
 // startNodes starts nodes with the smallest disk that is allowed, and returns their URLs.
 func startNodes(t *testing.T, s3 *origin, count int) []string {
 	t.Helper()
@@ -47,7 +37,7 @@ func startNodes(t *testing.T, s3 *origin, count int) []string {
 // startCluster starts nodes with further keys for each bucket and for its section cache. Each key ends with a comma.
 func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys string) []*nodes.Process {
 	t.Helper()
-	options := nodes.Options{Program: needProgram(t), Nodes: count, MemoryMiB: 128, DiskMiB: 512}
+	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_MODEL", "test-model"), Nodes: count, MemoryMiB: 128, DiskMiB: 512}
 	for _, b := range append(slices.Clone(buckets), unstored) {
 		cache := cacheKeys
 		if b.strict {

@@ -3,10 +3,8 @@ package model
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"path"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // The first readers each read a folder in order, and the next ones a large object in consecutive ranges. The others
@@ -139,7 +138,7 @@ func (j *job) sendSigned(node int, method, target string) bool {
 }
 
 func (j *job) callAdmin(node int, method, target, body string) []byte {
-	text, err := j.send(method, j.nodes[node].Admin+target, body, func(r *http.Request) { r.Header.Set("Authorization", "Bearer bench") })
+	text, err := j.send(method, j.nodes[node].Admin+target, body, web.Bearer(nodes.AdminToken))
 	if err != nil {
 		j.t.Error(err)
 	}
@@ -147,20 +146,10 @@ func (j *job) callAdmin(node int, method, target, body string) []byte {
 }
 
 func (j *job) send(method, target, body string, authorise func(*http.Request)) ([]byte, error) {
-	request, err := http.NewRequestWithContext(j.t.Context(), method, "http://"+target, strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	authorise(request)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * time.Minute}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, err
+	got := web.Try(j.t.Context(), client.Do, method, "http://"+target, web.Body(body), authorise)
+	if got.Status != http.StatusOK {
+		return nil, fmt.Errorf("%s %s: got %d %s, want 200", method, target, got.Status, got.Body)
 	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s %s: got %s %s, want 200", method, target, response.Status, text)
-	}
-	return text, err
+	return got.Body, nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 )
 
@@ -68,7 +69,7 @@ func TestColdReadsBesideSlowReaders(t *testing.T) {
 
 // The streams are more than twice a node's disk. All pause together: near the start, and when their windows have grown.
 func TestPausedStreamsAreFetchedOnce(t *testing.T) {
-	needProgram(t)
+	testkit.Env(t, "ROOKERY_MODEL", "test-model")
 	// An object's first GET is closed early and loses the bytes in its socket, so the cost depends on the buffer's size.
 	withPinnedBuffers(t, func() { inClusters(t, pauseStreams) })
 }

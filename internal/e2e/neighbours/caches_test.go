@@ -1,7 +1,6 @@
 package neighbours
 
 import (
-	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -12,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
 )
 
@@ -57,42 +57,22 @@ func startCaches(t *testing.T, node string) (all []*cache) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(node)
 	for _, program := range cachePrograms {
-		address, err := ports.TakeAddress()
-		if err != nil {
-			t.Fatal(err)
-		}
+		address := ports.Address(t)
 		dir := t.TempDir()
 		file := filepath.Join(dir, "conf")
 		fill := strings.NewReplacer("DIR", dir, "FILE", file, "ADDRESS", address, "HOST", host, "PORT", port)
-		if err := os.WriteFile(file, []byte(fill.Replace(program.file)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(file, []byte(fill.Replace(program.file)), 0o600))
 		command := exec.Command(program.command[0])
 		for _, argument := range program.command[1:] {
 			command.Args = append(command.Args, fill.Replace(argument))
 		}
-		if err := command.Start(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, command.Start())
 		t.Cleanup(func() {
 			_ = command.Process.Signal(syscall.SIGTERM)
 			_ = command.Wait() // the error is the signal
 		})
-		awaitListener(t, program.name, address)
+		testkit.Wait{Patience: 2 * time.Minute}.Until(t, program.name+" listens", func() bool { return ports.Accepts(address) })
 		all = append(all, &cache{name: program.name, address: address})
 	}
 	return all
-}
-
-func awaitListener(t *testing.T, name, address string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for again := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-again {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			conn.Close()
-			return
-		}
-	}
-	t.Fatalf("%s does not listen", name)
 }

@@ -6,10 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/auth"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // client is one set of rights.
@@ -56,9 +55,7 @@ func sending(name, value string) client {
 
 // token returns a token with a subject, which is also its role. It expires in 2100, so it is the same in each run.
 func token(subject string) string {
-	claims := jwt.MapClaims{"exp": 4102444800, "aud": "rookery", "sub": subject, "role": subject}
-	text, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret)) // any key is valid
-	return text
+	return web.Token(secret, web.Claims{"exp": 4102444800, "aud": "rookery", "sub": subject, "role": subject})
 }
 
 func bearer(subject string) client {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit/web"
 )
 
 var seed = flag.Uint64("seed", 1, "chooses the order of clients and their preferences")
@@ -125,7 +127,7 @@ func (v *visit) checkEffect(f feature) {
 func (v *visit) learn(c client, ways []way) facts {
 	known := facts{}
 	for _, one := range ways {
-		maps.Copy(known, v.send(v.t, v.node, read{way: one, client: c}).facts(one))
+		maps.Copy(known, factsIn(v.send(v.t, v.node, read{way: one, client: c}), one))
 	}
 	return known
 }
@@ -154,17 +156,17 @@ func (v *visit) readAll(ways []way) {
 		for _, turn := range v.random.Perm(2 * len(v.clients)) {
 			q := read{ways[i], v.clients[turn%len(v.clients)], v.preferences()}
 			want := v.send(v.t, v.node, q)
-			v.checkFacts(q, want.facts(q.way))
-			v.shown[q.target] = v.shown[q.target] || want.header.Get("Location") != ""
+			v.checkFacts(q, factsIn(want, q.way))
+			v.shown[q.target] = v.shown[q.target] || want.Header.Get("Location") != ""
 			for _, c := range v.caches {
-				if want.status != http.StatusPartialContent { // Varnish takes a part for an error, also from S3
+				if want.Status != http.StatusPartialContent { // Varnish takes a part for an error, also from S3
 					v.compare(c, q, want, seen)
 				}
 			}
-			if !want.isPlaylist() || q.client.inQuery {
+			if !isPlaylist(want) || q.client.inQuery {
 				continue
 			}
-			if next := want.lastLink(v.t, q.way); !slices.Contains(ways, next) {
+			if next := lastLink(want, v.t, q.way); !slices.Contains(ways, next) {
 				ways = append(ways, next)
 			}
 		}
@@ -198,25 +200,25 @@ func (v *visit) checkFacts(q read, shown facts) {
 //
 // A cache cannot check credentials. So a client that the node refuses, or an S3 client, may also get what it would get
 // if it left its credentials out.
-func (v *visit) compare(c *cache, q read, want *reply, seen map[string]bool) {
+func (v *visit) compare(c *cache, q read, want web.Response, seen map[string]bool) {
 	got := v.send(v.t, c.address, q)
-	id := got.header.Get("X-Request-Id")
+	id := got.Header.Get("X-Request-Id")
 	if c.reads.Add(1); seen[id] {
 		c.hits.Add(1)
 	}
 	seen[id] = true
-	if got.content() == want.content() {
+	if contentOf(got) == contentOf(want) {
 		return
 	}
-	if want.status == http.StatusForbidden || q.client.signsForAWS {
+	if want.Status == http.StatusForbidden || q.client.signsForAWS {
 		without := q
 		without.client = q.client.withoutCredentials()
-		if got.content() == v.send(v.t, v.node, without).content() {
+		if contentOf(got) == contentOf(v.send(v.t, v.node, without)) {
 			return
 		}
 	}
 	v.t.Errorf("%v:\n%s gives %.250s\nthe node %.250s\nVary: %q, Cache-Control: %q",
-		q, c.name, got.content(), want.content(), got.header.Get("Vary"), got.header.Get("Cache-Control"))
+		q, c.name, contentOf(got), contentOf(want), got.Header.Get("Vary"), got.Header.Get("Cache-Control"))
 }
 
 // lastEvent is the name of the last event. Each stream that a client may open has it.

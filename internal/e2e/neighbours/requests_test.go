@@ -15,6 +15,9 @@ import (
 	"testing"
 
 	"github.com/andybalholm/brotli"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 var transport = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 16}
@@ -49,14 +52,8 @@ func (w *world) open(ctx context.Context, t *testing.T, address string, q read) 
 	return response
 }
 
-// reply is a response with its decoded body.
-type reply struct {
-	status int
-	header http.Header
-	body   []byte
-}
-
-func (w *world) send(t *testing.T, address string, q read) *reply {
+// send returns the response with its body decoded.
+func (w *world) send(t *testing.T, address string, q read) web.Response {
 	t.Helper()
 	response := w.open(t.Context(), t, address, q)
 	defer response.Body.Close()
@@ -69,7 +66,7 @@ func (w *world) send(t *testing.T, address string, q read) *reply {
 			t.Errorf("%v: %s has the lines %q", q, name, lines)
 		}
 	}
-	return &reply{response.StatusCode, response.Header, body}
+	return web.Response{Status: response.StatusCode, Header: response.Header, Body: body, T: t}
 }
 
 func decoded(response *http.Response) ([]byte, error) {
@@ -89,51 +86,49 @@ func decoded(response *http.Response) ([]byte, error) {
 // volatile matches the ids in an error.
 var volatile = regexp.MustCompile(`<(RequestId|HostId)>[^<]*`)
 
-// content returns what must not depend on a cache in front.
-func (r *reply) content() string {
-	all := fmt.Sprint(r.status)
+// contentOf returns what must not depend on a cache in front.
+func contentOf(r web.Response) string {
+	all := fmt.Sprint(r.Status)
 	for _, name := range []string{"Content-Type", "Content-Encoding", "Etag", "Location", "Access-Control-Allow-Origin", "X-Computed"} {
-		if value := r.header.Get(name); value != "" {
+		if value := r.Header.Get(name); value != "" {
 			all += fmt.Sprintf(" %s: %s,", name, value)
 		}
 	}
-	body := volatile.ReplaceAll(r.body, nil)
+	body := volatile.ReplaceAll(r.Body, nil)
 	if bytes.HasPrefix(body, []byte(`{"errors":`)) { // GraphQL's errors have no order
 		slices.Sort(body)
 	}
 	return fmt.Sprintf("%s %q", all, body)
 }
 
-func (r *reply) isPlaylist() bool { return bytes.HasPrefix(r.body, []byte("#EXTM3U")) }
+func isPlaylist(r web.Response) bool { return bytes.HasPrefix(r.Body, []byte("#EXTM3U")) }
 
 // lastLink returns the way to the last playlist or segment in a playlist.
-func (r *reply) lastLink(t *testing.T, from way) way {
+func lastLink(r web.Response, t *testing.T, from way) way {
 	t.Helper()
 	var link string
-	for line := range strings.Lines(string(r.body)) {
+	for line := range strings.Lines(r.Text()) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			link = line
 		}
 	}
 	base, _ := url.Parse(from.target) // it has been sent
 	target, err := base.Parse(link)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return way{target.RequestURI(), from.film}
 }
 
-// facts returns what a response shows beyond the text of its request.
-func (r *reply) facts(of way) facts {
+// factsIn returns what a response shows beyond the text of its request.
+func factsIn(r web.Response, of way) facts {
 	shown := facts{}
-	shown.addText(fmt.Sprint(r.header))
+	shown.addText(fmt.Sprint(r.Header))
 	switch {
-	case strings.HasPrefix(r.header.Get("Content-Type"), "image/"):
-		shown.addPicture(r.body)
-	case r.isPlaylist(), bytes.Contains(r.body, []byte("moof")):
+	case strings.HasPrefix(r.Header.Get("Content-Type"), "image/"):
+		shown.addPicture(r.Body)
+	case isPlaylist(r), bytes.Contains(r.Body, []byte("moof")):
 		shown.add(of.film)
 	}
-	shown.addText(string(r.body))
+	shown.addText(r.Text())
 	shown.forget(of.target)
 	return shown
 }

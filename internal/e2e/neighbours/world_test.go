@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
@@ -16,15 +15,14 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
-func TestMain(m *testing.M) {
-	run.ServeIfWorker()
-	m.Run()
-}
+func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
 	secret = "0123456789abcdef0123456789abcdef"
@@ -47,26 +45,18 @@ type world struct {
 func start(t *testing.T) *world {
 	t.Helper()
 	w := &world{dir: t.TempDir(), started: time.Now(), s3: s3test.Start(t)}
-	serve := func(h http.HandlerFunc) string {
-		server := httptest.NewServer(h)
-		t.Cleanup(server.Close)
-		return server.URL
-	}
+	serve := func(h http.HandlerFunc) string { return web.Serve(t, h).URL }
 	w.servers = strings.NewReplacer(
 		"STORE", serve(checkingKeys(w.s3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
 	ca := certtest.NewCA(t, "clients")
 	w.certificates = map[string]string{"staff": ca.Issue(t, "staff").Field(), "ann": ca.Issue(t, "ann").Field()}
-	if err := os.WriteFile(filepath.Join(w.dir, "ca.pem"), certtest.PEM(ca), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(filepath.Join(w.dir, "ca.pem"), certtest.PEM(ca), 0o600))
 	w.pairs = w.allPairs(t)
 	for _, p := range w.pairs {
 		putObjects(w.s3, p.bucket, p.objects)
 	}
 	cfg, err := w.load(w.pairs...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	w.node = inproc.Start(t, cfg, run.Options{})
 	t.Cleanup(transport.CloseIdleConnections)
 	inproc.AwaitReady(t, w.node)
@@ -123,18 +113,6 @@ func decide(w http.ResponseWriter, r *http.Request) {
 func (w *world) purge(t *testing.T, bucket string, keys []string) {
 	t.Helper()
 	order := fmt.Sprintf(`{"bucket": %q, "keys": ["%s"], "wait": "1m"}`, bucket, strings.Join(keys, `", "`))
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
-		"http://"+w.node.AdminAddr().String()+"/admin/cache/purge", strings.NewReader(order))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Authorization", "Bearer "+secret)
-	response, err := transport.RoundTrip(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		t.Fatalf("the purge gets %s", response.Status)
-	}
+	web.Do(t, transport.RoundTrip, http.MethodPost, "http://"+w.node.AdminAddr().String()+"/admin/cache/purge",
+		web.Body(order), web.Bearer(secret)).RequireStatus(http.StatusOK)
 }

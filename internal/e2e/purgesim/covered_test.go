@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // TestACoveredWriteIsSeenEverywhere cuts a node off while S3 does its writes to the exclusive bucket. The writes must
@@ -21,18 +22,14 @@ func TestACoveredWriteIsSeenEverywhere(t *testing.T) {
 		inBubble(t, fmt.Sprint(n), first+n, func(t *testing.T) {
 			s := setting{hosts: hostNames, council: func(w *world) assembly { return newRaftCouncil(w) }}
 			w, err := newWorld(first+n, s)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			writes := w.cutOffWriter(rand.New(rand.NewPCG(first+n, 4)), n%2 == 0, n%4 < 2)
 			if err := w.close(); err != nil {
 				t.Error(err)
 			}
 			time.Sleep(time.Minute) // lets the remaining timers expire
 			v, err := w.record.Check()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			for _, violation := range v.Violations[:min(len(v.Violations), keepViolations)] {
 				t.Errorf("%v\n%s", violation, w.counts.before(violation))
 			}

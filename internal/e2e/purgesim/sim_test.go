@@ -94,9 +94,7 @@ func simulate(t *testing.T, seed uint64, s setting, run func(*world) error) (*wo
 		t.Error(err)
 	}
 	v, err := w.record.Check()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Logf("%v of simulated time; %v", time.Since(began).Round(time.Second), v)
 	for i, violation := range v.Violations {
 		if i < keepViolations {

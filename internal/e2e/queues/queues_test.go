@@ -5,10 +5,8 @@ package queues
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/signal"
 	"strings"
@@ -22,6 +20,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/sqstest"
+	"rookery/internal/testkit/web"
 )
 
 // TestMain also serves as a node's program, which saves building one.
@@ -67,13 +66,12 @@ type world struct {
 
 func start(t *testing.T) *world {
 	w := &world{t: t, queue: sqstest.Start(t)}
-	s3 := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
+	s3 := web.Serve(t, http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
 		version := w.version.Load()
 		answer.Header().Set("Cache-Control", "max-age=3600")
 		nodes.ServeObject(answer, r, fmt.Sprint("v", version), strings.NewReader(fmt.Sprint("v", version)))
 		w.sent.Store(version)
 	}))
-	t.Cleanup(s3.Close)
 	w.buckets = fmt.Sprintf("  - {name: b, s3: {bucket: acme, endpoint: %q, anonymous: true}}\n", s3.URL)
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: os.Args[0], Nodes: 2, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
@@ -106,16 +104,8 @@ func (w *world) awaitMetric(n *nodes.Process, name string, least float64) {
 
 func (w *world) get(url string) string {
 	w.t.Helper()
-	req, err := http.NewRequestWithContext(w.t.Context(), http.MethodGet, "http://"+url, nil)
-	testkit.Must(w.t, err)
-	res, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
-	testkit.Must(w.t, err)
-	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode != http.StatusOK {
-		w.t.Fatalf("%s: status %d, %s, %v", url, res.StatusCode, body, err)
-	}
-	return string(body)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	return web.Do(w.t, client.Do, http.MethodGet, "http://"+url).RequireStatus(http.StatusOK).Text()
 }
 
 func (w *world) overwrite() { w.queue.Send(sqstest.Created("acme", "o", int(w.version.Add(1)))) }

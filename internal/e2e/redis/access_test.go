@@ -2,13 +2,14 @@ package redis
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
+	"rookery/internal/testkit/ports"
 )
 
 const (
@@ -19,14 +20,11 @@ const (
 
 func TestTLSAndACLUsers(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
-		dir, port := t.TempDir(), freePort(t)
+		dir, port := t.TempDir(), ports.Port(t)
 		tls := certtest.Write(t, dir, 1, time.Now().Add(time.Hour))
 		r := startServer(t, program, fmt.Sprint("tls-port ", port), "tls-cert-file "+tls.Cert, "tls-key-file "+tls.Key,
 			"tls-auth-clients no", user)
-		ca, err := os.ReadFile(tls.Cert)
-		if err != nil {
-			t.Fatal(err)
-		}
+		ca := testkit.ReadFile(t, tls.Cert)
 		asSaved := func(name, text string) string {
 			return writeFile(t, filepath.Join(dir, name), "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
 		}
@@ -51,10 +49,7 @@ func TestTLSAndACLUsers(t *testing.T) {
 
 		r.do("ACL", "SETUSER", "rookery", "-set")
 		c.check("cache.redis: failed", "allow the user the commands")
-		other, err := os.ReadFile(certtest.Write(t, t.TempDir(), 2, time.Now().Add(time.Hour)).Cert)
-		if err != nil {
-			t.Fatal(err)
-		}
+		other := testkit.ReadFile(t, certtest.Write(t, t.TempDir(), 2, time.Now().Add(time.Hour)).Cert)
 		asSaved("ca", string(other))
 		c.check("cache.redis: failed", "give the CA of Redis's certificate")
 		asSaved("ca", "no certificate")

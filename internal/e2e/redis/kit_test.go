@@ -16,8 +16,10 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -61,9 +63,8 @@ func (c *cluster) buckets(keys string) string {
 func (c *cluster) startNodes() {
 	c.t.Helper()
 	var err error
-	if c.nodes, err = nodes.Start(c.t.Context(), c.options); err != nil {
-		c.t.Fatal(err)
-	}
+	c.nodes, err = nodes.Start(c.t.Context(), c.options)
+	testkit.Must(c.t, err)
 	c.awaitLeases()
 }
 
@@ -71,12 +72,7 @@ func (c *cluster) startNodes() {
 func (c *cluster) awaitLeases() {
 	c.t.Helper()
 	patiently.Until(c.t, "all nodes have a lease", func() bool {
-		for _, n := range c.nodes {
-			if left, _ := n.Metric(c.t.Context(), "rookery_council_lease_seconds"); left <= 0 {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(c.nodes, func(n *nodes.Process) bool { return !n.HasLease(c.t.Context()) })
 	})
 }
 
@@ -115,31 +111,17 @@ func (c *cluster) emptyCaches() {
 	for _, n := range c.nodes {
 		patiently.Until(c.t, "all nodes vote, so that one may be lost", func() bool { return !slices.ContainsFunc(c.nodes, c.lacksVoters) })
 		_ = n.Kill() // it has ended either way
-		if err := os.RemoveAll(filepath.Join(c.options.Dir, n.Name)); err != nil {
-			c.t.Fatal(err)
-		}
-		if err := n.Restart(c.t.Context()); err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, os.RemoveAll(filepath.Join(c.options.Dir, n.Name)))
+		testkit.Must(c.t, n.Restart(c.t.Context()))
 		c.awaitLeases()
 	}
 	c.s3.Forget()
 }
 
 func (c *cluster) lacksVoters(n *nodes.Process) bool {
-	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+n.Admin+"/admin/cluster", nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	request.Header.Set("Authorization", "Bearer bench")
-	response, err := c.client.Do(request)
-	if err != nil {
-		return true
-	}
-	defer response.Body.Close()
+	got := web.Try(c.t.Context(), c.client.Do, http.MethodGet, "http://"+n.Admin+"/admin/cluster", web.Bearer(nodes.AdminToken))
 	var view struct{ Council struct{ Voters []string } }
-	return json.NewDecoder(response.Body).Decode(&view) != nil || len(view.Council.Voters) < len(c.nodes)
+	return got.Err != nil || json.Unmarshal(got.Body, &view) != nil || len(view.Council.Voters) < len(c.nodes)
 }
 
 func (c *cluster) put(key, version string, size int64) pattern.Object {
@@ -176,9 +158,7 @@ func (c *cluster) read(objects ...pattern.Object) (fromRedis int) {
 	c.t.Helper()
 	for _, o := range objects {
 		is, err := c.get(o)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, err)
 		if is {
 			fromRedis++
 		}
@@ -198,17 +178,7 @@ func (c *cluster) sent(key string) int64 {
 	return promised
 }
 
-func (c *cluster) metric(name string) (sum float64) {
-	c.t.Helper()
-	for _, n := range c.nodes {
-		value, err := n.Metric(c.t.Context(), name)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		sum += value
-	}
-	return sum
-}
+func (c *cluster) metric(name string) float64 { return nodes.Sum(c.t, name, c.nodes...) }
 
 func (c *cluster) errors() float64 { return c.metric("rookery_redis_errors_total") }
 

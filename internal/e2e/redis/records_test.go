@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 )
 
 func TestEmptyNodesGetNoBytesFromS3(t *testing.T) {
@@ -113,9 +114,7 @@ func TestBucketThatAReloadClosesLeavesAnUnsealedRedis(t *testing.T) {
 		c := start(t, 1, onlyRedis, urlOf(r), relaxed)
 		o := c.put("o", "1", 5000)
 		c.awaitHits(o)
-		if err := c.nodes[0].ReloadBuckets(t.Context(), c.buckets("ip_filter: {allowlist: [127.0.0.1]}")); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.nodes[0].ReloadBuckets(t.Context(), c.buckets("ip_filter: {allowlist: [127.0.0.1]}")))
 		r.do("CONFIG", "RESETSTAT")
 		if c.read(o, c.put("new", "1", 5000)) != 0 {
 			t.Error("a closed bucket was read from Redis")

@@ -39,20 +39,9 @@ func withEachProgram(t *testing.T, test func(t *testing.T, program string)) {
 // patiently waits for other processes.
 var patiently = testkit.Wait{Patience: patience, Every: 50 * time.Millisecond}
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	port, err := ports.Take()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return port
-}
-
 func writeFile(t *testing.T, path, text string) string {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -68,7 +57,7 @@ type server struct {
 // startServer starts a server with more lines in its configuration. It ends with the test.
 func startServer(t *testing.T, program string, lines ...string) *server {
 	t.Helper()
-	dir, port := t.TempDir(), freePort(t)
+	dir, port := t.TempDir(), ports.Port(t)
 	text := fmt.Sprintf("bind 127.0.0.1\nport %d\ndir %s\nlogfile log\n%s\n", port, dir, strings.Join(lines, "\n"))
 	s := &server{t: t, port: port, address: fmt.Sprint("127.0.0.1:", port)}
 	s.words = []string{program, writeFile(t, filepath.Join(dir, "conf"), text), "--save", "", "--repl-diskless-sync-delay", "0"}
@@ -90,9 +79,7 @@ func (s *server) start() {
 	s.t.Helper()
 	s.command = exec.Command(s.words[0], s.words[1:]...)
 	s.command.Stderr = s.t.Output()
-	if err := s.command.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	testkit.Must(s.t, s.command.Start())
 	patiently.Until(s.t, "the server answers", func() bool { _, err := s.try("PING"); return err == nil })
 }
 
@@ -105,9 +92,7 @@ func (s *server) kill() {
 
 func (s *server) signal(signal syscall.Signal) {
 	s.t.Helper()
-	if err := s.command.Process.Signal(signal); err != nil {
-		s.t.Fatal(err)
-	}
+	testkit.Must(s.t, s.command.Process.Signal(signal))
 }
 
 func (s *server) try(command string, args ...any) (any, error) {
@@ -171,10 +156,10 @@ var quick = []string{"cluster-enabled yes", "cluster-node-timeout 2000", "cluste
 // startCluster starts a Redis Cluster of three masters with a replica each.
 func startCluster(t *testing.T, program string) (masters, replicas []*server) {
 	t.Helper()
-	bus := freePort(t)
+	bus := ports.Port(t)
 	all := []*server{startServer(t, program, append(slices.Clone(quick), fmt.Sprint("cluster-port ", bus))...)}
 	for range 5 {
-		all = append(all, startServer(t, program, append(slices.Clone(quick), fmt.Sprint("cluster-port ", freePort(t)))...))
+		all = append(all, startServer(t, program, append(slices.Clone(quick), fmt.Sprint("cluster-port ", ports.Port(t)))...))
 	}
 	masters, replicas = all[:3], all[3:]
 	for i, m := range masters {

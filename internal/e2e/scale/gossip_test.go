@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/cluster"
+	"rookery/internal/testkit"
 	"rookery/ring"
 )
 
@@ -38,16 +39,13 @@ func (w *gossipCluster) start(i int) {
 		o.Join = []string{w.nodes[0].port.String()}
 	}
 	var err error
-	if c.Cluster, err = cluster.Start(context.Background(), o); err != nil {
-		w.t.Fatal(err)
-	}
+	c.Cluster, err = cluster.Start(context.Background(), o)
+	testkit.Must(w.t, err)
 	w.nodes = append(w.nodes, c)
 }
 
 func (w *gossipCluster) ready(i int) {
-	if err := w.nodes[i].SetState(cluster.Ready); err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.t, w.nodes[i].SetState(cluster.Ready))
 }
 
 // times records when an update had reached the first node, half of the nodes, and all of them.

@@ -2,18 +2,17 @@ package sessions
 
 import (
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/authtest"
+	"rookery/internal/testkit/web"
 )
 
 func TestManualsRuleGivesEachNamespaceItsFolder(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/features/sessions.md")
-	testkit.Must(t, err)
+	manual := testkit.ReadFile(t, "../../../docs/features/sessions.md")
 	reference := regexp.MustCompile(`\$\{[^}]*namespace[^}]*\}`).Find(manual)
 	type object = map[string]any
 	n := start(t, usual())
@@ -24,16 +23,16 @@ func TestManualsRuleGivesEachNamespaceItsFolder(t *testing.T) {
 	} {
 		n.reload(settings{keys: oldKey, bucket: "auth: {enabled: true, sessions: true, jwt: {claims: [" + rule + "]}}"})
 		pod := n.session("pod", "kubernetes.io", object{"namespace": "ann"})
-		n.get("/ml/ann/a", pod.Sign).is(t, 200, "ann/a")
-		n.get("/ml?list-type=2&prefix=ann/", pod.Sign).is(t, 200, "ann/a")
-		n.get("/ml/bob/a", pod.Sign).is(t, 403, "AccessDenied")
+		n.Get("/ml/ann/a", pod.Sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/ml?list-type=2&prefix=ann/", pod.Sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/ml/bob/a", pod.Sign).StatusIs(403).BodyContains("AccessDenied")
 		lookalike := n.session("pod", "kubernetes.io.namespace", "ann", "[kubernetes.io, namespace]", "ann",
 			"kubernetes", object{"io": object{"namespace": "ann"}, "io.namespace": "ann"})
-		n.get("/ml/ann/a", lookalike.Sign).is(t, 403, "AccessDenied")
+		n.Get("/ml/ann/a", lookalike.Sign).StatusIs(403).BodyContains("AccessDenied")
 	}
 	n.reload(settings{keys: oldKey, bucket: `auth: {enabled: true, sessions: true, jwt: {claims: [{path: "/${org.team}/**"}]}}`})
-	n.get("/ml/ann/a", n.session("pod", "org", object{"team": "ann"}).Sign).is(t, 200, "ann/a")
-	n.get("/ml/ann/a", n.session("pod", "org.team", "ann").Sign).is(t, 403, "AccessDenied")
+	n.Get("/ml/ann/a", n.session("pod", "org", object{"team": "ann"}).Sign).StatusIs(200).BodyContains("ann/a")
+	n.Get("/ml/ann/a", n.session("pod", "org.team", "ann").Sign).StatusIs(403).BodyContains("AccessDenied")
 }
 
 // A node's own server reads heads of up to 8 KiB, and hands a connection with a larger one to net/http.
@@ -48,8 +47,8 @@ func TestLongSessionsWorkWithBothServers(t *testing.T) {
 	for _, padding := range []int{1, 700, 2000} {
 		for _, sign := range []func(*http.Request){member.Sign, presigned(member)} {
 			transport.CloseIdleConnections()
-			n.get("/ml/ann/a", sign, with("X-Padding", strings.Repeat("a", padding))).is(t, 200, "ann/a")
+			n.Get("/ml/ann/a", sign, web.AddHeader("X-Padding", strings.Repeat("a", padding))).StatusIs(200).BodyContains("ann/a")
 		}
 	}
-	n.get("/ml/ann/a", n.session("bob", "groups", groups[:199]).Sign).is(t, 403, "AccessDenied")
+	n.Get("/ml/ann/a", n.session("bob", "groups", groups[:199]).Sign).StatusIs(403).BodyContains("AccessDenied")
 }

@@ -13,10 +13,7 @@ import (
 
 // mc has the variables of docs/features/sessions.md. It refuses the name "ml" as too short, so it reads the bucket "lake".
 func mc(t *testing.T, n *node, tokenFile string) reader {
-	program := os.Getenv("ROOKERY_SESSIONS_MC")
-	if program == "" {
-		t.Skip("ROOKERY_SESSIONS_MC names no mc: make test-sessions does")
-	}
+	program := testkit.Env(t, "ROOKERY_SESSIONS_MC", "test-sessions")
 	s := usual()
 	s.more = "  - {name: lake, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.s3.URL + "}, " + ownFolder + "}"
 	n.reload(s)

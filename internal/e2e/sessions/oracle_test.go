@@ -14,6 +14,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 // probe is a request. In its texts, NAME stands for an object's name, and PREFIX for a list's.
@@ -107,7 +108,7 @@ func generatePolicy(random *rand.Rand) string {
 func (p *probe) isAllowed(to *node, s sigtest.Signer, name, prefix string) bool {
 	target := strings.NewReplacer("NAME", (&url.URL{Path: name}).EscapedPath(), "PREFIX", prefix).Replace(p.target)
 	body := strings.ReplaceAll(p.body, "NAME", name)
-	got := to.send(p.method, strings.ReplaceAll(target, "*", "%2A"), body, func(r *http.Request) {
+	got := to.Do(p.method, strings.ReplaceAll(target, "*", "%2A"), web.Body(body), func(r *http.Request) {
 		if sum := md5.Sum([]byte(body)); body != "" {
 			r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(sum[:]))
 		}
@@ -117,9 +118,9 @@ func (p *probe) isAllowed(to *node, s sigtest.Signer, name, prefix string) bool 
 		s.Sign(r)
 		r.Header["Idempotency-Key"] = nil // net/http then repeats a request whose idle connection MinIO has closed
 	})
-	isDenied := strings.Contains(got.body, "<Code>AccessDenied</Code>") || p.method == "HEAD" && got.status == 403
-	if !isDenied && got.status >= 300 && got.status != 404 {
-		to.t.Fatalf("%s %s: got %d %s, want a decision", p.method, target, got.status, got.body)
+	isDenied := strings.Contains(got.Text(), "<Code>AccessDenied</Code>") || p.method == "HEAD" && got.Status == 403
+	if !isDenied && got.Status >= 300 && got.Status != 404 {
+		to.T.Fatalf("%s %s: got %d %s, want a decision", p.method, target, got.Status, got.Text())
 	}
 	return !isDenied
 }
@@ -136,10 +137,11 @@ func (p *probe) isAllowedAtMinIO(to *node, s sigtest.Signer, name, prefix string
 // TestRealPoliciesDecideAsAtMinIO sends 10,000 requests with a session of MinIO, and with one of a node before it.
 func TestRealPoliciesDecideAsAtMinIO(t *testing.T) {
 	root := sigtest.Signer{AccessKey: "root", Secret: "the-secret-of-root"}
-	minio := &node{t: t, address: stores.Start(t, stores.Options{
+	minio := new(node)
+	minio.connect(t, stores.Start(t, stores.Options{
 		Program: stores.MinIO, Tools: os.Getenv("ROOKERY_SESSIONS_TOOLS"), AccessKey: root.AccessKey, SecretKey: root.Secret,
-	})}
-	testkit.Until(t, "MinIO has the bucket", func() bool { return minio.send("PUT", "/lake", "", root.Sign).status == 200 })
+	}))
+	testkit.Until(t, "MinIO has the bucket", func() bool { return minio.Do("PUT", "/lake", root.Sign).Status == 200 })
 	n := start(t, settings{keys: oldKey, bucket: ownFolder, more: fmt.Sprintf(
 		"  - {name: lake, writes: true, passthrough: list, %s,\n     s3: {bucket: lake, region: us-east-1, endpoint: %q, "+
 			"access_key: %s, secret_key: %s}}\n", ofCatalog, "http://"+minio.address, root.AccessKey, root.Secret)})

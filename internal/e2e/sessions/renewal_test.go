@@ -27,6 +27,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // reader returns the text of an object in the bucket "ml", or that of the error.
@@ -104,9 +105,7 @@ func shortening(n *node, left time.Duration) string {
 		r.Body = io.NopCloser(bytes.NewReader(expiration.ReplaceAll(body, []byte(time.Now().Add(left).UTC().Format(time.RFC3339)))))
 		return err
 	}
-	front := httptest.NewServer(proxy)
-	n.t.Cleanup(front.Close)
-	return front.URL
+	return web.Serve(n.T, proxy).URL
 }
 
 // environment returns the variables of docs/features/sessions.md for a route, or for its named profile.
@@ -124,13 +123,13 @@ func environment(n *node, route, issuer, tokenFile string) []string {
 	case "root":
 		return append(env, "AWS_ENDPOINT_URL_STS="+issuer, "AWS_WEB_IDENTITY_TOKEN_FILE="+tokenFile, "AWS_ROLE_ARN="+role)
 	case "profile":
-		testkit.Must(n.t, os.WriteFile(config, fmt.Appendf(nil, "[profile rookery]\nrole_arn = %s\nweb_identity_token_file = %s\n"+
+		testkit.Must(n.T, os.WriteFile(config, fmt.Appendf(nil, "[profile rookery]\nrole_arn = %s\nweb_identity_token_file = %s\n"+
 			"services = rookery\n[services rookery]\nsts =\n  endpoint_url = %s\n", role, tokenFile, issuer+sts), 0o600))
 		return append(env, "AWS_PROFILE=rookery")
 	case "process":
 		script := filepath.Join(n.dir, "rookery-credentials")
 		text := fmt.Appendf(nil, "#!/bin/sh\nsed 's/^/Authorization: /' %s | curl -fsS -H @- %s\n", tokenFile, issuer+credentials)
-		testkit.Must(n.t, os.WriteFile(script, text, 0o700), os.WriteFile(config, []byte("[default]\ncredential_process = "+script), 0o600))
+		testkit.Must(n.T, os.WriteFile(script, text, 0o700), os.WriteFile(config, []byte("[default]\ncredential_process = "+script), 0o600))
 		return append(env, "PATH="+os.Getenv("PATH"))
 	}
 	return append(env, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer+credentials, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE="+tokenFile)
@@ -171,10 +170,7 @@ func goSDK(t *testing.T, env []string) reader {
 
 func python(library string) sdk {
 	return func(t *testing.T, env []string) reader {
-		program := os.Getenv("ROOKERY_SESSIONS_PYTHON")
-		if program == "" {
-			t.Skip("ROOKERY_SESSIONS_PYTHON names no Python: make test-sessions does")
-		}
+		program := testkit.Env(t, "ROOKERY_SESSIONS_PYTHON", "test-sessions")
 		refusing := httptest.NewServer(http.NotFoundHandler()) // a client that ignores its endpoint gets no further
 		t.Cleanup(refusing.Close)
 		cmd := exec.Command(program, "-B", "testdata/read.py", library)

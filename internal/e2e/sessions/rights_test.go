@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -19,22 +18,23 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/authtest"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // oneRequest is a rate at which a response of some hundred bytes refuses further requests for minutes.
 const oneRequest = "bytes_per_second: 1"
 
 func bearer(t *testing.T, subject string, changes ...any) func(*http.Request) {
-	return with("Authorization", "Bearer "+token(t, subject, changes...))
+	return web.AddHeader("Authorization", "Bearer "+token(t, subject, changes...))
 }
 
 func TestWarmReadsCostS3Nothing(t *testing.T) {
 	const reads = 1000
 	cost := func(n *node, sign func(*http.Request)) int {
-		n.get("/ml/ann/a", sign).is(t, 200, "ann/a")
+		n.Get("/ml/ann/a", sign).StatusIs(200).BodyContains("ann/a")
 		n.s3.Forget()
 		for i := range reads { // SDKs sign an id for each request
-			n.get("/ml/ann/a", with("Amz-Sdk-Invocation-Id", strconv.Itoa(i)), sign).is(t, 200, "ann/a")
+			n.Get("/ml/ann/a", web.AddHeader("Amz-Sdk-Invocation-Id", strconv.Itoa(i)), sign).StatusIs(200).BodyContains("ann/a")
 		}
 		return len(n.s3.Requests())
 	}
@@ -64,9 +64,9 @@ func TestReloadEndsARight(t *testing.T) {
 		{settings{keys: newKey, bucket: ownFolder}, 400},
 		{settings{bucket: "auth: {enabled: true}"}, 403},
 	} {
-		n.get("/ml/ann/a", s.Sign).is(t, 200, "ann/a")
+		n.Get("/ml/ann/a", s.Sign).StatusIs(200).BodyContains("ann/a")
 		n.reload(c.settings)
-		n.get("/ml/ann/a", s.Sign).is(t, c.status, "<Error>")
+		n.Get("/ml/ann/a", s.Sign).StatusIs(c.status).BodyContains("<Error>")
 		n.reload(usual())
 	}
 }
@@ -78,12 +78,12 @@ func TestKeysChangeWithoutAFailedRequest(t *testing.T) {
 		n.reload(settings{keys: keys, bucket: ownFolder})
 		sessions = append(sessions, n.session("ann"))
 		for _, s := range sessions {
-			n.get("/ml/ann/a", s.Sign).is(t, 200, "ann/a")
+			n.Get("/ml/ann/a", s.Sign).StatusIs(200).BodyContains("ann/a")
 		}
 	}
 	n.reload(settings{keys: newKey, bucket: ownFolder})
-	n.get("/ml/ann/a", sessions[1].Sign).is(t, 400, "InvalidToken")
-	n.get("/ml/ann/a", sessions[2].Sign).is(t, 200, "ann/a")
+	n.Get("/ml/ann/a", sessions[1].Sign).StatusIs(400).BodyContains("InvalidToken")
+	n.Get("/ml/ann/a", sessions[2].Sign).StatusIs(200).BodyContains("ann/a")
 }
 
 func TestChangedSecretFileEndsItsSessions(t *testing.T) {
@@ -91,10 +91,10 @@ func TestChangedSecretFileEndsItsSessions(t *testing.T) {
 	testkit.Must(t, os.WriteFile(path, []byte(strings.Repeat("a", 32)+"\n"), 0o600))
 	n := start(t, settings{keys: "{id: k1, secret_file: " + path + "}", bucket: ownFolder})
 	s := n.session("ann")
-	n.get("/ml/ann/a", s.Sign).is(t, 200, "ann/a")
+	n.Get("/ml/ann/a", s.Sign).StatusIs(200).BodyContains("ann/a")
 	testkit.Must(t, os.WriteFile(path, []byte(strings.Repeat("b", 32)+"\r\n"), 0o600))
-	testkit.Until(t, "the session is refused", func() bool { return n.get("/ml/ann/a", s.Sign).status == 400 })
-	n.get("/ml/ann/a", n.session("ann").Sign).is(t, 200, "ann/a")
+	testkit.Until(t, "the session is refused", func() bool { return n.Get("/ml/ann/a", s.Sign).Status == 400 })
+	n.Get("/ml/ann/a", n.session("ann").Sign).StatusIs(200).BodyContains("ann/a")
 }
 
 // sessionUntil returns a session of ann that another node with oldKey has issued, and that ends at a given time.
@@ -112,18 +112,15 @@ func sessionUntil(t *testing.T, end time.Time) sigtest.Signer {
 
 func TestExpiredSessionGetsWhatS3Sends(t *testing.T) {
 	n, s := start(t, settings{keys: oldKey, bucket: ownFolder, more: "auth: {challenge: bearer}"}), sessionUntil(t, time.Now())
-	n.get("/ml/ann/a", s.Sign).is(t, 400, "<Code>ExpiredToken</Code>")
-	n.get("/ml/ann/a", presigned(s)).is(t, 400, "<Code>ExpiredToken</Code>")
+	n.Get("/ml/ann/a", s.Sign).StatusIs(400).BodyContains("<Code>ExpiredToken</Code>")
+	n.Get("/ml/ann/a", presigned(s)).StatusIs(400).BodyContains("<Code>ExpiredToken</Code>")
 }
 
 func TestStreamEndsWithTheRightOfItsSession(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ownFolder + ", events: true"})
 	s := n.session("ann")
-	n.get("/ml?events&prefix=bob/", s.Sign).is(t, 403, "AccessDenied")
-	r, err := http.NewRequestWithContext(testkit.Context(t), http.MethodGet, "http://"+n.address+"/ml?events&prefix=ann/", http.NoBody)
-	testkit.Must(t, err)
-	s.Sign(r)
-	stream, err := transport.RoundTrip(r)
+	n.Get("/ml?events&prefix=bob/", s.Sign).StatusIs(403).BodyContains("AccessDenied")
+	stream, err := web.Open(testkit.Context(t), n.Via, http.MethodGet, n.URL+"/ml?events&prefix=ann/", s.Sign)
 	testkit.Must(t, err)
 	defer stream.Body.Close()
 	n.reload(settings{keys: newKey, bucket: ownFolder + ", events: true"})
@@ -135,7 +132,7 @@ func TestStreamEndsWithTheRightOfItsSession(t *testing.T) {
 func TestStreamEndsWithItsSession(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ownFolder + ", events: true"})
 	testkit.Until(t, "a stream that begins before its session ends", func() bool {
-		return n.get("/ml?events&prefix=ann/", sessionUntil(t, time.Now().Add(2*time.Second)).Sign).status == http.StatusOK
+		return n.Get("/ml?events&prefix=ann/", sessionUntil(t, time.Now().Add(2*time.Second)).Sign).Status == http.StatusOK
 	})
 }
 
@@ -144,20 +141,19 @@ func TestURLsOfGraphQLEndWithTheSession(t *testing.T) {
       auth: {enabled: true, sessions: true, signed_urls: {keys: [` + strings.Replace(newKey, "k2", "web", 1) + `]}}`})
 	end := time.Now().Add(time.Hour)
 	target := "/ml?graphql&query=" + url.QueryEscape(`{object(key: "ann/a") {url(expiresIn: 80000)}}`)
-	got := n.get(target, sessionUntil(t, end).Sign).is(t, 200, "rk-expires")
-	if expires := regexp.MustCompile(`rk-expires=\d+`).FindString(got.body); expires != "rk-expires="+strconv.FormatInt(end.Unix(), 10) {
+	got := n.Get(target, sessionUntil(t, end).Sign).StatusIs(200).BodyContains("rk-expires")
+	if expires := regexp.MustCompile(`rk-expires=\d+`).FindString(got.Text()); expires != "rk-expires="+strconv.FormatInt(end.Unix(), 10) {
 		t.Errorf("%s, but the session ends at %d", expires, end.Unix())
 	}
 }
 
 // Each rule refuses the token, and would allow a permanent key or a scheme that it does not know.
 func TestRulesTreatASessionAsItsToken(t *testing.T) {
-	opa := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	opa := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var document struct{ Input struct{ Scheme string } }
 		_ = json.NewDecoder(r.Body).Decode(&document) // an error allows the request, which fails the test
 		_ = json.NewEncoder(w).Encode(map[string]bool{"result": document.Input.Scheme != "jwt"})
 	}))
-	t.Cleanup(opa.Close)
 	n := start(t, usual())
 	s := n.session("ann", "role", "editor")
 	withOPA := ", authorization: {type: opa, opa_policy_path: a/b, opa_timeout_ms: 10000, opa_url: " + opa.URL + "}"
@@ -177,14 +173,14 @@ func TestRulesTreatASessionAsItsToken(t *testing.T) {
 			}
 		}
 		for _, sign := range []func(*http.Request){bearer(t, "ann", "role", "editor"), s.Sign, presigned(s)} {
-			n.send(c.method, "/ml/"+c.target, "", source, sign).is(t, 403, "<Error>")
+			n.Do(c.method, "/ml/"+c.target, source, sign).StatusIs(403).BodyContains("<Error>")
 		}
 	}
 }
 
 func TestSessionsShareTheRateOfTheirToken(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ownFolder + ", rate_limits: {per_subject: {" + oneRequest + "}}"})
-	n.get("/ml?list-type=2&prefix=ann/", bearer(t, "ann")).is(t, 200, "ann/a")
-	n.get("/ml/ann/a", n.session("ann").Sign).is(t, 429, "SlowDown")
-	n.get("/ml/bob/a", n.session("bob").Sign).is(t, 200, "bob/a")
+	n.Get("/ml?list-type=2&prefix=ann/", bearer(t, "ann")).StatusIs(200).BodyContains("ann/a")
+	n.Get("/ml/ann/a", n.session("ann").Sign).StatusIs(429).BodyContains("SlowDown")
+	n.Get("/ml/bob/a", n.session("bob").Sign).StatusIs(200).BodyContains("bob/a")
 }

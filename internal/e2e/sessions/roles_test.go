@@ -17,6 +17,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 var catalog = sigtest.Signer{AccessKey: "catalog", Secret: "the-secret-of-the-catalog"}
@@ -66,16 +67,16 @@ func policyOf(statements ...statement) string {
 var annsTable = policyOf(allow("GetObject PutObject DeleteObject", "ml/ann/*"), allow("ListBucket", "ml").when("StringLike", "ann/*"))
 
 func (n *node) assume(key sigtest.Signer, policy string) sigtest.Signer {
-	n.t.Helper()
-	s, err := key.AssumeRole(n.t.Context(), n.address, policy)
-	testkit.Must(n.t, err)
+	n.T.Helper()
+	s, err := key.AssumeRole(n.T.Context(), n.address, policy)
+	testkit.Must(n.T, err)
 	return s
 }
 
 // callSTS sends a form for which a key has signed the text signed.
-func (n *node) callSTS(target string, key sigtest.Signer, form, signed string) response {
-	n.t.Helper()
-	return n.send(http.MethodPost, target, form, func(r *http.Request) { key.SignForSTS(r, signed) })
+func (n *node) callSTS(target string, key sigtest.Signer, form, signed string) web.Response {
+	n.T.Helper()
+	return n.Do(http.MethodPost, target, web.Body(form), func(r *http.Request) { key.SignForSTS(r, signed) })
 }
 
 func TestAssumeRoleNeedsASignatureOverItsForm(t *testing.T) {
@@ -84,17 +85,18 @@ func TestAssumeRoleNeedsASignatureOverItsForm(t *testing.T) {
 	form, late := bare+"&Policy="+url.QueryEscape(annsTable), catalog
 	late.At = time.Now().Add(-time.Hour)
 	for _, target := range []string{"/", "/.rookery/sts"} {
-		made := n.callSTS(target, catalog, form, form).is(t, 200, "<AssumeRoleResult>")
-		if end, err := time.Parse(time.RFC3339, made.element("Expiration")); err != nil || time.Until(end) > 900*time.Second {
+		made := n.callSTS(target, catalog, form, form).StatusIs(200).BodyContains("<AssumeRoleResult>")
+		if end, err := time.Parse(time.RFC3339, element(made, "Expiration")); err != nil || time.Until(end) > 900*time.Second {
 			t.Errorf("got the end %v, %v; want one within 900 s", end, err)
 		}
-		n.callSTS(target, catalog, bare, form).is(t, 403, "SignatureDoesNotMatch")
-		n.callSTS(target, sigtest.Signer{AccessKey: "catalog", Secret: "wrong"}, form, form).is(t, 403, "SignatureDoesNotMatch")
-		n.callSTS(target, sigtest.Signer{AccessKey: "other", Secret: catalog.Secret}, form, form).is(t, 403, "InvalidClientTokenId")
-		n.callSTS(target, late, form, form).is(t, 400, "RequestExpired")
-		n.callSTS(target, n.assume(catalog, annsTable), bare, bare).is(t, 403, "cannot make another")
-		n.send(http.MethodPost, target+"?"+bare, "", catalog.Sign).is(t, 400, "IncompleteSignature")
-		n.send(http.MethodPost, target+"?"+bare, "", presigned(catalog)).is(t, 403, "MissingAuthenticationToken")
+		n.callSTS(target, catalog, bare, form).StatusIs(403).BodyContains("SignatureDoesNotMatch")
+		n.callSTS(target, sigtest.Signer{AccessKey: "catalog", Secret: "wrong"}, form, form).StatusIs(403).BodyContains("SignatureDoesNotMatch")
+		n.callSTS(target, sigtest.Signer{AccessKey: "other", Secret: catalog.Secret}, form, form).StatusIs(403).
+			BodyContains("InvalidClientTokenId")
+		n.callSTS(target, late, form, form).StatusIs(400).BodyContains("RequestExpired")
+		n.callSTS(target, n.assume(catalog, annsTable), bare, bare).StatusIs(403).BodyContains("cannot make another")
+		n.Do(http.MethodPost, target+"?"+bare, catalog.Sign).StatusIs(400).BodyContains("IncompleteSignature")
+		n.Do(http.MethodPost, target+"?"+bare, presigned(catalog)).StatusIs(403).BodyContains("MissingAuthenticationToken")
 	}
 }
 
@@ -111,7 +113,7 @@ func TestAssumeRoleIgnoresNoRestriction(t *testing.T) {
 		"Policy=" + url.QueryEscape(policyOf(allow("GetObject", large))):                  "PackedPolicyTooLarge",
 	} {
 		form := "Action=AssumeRole&" + parameter
-		n.callSTS("/", catalog, form, form).is(t, 400, want)
+		n.callSTS("/", catalog, form, form).StatusIs(400).BodyContains(want)
 	}
 }
 
@@ -123,26 +125,26 @@ func TestASessionNeverHasMoreThanItsKey(t *testing.T) {
 	for _, policy := range []string{"", policyOf(allow("*", "*"))} {
 		n.reload(settings{keys: oldKey, bucket: ofCatalog, more: other})
 		s, ofOther := n.assume(catalog, policy), n.assume(sameName, policy)
-		n.get("/ml/ann/a", s.Sign).is(t, 200, "ann/a")
-		n.get("/other/ann/a", ofOther.Sign).is(t, 200, "ann/a")
-		n.get("/other/ann/a", s.Sign).is(t, 403, "<Error>")
-		n.get("/ml/ann/a", ofOther.Sign).is(t, 403, "<Error>")
-		n.get("/other?list-type=2", ofOther.Sign).is(t, 403, "AccessDenied")
+		n.Get("/ml/ann/a", s.Sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/other/ann/a", ofOther.Sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/other/ann/a", s.Sign).StatusIs(403).BodyContains("<Error>")
+		n.Get("/ml/ann/a", ofOther.Sign).StatusIs(403).BodyContains("<Error>")
+		n.Get("/other?list-type=2", ofOther.Sign).StatusIs(403).BodyContains("AccessDenied")
 		for bucket, status := range map[string]int{
 			withKey(catalog, "list", ""): 403, withKey(sameName, "read", ""): 400,
 			strings.Replace(ofCatalog, "sessions: true", "sessions: false", 1): 400,
 			ofCatalog + `, hooks: {request: [{match: "ann/*", deny: true}]}`:   403,
 		} {
 			n.reload(settings{keys: oldKey, bucket: bucket})
-			n.get("/ml/ann/a", s.Sign).is(t, status, "<Error>")
+			n.Get("/ml/ann/a", s.Sign).StatusIs(status).BodyContains("<Error>")
 		}
 	}
 }
 
 func TestABucketWithoutTokensRefusesTheirSessions(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ofCatalog})
-	n.get("/ml/ann/a", n.session("ann").Sign).is(t, 400, "InvalidToken")
-	n.get("/ml/ann/a", bearer(t, "ann")).is(t, 403, "AccessDenied")
+	n.Get("/ml/ann/a", n.session("ann").Sign).StatusIs(400).BodyContains("InvalidToken")
+	n.Get("/ml/ann/a", bearer(t, "ann")).StatusIs(403).BodyContains("AccessDenied")
 }
 
 func TestEveryWayToANameObeysThePolicy(t *testing.T) {
@@ -153,17 +155,17 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 		return "<Delete><Object><Key>ann/b</Key></Object>" + entries + "</Delete>"
 	}
 	for _, sign := range []func(*http.Request){s.Sign, presigned(s)} {
-		n.get("/ml/ann/a", sign).is(t, 200, "ann/a")
-		n.get("/ml/ann/missing", sign).is(t, 404, "NoSuchKey")
-		n.get("/ml?list-type=2&prefix=ann/", sign).is(t, 200, "ann/a")
-		n.send("PUT", "/ml/ann/b", "b", sign).is(t, 200, "")
+		n.Get("/ml/ann/a", sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/ml/ann/missing", sign).StatusIs(404).BodyContains("NoSuchKey")
+		n.Get("/ml?list-type=2&prefix=ann/", sign).StatusIs(200).BodyContains("ann/a")
+		n.Do("PUT", "/ml/ann/b", web.Body("b"), sign).StatusIs(200)
 		n.s3.Forget()
 		for _, target := range []string{
 			"/ml/bob/a", "/ml/bob/a?w=10", "/ml/ann/../bob/a", "/ml/ann/..%5Cbob/a", "/ml/ann/a?versionId=1", "/ml/ann/a?tagging",
 			"/ml/ann/a?acl", "/ml?list-type=2", "/ml?prefix=ann", "/ml?prefix=ann/../", "/ml?versions&prefix=ann/", "/ml?uploads",
 			"/ml?events", "/ml?policy", "/",
 		} {
-			n.get(target, sign).is(t, 403, "AccessDenied")
+			n.Get(target, sign).StatusIs(403).BodyContains("AccessDenied")
 		}
 		for _, c := range []struct{ method, target, body, field, value string }{
 			{method: "PUT", target: "/ml/bob/b"},
@@ -181,19 +183,19 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 					r.Header.Set(c.field, c.value)
 				}
 			}
-			n.send(c.method, c.target, c.body, header, sign).is(t, 403, "policy")
+			n.Do(c.method, c.target, web.Body(c.body), header, sign).StatusIs(403).BodyContains("policy")
 		}
 		if got := n.s3.Requests(); len(got) > 0 {
 			t.Errorf("S3 got %v, want none of the refused requests", got)
 		}
 	}
 	for _, target := range []string{"/ml/bob/a?tagging&w=10", "/ml/bob/a?tagging=1&info"} {
-		if got := n.get(target, tagger.Sign); got.status == 200 && !strings.Contains(got.body, "<Tagging") {
-			t.Errorf("%s: got %.200q, want tags or a refusal", target, got.body)
+		if got := n.Get(target, tagger.Sign); got.Status == 200 && !strings.Contains(got.Text(), "<Tagging") {
+			t.Errorf("%s: got %.200q, want tags or a refusal", target, got.Text())
 		}
 	}
 	n.s3.Forget()
-	if n.get("/ml?uploads&events", tagger.Sign); len(n.s3.Requests()) != 1 || !strings.Contains(n.s3.Requests()[0].Target, "uploads") {
+	if n.Get("/ml?uploads&events", tagger.Sign); len(n.s3.Requests()) != 1 || !strings.Contains(n.s3.Requests()[0].Target, "uploads") {
 		t.Errorf("S3 got %v, want a list of uploads in place of a stream", n.s3.Requests())
 	}
 }
@@ -202,23 +204,23 @@ func TestGraphQLObeysThePolicyAndTheEndOfItsSession(t *testing.T) {
 	const urls = ", signed_urls: {keys: [{id: web, secret: the-secret-of-urls-with-thirty-two-bytes}]}"
 	n := start(t, settings{keys: oldKey, bucket: withKey(catalog, "read, list", urls) + ", graphql: {enabled: true, sign_urls: true}"})
 	s := n.assume(catalog, annsTable)
-	query := func(text string) response { return n.get("/ml?graphql&query="+url.QueryEscape(text), s.Sign) }
+	query := func(text string) web.Response { return n.Get("/ml?graphql&query="+url.QueryEscape(text), s.Sign) }
 	for _, text := range []string{`{object(key: "bob/a") {size}}`, `{object(key: "bob/a") {url}}`, `{objects {nodes {key}}}`} {
-		query(text).is(t, 200, "AccessDenied")
+		query(text).StatusIs(200).BodyContains("AccessDenied")
 	}
-	got := query(`{object(key: "ann/a") {url(expiresIn: 80000)}}`).is(t, 200, "rk-expires")
-	end, err := strconv.ParseInt(regexp.MustCompile(`\d{10}`).FindString(got.body), 10, 64)
+	got := query(`{object(key: "ann/a") {url(expiresIn: 80000)}}`).StatusIs(200).BodyContains("rk-expires")
+	end, err := strconv.ParseInt(regexp.MustCompile(`\d{10}`).FindString(got.Text()), 10, 64)
 	if err != nil || time.Until(time.Unix(end, 0)) > time.Hour {
-		t.Errorf("got %s, want a URL that ends within the session's hour", got.body)
+		t.Errorf("got %s, want a URL that ends within the session's hour", got.Text())
 	}
 }
 
 func TestASessionCountsAsItsKeyAndShowsItsName(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ofCatalog + ", rate_limits: {per_subject: {" + oneRequest + "}}"})
 	s := n.assume(catalog, annsTable)
-	n.get("/ml/bob/a", s.Sign).is(t, 403, "s3:GetObject")
-	n.get("/ml?list-type=2&prefix=ann/", s.Sign).is(t, 200, "ann/a")
-	n.get("/ml/ann/a", catalog.Sign).is(t, 429, "SlowDown")
+	n.Get("/ml/bob/a", s.Sign).StatusIs(403).BodyContains("s3:GetObject")
+	n.Get("/ml?list-type=2&prefix=ann/", s.Sign).StatusIs(200).BodyContains("ann/a")
+	n.Get("/ml/ann/a", catalog.Sign).StatusIs(429).BodyContains("SlowDown")
 	testkit.Until(t, "the logs have the key and the session's name", func() bool {
 		audit, _ := os.ReadFile(filepath.Join(n.dir, "audit")) // it may not exist yet
 		return strings.Contains(string(audit), `"subject":"catalog","session":"engine","reason":"session_policy"`) &&

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -14,7 +15,7 @@ const (
 	atRoot = ownFolder + ", path_prefix: /, writes: true"
 )
 
-var asForm = with("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
+var asForm = web.AddHeader("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
 
 func chunked(r *http.Request) { r.ContentLength = -1 }
 
@@ -22,25 +23,25 @@ func TestExchangeAtTheRoot(t *testing.T) {
 	n, jwt := start(t, usual()), token(t, "ann")
 	for _, bucket := range []string{ownFolder, atRoot} {
 		n.reload(settings{keys: oldKey, bucket: bucket})
-		for _, got := range []response{
-			n.send(http.MethodPost, "/", assume+jwt, asForm),
-			n.send(http.MethodPost, "/", "WebIdentityToken="+jwt+"&Action=AssumeRoleWithWeb%49dentity", asForm, chunked),
-			n.send(http.MethodPost, "/?"+assume+jwt, ""),
-			n.send(http.MethodPost, "/?Action=AssumeRoleWithWebIdentity", "WebIdentityToken="+jwt),
-			n.send(http.MethodPost, "/?WebIdentityToken="+jwt, "Action=AssumeRoleWithWebIdentity", asForm),
+		for _, got := range []web.Response{
+			n.Do(http.MethodPost, "/", web.Body(assume+jwt), asForm),
+			n.Do(http.MethodPost, "/", web.Body("WebIdentityToken="+jwt+"&Action=AssumeRoleWithWeb%49dentity"), asForm, chunked),
+			n.Do(http.MethodPost, "/?"+assume+jwt),
+			n.Do(http.MethodPost, "/?Action=AssumeRoleWithWebIdentity", web.Body("WebIdentityToken="+jwt)),
+			n.Do(http.MethodPost, "/?WebIdentityToken="+jwt, web.Body("Action=AssumeRoleWithWebIdentity"), asForm),
 		} {
-			n.get("/ml/ann/a", signerIn(got.is(t, 200, "<SessionToken>")).Sign).is(t, 200, "ann/a")
+			n.Get("/ml/ann/a", signerIn(got.StatusIs(200).BodyContains("<SessionToken>")).Sign).StatusIs(200).BodyContains("ann/a")
 		}
-		n.send(http.MethodPost, "/", assume+"text", asForm).is(t, 400, stsError)
-		n.send(http.MethodPost, "/", assume+strings.Repeat("a", 32<<10), asForm).is(t, 413, stsError)
-		n.send(http.MethodPost, "/", assume+strings.Repeat("a", 32<<10), asForm, chunked).is(t, 413, stsError)
+		n.Do(http.MethodPost, "/", web.Body(assume+"text"), asForm).StatusIs(400).BodyContains(stsError)
+		n.Do(http.MethodPost, "/", web.Body(assume+strings.Repeat("a", 32<<10)), asForm).StatusIs(413).BodyContains(stsError)
+		n.Do(http.MethodPost, "/", web.Body(assume+strings.Repeat("a", 32<<10)), asForm, chunked).StatusIs(413).BodyContains(stsError)
 	}
 }
 
 // Two nodes get the same requests, and only one has sessions.
 func TestOtherRequestsToTheRootStayAsTheyAre(t *testing.T) {
 	jwt := token(t, "ann", "role", "editor")
-	bearer, virtual := with("Authorization", "Bearer "+jwt), func(r *http.Request) { r.Host = "ml.cache.test" }
+	bearer, virtual := web.AddHeader("Authorization", "Bearer "+jwt), func(r *http.Request) { r.Host = "ml.cache.test" }
 	const (
 		tokens  = `auth: {enabled: true, jwt: {claims: [{path: "/**"}], delete_claims: [{path: "/**"}]}}`
 		deletes = "<Delete><Object><Key><![CDATA[a&Action=AssumeRoleWithWebIdentity&b]]></Key></Object></Delete>"
@@ -59,10 +60,10 @@ func TestOtherRequestsToTheRootStayAsTheyAre(t *testing.T) {
 			{"POST /", "", asForm},
 			{"POST /", "Action=GetSessionToken&WebIdentityToken=" + jwt, asForm},
 			{"POST /", strings.Repeat("a", 40<<10), asForm},
-			{"POST /", assume + jwt, with("Content-Type", "multipart/form-data; boundary=b")},
+			{"POST /", assume + jwt, web.AddHeader("Content-Type", "multipart/form-data; boundary=b")},
 			{"POST /?Action=GetCallerIdentity", "", asForm},
 			{"POST /?delete", deletes, asForm},
-			{"POST /?graphql", `{"query": "{ __typename }"}`, with("Content-Type", "application/json")},
+			{"POST /?graphql", `{"query": "{ __typename }"}`, web.AddHeader("Content-Type", "application/json")},
 			{"POST /?" + assume + jwt, "", virtual},
 			{"POST /ml", assume + jwt, asForm},
 			{"POST //", assume + jwt, asForm},
@@ -70,11 +71,11 @@ func TestOtherRequestsToTheRootStayAsTheyAre(t *testing.T) {
 			{"PUT /?" + assume + jwt, "", asForm},
 		} {
 			method, target, _ := strings.Cut(c.request, " ")
-			send := func(n *node) response {
-				return n.send(method, target, c.body, c.prepare, bearer, with("X-Request-Id", "id"))
+			send := func(n *node) web.Response {
+				return n.Do(method, target, web.Body(c.body), c.prepare, bearer, web.AddHeader("X-Request-Id", "id"))
 			}
-			if got, want := send(on), send(off); got.status != want.status || got.body != want.body {
-				t.Errorf("%.40s with%s: got %d %s, want %d %s", c.request, more, got.status, got.body, want.status, want.body)
+			if got, want := send(on), send(off); got.Status != want.Status || got.Text() != want.Text() {
+				t.Errorf("%.40s with%s: got %d %s, want %d %s", c.request, more, got.Status, got.Text(), want.Status, want.Text())
 			}
 		}
 	}
@@ -95,14 +96,14 @@ func TestRefusalsOfTheNodeHaveTheFormOfTheRoute(t *testing.T) {
 		{"", "?RoleSessionName=" + strings.Repeat("a", 8<<10), 414},
 	} {
 		n, named := start(t, settings{keys: oldKey, bucket: atRoot, server: c.server}), func(r *http.Request) { r.Host = "cache.test" }
-		n.get("/ml/ann/a") // it uses up the rate
+		n.Get("/ml/ann/a") // it uses up the rate
 		for _, path := range []string{sts, "/"} {
-			got := n.send(http.MethodPost, path+c.query, assume+jwt, asForm, named).is(t, c.status, stsError)
-			if wait := got.header.Get("Retry-After"); c.status == 429 && wait == "" {
+			got := n.Do(http.MethodPost, path+c.query, web.Body(assume+jwt), asForm, named).StatusIs(c.status).BodyContains(stsError)
+			if wait := got.Header.Get("Retry-After"); c.status == 429 && wait == "" {
 				t.Errorf("%s: got no Retry-After, want one", path)
 			}
 		}
-		n.get(credentials+c.query, with("Authorization", jwt), named).is(t, c.status, `{"code":`)
-		n.get("/ml/ann/a"+c.query, named).is(t, c.status, "<?xml")
+		n.Get(credentials+c.query, web.AddHeader("Authorization", jwt), named).StatusIs(c.status).BodyContains(`{"code":`)
+		n.Get("/ml/ann/a"+c.query, named).StatusIs(c.status).BodyContains("<?xml")
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +15,7 @@ import (
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -25,8 +24,8 @@ const (
 	assume      = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=any&WebIdentityToken="
 )
 
-func signerIn(r response) sigtest.Signer {
-	return sigtest.Signer{AccessKey: r.element("AccessKeyId"), Secret: r.element("SecretAccessKey"), Token: r.element("SessionToken")}
+func signerIn(r web.Response) sigtest.Signer {
+	return sigtest.Signer{AccessKey: element(r, "AccessKeyId"), Secret: element(r, "SecretAccessKey"), Token: element(r, "SessionToken")}
 }
 
 // The second node shares nothing with the first but its configuration.
@@ -38,22 +37,20 @@ func TestEveryNodeAcceptsASessionAtOnce(t *testing.T) {
 		{sts + "?" + assume + jwt + "&DurationSeconds=3600", ""},
 	} {
 		before := time.Now().Truncate(time.Second)
-		got := n.send(http.MethodPost, c.target, c.body).is(t, 200, "<SubjectFromWebIdentityToken>ann<")
-		ends, err := time.Parse(time.RFC3339, got.element("Expiration"))
+		got := n.Do(http.MethodPost, c.target, web.Body(c.body)).StatusIs(200).BodyContains("<SubjectFromWebIdentityToken>ann<")
+		ends, err := time.Parse(time.RFC3339, element(got, "Expiration"))
 		if err != nil || ends.Before(before.Add(time.Hour)) || ends.After(time.Now().Add(time.Hour)) {
 			t.Errorf("the session ends at %s, %v", ends, err)
 		}
-		if got.header.Get("Cache-Control") != "no-store" {
-			t.Error(got.header)
+		if got.Header.Get("Cache-Control") != "no-store" {
+			t.Error(got.Header)
 		}
-		other.get("/ml/ann/a", signerIn(got).Sign).is(t, 200, "ann/a")
-		other.get("/ml/bob/a", signerIn(got).Sign).is(t, 403, "AccessDenied")
+		other.Get("/ml/ann/a", signerIn(got).Sign).StatusIs(200).BodyContains("ann/a")
+		other.Get("/ml/bob/a", signerIn(got).Sign).StatusIs(403).BodyContains("AccessDenied")
 	}
-	got := n.get(credentials, with("Authorization", "Bearer "+jwt)).is(t, 200, `"Expiration"`)
-	if got.header.Get("Cache-Control") != "no-store" {
-		t.Error(got.header)
-	}
-	other.get("/ml/ann/a", presigned(n.session("ann"))).is(t, 200, "ann/a")
+	n.Get(credentials, web.AddHeader("Authorization", "Bearer "+jwt)).StatusIs(200).BodyContains(`"Expiration"`).
+		FirstHeaderIs("Cache-Control", "no-store")
+	other.Get("/ml/ann/a", presigned(n.session("ann"))).StatusIs(200).BodyContains("ann/a")
 	if a, b := n.exchanges("sts", "issued"), n.exchanges("credentials", "issued"); a != 3 || b != 2 {
 		t.Errorf("%d and %d exchanges are counted", a, b)
 	}
@@ -73,7 +70,7 @@ func TestBadExchanges(t *testing.T) {
 		{assume + strings.Repeat("a", 32<<10-len(assume)), "at most 16384 bytes"},
 	}
 	for _, c := range forms {
-		n.send(http.MethodPost, sts, c.body).is(t, 400, c.code)
+		n.Do(http.MethodPost, sts, web.Body(c.body)).StatusIs(400).BodyContains(c.code)
 	}
 	tokens := map[string]string{
 		"":                               "MissingParameter",
@@ -88,73 +85,72 @@ func TestBadExchanges(t *testing.T) {
 		token(t, "ann", "groups", authtest.Noise(8000)):         "7168 bytes",
 	}
 	for text, want := range tokens {
-		n.send(http.MethodPost, sts, assume+text).is(t, 400, want)
-		n.get(credentials, with("Authorization", text)).is(t, 400, want)
+		n.Do(http.MethodPost, sts, web.Body(assume+text)).StatusIs(400).BodyContains(want)
+		n.Get(credentials, web.AddHeader("Authorization", text)).StatusIs(400).BodyContains(want)
 	}
 	a, b := n.exchanges("sts", "refused"), n.exchanges("credentials", "refused")
 	if int(a) != len(forms)+len(tokens) || int(b) != len(tokens) {
 		t.Errorf("%d and %d refusals are counted", a, b)
 	}
 	large := assume + strings.Repeat("a", 32<<10-len(assume)+1)
-	n.send(http.MethodPost, sts, large).is(t, 413, "32768 bytes")
-	n.send(http.MethodPost, sts, large, func(r *http.Request) { r.ContentLength = -1 }).is(t, 413, "32768 bytes")
-	n.get(credentials, with("Authorization", jwt), with("Authorization", jwt)).is(t, 400, "once")
-	n.get(sts+"?"+assume+jwt).is(t, 405, "Use POST")
-	n.send(http.MethodPost, credentials, "").is(t, 405, "Use GET")
-	n.send(http.MethodHead, credentials, "", with("Authorization", jwt)).is(t, 405, "")
-	n.send(http.MethodPut, sts, "").is(t, 405, "")
-	n.get("/.rookery/other").is(t, 404, "NoSuchBucket")
+	n.Do(http.MethodPost, sts, web.Body(large)).StatusIs(413).BodyContains("32768 bytes")
+	n.Do(http.MethodPost, sts, web.Body(large), func(r *http.Request) { r.ContentLength = -1 }).StatusIs(413).BodyContains("32768 bytes")
+	n.Get(credentials, web.AddHeader("Authorization", jwt), web.AddHeader("Authorization", jwt)).StatusIs(400).BodyContains("once")
+	n.Get(sts + "?" + assume + jwt).StatusIs(405).BodyContains("Use POST")
+	n.Do(http.MethodPost, credentials).StatusIs(405).BodyContains("Use GET")
+	n.Do(http.MethodHead, credentials, web.AddHeader("Authorization", jwt)).StatusIs(405)
+	n.Do(http.MethodPut, sts).StatusIs(405)
+	n.Get("/.rookery/other").StatusIs(404).BodyContains("NoSuchBucket")
 }
 
 func TestRoutesAreOffByDefault(t *testing.T) {
 	n := start(t, settings{bucket: "auth: {enabled: true}"})
-	n.get(credentials, with("Authorization", token(t, "ann"))).is(t, 404, "NoSuchBucket")
-	n.send(http.MethodPost, sts, assume+token(t, "ann")).is(t, 405, "MethodNotAllowed")
+	n.Get(credentials, web.AddHeader("Authorization", token(t, "ann"))).StatusIs(404).BodyContains("NoSuchBucket")
+	n.Do(http.MethodPost, sts, web.Body(assume+token(t, "ann"))).StatusIs(405).BodyContains("MethodNotAllowed")
 }
 
 func TestRoutesComeBeforeBucketsButNotOnVirtualHosts(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: "path_prefix: /", server: ", domain: cache.test"})
 	n.session("ann")
 	virtual := func(r *http.Request) { r.Host = "ml.cache.test" }
-	n.get(credentials, virtual, with("Authorization", token(t, "ann"))).is(t, 404, "NoSuchKey")
-	n.send(http.MethodPost, sts, assume+token(t, "ann"), virtual).is(t, 405, "MethodNotAllowed")
+	n.Get(credentials, virtual, web.AddHeader("Authorization", token(t, "ann"))).StatusIs(404).BodyContains("NoSuchKey")
+	n.Do(http.MethodPost, sts, web.Body(assume+token(t, "ann")), virtual).StatusIs(405).BodyContains("MethodNotAllowed")
 }
 
 func TestAddressRulesAndRatesApplyToTheRoutes(t *testing.T) {
 	s, jwt := usual(), token(t, "ann")
 	s.server = ", ip_filter: {allowlist: [192.0.2.0/24]}"
 	n := start(t, s)
-	n.get(credentials, with("Authorization", jwt)).is(t, 403, "AccessDenied")
-	n.send(http.MethodPost, sts, assume+jwt).is(t, 403, "AccessDenied")
+	n.Get(credentials, web.AddHeader("Authorization", jwt)).StatusIs(403).BodyContains("AccessDenied")
+	n.Do(http.MethodPost, sts, web.Body(assume+jwt)).StatusIs(403).BodyContains("AccessDenied")
 	s.server = ", rate_limits: {per_address: {" + oneRequest + "}}"
 	n.reload(s)
 	n.session("ann")
-	n.get(credentials, with("Authorization", jwt)).is(t, 429, "SlowDown")
+	n.Get(credentials, web.AddHeader("Authorization", jwt)).StatusIs(429).BodyContains("SlowDown")
 }
 
 func TestTokensAndSecretsReachNoLog(t *testing.T) {
 	var traces gatewaytest.Log
-	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&traces, r.Body) }))
-	t.Cleanup(collector.Close)
+	collector := web.Serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&traces, r.Body) }))
 	s := usual()
 	s.bucket += ", audit: reads, writes: true"
 	s.more = fmt.Sprintf("log: {slow: 1ms}\nobservability: {tracing: {enabled: true, endpoint: %q, sampling_ratio: 1}}", collector.URL)
 	n, jwt, refused := start(t, s), token(t, "ann", "role", "editor"), token(t, "ann", "aud", "other")
 	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
-	session := signerIn(n.send(http.MethodPost, sts+"?"+assume+jwt, "").is(t, 200, ""))
-	n.get(credentials, with("Authorization", jwt)).is(t, 200, "")
+	session := signerIn(n.Do(http.MethodPost, sts+"?"+assume+jwt).StatusIs(200))
+	n.Get(credentials, web.AddHeader("Authorization", jwt)).StatusIs(200)
 	forged := session
 	forged.Token += "A"
-	errors := n.send(http.MethodPost, sts+"?"+assume+refused, "").is(t, 400, "").body + n.get(sts+"?"+assume+jwt).is(t, 405, "").body +
-		n.get("/ml/bob/a", presigned(session)).is(t, 403, "").body + n.get("/ml/ann/a", presigned(forged)).is(t, 400, "InvalidToken").body
+	errors := n.Do(http.MethodPost, sts+"?"+assume+refused).StatusIs(400).Text() + n.Get(sts+"?"+assume+jwt).StatusIs(405).Text() +
+		n.Get("/ml/bob/a", presigned(session)).StatusIs(403).Text() +
+		n.Get("/ml/ann/a", presigned(forged)).StatusIs(400).BodyContains("InvalidToken").Text()
 	for _, sign := range []func(*http.Request){session.Sign, presigned(session)} {
-		n.get("/ml/ann/a", sign).is(t, 200, "ann/a")
-		n.get("/ml?list-type=2&prefix=ann/", sign).is(t, 200, "ann/a")
-		n.send(http.MethodPut, "/ml/ann/new", "text", sign).is(t, 200, "")
+		n.Get("/ml/ann/a", sign).StatusIs(200).BodyContains("ann/a")
+		n.Get("/ml?list-type=2&prefix=ann/", sign).StatusIs(200).BodyContains("ann/a")
+		n.Do(http.MethodPut, "/ml/ann/new", web.Body("text"), sign).StatusIs(200)
 	}
 	testkit.Must(t, n.Close(t.Context()))
-	audit, err := os.ReadFile(filepath.Join(n.dir, "audit"))
-	testkit.Must(t, err)
+	audit := testkit.ReadFile(t, filepath.Join(n.dir, "audit"))
 	atS3 := ""
 	for _, r := range n.s3.Requests() {
 		atS3 += fmt.Sprintln(r.Target, r.Header)

@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // versioned is a bucket that anybody may read, with each feature that passes a version on.
@@ -29,11 +30,11 @@ func startVersioned(t *testing.T, bucket string) *node {
 func TestAnonymousClientsGetNoVersions(t *testing.T) {
 	const hides = `anonymous_lists: true, passthrough: list, hooks: {request: [{match: "secret/*", deny: true, hide: true}]}`
 	n := startVersioned(t, versioned)
-	n.get("/ml/doc?versionId=null").is(t, 200, "version null") // it is cached now
+	n.Get("/ml/doc?versionId=null").StatusIs(200).BodyContains("version null") // it is cached now
 	for _, bucket := range []string{versioned, hides} {
 		n.reload(settings{keys: oldKey, bucket: bucket + ", anonymous_versions: false"})
-		n.get("/ml/doc").is(t, 200, "version v2")
-		n.get("/ml?list-type=2").is(t, 200, "doc")
+		n.Get("/ml/doc").StatusIs(200).BodyContains("version v2")
+		n.Get("/ml?list-type=2").StatusIs(200).BodyContains("doc")
 		n.s3.Forget()
 		for _, request := range []string{
 			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?version%49d=v2", "GET /doc?partNumber=1&versionId=null",
@@ -42,10 +43,10 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 			"GET /doc?location=berlin&versionId=null", "GET /alias?versionId=null", "GET ?versions", "GET ?versions&prefix=doc",
 		} {
 			method, target, _ := strings.Cut(request, " ")
-			unverified := with("Authorization", "Basic YTpi")
-			got, other := n.send(method, "/ml"+target, ""), n.send(method, "/ml"+target, "", unverified)
-			if got.status != 403 || other.status != 403 {
-				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.status, other.status)
+			unverified := web.AddHeader("Authorization", "Basic YTpi")
+			got, other := n.Do(method, "/ml"+target), n.Do(method, "/ml"+target, unverified)
+			if got.Status != 403 || other.Status != 403 {
+				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.Status, other.Status)
 			}
 		}
 		if got := n.s3.Requests(); len(got) > 0 {
@@ -59,12 +60,10 @@ func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
 	open := "  - {name: open, anonymous_versions: false, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.s3.URL + "}}"
 	n.reload(settings{keys: oldKey, bucket: versioned + ", anonymous_versions: false", more: open})
 	ann := n.session("ann")
-	n.get("/ml/doc?versionId=null", ann.Sign).is(t, 200, "version null")
-	n.get("/ml/doc?versionId=null", with("Authorization", "Bearer "+token(t, "ann"))).is(t, 200, "version null")
-	n.get("/open/doc?versionId=null", ann.Sign).is(t, 403, "AccessDenied")
+	n.Get("/ml/doc?versionId=null", ann.Sign).StatusIs(200).BodyContains("version null")
+	n.Get("/ml/doc?versionId=null", web.AddHeader("Authorization", "Bearer "+token(t, "ann"))).StatusIs(200).BodyContains("version null")
+	n.Get("/open/doc?versionId=null", ann.Sign).StatusIs(403).BodyContains("AccessDenied")
 	for source, want := range map[string]int{"/ml/doc?versionId=null": 200, "/open/doc": 200, "/open/doc?versionId=null": 403} {
-		if got := n.send(http.MethodPut, "/ml/copy", "", with("X-Amz-Copy-Source", source), ann.Sign); got.status != want {
-			t.Errorf("a copy of %s: got %d %s, want %d", source, got.status, got.body, want)
-		}
+		n.Do(http.MethodPut, "/ml/copy", web.AddHeader("X-Amz-Copy-Source", source), ann.Sign).StatusIs(want)
 	}
 }

@@ -2,7 +2,6 @@ package sessions
 
 import (
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -18,16 +17,13 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/authtest"
-	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
-func TestMain(m *testing.M) {
-	run.ServeIfWorker()
-	m.Run()
-}
+func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
 	oldKey = "{id: k1, secret: the-first-secret-of-thirty-two-bytes}"
@@ -50,27 +46,32 @@ func usual() settings { return settings{keys: oldKey, bucket: ownFolder} }
 // node is a node in this process, with all that it has logged.
 type node struct {
 	*run.Node
-	t        *testing.T
+	web.Client
 	s3       *s3test.Server
 	dir      string
 	address  string
 	metrics  *metrics.Set
-	log      gatewaytest.Log
+	log      testkit.Log
 	settings settings
 }
 
 // start starts a node, and an S3 with the objects ann/a and bob/a.
 func start(t *testing.T, s settings) *node {
 	t.Helper()
-	n := &node{t: t, s3: s3test.Start(t), dir: t.TempDir(), metrics: metrics.NewSet(), settings: s}
+	n := &node{s3: s3test.Start(t), dir: t.TempDir(), metrics: metrics.NewSet(), settings: s}
 	for _, name := range []string{"ann/a", "bob/a"} {
 		n.s3.Put(pattern.Object{Bucket: "ml", Key: name, Version: "1", Size: int64(len(name))}, s3test.Meta{Text: name})
 	}
 	log := slog.New(slog.NewJSONHandler(&n.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	n.Node = inproc.Start(t, nil, run.Options{Load: n.load, Log: log, Metrics: n.metrics, FileInterval: 10 * time.Millisecond})
 	inproc.AwaitReady(t, n.Node)
-	n.address = n.PublicAddr().String()
+	n.connect(t, n.PublicAddr().String())
 	return n
+}
+
+// connect directs the node's client to an address.
+func (n *node) connect(t *testing.T, address string) {
+	n.address, n.Client = address, web.Client{T: t, Via: transport.RoundTrip, URL: "http://" + address}
 }
 
 func (n *node) load() (*config.Config, []config.Warning, error) {
@@ -99,9 +100,9 @@ buckets:
 }
 
 func (n *node) reload(s settings) {
-	n.t.Helper()
+	n.T.Helper()
 	n.settings = s
-	testkit.Must(n.t, n.Reload(n.t.Context()))
+	testkit.Must(n.T, n.Reload(n.T.Context()))
 }
 
 func token(t *testing.T, subject string, changes ...any) string {
@@ -110,9 +111,9 @@ func token(t *testing.T, subject string, changes ...any) string {
 }
 
 func (n *node) session(subject string, changes ...any) sigtest.Signer {
-	n.t.Helper()
-	s, err := sigtest.Session(n.t.Context(), n.address, token(n.t, subject, changes...))
-	testkit.Must(n.t, err)
+	n.T.Helper()
+	s, err := sigtest.Session(n.T.Context(), n.address, token(n.T, subject, changes...))
+	testkit.Must(n.T, err)
 	return s
 }
 
@@ -120,53 +121,13 @@ func (n *node) exchanges(route, outcome string) uint64 {
 	return n.metrics.GetOrCreateCounter(fmt.Sprintf("rookery_session_exchanges_total{route=%q,outcome=%q}", route, outcome)).Get()
 }
 
-type response struct {
-	status int
-	header http.Header
-	body   string
-}
-
 var transport = &http.Transport{DisableCompression: true}
 
-// send sends a request, which each function of prepare changes first.
-func (n *node) send(method, target, body string, prepare ...func(*http.Request)) response {
-	n.t.Helper()
-	r, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.address+target, strings.NewReader(body))
-	testkit.Must(n.t, err)
-	for _, change := range prepare {
-		change(r)
-	}
-	got, err := transport.RoundTrip(r)
-	testkit.Must(n.t, err)
-	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
-	testkit.Must(n.t, err)
-	return response{got.StatusCode, got.Header, string(text)}
-}
-
-func (n *node) get(target string, prepare ...func(*http.Request)) response {
-	n.t.Helper()
-	return n.send(http.MethodGet, target, "", prepare...)
-}
-
-// is checks the status, and that the body has a text.
-func (r response) is(t *testing.T, status int, text string) response {
-	t.Helper()
-	if r.status != status || !strings.Contains(r.body, text) {
-		t.Errorf("%d %.400s, want %d with %q", r.status, r.body, status, text)
-	}
-	return r
-}
-
 // element returns the text of the body's first XML element with this name.
-func (r response) element(name string) string {
-	_, rest, _ := strings.Cut(r.body, "<"+name+">")
+func element(r web.Response, name string) string {
+	_, rest, _ := strings.Cut(r.Text(), "<"+name+">")
 	text, _, _ := strings.Cut(rest, "</"+name+">")
 	return text
-}
-
-func with(name, value string) func(*http.Request) {
-	return func(r *http.Request) { r.Header.Add(name, value) }
 }
 
 func presigned(s sigtest.Signer) func(*http.Request) {

@@ -47,9 +47,7 @@ func inFixedWorld(t *testing.T, weights []float64, test func(w *world)) {
 		w.council, w.transitions = simkit.NewCouncil(w.network), machine.NewCounts()
 		w.openS3()
 		defer w.close()
-		if err := w.startNodes(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, w.startNodes())
 		for _, n := range w.processes() {
 			n.node.KeepCopies(0)
 		}

@@ -64,9 +64,7 @@ var clients = []client{
 const script = "python testdata/client.py "
 
 func TestStraight(t *testing.T) {
-	if os.Getenv("ROOKERY_STRAIGHT") == "" {
-		t.Skip("make test-straight runs this test")
-	}
+	testkit.Env(t, "ROOKERY_STRAIGHT", "test-straight")
 	for name, c := range conditions {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, c)

@@ -1,9 +1,7 @@
 package straight
 
 import (
-	"crypto/tls"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -23,6 +21,7 @@ import (
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 // endpoint is one way to the bucket.
@@ -80,10 +79,7 @@ func (w *world) startFront(t *testing.T, store string, failures *atomic.Int64) *
 		front.Start()
 		return front
 	}
-	pair, err := tls.LoadX509KeyPair(w.certificate.Cert, w.certificate.Key)
-	testkit.Must(t, err)
-	front.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
-	front.StartTLS()
+	w.certificate.StartTLS(t, front)
 	return front
 }
 
@@ -133,15 +129,8 @@ func (w *world) onHost(text, host, dataDir string) string {
 }
 
 func hasLease(t *testing.T, host string) bool {
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+host+":9080/metrics", nil)
-	testkit.Must(t, err)
-	res, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false
-	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	return err == nil && regexp.MustCompile(`\nrookery_council_lease_seconds [1-9]`).Match(text)
+	got := web.Try(t.Context(), http.DefaultClient.Do, http.MethodGet, "http://"+host+":9080/metrics")
+	return got.Err == nil && regexp.MustCompile(`\nrookery_council_lease_seconds [1-9]`).Match(got.Body)
 }
 
 // checkStatuses fails if the nodes have sent more 5xx than the store.
@@ -160,9 +149,4 @@ func (w *world) checkStatuses(t *testing.T) {
 	}
 }
 
-func readFile(t *testing.T, name string) string {
-	t.Helper()
-	text, err := os.ReadFile(name)
-	testkit.Must(t, err)
-	return string(text)
-}
+func readFile(t *testing.T, name string) string { return string(testkit.ReadFile(t, name)) }

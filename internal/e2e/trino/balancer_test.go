@@ -4,7 +4,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"testing/iotest"
 
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // breakAfter is the number of bytes that a client gets of a broken body.
@@ -37,7 +37,7 @@ func startBalancer(t *testing.T, upstreams []*nodes.Process) (b *balancer, url s
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", upstreams[int(b.requests.Add(1))%len(upstreams)].Client
 		},
 	}
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if bucket, _, _ := strings.Cut(r.URL.Path[1:], "/"); r.Header.Get("X-Amz-Security-Token") == "" {
 			b.withoutSession.Store(bucket, true)
 		}
@@ -45,7 +45,6 @@ func startBalancer(t *testing.T, upstreams []*nodes.Process) (b *balancer, url s
 		_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/1.1 supports it
 		proxy.ServeHTTP(w, r)
 	}))
-	t.Cleanup(front.Close)
 	return b, front.URL
 }
 

@@ -18,6 +18,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/ports"
+	"rookery/internal/testkit/web"
 )
 
 // startPatience is the time for Trino's start. Each catalog loads its connector's classes anew.
@@ -43,8 +44,7 @@ type server string
 // startServer starts Trino with the properties of some catalogs, by their names, and with a key for STS. It ends with
 // the test.
 func startServer(t *testing.T, home string, catalogs map[string]string, sts endpoint) server {
-	address, err := ports.TakeAddress()
-	testkit.Must(t, err)
+	address := ports.Address(t)
 	_, port, _ := net.SplitHostPort(address)
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "etc", "config.properties"), fmt.Sprintf(serverSettings, port))
@@ -96,22 +96,18 @@ func (s server) run(t *testing.T, statement string) string {
 func (s server) query(ctx context.Context, statement string, session ...string) (string, error) {
 	var rows strings.Builder
 	for method, next := http.MethodPost, string(s)+"/v1/statement"; next != ""; method, statement = http.MethodGet, "" {
-		request, err := http.NewRequestWithContext(ctx, method, next, strings.NewReader(statement))
-		if err != nil {
-			return "", err
-		}
-		request.Header = http.Header{"X-Trino-User": {"test"}, "X-Trino-Session": session}
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return "", err
+		got := web.Try(ctx, http.DefaultClient.Do, method, next, web.Body(statement),
+			func(r *http.Request) { r.Header = http.Header{"X-Trino-User": {"test"}, "X-Trino-Session": session} })
+		if got.Err != nil {
+			return "", got.Err
 		}
 		var page struct {
 			NextURI string
 			Data    []json.RawMessage
 			Error   *struct{ ErrorName, Message string }
 		}
-		if err := errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close()); err != nil {
-			return "", fmt.Errorf("decode a page with the status %d: %w", response.StatusCode, err)
+		if err := json.Unmarshal(got.Body, &page); err != nil {
+			return "", fmt.Errorf("decode a page with the status %d: %w", got.Status, err)
 		}
 		if page.Error != nil {
 			return "", errors.New(cmp.Or(page.Error.Message, page.Error.ErrorName))

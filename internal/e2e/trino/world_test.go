@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"rookery/internal/testkit/meter"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/stores"
+	"rookery/internal/testkit/web"
 )
 
 // endpoint is one way to the buckets.
@@ -55,8 +55,7 @@ func newWorld(t *testing.T) *world {
 	w.meter = meter.New(t, stores.Start(t, stores.Options{
 		Program: stores.MinIO, Tools: tools, AccessKey: w.store.accessKey, SecretKey: w.store.secret,
 	}))
-	front := httptest.NewServer(w.meter)
-	t.Cleanup(front.Close)
+	front := web.Serve(t, w.meter)
 	w.store.url = front.URL
 	w.addBucket(t, "first") // a node needs one
 	w.nodes = nodes.Run(t, nodes.Options{
@@ -64,12 +63,7 @@ func newWorld(t *testing.T) *world {
 	})
 	w.balancer, w.cluster.url = startBalancer(t, w.nodes)
 	w.trino = startServer(t, filepath.Join(tools, "trino", "opt", "trino-server"), catalogs(t, w.store, w.cluster), w.cluster)
-	for _, node := range w.nodes {
-		testkit.Until(t, node.Name+" has a lease", func() bool {
-			seconds, err := node.Metric(t.Context(), "rookery_council_lease_seconds")
-			return err == nil && seconds > 0
-		})
-	}
+	nodes.AwaitLeases(t, w.nodes...)
 	return w
 }
 

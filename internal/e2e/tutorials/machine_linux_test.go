@@ -18,6 +18,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/web"
 )
 
 // world is a network with S3. Each test has its own, one after the other.
@@ -28,9 +29,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	if os.Getenv("ROOKERY_TUTORIALS") == "" {
-		t.Skip("ROOKERY_TUTORIALS names no binary: make test-tutorials")
-	}
+	testkit.Env(t, "ROOKERY_TUTORIALS", "test-tutorials")
 	if routes, err := exec.Command("ip", "route").Output(); err != nil || len(routes) > 0 {
 		t.Fatalf("the test needs an empty network namespace: %s, %v", routes, err)
 	}
@@ -42,8 +41,7 @@ func newWorld(t *testing.T) *world {
 	t.Cleanup(func() { w.sh("ip link delete lan") })
 	w.s3 = s3test.Start(t)
 	w.s3.Put(pattern.Object{Bucket: "acme-products", Key: "img/a.jpg", Version: "1", Size: 300_000}, s3test.Meta{})
-	inner, err := url.Parse(w.s3.URL)
-	testkit.Must(t, err)
+	inner := web.URL(t, w.s3.URL)
 	aws := &http.Server{Handler: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		bucket, _, _ := strings.Cut(r.In.Host, ".")
 		r.SetURL(&url.URL{Scheme: inner.Scheme, Host: inner.Host, Path: "/" + bucket})

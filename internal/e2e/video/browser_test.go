@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/golang-jwt/jwt/v5"
 
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/chromium"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/videotest"
+	"rookery/internal/testkit/web"
 )
 
 const secret = "0123456789abcdef0123456789abcdef"
@@ -100,14 +102,13 @@ func (c *cluster) balancer(script string) *httptest.Server {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.nodes[int(turn.Add(1))%len(c.nodes)].Client
 		},
 	})
-	server := httptest.NewServer(mux)
-	c.t.Cleanup(server.Close)
+	server := web.Serve(c.t, mux)
 	return server
 }
 
 func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 	script := os.Getenv("ROOKERY_HLS_JS")
-	chromium, err := exec.LookPath("chromium")
+	program, err := exec.LookPath("chromium")
 	if err != nil || script == "" {
 		t.Skip("this needs chromium, and hls.js in the file that ROOKERY_HLS_JS names: make test-video installs that")
 	}
@@ -116,54 +117,32 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 	t.Run("public", func(t *testing.T) {
 		c := start(t, keys)
 		c.put("a film.mp4", film)
-		watch(t, chromium, c.balancer(script).URL+"/player#/b/a%20film.mp4?hls", progress)
+		watch(t, program, c.balancer(script).URL+"/player#/b/a%20film.mp4?hls", progress)
 	})
 	t.Run("with a token", func(t *testing.T) {
 		c := start(t, keys+", auth: {enabled: true, jwt: {algorithm: HS256, secret: "+secret+", token_sources: [{type: query, name: token}]}}")
 		c.put("film.mp4", film)
 		c.get(0, "/b/film.mp4?hls", http.StatusForbidden)
-		claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}
-		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-		if err != nil {
-			t.Fatal(err)
-		}
-		watch(t, chromium, c.balancer(script).URL+"/player#/b/film.mp4?hls&token="+token, progress)
+		token := web.Token(secret, web.Claims{"exp": time.Now().Add(time.Hour).Unix()})
+		watch(t, program, c.balancer(script).URL+"/player#/b/film.mp4?hls&token="+token, progress)
 	})
 	t.Run("the manual's page", func(t *testing.T) {
 		c := start(t, remuxed)
-		_, html, _ := strings.Cut(string(readFile(t, "../../../docs/features/video.md")), "```html\n")
+		_, html, _ := strings.Cut(string(testkit.ReadFile(t, "../../../docs/features/video.md")), "```html\n")
 		html, _, _ = strings.Cut(html, "```")
 		c.put("play.html", []byte(html))
-		c.put("hls.min.js", readFile(t, script))
+		c.put("hls.min.js", testkit.ReadFile(t, script))
 		c.put("lake.mp4", film)
-		watch(t, chromium, c.url(0, "/b/play.html"),
+		watch(t, program, c.url(0, "/b/play.html"),
 			`video.muted = true; video.play(); [video.currentTime > 1 && video.src.startsWith('blob:') ? 'ok' : '', video.src]`)
 	})
 }
 
-func readFile(t *testing.T, path string) []byte {
-	t.Helper()
-	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return content
-}
-
 // watch opens a player, and waits for its outcome: the first text in the list that a script returns.
-func watch(t *testing.T, chromium, address, script string) {
+func watch(t *testing.T, program, address, script string) {
 	t.Helper()
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(chromium), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-	}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
-	defer end()
-	if err := chromedp.Do(ctx, chromedp.Navigate(address)); err != nil {
-		t.Fatal(err)
-	}
+	ctx := chromium.Context(t, program)
+	testkit.Must(t, chromedp.Do(ctx, chromedp.Navigate(address)))
 	for deadline := time.Now().Add(3 * time.Minute); ; {
 		state, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](script))
 		switch {

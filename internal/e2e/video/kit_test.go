@@ -7,14 +7,15 @@ import (
 	"io"
 	"mime"
 	"net/http"
-	"os"
 	"path"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -43,16 +44,11 @@ type file struct {
 // start starts the nodes. keys are further keys of the bucket.
 func start(t *testing.T, keys string) *cluster {
 	t.Helper()
-	options := nodes.Options{Program: os.Getenv("ROOKERY_VIDEO"), Nodes: 3, MemoryMiB: 128, DiskMiB: 1024}
-	if options.Program == "" {
-		t.Skip("ROOKERY_VIDEO names no program: make test-video does")
-	}
+	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_VIDEO", "test-video"), Nodes: 3, MemoryMiB: 128, DiskMiB: 1024}
 	c := &cluster{t: t, files: new(sync.Map)}
 	c.client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
 	s3, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(c.serveS3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { s3.Close() })
 	options.Buckets = fmt.Sprintf(`  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}
 derive: {timeout: 5m, workers: 4, memory: 4GiB}
@@ -94,55 +90,23 @@ func (c *cluster) url(i int, target string) string {
 	return "http://" + c.nodes[i%len(c.nodes)].Client + target
 }
 
-// do returns a response's status and body. A failed request has the status 0, and the error as its body.
-func (c *cluster) do(method, url, body, authorization string) (int, []byte) {
-	r, err := http.NewRequestWithContext(c.t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	if authorization != "" {
-		r.Header.Set("Authorization", authorization)
-	}
-	got, err := c.client.Do(r)
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	defer got.Body.Close()
-	content, err := io.ReadAll(got.Body)
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	return got.StatusCode, content
-}
-
 // get reads through node i, and expects a status. It may be called in any goroutine.
 func (c *cluster) get(i int, target string, want int) []byte {
 	c.t.Helper()
-	status, body := c.do(http.MethodGet, c.url(i, target), "", "")
-	if status != want {
-		c.t.Errorf("%s: %d %.400q, want %d", target, status, body, want)
-	}
-	return body
+	return web.Try(c.t.Context(), c.client.Do, http.MethodGet, c.url(i, target)).In(c.t).StatusIs(want).Body
 }
 
 // purge purges an object, and waits until that is complete.
 func (c *cluster) purge(key string) {
 	c.t.Helper()
-	order := fmt.Sprintf(`{"wait": "1m", "bucket": %q, "key": %q}`, bucket, key)
-	if status, body := c.do(http.MethodPost, "http://"+c.nodes[0].Admin+"/admin/cache/purge", order, "Bearer bench"); status != http.StatusOK {
-		c.t.Fatalf("purge: %d %s", status, body)
-	}
+	c.nodes[0].Purge(c.t, fmt.Sprintf(`{"wait": "1m", "bucket": %q, "key": %q}`, bucket, key))
 }
 
 // jobs returns how many jobs have ended on each node, and on all.
 func (c *cluster) jobs() (each [3]int, all int) {
 	c.t.Helper()
 	for i, n := range c.nodes {
-		value, err := n.Metric(c.t.Context(), "rookery_derive_jobs_total")
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		each[i] = int(value)
+		each[i] = int(nodes.Sum(c.t, "rookery_derive_jobs_total", n))
 		all += each[i]
 	}
 	return each, all

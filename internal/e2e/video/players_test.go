@@ -15,6 +15,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/videotest"
 )
 
@@ -34,9 +35,7 @@ func TestPlayersPlayEachKindOfAddress(t *testing.T) {
 	c.put("dir/steps_48.mp4", film)
 	claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	home := t.TempDir()
 	for _, player := range players {
 		words := strings.Fields(player)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"rookery/internal/testkit"
 )
 
 // stream is a media playlist. All addresses are paths with a query, so that any node can be asked.
@@ -48,9 +50,7 @@ func (c *cluster) readStream(s *stream) {
 			s.init = c.resolve(s.address, uriAttribute.FindStringSubmatch(line)[1])
 		} else if text, ok := strings.CutPrefix(line, "#EXTINF:"); ok {
 			seconds, err := strconv.ParseFloat(strings.TrimSuffix(text, ","), 64)
-			if err != nil {
-				c.t.Fatal(err)
-			}
+			testkit.Must(c.t, err)
 			s.seconds, s.segments = append(s.seconds, seconds), append(s.segments, c.resolve(s.address, lines[i+1]))
 		}
 	}
@@ -74,8 +74,6 @@ func (c *cluster) resolve(playlist, reference string) string {
 	if err == nil {
 		base, err = base.Parse(reference)
 	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return base.RequestURI()
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/videotest"
 )
 
@@ -121,9 +122,7 @@ func save(t *testing.T, content []byte, trim string) ([]byte, string) {
 		path += ".mp4"
 		content, err = os.ReadFile(path)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return content, path
 }
 

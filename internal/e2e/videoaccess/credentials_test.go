@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/auth"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 const credentials = `jwt: {algorithm: HS256, secret: ` + secret + `,
@@ -29,165 +29,154 @@ const (
 	publicAuth  = "auth: {enabled: true, public: true, " + credentials + "}"
 )
 
-func token(t *testing.T, subject string) string {
-	claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix(), "sub": subject}
-	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
+func token(subject string) string {
+	return web.Token(secret, web.Claims{"exp": time.Now().Add(time.Hour).Unix(), "sub": subject})
 }
 
 func signer(accessKey string) sigtest.Signer {
 	return sigtest.Signer{AccessKey: accessKey, Secret: secret, Region: "eu-1"}
 }
 
-func signedBy(accessKey string) option {
-	return func(_ *testing.T, r *http.Request) { signer(accessKey).Sign(r) }
-}
+func signedBy(accessKey string) web.Option { return signer(accessKey).Sign }
 
 // presigned presigns a URL an hour ago, for two hours.
-func presigned(_ *testing.T, r *http.Request) {
+func presigned(r *http.Request) {
 	s := signer("ANN")
 	s.At = time.Now().Add(-time.Hour)
 	s.Presign(r, 2*time.Hour)
 }
 
 // signedURL signs a URL with Rookery's own scheme, for clients on loopback.
-func signedURL(t *testing.T, r *http.Request) {
+func signedURL(r *http.Request) {
 	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
 	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
 	query, err := key.Sign(&auth.URLToSign{
 		Bucket: bucket, Name: name, Query: r.URL.RawQuery, Expires: time.Now().Add(30 * time.Minute), From: "127.0.0.1",
 	})
 	if err != nil {
-		t.Fatal(err)
+		panic(err) // the test built the URL
 	}
 	r.URL.RawQuery = query
 }
 
 func queryOf(t *testing.T, link string) url.Values {
-	parsed, err := url.Parse(link)
-	if err != nil {
-		t.Fatal(err)
-	}
+	parsed := web.URL(t, link)
 	return parsed.Query()
 }
 
 func TestSignaturesInAPlaylistGrantNoMoreThanItsOwn(t *testing.T) {
-	w := start(t, bucket("films", video, privateAuth))
+	w := start(t, inproc.Bucket("films", video, privateAuth))
 	w.put("films/a b.mp4", film, s3test.Meta{VersionID: "v+1"})
 	w.put("films/other.mp4", film)
 	for _, c := range []struct {
-		sign  option
+		sign  web.Option
 		terms []string
 	}{
 		{signedURL, []string{"rk-key", "rk-expires", "versionId"}},
 		{presigned, []string{"X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "versionId"}},
 	} {
-		master := w.get("/films/a%20b.mp4?versionId=v%2B1&hls", c.sign).has("Cache-Control", "no-cache, private")
+		master := w.Get("/films/a%20b.mp4?versionId=v%2B1&hls", c.sign).HeaderIs("Cache-Control", "no-cache, private")
 		segment := last(w.play(master))
 		for _, name := range c.terms {
-			if got, want := queryOf(t, segment).Get(name), master.url.Query().Get(name); got != want || got == "" {
+			if got, want := queryOf(t, segment).Get(name), master.Request.URL.Query().Get(name); got != want || got == "" {
 				t.Errorf("%s of a segment is %q, want %q", name, got, want)
 			}
 		}
 		for old, changed := range map[string]string{
 			"-2.m4s": "-1.m4s", "a%20b.mp4": "other.mp4", "hls=": "other=", "versionId=v%2B1&": "",
 		} {
-			w.get(strings.Replace(segment, old, changed, 1)).is(403)
+			w.Get(strings.Replace(segment, old, changed, 1)).RequireStatus(403)
 		}
 	}
-	media := last(w.get("/films/other.mp4?hls", signedURL).links())
-	w.get(media, header("X-Forwarded-For", "192.0.2.1")).is(403)
-	w.get(last(w.get(media).links()), header("X-Forwarded-For", "192.0.2.1")).is(403)
+	media := last(linksIn(w.Get("/films/other.mp4?hls", signedURL)))
+	w.Get(media, web.Header("X-Forwarded-For", "192.0.2.1")).RequireStatus(403)
+	w.Get(last(linksIn(w.Get(media))), web.Header("X-Forwarded-For", "192.0.2.1")).RequireStatus(403)
 
-	withHeader := header("X-Player", "one")
-	media = last(w.get("/films/other.mp4?hls", withHeader, presigned).links())
-	w.get(media, withHeader).is(200)
-	w.get(media, header("X-Player", "two")).is(403)
+	withHeader := web.Header("X-Player", "one")
+	media = last(linksIn(w.Get("/films/other.mp4?hls", withHeader, presigned)))
+	w.Get(media, withHeader).RequireStatus(200)
+	w.Get(media, web.Header("X-Player", "two")).RequireStatus(403)
 }
 
 func TestEachClientGetsOnlyItsOwnToken(t *testing.T) {
-	w := start(t, bucket("films", video, privateAuth))
+	w := start(t, inproc.Bucket("films", video, privateAuth))
 	w.put("films/a.mp4", film, s3test.Meta{Header: http.Header{"Cache-Control": {"public, max-age=600"}}})
-	ann, bob := token(t, "ann"), token(t, "bob")
-	w.get("/films/a.mp4?hls").is(403)
-	first := w.get("/films/a.mp4?hls&token="+ann).has("Cache-Control", "no-cache, private")
-	w.get(last(first.links())).has("Cache-Control", "private")
+	ann, bob := token("ann"), token("bob")
+	w.Get("/films/a.mp4?hls").RequireStatus(403)
+	first := w.Get("/films/a.mp4?hls&token="+ann).HeaderIs("Cache-Control", "no-cache, private")
+	w.Get(last(linksIn(first))).HeaderIs("Cache-Control", "private")
 	segment := last(w.play(first))
-	w.get(strings.Replace(segment, "token="+ann+"&", "", 1)).is(403)
+	w.Get(strings.Replace(segment, "token="+ann+"&", "", 1)).RequireStatus(403)
 
 	made := w.jobs("playlist", "made")
-	second := w.get("/films/a.mp4?token="+bob+"&hls", header("If-None-Match", first.header.Get("ETag"))).has("X-Cache", "HIT")
-	if w.play(second); bytes.Contains(second.body, []byte(ann)) || w.jobs("playlist", "made") != made {
-		t.Errorf("after %d more jobs Bob gets %s", w.jobs("playlist", "made")-made, second.body)
+	second := w.Get("/films/a.mp4?token="+bob+"&hls", web.Header("If-None-Match", first.Header.Get("ETag"))).HeaderIs("X-Cache", "HIT")
+	if w.play(second); bytes.Contains(second.Body, []byte(ann)) || w.jobs("playlist", "made") != made {
+		t.Errorf("after %d more jobs Bob gets %s", w.jobs("playlist", "made")-made, second.Body)
 	}
-	for _, send := range []option{header("Authorization", "Bearer "+bob), header("Cookie", "session="+bob), signedBy("ANN")} {
-		plain := w.get("/films/a.mp4?hls", send)
-		if w.play(plain, send); bytes.Contains(plain.body, []byte("&")) {
-			t.Errorf("a playlist for credentials in the header has others: %s", plain.body)
+	for _, send := range []web.Option{web.Bearer(bob), web.Header("Cookie", "session="+bob), signedBy("ANN")} {
+		plain := w.Get("/films/a.mp4?hls", send)
+		if w.play(plain, send); bytes.Contains(plain.Body, []byte("&")) {
+			t.Errorf("a playlist for credentials in the header has others: %s", plain.Body)
 		}
 	}
-	w.get("/films/a.mp4?hls=x&token=" + ann).is(400)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if log := w.log.String(); !strings.Contains(log, "a.mp4") || strings.Contains(log, ann) || strings.Contains(log, bob) {
+	w.Get("/films/a.mp4?hls=x&token=" + ann).RequireStatus(400)
+	if log := w.Log.String(); !strings.Contains(log, "a.mp4") || strings.Contains(log, ann) || strings.Contains(log, bob) {
 		t.Errorf("the log has a token, or no request:\n%.2000s", log)
 	}
 }
 
 func TestAPlaylistWithCredentialsHasItsOwnLengthAndValidators(t *testing.T) {
-	w := start(t, bucket("films", video, publicAuth))
+	w := start(t, inproc.Bucket("films", video, publicAuth))
 	w.put("films/a.mp4", film)
-	stored := w.get("/films/a.mp4?hls").has("Cache-Control", "no-cache")
-	target := "/films/a.mp4?hls&token=" + token(t, "ann")
-	own := w.get(target).is(200)
-	etag, length := own.header.Get("ETag"), strconv.Itoa(len(own.body))
-	w.do(http.MethodHead, target).is(200).has("Content-Length", length).has("ETag", etag).has("Cache-Control", "no-cache, private")
-	w.get(target, header("If-None-Match", etag)).is(304).has("Cache-Control", "no-cache, private")
-	w.get(target, header("If-None-Match", stored.header.Get("ETag"))).is(200)
-	w.get(target, header("If-Match", stored.header.Get("ETag"))).is(412)
-	w.get(target, header("Range", "bytes="+length+"-")).is(416)
-	if tail := w.get(target, header("Range", "bytes=-50"), header("If-Range", etag)).is(206); !bytes.HasSuffix(own.body, tail.body) {
-		t.Errorf("the range has %q", tail.body)
+	stored := w.Get("/films/a.mp4?hls").HeaderIs("Cache-Control", "no-cache")
+	target := "/films/a.mp4?hls&token=" + token("ann")
+	own := w.Get(target).RequireStatus(200)
+	etag, length := own.Header.Get("ETag"), strconv.Itoa(len(own.Body))
+	w.Do(http.MethodHead, target).RequireStatus(200).HeaderIs("Content-Length", length, "ETag", etag, "Cache-Control", "no-cache, private")
+	w.Get(target, web.Header("If-None-Match", etag)).RequireStatus(304).HeaderIs("Cache-Control", "no-cache, private")
+	w.Get(target, web.Header("If-None-Match", stored.Header.Get("ETag"))).RequireStatus(200)
+	w.Get(target, web.Header("If-Match", stored.Header.Get("ETag"))).RequireStatus(412)
+	w.Get(target, web.Header("Range", "bytes="+length+"-")).RequireStatus(416)
+	if tail := w.Get(target, web.Header("Range", "bytes=-50"), web.Header("If-Range", etag)).
+		RequireStatus(206); !bytes.HasSuffix(own.Body, tail.Body) {
+		t.Errorf("the range has %q", tail.Body)
 	}
-	w.get("/films/a.mp4?hls").has("ETag", stored.header.Get("ETag")).has("Cache-Control", "no-cache")
+	w.Get("/films/a.mp4?hls").HeaderIs("ETag", stored.Header.Get("ETag")).HeaderIs("Cache-Control", "no-cache")
 }
 
 func TestS3ClientsGetTheObject(t *testing.T) {
-	w := start(t, bucket("films", video, privateAuth)+
-		bucket("judged", video, "auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}"))
+	w := start(t, inproc.Bucket("films", video, privateAuth)+
+		inproc.Bucket("judged", video, "auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}"))
 	w.put("films/a.mp4", film)
 	w.put("judged/a.mp4", film)
-	for _, sign := range []option{signedBy("ANN"), presigned} {
-		w.get("/films/a.mp4?x-id=GetObject", sign).is(200, string(film))
+	for _, sign := range []web.Option{signedBy("ANN"), presigned} {
+		w.Get("/films/a.mp4?x-id=GetObject", sign).RequireStatus(200).RequireInBody(string(film))
 	}
-	host := func(_ *testing.T, r *http.Request) { r.Host = "s3.test" }
-	w.play(w.get("/judged/a.mp4?hls", host, signedBy("ANN")), host, signedBy("ANN"))
-	w.get("/judged/a.mp4?hls", host, presigned).is(400, "auth.s3")
-	w.get("/judged/a.mp4?hls", host, presigned, header("Authorization", "x")).is(400, "auth.s3")
-	w.get("/judged/a.mp4?hls", host).is(403)
+	host := web.Host("s3.test")
+	w.play(w.Get("/judged/a.mp4?hls", host, signedBy("ANN")), host, signedBy("ANN"))
+	w.Get("/judged/a.mp4?hls", host, presigned).RequireStatus(400).RequireInBody("auth.s3")
+	w.Get("/judged/a.mp4?hls", host, presigned, web.Header("Authorization", "x")).RequireStatus(400).RequireInBody("auth.s3")
+	w.Get("/judged/a.mp4?hls", host).RequireStatus(403)
 }
 
 const marks = `watermarks: [{match: "paid/*", marks: [{type: text, text: SHOP, position: center, opacity: 1}],
       original_claims: [{claim: sub, operator: equals, value: ann}]}]`
 
 func TestNoPlaylistOrSegmentGetsAroundAWatermark(t *testing.T) {
-	w := start(t, bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}"))
+	w := start(t, inproc.Bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}"))
 	w.put("films/paid/a.mp4", film)
 	w.put("films/free/a.mp4", film)
-	w.play(w.get("/films/free/a.mp4?hls"))
-	ann := header("Authorization", "Bearer "+token(t, "ann"))
-	master := w.get("/films/paid/a.mp4?hls", ann).has("Cache-Control", "no-cache, private")
-	w.get("/films/paid/a.mp4?hls", signedBy("OWNER")).is(200)
-	for _, link := range append(append(w.play(master, ann), master.links()...), "/films/paid/a.mp4?hls", "/films/paid/a.mp4") {
-		w.get(link).is(403)
-		for _, other := range []option{header("Authorization", "Bearer "+token(t, "bob")), signedURL, presigned, signedBy("ANN")} {
-			w.get(link, other).is(403)
+	w.play(w.Get("/films/free/a.mp4?hls"))
+	ann := web.Bearer(token("ann"))
+	master := w.Get("/films/paid/a.mp4?hls", ann).HeaderIs("Cache-Control", "no-cache, private")
+	w.Get("/films/paid/a.mp4?hls", signedBy("OWNER")).RequireStatus(200)
+	for _, link := range append(append(w.play(master, ann), linksIn(master)...), "/films/paid/a.mp4?hls", "/films/paid/a.mp4") {
+		w.Get(link).RequireStatus(403)
+		for _, other := range []web.Option{web.Bearer(token("bob")), signedURL, presigned, signedBy("ANN")} {
+			w.Get(link, other).RequireStatus(403)
 		}
 	}
-	w.get("/films/paid/a.mp4?hls=0123456789abcdef-video-9.m4s").is(403) // no 404 tells which versions exist
+	w.Get("/films/paid/a.mp4?hls=0123456789abcdef-video-9.m4s").RequireStatus(403) // no 404 tells which versions exist
 }
 
 func TestNoVideoGetsAroundAnEnforcedTransform(t *testing.T) {
@@ -196,25 +185,25 @@ func TestNoVideoGetsAroundAnEnforcedTransform(t *testing.T) {
 		_, _ = io.WriteString(w, "blurred")
 	}))
 	defer service.Close()
-	w := start(t, bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
+	w := start(t, inproc.Bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
 		`transforms: {blur: {url: "`+service.URL+`"}}`,
 		`hooks: {request: [{match: "*.mp4", when: "claims.?sub.orValue('') != 'ann'", transform: blur}]}`))
-	ann := header("Authorization", "Bearer "+token(t, "ann"))
+	ann := web.Bearer(token("ann"))
 	for _, path := range []string{"/films/a.mp4", "/films/paid/a.mp4"} {
 		w.put(path[1:], film)
-		master := w.get(path+"?hls", ann).has("Cache-Control", "no-cache, private")
-		for _, link := range append(append(w.play(master, ann), master.links()...), path+"?hls", path+"?poster=1") {
-			w.get(link).is(403)
-			w.get(link + "&transform=blur").is(403)
+		master := w.Get(path+"?hls", ann).HeaderIs("Cache-Control", "no-cache, private")
+		for _, link := range append(append(w.play(master, ann), linksIn(master)...), path+"?hls", path+"?poster=1") {
+			w.Get(link).RequireStatus(403)
+			w.Get(link + "&transform=blur").RequireStatus(403)
 		}
 	}
-	w.get("/films/a.mp4").is(200, "blurred")
+	w.Get("/films/a.mp4").RequireStatus(200).RequireInBody("blurred")
 }
 
 func TestAddressesKeepAPathThatAHookRewrites(t *testing.T) {
-	w := start(t, bucket("films", video, privateAuth, `hooks: {request: [{match: "latest", rewrite: "'2026/a.mp4'"}]}`))
+	w := start(t, inproc.Bucket("films", video, privateAuth, `hooks: {request: [{match: "latest", rewrite: "'2026/a.mp4'"}]}`))
 	w.put("films/2026/a.mp4", film)
-	if segment := last(w.play(w.get("/films/latest?hls&token=" + token(t, "ann")))); !strings.Contains(segment, "/films/latest?") {
+	if segment := last(w.play(w.Get("/films/latest?hls&token=" + token("ann")))); !strings.Contains(segment, "/films/latest?") {
 		t.Errorf("a segment is at %s", segment)
 	}
 }

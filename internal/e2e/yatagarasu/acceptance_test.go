@@ -16,6 +16,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -49,10 +50,8 @@ func TestTheFirstFile(t *testing.T) {
 	s.want("GET", "/site/../o", "", 400, "")
 	s.want("GET", "/health", "", 200, `"status":"healthy"`)
 	s.want("GET", "/metrics", "", 200, `http_requests_by_bucket_total{bucket="site"}`)
-	s.want("POST", "/admin/reload", "Authorization: Bearer "+token(t), 403, "no token is configured")
-	if err := s.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	s.want("POST", "/admin/reload", "Authorization: Bearer "+token(), 403, "no token is configured")
+	testkit.Must(t, s.Signal(syscall.SIGTERM))
 	if <-s.Ended; s.Cmd.ProcessState.ExitCode() != 0 {
 		t.Errorf("it ended with %v", s.Cmd.ProcessState)
 	}
@@ -62,10 +61,10 @@ func TestTokens(t *testing.T) {
 	s := start(t, newTestbed(t, newS3(t, "text").URL, ""), "testdata/tokens.yaml")
 	s.want("GET", "/brand/o", "", 200, "text")
 	s.want("GET", "/brand/o", "Authorization: Basic eDp5", 200, "text")
-	web, other := token(t, "team", "web"), token(t, "team", "sales")
-	status, header, _ := s.send("GET", "/reports/o", "", "")
-	if status != 401 || !strings.HasPrefix(header.Get("WWW-Authenticate"), "Bearer") {
-		t.Errorf("without a token: %d %q", status, header)
+	web, other := token("team", "web"), token("team", "sales")
+	got := s.send("GET", "/reports/o", "", "")
+	if got.Status != 401 || !strings.HasPrefix(got.Header.Get("WWW-Authenticate"), "Bearer") {
+		t.Errorf("without a token: %d %q", got.Status, got.Header)
 	}
 	s.want("GET", "/reports/o", "Authorization: Bearer "+web, 200, "text")
 	s.want("GET", "/reports/o", "X-Access-Token: Token "+web, 200, "text")
@@ -79,7 +78,7 @@ func TestTokens(t *testing.T) {
 func TestOperatorsScripts(t *testing.T) {
 	s3 := newS3(t, "old")
 	s := start(t, newTestbed(t, s3.URL, s3.URL), "testdata/tokens.yaml")
-	operator, reader := "Authorization: Bearer "+token(t, "role", "operator"), "Authorization: Bearer "+token(t, "team", "web")
+	operator, reader := "Authorization: Bearer "+token("role", "operator"), "Authorization: Bearer "+token("team", "web")
 	s.want("GET", "/brand/o", "", 200, "old")
 	put(s3, "o", "new")
 	s.want("GET", "/brand/o", "", 200, "old") // from the cache
@@ -89,16 +88,10 @@ func TestOperatorsScripts(t *testing.T) {
 	s.want("GET", "/brand/o", "", 200, "new")
 	s.want("GET", "/admin/cache/stats", operator, 200, `"hit_rate"`)
 
-	text, err := os.ReadFile(s.config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(s.config, []byte(strings.ReplaceAll(string(text), "/brand", "/logos")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, s.config)
+	testkit.Must(t, os.WriteFile(s.config, []byte(strings.ReplaceAll(string(text), "/brand", "/logos")), 0o600))
 	s.until("a reload", func() bool { // the node may be reloading the file by itself
-		status, _, _ := s.send("POST", "/admin/reload", operator, "")
-		return status == 200
+		return s.send("POST", "/admin/reload", operator, "").Status == 200
 	})
 	s.want("GET", "/logos/o", "", 200, "new")
 	s.want("GET", "/brand/o", "", 404, "")
@@ -109,8 +102,7 @@ func TestLimits(t *testing.T) {
 	s := start(t, newTestbed(t, newS3(t, "text").URL, ""), "testdata/limits.yaml")
 	answers := map[int]int{}
 	for range 20 {
-		status, _, _ := s.send("GET", "/o", "", "")
-		answers[status]++
+		answers[s.send("GET", "/o", "", "").Status]++
 	}
 	if answers[200] < 3 || answers[429] == 0 || answers[200]+answers[429] != 20 {
 		t.Errorf("answers by status: %v", answers)
@@ -139,8 +131,8 @@ func TestPolicies(t *testing.T) {
 	defer opa.Close()
 	s := start(t, newTestbed(t, newS3(t, "text").URL, opa.URL), "testdata/policies.yaml")
 	s.want("GET", "/ledgers/o", "", 401, "")
-	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(t, "role", "auditor"), 200, "text")
-	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(t), 403, "")
+	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token("role", "auditor"), 200, "text")
+	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(), 403, "")
 }
 
 // TestOtherFiles starts a node with each file in the folder that ROOKERY_YATAGARASU_FILES names. Public buckets
@@ -159,19 +151,14 @@ func TestOtherFiles(t *testing.T) {
 	putPicture(t, s3, "o.png")
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			text := testkit.ReadFile(t, file)
 			var old struct {
 				Buckets []struct {
 					Prefix          string `yaml:"path_prefix"`
 					Auth, Watermark struct{ Enabled bool }
 				}
 			}
-			if err := yaml.Unmarshal(text, &old); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, yaml.Unmarshal(text, &old))
 			s := start(t, newTestbed(t, s3.URL, others.URL), file)
 			for _, b := range old.Buckets {
 				path := strings.TrimSuffix(b.Prefix, "/") + "/o"

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -20,9 +21,7 @@ import (
 func putPicture(t *testing.T, s3 *s3test.Server, key string) int {
 	t.Helper()
 	var file bytes.Buffer
-	if err := png.Encode(&file, image.NewGray(image.Rect(0, 0, 400, 200))); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, png.Encode(&file, image.NewGray(image.Rect(0, 0, 400, 200))))
 	putInEachBucket(s3, key, s3test.Meta{Text: file.String(), Header: http.Header{"Content-Type": {"image/png"}}})
 	return file.Len()
 }
@@ -47,20 +46,20 @@ func startWithImages(t *testing.T, s3 *s3test.Server) *process {
 // answer's length.
 func (s *process) wantPicture(path, format string, size image.Point, marked bool) int {
 	s.t.Helper()
-	status, header, body := s.send("GET", path, "", "")
-	img, is, err := image.Decode(strings.NewReader(body))
-	if status != 200 || err != nil {
-		s.t.Fatalf("%s: %d, %v: %.300s", path, status, err, body)
+	got := s.send("GET", path, "", "")
+	img, is, err := image.Decode(strings.NewReader(got.Text()))
+	if got.Status != 200 || err != nil {
+		s.t.Fatalf("%s: %d, %v: %.300s", path, got.Status, err, got.Text())
 	}
 	drawn := false
 	for i := range size.X * size.Y {
 		red, _, _, _ := img.At(i%size.X, i/size.X).RGBA()
 		drawn = drawn || red > 0x1000
 	}
-	if is != format || header.Get("Content-Type") != "image/"+format || img.Bounds().Size() != size || drawn != marked {
-		s.t.Errorf("%s: %s as %s, %v, marked %v", path, is, header.Get("Content-Type"), img.Bounds().Size(), drawn)
+	if is != format || got.Header.Get("Content-Type") != "image/"+format || img.Bounds().Size() != size || drawn != marked {
+		s.t.Errorf("%s: %s as %s, %v, marked %v", path, is, got.Header.Get("Content-Type"), img.Bounds().Size(), drawn)
 	}
-	return len(body)
+	return len(got.Text())
 }
 
 func TestImages(t *testing.T) {
@@ -85,9 +84,7 @@ func TestImages(t *testing.T) {
 	sign := exec.Command(os.Getenv(program), "sign", "--key-id", "images", "--url", "http://h?w=100", "--bucket", "signed", "--key", "a/b.png")
 	sign.Env = []string{"ROOKERY_SIGN_SECRET=" + secret, "GOCOVERDIR=" + os.Getenv("GOCOVERDIR")}
 	url, err := sign.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	s.wantPicture(strings.TrimPrefix(strings.TrimSpace(string(url)), "http://h"), "png", image.Pt(100, 50), false)
 }
 
@@ -109,8 +106,7 @@ func TestImageMetrics(t *testing.T) {
 	} {
 		line := fmt.Sprintf("\nyatagarasu_image_%s %d\n", series, want)
 		s.until(line, func() bool { // the page is kept for a second
-			_, _, page := s.send("GET", "/metrics", "", "")
-			return strings.Contains(page, line)
+			return strings.Contains(s.send("GET", "/metrics", "", "").Text(), line)
 		})
 	}
 	s.want("GET", "/metrics", "", 200, `yatagarasu_image_processing_duration_us{quantile="0.95"} `)

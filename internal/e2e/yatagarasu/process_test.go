@@ -3,7 +3,6 @@ package yatagarasu
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,10 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
-
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // program names the environment variable that holds the program's path.
@@ -49,7 +47,7 @@ func start(t *testing.T, p testbed, file string) *process {
 		}
 	})
 	s.Child = nodes.Background(t, cmd)
-	s.until("ready", func() bool { status, _, _ := s.send("GET", "/ready", "", ""); return status == 200 })
+	s.until("ready", func() bool { return s.send("GET", "/ready", "", "").Status == 200 })
 	return s
 }
 
@@ -68,46 +66,25 @@ func (s *process) until(what string, is func() bool) {
 var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
 // send sends a request to the clients' port. header is "Name: value", or "". The status is 0 if there is no answer.
-func (s *process) send(method, path, header, body string) (status int, fields http.Header, text string) {
-	s.t.Helper()
-	r, err := http.NewRequestWithContext(s.t.Context(), method,
-		fmt.Sprintf("http://127.0.0.1:%d%s", s.testbed.port, path), strings.NewReader(body))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+func (s *process) send(method, path, header, body string) web.Response {
+	options := []web.Option{web.Body(body)}
 	if name, value, ok := strings.Cut(header, ": "); ok {
-		r.Header.Set(name, value)
+		options = append(options, web.Header(name, value))
 	}
-	response, err := client.Do(r)
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	defer response.Body.Close()
-	all, err := io.ReadAll(response.Body)
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	return response.StatusCode, response.Header, string(all)
+	return web.Try(s.t.Context(), client.Do, method, fmt.Sprintf("http://127.0.0.1:%d%s", s.testbed.port, path), options...).In(s.t)
 }
 
 // want checks an answer's status and that its body has a text.
 func (s *process) want(method, path, header string, status int, has string) {
 	s.t.Helper()
-	if got, _, text := s.send(method, path, header, ""); got != status || !strings.Contains(text, has) {
-		s.t.Errorf("%s %.40s with %.30q: %d, want %d with %q: %.300s", method, path, header, got, status, has, text)
-	}
+	s.send(method, path, header, "").StatusIs(status).BodyContains(has)
 }
 
 // token signs a token with claims, which are pairs of names and values.
-func token(t *testing.T, claims ...string) string {
-	t.Helper()
-	all := jwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}
+func token(claims ...string) string {
+	all := web.Claims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}
 	for i := 0; i < len(claims); i += 2 {
 		all[claims[i]] = claims[i+1]
 	}
-	signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256, all).SignedString([]byte(secret))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return signed
+	return web.Token(secret, all)
 }

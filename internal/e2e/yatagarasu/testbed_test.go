@@ -10,6 +10,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
 )
 
@@ -27,24 +28,14 @@ const bucket = "b"
 
 func newTestbed(t *testing.T, s3, policies string) testbed {
 	t.Helper()
-	p := testbed{s3: s3, policies: policies, dir: t.TempDir()}
-	for _, port := range []*int{&p.port, &p.admin, &p.redis} {
-		var err error
-		if *port, err = ports.Take(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return p
+	return testbed{s3: s3, policies: policies, dir: t.TempDir(), port: ports.Port(t), admin: ports.Port(t), redis: ports.Port(t)}
 }
 
 // file writes a copy of an old file that refers only to this machine. It returns the copy's path, and values for
 // the variables that the file uses.
 func (p *testbed) file(t *testing.T, path string) (copied string, environment []string) {
 	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testkit.ReadFile(t, path)
 	for _, name := range regexp.MustCompile(`\$\{(\w+)\}`).FindAllStringSubmatch(string(text), -1) {
 		environment = append(environment, name[1]+"="+secret)
 	}
@@ -58,14 +49,10 @@ func (p *testbed) file(t *testing.T, path string) (copied string, environment []
 	if cache, _ := all["cache"].(map[string]any); cache["disk"] == nil {
 		all["node"] = map[string]any{"data_dir": filepath.Join(p.dir, "data")}
 	}
-	text, err = yaml.Marshal(all)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text, err := yaml.Marshal(all)
+	testkit.Must(t, err)
 	copied = filepath.Join(p.dir, "config.yaml")
-	if err := os.WriteFile(copied, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(copied, text, 0o600))
 	return copied, environment
 }
 

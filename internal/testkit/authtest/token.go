@@ -18,6 +18,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/auth/jwt"
+	"rookery/internal/testkit"
 )
 
 // Noon is the time in the tests of tokens.
@@ -90,9 +91,7 @@ func SignRaw(t testing.TB, algorithm string, key any, header, payload string) st
 	text := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." +
 		base64.RawURLEncoding.EncodeToString([]byte(payload))
 	signature, err := gojwt.GetSigningMethod(algorithm).Sign(text, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
@@ -100,9 +99,7 @@ func SignRaw(t testing.TB, algorithm string, key any, header, payload string) st
 func ToJSON(t testing.TB, value any) string {
 	t.Helper()
 	text, err := json.Marshal(value)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return string(text)
 }
 
@@ -113,9 +110,7 @@ func NewJWT(t testing.TB, o jwt.Options) *jwt.Verifier {
 		o.Now = AtNoon
 	}
 	j, err := jwt.New(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return j
 }
 

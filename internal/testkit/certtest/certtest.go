@@ -5,15 +5,19 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
 	"net"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit"
 )
 
 // Files are a certificate and its key on disk.
@@ -28,9 +32,7 @@ func Write(t testing.TB, dir string, serial int64, notAfter time.Time) Files {
 	t.Helper()
 	f := Files{Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), Serial: serial}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	template := x509.Certificate{
 		SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "localhost"},
 		NotBefore: notAfter.Add(-100 * 24 * time.Hour), NotAfter: notAfter,
@@ -38,13 +40,9 @@ func Write(t testing.TB, dir string, serial int64, notAfter time.Time) Files {
 		IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, &template, &template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	write(t, f.Cert, "CERTIFICATE", cert)
 	write(t, f.Key, "PRIVATE KEY", private)
 	return f
@@ -54,9 +52,7 @@ func Write(t testing.TB, dir string, serial int64, notAfter time.Time) Files {
 func (f Files) Pool(t testing.TB) *x509.CertPool {
 	t.Helper()
 	text, err := os.ReadFile(f.Cert)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
 		t.Fatal("no certificate in " + f.Cert)
@@ -69,4 +65,13 @@ func write(t testing.TB, path, kind string, block []byte) {
 	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: block}), 0o600); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// StartTLS starts a server with the certificate. The caller closes the server.
+func (f Files) StartTLS(t testing.TB, server *httptest.Server) {
+	t.Helper()
+	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	testkit.Must(t, err)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	server.StartTLS()
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 const source = `package a
@@ -24,17 +26,13 @@ func measured(t *testing.T, dir string, p *product, suite, outcome, profile stri
 	hashes, err := json.Marshal(p.hashes())
 	err = errors.Join(err, os.WriteFile(filepath.Join(dir, "hashes"), hashes, 0o600),
 		os.WriteFile(filepath.Join(dir, "profile"), []byte("mode: set\n"+profile), 0o600), save(dir, suite, outcome))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 }
 
 func wantReport(t *testing.T, dir string, p *product, passes bool, parts ...string) {
 	t.Helper()
 	runs, err := loadRuns(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var out strings.Builder
 	if err := report(&out, dir, p, runs, []string{"test", "video"}); (err == nil) != passes {
 		t.Errorf("error %v, want to pass: %t\n%s", err, passes, &out)

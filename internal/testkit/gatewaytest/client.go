@@ -13,29 +13,14 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // CORSVary is the Vary field of a bucket with CORS rules.
 const CORSVary = "Origin, Access-Control-Request-Headers, Access-Control-Request-Method"
 
 // Response is a response as the client received it, with its body read to the end.
-type Response struct {
-	Status int
-	Header http.Header
-	Body   []byte
-	Err    error // of reading the body
-}
-
-// HasFields checks header fields, given as name, value, name, value. The lines of a field are joined by "|", and
-// "" stands for a missing field.
-func (r Response) HasFields(t *testing.T, fields ...string) {
-	t.Helper()
-	for i := 0; i < len(fields); i += 2 {
-		if got := strings.Join(r.Header.Values(fields[i]), "|"); got != fields[i+1] {
-			t.Errorf("%d with %s: %q, want %q", r.Status, fields[i], got, fields[i+1])
-		}
-	}
-}
+type Response = web.Response
 
 // Do sends a request with the raw target. header is a list of name, value, name, value.
 func (f *Gateway) Do(method, target string, header ...string) Response {
@@ -62,9 +47,7 @@ func (f *Gateway) Raw(text string) string {
 	conn, err := net.Dial("tcp", f.Server.Listener.Addr().String())
 	testkit.Must(f.t, err)
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		f.t.Fatal(err)
-	}
+	testkit.Must(f.t, conn.SetDeadline(time.Now().Add(20*time.Second)))
 	if _, err := io.WriteString(conn, text); err != nil {
 		f.t.Fatal(err)
 	}
@@ -87,8 +70,7 @@ func Send(t *testing.T, client *http.Client, r *http.Request) Response {
 	res, err := client.Do(r)
 	testkit.Must(t, err)
 	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	return Response{res.StatusCode, res.Header, body, err}
+	return web.Read(res).In(t)
 }
 
 // NewRequest returns a request to the gateway, with a copy of the header, which may be nil.
@@ -112,8 +94,6 @@ func (f *Gateway) SendSigned(by sigtest.Signer, method, target, body string, hea
 func (f *Gateway) As(role, method, target, body string, header ...string) Response {
 	f.t.Helper()
 	r := f.NewRequest(method, target, body, http.Header{"X-Role": {role}, "X-Request-Id": {"r"}})
-	for i := 0; i < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
-	}
+	web.Header(header...)(r)
 	return f.Send(r)
 }

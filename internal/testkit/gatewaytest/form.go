@@ -54,9 +54,7 @@ func (f *Gateway) Post(u *Form) Response {
 	parts := multipart.NewWriter(&body)
 	write := func(fields []string) {
 		for i := 0; i < len(fields); i += 2 {
-			if err := parts.WriteField(fields[i], fields[i+1]); err != nil {
-				f.t.Fatal(err)
-			}
+			testkit.Must(f.t, parts.WriteField(fields[i], fields[i+1]))
 		}
 	}
 	write(u.Fields)

@@ -10,6 +10,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // MemoryNode responds like a node that has the object in memory, and allocates nothing.
@@ -43,16 +44,12 @@ func Hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)
 		c(&policy)
 	}
 	core, err := gateway.New(gateway.Options{Reader: node, Policy: policy})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	front := gateway.NewFront(core, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), Listen(t))
 	done := make(chan struct{})
 	go func() { defer close(done); _ = front.Serve() }()
 	conn, err := net.Dial("tcp", front.Listener().Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close(); _ = front.Close(); <-done })
 	request := []byte("GET /b/k HTTP/1.1\r\nHost: h\r\nUser-Agent: t\r\n" + header + "\r\n")
 	answer := make([]byte, 4096+size)
@@ -62,9 +59,7 @@ func Hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)
 		}
 		for n := 0; ; {
 			more, err := conn.Read(answer[n:])
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			n += more
 			head := bytes.Index(answer[:n], []byte("\r\n\r\n"))
 			if whole := head + 4 + size; head > 0 && (n == whole || strings.Contains(header, "If-None-Match")) {

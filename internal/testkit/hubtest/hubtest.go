@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 )
 
@@ -84,9 +85,7 @@ func Serve() (*Hub, error) {
 func Start(t testing.TB) *Hub {
 	t.Helper()
 	h, err := Serve()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(h.Close)
 	return h
 }

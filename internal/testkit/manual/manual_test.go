@@ -3,6 +3,8 @@ package manual
 import (
 	"slices"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 const page = Text("# Page\n\n## One\n\nRun `rookery status` or `make`.\n\n" +
@@ -10,9 +12,7 @@ const page = Text("# Page\n\n## One\n\nRun `rookery status` or `make`.\n\n" +
 
 func TestCommands(t *testing.T) {
 	one, err := page.Section("One")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if got := one.Commands(); !slices.Equal(got, []string{"rookery purge --all --soft", "ls"}) {
 		t.Errorf("%q", got)
 	}

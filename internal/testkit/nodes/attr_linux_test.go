@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit"
 )
 
 // The processes of a program that is killed end with it. They share its output, which ends when all have ended.
@@ -22,20 +24,14 @@ func TestNodesEndWithAKilledProgram(t *testing.T) {
 	program := exec.Command(os.Args[0], "-test.run=^TestNodesEndWithAKilledProgram$")
 	program.Env = append(os.Environ(), role+"=1")
 	output, err := program.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := program.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, program.Start())
 	from := bufio.NewReader(output)
 	if line, err := from.ReadString('\n'); line != "started\n" {
 		t.Fatalf("%q: %v", line, err)
 	}
 	killed := time.Now()
-	if err := program.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, program.Process.Kill())
 	if _, err := io.Copy(io.Discard, from); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit"
 )
 
 const (
@@ -61,9 +63,7 @@ func Background(t testing.TB, cmd *exec.Cmd) *Child {
 	t.Helper()
 	if cmd.Stdout == nil && cmd.Stderr == nil {
 		log, err := os.Create(filepath.Join(t.TempDir(), filepath.Base(cmd.Path)+".log"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer log.Close()
 		cmd.Stdout, cmd.Stderr = log, log
 		t.Cleanup(func() { ShowIfFailed(t, log.Name()) })
@@ -71,9 +71,7 @@ func Background(t testing.TB, cmd *exec.Cmd) *Child {
 	attr := ownGroup
 	attr.Setpgid = false // Ctrl-C ends a test without its cleanups, so it must reach the child too
 	c, err := launch(cmd, attr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = c.Kill() }) // fails if the process has ended already
 	return c
 }

@@ -7,16 +7,13 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"rookery/internal/testkit/web"
 )
 
 // Metric returns the sum of a metric's series on a node; 0 if there are none. A name with labels selects one series.
 func (n *Process) Metric(ctx context.Context, name string) (sum float64, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", nil)
-	if err != nil {
-		return 0, err
-	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Do(request)
+	response, err := web.Open(ctx, oneShot.Do, http.MethodGet, "http://"+n.Admin+"/metrics")
 	if err != nil {
 		return 0, err
 	}

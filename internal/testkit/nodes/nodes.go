@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/ports"
 )
 
@@ -139,9 +140,7 @@ func Run(t testing.TB, o Options) []*Process {
 			ShowIfFailed(t, n.log)
 		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return started
 }
 
@@ -181,7 +180,7 @@ func (n *Process) config(o Options) string {
 	return fmt.Sprintf(`
 node: {name: %s, data_dir: %q}
 server: {address: 127.0.0.1, port: %s, drain: 0s%s}
-admin: {address: %s, port: %s, token: bench}
+admin: {address: %s, port: %s, token: `+AdminToken+`}
 cache: {memory: %dMiB, disk: %dMiB, %s}
 log: {%s}
 buckets:

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"rookery/internal/testkit/web"
 )
 
 func (n *Process) start() error {
@@ -35,9 +36,8 @@ func (n *Process) awaitReady(ctx context.Context) error {
 	defer cancel()
 	again := time.NewTicker(50 * time.Millisecond)
 	defer again.Stop()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for {
-		if ready(ctx, client, "http://"+n.Admin+"/ready") {
+		if web.Try(ctx, oneShot.Do, http.MethodGet, "http://"+n.Admin+"/ready").Status == http.StatusOK {
 			return nil
 		}
 		select {
@@ -48,20 +48,6 @@ func (n *Process) awaitReady(ctx context.Context) error {
 			return fmt.Errorf("not ready: %w", ctx.Err())
 		}
 	}
-}
-
-func ready(ctx context.Context, client *http.Client, url string) bool {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return false
-	}
-	defer response.Body.Close()
-	_, err = io.Copy(io.Discard, response.Body)
-	return err == nil && response.StatusCode == http.StatusOK
 }
 
 // Stop sends SIGTERM to every node, and kills those that do not end in time. Nodes that have ended already may

@@ -3,7 +3,6 @@ package nodes
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -23,31 +22,15 @@ func (n *Process) ReloadBuckets(ctx context.Context, buckets string) error {
 	}
 	n.options.Buckets = buckets
 	for {
-		status, body, err := n.postReload(ctx)
-		if err != nil || status == http.StatusOK {
-			return err
+		got := n.TryAdmin(ctx, http.MethodPost, "/admin/reload", "")
+		if got.Err != nil || got.Status == http.StatusOK {
+			return got.Err
 		}
-		if status != http.StatusConflict { // 409: the node has seen the new file, and is reloading it
-			return fmt.Errorf("reload %s: %d %s", n.Name, status, body)
+		if got.Status != http.StatusConflict { // 409: the node has seen the new file, and is reloading it
+			return fmt.Errorf("reload %s: %d %s", n.Name, got.Status, got.Body)
 		}
 		if err := Pause(ctx, 50*time.Millisecond); err != nil {
 			return err
 		}
 	}
-}
-
-func (n *Process) postReload(ctx context.Context) (status int, body []byte, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.Admin+"/admin/reload", nil)
-	if err != nil {
-		return 0, nil, err
-	}
-	request.Header.Set("Authorization", "Bearer bench")
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Do(request)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer response.Body.Close()
-	body, err = io.ReadAll(response.Body)
-	return response.StatusCode, body, err
 }

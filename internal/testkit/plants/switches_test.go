@@ -5,11 +5,15 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit"
 )
 
 const tillSource = `package shop
 
-import "strings"
+import (
+	"strings"
+)
 
 type till[T any] struct{ sum int }
 
@@ -33,7 +37,9 @@ const fee = 5
 
 const tillTests = `package shop
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestTill(t *testing.T) {
 	var own till[int]
@@ -64,9 +70,7 @@ func TestSwitches(t *testing.T) {
 	}
 	root := newModule(t, texts)
 	for name, text := range map[string]string{"till.go": tillSource, "till_test.go": tillTests} {
-		if err := os.WriteFile(filepath.Join(root, "shop", name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(root, "shop", name), []byte(text), 0o600))
 	}
 	var plants []*plant
 	for _, c := range cases {
@@ -74,9 +78,7 @@ func TestSwitches(t *testing.T) {
 	}
 	s := newSwitched(root, plants)
 	b, err := build(t.Context(), root, "./shop", t.TempDir(), s.sources())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for i, p := range plants {
 		got, output := undecided, "no switch"
 		if s.plants[p] {

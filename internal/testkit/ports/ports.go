@@ -12,6 +12,9 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // The ports lie below those that Linux gives to outgoing connections, from 32768 on. From
@@ -81,6 +84,31 @@ func claim(start int) bool {
 func TakeAddress() (string, error) {
 	port, err := Take()
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), err
+}
+
+// Address is TakeAddress for a test, which it ends if no port is free.
+func Address(t testing.TB) string {
+	t.Helper()
+	address, err := TakeAddress()
+	testkit.Must(t, err)
+	return address
+}
+
+// Accepts reports whether a server accepts TCP connections at an address.
+func Accepts(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// Port is Take for a test, which it ends if no port is free.
+func Port(t testing.TB) int {
+	t.Helper()
+	port, err := Take()
+	testkit.Must(t, err)
+	return port
 }
 
 // finishFirstFork makes package os test its support for pidfds now. It does so once, in a

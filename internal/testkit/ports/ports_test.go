@@ -9,15 +9,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func TestAPortIsTakenOnce(t *testing.T) {
 	seen := map[int]bool{}
 	for range 500 {
 		port, err := Take()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if seen[port] {
 			t.Fatalf("%d is given twice", port)
 		}
@@ -37,13 +37,9 @@ func TestAPortIsFreeWhileChildProcessesStart(t *testing.T) {
 	})
 	for range 1000 {
 		address, err := TakeAddress()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		l, err := net.Listen("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		l.Close()
 	}
 }
@@ -68,13 +64,9 @@ func TestIsFree(t *testing.T) {
 		"udp": func(address string) (interface{ Close() error }, error) { return net.ListenPacket("udp", address) },
 	} {
 		port, err := Take()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		l, err := listen(fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if IsFree(port) {
 			t.Errorf("%s: a port in use is free", name)
 		}

@@ -3,6 +3,7 @@ package s3test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -62,6 +63,15 @@ func (s *Server) Put(o pattern.Object, m Meta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.objects[n] = append(s.objects[n], &version{object: o, meta: m})
+}
+
+// PutText stores a text as the object BUCKET/KEY, with the text as its version. It returns the default ETag.
+func (s *Server) PutText(path, text string, m Meta) string {
+	bucket, key, _ := strings.Cut(path, "/")
+	o := pattern.Object{Bucket: bucket, Key: key, Version: text, Size: int64(len(text))}
+	m.Text = text
+	s.Put(o, m)
+	return ETag(o)
 }
 
 // Delete removes every version of an object.

@@ -18,6 +18,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -34,9 +35,7 @@ func do(t *testing.T, method, address string, header ...string) (*http.Response,
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	t.Cleanup(cancel)
 	r, err := http.NewRequestWithContext(ctx, method, address, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, line := range header {
 		name, value, _ := strings.Cut(line, ": ")
 		r.Header.Set(name, value)
@@ -47,18 +46,14 @@ func do(t *testing.T, method, address string, header ...string) (*http.Response,
 func get(t *testing.T, address string, header ...string) *http.Response {
 	t.Helper()
 	res, err := do(t, http.MethodGet, address, header...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { res.Body.Close() })
 	return res
 }
 
 func TestListen(t *testing.T) {
 	s, err := Listen("127.0.0.2:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(s.Close)
 	if !strings.HasPrefix(s.URL, "http://127.0.0.2:") {
 		t.Errorf("URL %s", s.URL)
@@ -221,9 +216,7 @@ func TestSteps(t *testing.T) {
 			if !errors.Is(c.err, syscall.ECONNRESET) && int64(len(body)) != c.to-c.from {
 				t.Fatalf("%d bytes, want %d", len(body), c.to-c.from)
 			}
-			if err := o.Check(body, c.from); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, o.Check(body, c.from))
 			if _, sent := s.Bytes("b", "k"); sent != c.to-c.from {
 				t.Errorf("%d bytes counted, want %d", sent, c.to-c.from)
 			}
@@ -299,9 +292,7 @@ func TestSilence(t *testing.T) {
 		leave()
 	}()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL+"/b/k", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if res, err := client.Do(r); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, %v", res, err)
 	}

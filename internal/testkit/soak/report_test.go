@@ -8,18 +8,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit"
 )
 
 func saved(t *testing.T, r *Run, name string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := r.Save(dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Save(dir))
 	text, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return string(text)
 }
 
@@ -53,9 +51,7 @@ func TestPlot(t *testing.T) {
 			D     string `xml:"d,attr"`
 		} `xml:"path"`
 	}
-	if err := xml.Unmarshal([]byte(saved(t, r, "goroutines.svg")), &svg); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, xml.Unmarshal([]byte(saved(t, r, "goroutines.svg")), &svg))
 	paths := map[string]string{}
 	for _, p := range svg.Paths {
 		paths[p.Class] = p.D

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/ports"
 )
@@ -47,9 +48,7 @@ func Start(t testing.TB, o Options) string {
 		t.Skip("ROOKERY_REAL_ORIGINS names no directory with " + o.Program + ": make test-real does")
 	}
 	address, err := ports.TakeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	server := map[string]func(testing.TB, string) *exec.Cmd{
 		MinIO: o.minio, Versitygw: o.versitygw, SeaweedFS: o.seaweedFS, Rclone: o.rclone,
 	}[o.Program]
@@ -71,9 +70,7 @@ func Start(t testing.TB, o Options) string {
 // addToMinIO creates an account with mc, once MinIO is ready.
 func (o Options) addToMinIO(t testing.TB, address, access, policy string) {
 	file := filepath.Join(t.TempDir(), "policy.json")
-	if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(file, []byte(policy), 0o600))
 	o.Program, o.Env = "mc", []string{"MC_HOST_store=http://" + o.AccessKey + ":" + o.SecretKey + "@" + address}
 	for _, args := range [][]string{
 		{"ready", "store"},
@@ -121,9 +118,7 @@ func (o Options) seaweedFS(t testing.TB, address string) *exec.Cmd {
 		"s3.port.grpc",
 	} {
 		free, err := ports.TakeAddress()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		_, port, _ := net.SplitHostPort(free)
 		args = append(args, "-"+flag+"="+port)
 	}

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // Clip describes a file that ffmpeg makes. The zero value is 9 seconds of 64x48 H.264
@@ -38,9 +40,7 @@ func (c Clip) Make(t testing.TB) []byte {
 	path := filepath.Join(t.TempDir(), "clip")
 	Run(t, "ffmpeg", append(c.arguments(), path)...)
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if c.Rotation != 0 {
 		// The option for this differs between versions of ffmpeg. The first track is the video.
 		moov := bytes.LastIndex(data, []byte("mvhd"))
@@ -109,9 +109,7 @@ func Run(t testing.TB, program string, args ...string) []byte {
 func Write(t testing.TB, parts ...[]byte) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "video.mp4")
-	if err := os.WriteFile(path, bytes.Join(parts, nil), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, bytes.Join(parts, nil), 0o600))
 	return path
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 )
 
 // NoEnv is an environment without variables.
@@ -28,9 +29,7 @@ func Parse(text string, getenv func(string) (string, bool)) (*config.Config, []c
 func Config(t testing.TB, text string) *config.Config {
 	t.Helper()
 	cfg, _, err := Parse(text, NoEnv)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return cfg
 }
 
@@ -56,9 +55,7 @@ func Start(t testing.TB, cfg *config.Config, o run.Options) *run.Node {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	n, err := run.Start(t.Context(), cfg, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := n.Close(context.Background()); err != nil {
 			t.Error(err)
@@ -71,8 +68,6 @@ func Start(t testing.TB, cfg *config.Config, o run.Options) *run.Node {
 func AwaitReady(t testing.TB, nodes ...*run.Node) {
 	t.Helper()
 	for _, n := range nodes {
-		if err := n.AwaitReady(t.Context(), len(nodes)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, n.AwaitReady(t.Context(), len(nodes)))
 	}
 }
