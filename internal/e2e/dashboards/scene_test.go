@@ -88,7 +88,11 @@ func (s *scene) play() {
 
 // send sends a request to the first node, and reads the body after a pause. It ignores errors, because outages cause them.
 func (s *scene) send(method, key string, pause time.Duration, options ...web.Option) {
-	response, err := web.Open(s.t.Context(), client.Do, method, "http://"+s.nodes[0].Client+"/"+bucket+"/"+key, options...)
+	request, err := web.NewRequest(s.t.Context(), method, "http://"+s.nodes[0].Client+"/"+bucket+"/"+key, options...)
+	if err != nil {
+		panic(err) // the test has built a wrong URL
+	}
+	response, err := client.Do(request)
 	if err != nil {
 		return
 	}

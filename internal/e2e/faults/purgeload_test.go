@@ -210,7 +210,11 @@ func (p *purging) requestPurge(ctx context.Context, m *machine, method, path str
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	lives := p.lives()
-	response, err := web.Open(ctx, p.clients[m.index].Do, method, m.operatorsURL+path, web.Body(body), web.Bearer(token))
+	request, err := web.NewRequest(ctx, method, m.operatorsURL+path, web.Body(body), web.Bearer(token))
+	if err != nil {
+		panic(err) // the test has built a wrong URL
+	}
+	response, err := p.clients[m.index].Do(request)
 	if err != nil {
 		return 0
 	}
@@ -287,7 +291,11 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 		w.From = 1 + r.Int64N(1000)
 		options = append(options, web.Header("Range", fmt.Sprintf("bytes=%d-", w.From)))
 	}
-	response, err := web.Open(ctx, p.clients[m.index].Do, method, m.publicURL+s.path(), options...)
+	request, err := web.NewRequest(ctx, method, m.publicURL+s.path(), options...)
+	if err != nil {
+		panic(err) // the test has built a wrong URL
+	}
+	response, err := p.clients[m.index].Do(request)
 	if err != nil {
 		return false, err
 	}

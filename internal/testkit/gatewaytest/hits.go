@@ -59,7 +59,9 @@ func Hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)
 		}
 		for n := 0; ; {
 			more, err := conn.Read(answer[n:])
-			testkit.Must(t, err)
+			if err != nil { // testkit.Must would add to the measured time
+				t.Fatal(err)
+			}
 			n += more
 			head := bytes.Index(answer[:n], []byte("\r\n\r\n"))
 			if whole := head + 4 + size; head > 0 && (n == whole || strings.Contains(header, "If-None-Match")) {

@@ -11,9 +11,7 @@ import (
 
 const tillSource = `package shop
 
-import (
-	"strings"
-)
+import "strings"
 
 type till[T any] struct{ sum int }
 
@@ -37,9 +35,7 @@ const fee = 5
 
 const tillTests = `package shop
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestTill(t *testing.T) {
 	var own till[int]

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -55,6 +56,9 @@ func Body[T string | []byte](content T) Option {
 		open := func() io.ReadCloser {
 			if len(content) == 0 {
 				return http.NoBody
+			}
+			if text, isText := any(content).(string); isText { // a large text must not be copied for each request
+				return io.NopCloser(strings.NewReader(text))
 			}
 			return io.NopCloser(bytes.NewReader([]byte(content)))
 		}
