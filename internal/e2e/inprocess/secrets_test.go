@@ -53,6 +53,10 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 			}
 		}
 	}
+	versioned := c.target(0, o.Key)
+	versioned.RawQuery = "versionId=7" // gives the node's own request to S3 a query
+	c.do(0, http.MethodGet, versioned, nil)
+	requests++
 	c.closeAll()
 	text := written.String()
 	if slow := strings.Count(text, `"slow request"`); slow != requests {
@@ -65,7 +69,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 		text += fmt.Sprintf("%+v\n", s)
 	}
 	for line := range strings.Lines(text) {
-		for _, secret := range []string{"s3cret", "Signature", "x-id="} {
+		for _, secret := range []string{"s3cret", "Signature", "x-id=", "?versionId="} {
 			if strings.Contains(line, secret) {
 				t.Errorf("%s is in %s", secret, line)
 			}
