@@ -95,7 +95,8 @@ func runBilled(t *testing.T, clients ...string) (byClient, byFolder map[string]f
 	return byClient, byFolder
 }
 
-// What a client costs alone is what its folder has cost in the same run, because the bytes of an abandoned download vary.
+// Each client's bill is compared with the cost of its folder in the same run, and with a run of that client alone. The
+// player's second comparison is only logged, because the bytes of an abandoned download depend on the machine's speed.
 func TestEachClientPaysWhatItCostsAlone(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -108,8 +109,12 @@ func TestEachClientPaysWhatItCostsAlone(t *testing.T) {
 			t.Errorf("%s pays %g, want the %g that its objects have cost, within a fifth", client, got, want)
 		}
 	}
-	alone, _ := runBilled(t, "engine")
-	if got, want := bills["engine"], alone["engine"]+alone[""]; math.Abs(got-want) > want/5 {
-		t.Errorf("the reader of tiny ranges pays %g, want the %g that the nodes pay for it alone, within a fifth", got, want)
+	for _, client := range clients {
+		alone, _ := runBilled(t, client)
+		got, want := bills[client], alone[client]+alone[""]
+		t.Logf("%s pays %.3f of what the nodes pay for it alone", client, got/want)
+		if client != "player" && !(math.Abs(got-want) < want/5) {
+			t.Errorf("%s pays %g, want the %g that the nodes pay for it alone, within a fifth", client, got, want)
+		}
 	}
 }
