@@ -102,7 +102,7 @@ func (l *Cache) QueryAsOwner(
 	return l.query(ctx, b, q, control, queryPath{})
 }
 
-// queryPath says who needs a query's result, and which other node may be asked for it.
+// queryPath says whether a query is for a client or for the node's own work, and which other node may be asked.
 type queryPath struct {
 	isOwn bool   // this node needs the result, and no client does
 	owner string // "" if no other node is asked
