@@ -25,8 +25,9 @@ const lookEvery = 100 * time.Millisecond
 // use.
 type backlog struct {
 	pace *pace
-	// queues has a first queue, which takes all infos and small objects, and one more for each additional write stream
-	// (see lanes). The chunks of large objects are spread over all queues. Each queue runs its jobs in order.
+	// queues holds the write queues, each of which runs its jobs in order. The first queue takes all infos and small
+	// objects. There is one more queue for each additional parallel write stream (see lanes). The chunks of large
+	// objects are spread over all queues.
 	queues  []writeQueue
 	workers sync.WaitGroup
 	closed  atomic.Int64 // the value of pace.now when close was called; 0 until then
@@ -102,9 +103,9 @@ func (b *backlog) run(q *writeQueue) {
 	}
 }
 
-// isHung reports whether a job has been running for slowAfter and no record was written during the last slowAfter. A
-// job that waits for an eviction on a slow disk does not count as hung, because the eviction writes copies of records.
-// isHung returns false if b is nil.
+// isHung reports whether the disk seems to hang: a job has been running for at least slowAfter, and no record was
+// written during the last slowAfter. A job that waits for an eviction on a slow disk does not count as hung, because
+// the eviction keeps writing records (the copies that it makes). isHung returns false if b is nil.
 func (b *backlog) isHung() bool {
 	for i := 0; b != nil && i < len(b.queues); i++ {
 		began := b.queues[i].began.Load()
@@ -115,7 +116,7 @@ func (b *backlog) isHung() bool {
 	return false
 }
 
-// await waits until done is closed, and reports whether it was. It returns false as soon as giveUp returns true.
+// await waits until the channel done is closed, and then returns true. It returns false as soon as giveUp returns true.
 func await(done <-chan struct{}, giveUp func() bool) bool {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -138,7 +139,8 @@ func (b *backlog) flush(giveUp func() bool) {
 	}
 }
 
-// isLate reports whether close was called at least slowAfter ago. Queued records are then dropped instead of written.
+// isLate reports whether close was called at least slowAfter ago. From that time on, queued records are dropped instead
+// of written.
 func (b *backlog) isLate() bool {
 	closed := b.closed.Load()
 	return closed != 0 && b.pace.now()-time.Duration(closed) >= slowAfter

@@ -8,9 +8,10 @@ import (
 
 // blockRunFlag marks a chunk number as the number of a block run.
 //
-// A block run is a part of a chunk: consecutive whole blocks that were fetched for a small read. It is stored in a
-// chunk record, whose chunk number is blockRunFlag plus the number of the run's first block in the object. No object
-// has as many as blockRunFlag chunks, so releases up to 0.2.0 never look such a record up, and evict it like any other.
+// A block run is a part of a chunk: consecutive whole blocks that were fetched for a small read. The run is stored in a
+// chunk record. That record's chunk number is blockRunFlag plus the number of the run's first block in the object.
+// Releases up to 0.2.0 take the number for an ordinary chunk number. No object has that many chunks, so those releases
+// never look the record up, and evict it like any other record.
 const blockRunFlag = 1 << 31
 
 // blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if no block run can begin
@@ -28,8 +29,8 @@ func offsetOf(number uint32) int64 {
 	return int64(number) * object.ChunkBytes
 }
 
-// hasValidLength reports whether the payload is a whole chunk or, for a block run, whole blocks of one
-// chunk.
+// hasValidLength reports whether the record's payload has a possible length. A chunk's payload must be the whole chunk.
+// A block run's payload must be whole blocks that lie within one chunk.
 func (h *header) hasValidLength() bool {
 	from := offsetOf(h.chunk)
 	to, chunkEnd := from+int64(h.payload), object.ChunkEnd(from, h.size)
@@ -39,9 +40,10 @@ func (h *header) hasValidLength() bool {
 	return from < to && (to == chunkEnd || isShortRun)
 }
 
-// PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. Blocks that make up the
-// whole chunk are stored as a chunk, as by PutChunk. Otherwise they are stored as a block run, and replace any run that
-// begins at the same offset. PutBlocks returns the same errors as PutChunk.
+// PutBlocks stores data, which holds whole blocks of one chunk and begins at offset in an object of size bytes. If the
+// blocks make up the whole chunk, PutBlocks stores a chunk, as PutChunk does. Otherwise it stores a block run (a part
+// of a chunk), which replaces any block run that begins at the same offset. PutBlocks returns the same errors as
+// PutChunk.
 func (s *Store) PutBlocks(
 	key object.Key, v object.Version, size, offset int64, purgeIndex object.PurgeIndex, data []byte,
 ) error {
@@ -57,13 +59,15 @@ func (s *Store) PutBlocks(
 	return s.inserter.put(r)
 }
 
-// BlockRuns returns the byte range [from, to) of each block run in a chunk, ordered by from. The ranges may overlap.
-// Like Has, it does not read the segments, so BlockRun may still return a miss.
+// BlockRuns returns the byte range [from, to) of each stored block run (a part of a chunk) in the given chunk, ordered
+// by from. The ranges may overlap. Like Has, BlockRuns does not read the segments, so opening a listed run with
+// BlockRun may still fail with a miss.
 func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) iter.Seq2[int64, int64] {
 	return func(yield func(from, to int64) bool) {
 		hash, start := key.Hash(), chunk*object.ChunkBytes
 		end := object.ChunkEnd(start, size)
-		if end-start <= object.BlockBytes { // a single block is the whole chunk
+		// A chunk of a single block has no block runs, because its only block is the whole chunk.
+		if end-start <= object.BlockBytes {
 			return
 		}
 		for from := start; from < end; from += object.BlockBytes {

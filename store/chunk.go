@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// Chunk is an open stored chunk or block run. ReadAt is safe for concurrent use.
+// Chunk is a stored chunk or block run that is open for reading. Its method ReadAt is safe for concurrent use.
 type Chunk struct {
 	*head
 	reader *reader
@@ -45,8 +45,9 @@ func (c *Chunk) Close() error {
 }
 
 // ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before it returns any of
-// the block's bytes. It skips the check only for a partial read of a block that was verified recently (see Span). If a
-// block is bad or cannot be read, the error is ErrMiss, and the bytes before that block are valid.
+// the block's bytes. The one exception is a read of only a part of a block: ReadAt skips the check if that block was
+// verified recently (see Span). If a block is bad or cannot be read, the error is ErrMiss, and the bytes before that
+// block are valid.
 func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	if off < 0 || off > length {
@@ -85,8 +86,8 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 }
 
 // readMoved looks the chunk up again and reads from its new record, which was written or copied after the chunk was
-// opened. It returns a miss if the new record has a different purge index or length. Such a record comes from another
-// fetch, and the caller has not checked its purge index.
+// opened. If the new record has a different purge index or length, readMoved returns a miss: the record then comes from
+// another fetch, and the caller has not checked whether that fetch's bytes were purged.
 func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	v, number := parseChunkKey(c.entry[:])
 	moved, err := c.reader.reopen(c.key, v, number)
@@ -100,10 +101,10 @@ func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	return moved.readFromFile(p, off)
 }
 
-// readFromFile reads some bytes at off from the segment into p. If off is the start of a block that fits into p, it
-// reads as many whole blocks as fit, directly into p. If not, and the requested bytes were verified recently, it reads
-// only those bytes. In all other cases it reads one whole block into a buffer, verifies the block, and copies the
-// requested part.
+// readFromFile reads some bytes at off from the segment into p, in one of three ways. If off is the start of a block
+// and p has room for that block, it reads as many whole blocks as fit directly into p. Otherwise, if the requested
+// bytes were verified recently, it reads only those bytes. In all other cases it reads one whole block into a buffer,
+// verifies the block, and copies the requested part.
 func (c *Chunk) readFromFile(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes

@@ -6,19 +6,22 @@ import (
 	"sync/atomic"
 )
 
-// retirement holds the state of one eviction while the records worth keeping are copied out of the victim, the segment
-// that is being evicted. The sweeper later deletes the index entries of the other records.
+// retirement holds the state of one eviction. During an eviction, the records worth keeping are copied out of the
+// victim (the segment that is being evicted). The sweeper later deletes the index entries of the records that were not
+// copied.
 type retirement struct {
 	*reclaimer
 	ix     *index
 	victim *victim
-	to     *stream // receives the copies
+	to     *stream // the stream that receives the copies
 	quota  quota
-	room   int64 // bytes that may still be copied for records that a Window protects
+	// room is how many more bytes may be copied for prefetched records that a Window protects.
+	room int64
 
-	payload   []byte     // reused for each copy
-	targets   []*segment // the segments that have received copies
-	hasFailed bool       // a copy has failed, so only the records of reserves are still copied
+	payload []byte     // a buffer that is reused for the payload of each copy
+	targets []*segment // the segments that have received copies
+	// hasFailed is true after a copy has failed. From then on, only the records that a Reserve protects are copied.
+	hasFailed bool
 }
 
 // retired is a record in a segment that is being evicted.
@@ -28,13 +31,15 @@ type retired struct {
 }
 
 // retireAll copies the records worth keeping from the evicted segment v to newer segments: the records that were read,
-// and the records that a Window or a Reserve protects. The copies and their index entries are durable when it returns,
-// so a crash cannot lose both a copy and its original.
+// and the records that a Window or a Reserve protects. The copies and their index entries are durable when retireAll
+// returns, so a crash cannot lose both a copy and its original.
 func (r *reclaimer) retireAll(ix *index, v *victim) {
 	most := min(r.budget.bytes.Load(), v.use.MostCopied())
 	t := &retirement{reclaimer: r, ix: ix, victim: v, quota: v.quota(most), room: v.bytes / 2}
 	if t.to = &r.writer.main.first; r.popularity.policy.InLoop() {
-		t.to = r.writer.active() // during a looping scan, too few copies are made to fill a main segment
+		// During a looping scan (clients read the same data over and over), too few copies are made to fill a segment
+		// of their own. So write the copies to the stream for new records.
+		t.to = r.writer.active()
 	}
 	var evicted int
 	err := v.walk(0, func(offset int64, h *header) error {
@@ -74,8 +79,8 @@ func (t *retirement) copyIfWanted(one *retired) bool {
 	return err == nil
 }
 
-// isAwaited reports whether a Window protects a record because a reader is about to read it. After a purge the object's
-// info is no longer protected, but its chunks are, because the reader still needs the chunks.
+// isAwaited reports whether a Window protects a record because a reader is about to read it. A purge ends the
+// protection of the object's info. The chunks stay protected, because the reader still needs them.
 func (t *retirement) isAwaited(one *retired) bool {
 	if !t.windows.protects(one.hash, &one.h) {
 		return false
@@ -99,8 +104,8 @@ func (t *retirement) isDead(one *retired) bool {
 
 // copy writes a record to the given stream, if the record's bytes are valid and the index still points to the record.
 // copy returns the segment that holds the copy, or nil if it made no copy. If the stream has no room, the copy goes to
-// the stream for new records (writer.active). That stream must have room: the last free segment has just been taken by
-// one of these two streams, and the given stream does not have it.
+// the stream for new records (writer.active). That stream is sure to have room: one of the two streams has just taken
+// the last free segment, and it was not the given stream.
 func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 	t.payload = slices.Grow(t.payload[:0], int(one.h.payload))[:one.h.payload]
 	if one.payload = t.payload; t.victim.readPayload(one.at, &one.h, one.payload) != nil {
@@ -114,7 +119,9 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 		var at location
 		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)
 		if seg != nil && t.victim.isMarked(one.at.offset, one.h.kind) {
-			t.popularity.markRead(seg, at, one.h.kind) // a new record is evicted early unless it is marked as read
+			// The copy is now among the new records, which are evicted early unless they were read. So mark the copy as
+			// read, like its original.
+			t.popularity.markRead(seg, at, one.h.kind)
 		}
 	}
 	if seg != nil {
@@ -126,7 +133,7 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 	return seg, err
 }
 
-// sync makes the copies durable, and then their index entries.
+// sync syncs the copied records to the disk, and then syncs their index entries.
 func (t *retirement) sync() (err error) {
 	if len(t.targets) == 0 {
 		return nil
@@ -140,11 +147,11 @@ func (t *retirement) sync() (err error) {
 	return errors.Join(err, t.ix.sync())
 }
 
-// reinsertBudget limits how many bytes evictions copy to newer segments. Each newly stored byte increases the budget by
-// the value of the field share, and each copy subtracts its size.
+// reinsertBudget limits how many bytes evictions copy to newer segments. Each newly stored byte adds a fixed amount
+// (the field share) to the budget, and each copy subtracts its size from the budget.
 type reinsertBudget struct {
 	share float64
-	max   int64 // upper limit of the field bytes
+	max   int64 // the most bytes that the budget can accumulate
 	bytes atomic.Int64
 }
 
@@ -154,7 +161,7 @@ func (b *reinsertBudget) earn(written int64) {
 	}
 }
 
-// spend takes n bytes from the budget. It returns false if the budget has fewer.
+// spend takes n bytes from the budget. It returns false, and takes nothing, if fewer than n bytes are left.
 func (b *reinsertBudget) spend(n int64) bool {
 	for {
 		now := b.bytes.Load()

@@ -15,9 +15,9 @@ func timeOffDisk(write func()) time.Duration {
 	before := threadTime()
 	write()
 	inKernel, ended := threadTime()-before, time.Now()
-	// After a long system call, the goroutine also waits in Go's run queue, which threadTime does not include. Yield to
-	// measure one such wait, and count it twice: once for the wait after the system call, and once for the wait after
-	// the yield.
+	// After a long system call, the goroutine also waits in Go's run queue, which threadTime does not include. To
+	// estimate that wait, yield the processor and measure how long the goroutine waits to run again. Count the result
+	// twice, because the goroutine has now waited twice: after the system call, and after the yield.
 	runtime.Gosched()
 	return inKernel + 2*time.Since(ended)
 }
@@ -26,7 +26,7 @@ func timeOffDisk(write func()) time.Duration {
 func threadTime() time.Duration {
 	var ran, waited time.Duration
 	if text, err := os.ReadFile("/proc/thread-self/schedstat"); err == nil {
-		_, _ = fmt.Sscan(string(text), &ran, &waited) // a number that is missing stays 0
+		_, _ = fmt.Sscan(string(text), &ran, &waited) // if a number is missing, its variable stays 0
 	}
 	return ran + waited
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // database holds the open index, and serialises changes to its entries. The index is closed and reopened after a
-// failure, so callers must not keep the index, but call usable again for each operation. It is safe for concurrent use.
+// failure, so callers must not keep a pointer to the index. They call the method usable again for each operation. A
+// database is safe for concurrent use.
 type database struct {
 	counts *counters
 
@@ -48,8 +49,8 @@ func (d *database) usable() *index {
 	return ix
 }
 
-// readable returns the index, or nil if it is closed or corrupt. Unlike usable, it also returns an index that has
-// failed, which may lack the latest changes.
+// readable returns the index, or nil if it is closed or corrupt. Unlike the method usable, it also returns an index
+// that has failed. A failed index may lack the latest changes.
 func (d *database) readable() *index {
 	ix := d.index.Load()
 	if ix == nil || ix.isCorrupt() {
@@ -58,7 +59,7 @@ func (d *database) readable() *index {
 	return ix
 }
 
-// failed returns why there is no usable index, or nil if there is one.
+// failed returns the reason why the index cannot be used. It returns nil if the index is open and works.
 func (d *database) failed() error {
 	ix := d.index.Load()
 	if ix == nil {
@@ -103,7 +104,7 @@ func (d *database) dropIf(ix *index, entryKey []byte, loc location) error {
 type disk struct {
 	mu     sync.Mutex
 	id     [16]byte      // zero until a database has been opened
-	lost   chan struct{} // closed when id changes
+	lost   chan struct{} // closed when the field id changes
 	opened chan struct{} // closed, and then replaced, whenever a database is opened
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// lockWait is how long Open waits for another process to close the store. A node that is killed may still run for a
-	// while after its replacement was started with the same directory.
+	// lockWait is how long Open waits for another process to close the store. The wait is needed on a restart: a killed
+	// process may still run for a while after the new process has started with the same directory.
 	lockWait  = 30 * time.Second
 	lockEvery = 100 * time.Millisecond
 )
@@ -78,8 +78,8 @@ func lockDir(opt *Options) (io.Closer, error) {
 	}
 }
 
-// parents returns the directories that must be synced so that the store's directory survives a power failure: its
-// ancestors, from the parent up to and including the first ancestor that already exists.
+// parents returns the directories that must be synced so that the store's directory survives a power failure. The list
+// begins with the parent of the store's directory, goes upwards, and ends with the first ancestor that already exists.
 func (d *directory) parents() []string {
 	var all []string
 	for dir := d.path; ; {

@@ -10,10 +10,12 @@ type fullness struct {
 	mu     sync.Mutex
 	reason error
 	until  time.Time // when to try the disk again
-	gaveUp bool      // a segment was evicted to free disk space, and keptRoom has not been called since
+	// gaveUp is true from the eviction of a segment on a full disk until the next call of keptRoom.
+	gaveUp bool
 }
 
-// record stores the time and the reason of a failed write. It reports whether the failure is new.
+// record stores the time and the reason of a failed write. It returns true if the disk counted as working until this
+// call.
 func (f *fullness) record(now time.Time, reason error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -22,7 +24,7 @@ func (f *fullness) record(now time.Time, reason error) bool {
 	return news
 }
 
-// is reports whether the disk is full or failing, and the time for a retry has not come yet.
+// is reports whether writes to the disk are paused: the disk is full or failing, and it is too early for a retry.
 func (f *fullness) is(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -37,9 +39,11 @@ func (f *fullness) err() error {
 }
 
 // mayGiveUpSegment reports whether the store may evict a segment to free space on a full disk. After it has returned
-// true once, it returns false until keptRoom is called. Evicting keeps the cache working if the configured capacity is
-// larger than the disk. Allowing only one eviction keeps the store from evicting everything if another program takes
-// all the freed space.
+// true once, it returns false until keptRoom is called.
+//
+// The eviction keeps the cache working if the configured capacity is larger than the disk. Only one eviction is allowed
+// at a time, because another program may take all the space that is freed, and the store would then go on until it had
+// evicted everything.
 func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,8 +52,9 @@ func (f *fullness) mayGiveUpSegment(now time.Time) bool {
 	return may
 }
 
-// keptRoom records that no other program took the space that an eviction freed on a full disk: a new segment got the
-// space, or the space was still free a while later. mayGiveUpSegment then allows another eviction.
+// keptRoom records that the space which an eviction freed on a full disk was not taken by another program. Either a new
+// segment got the space, or the space was still free a while later. After this call, mayGiveUpSegment allows another
+// eviction.
 func (f *fullness) keptRoom() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -12,9 +12,11 @@ import (
 )
 
 // extraID is the random id of an extra disk. The id is stored in a file on that disk, and the index lists the ids of
-// all disks whose records are indexed. The store deletes the segments of a disk that is not listed, because those
-// segments may belong to another index, or their segment ids may have been reused. Recovery would otherwise replace
-// newer records with the records in those segments.
+// all disks whose records are indexed.
+//
+// If a disk's id is not in that list, the store deletes the disk's segments. Those segments may belong to another
+// index, or their segment ids may have been reused. If they were kept, recovery would index their old records in place
+// of newer ones.
 type extraID [16]byte
 
 func (d *directory) idFile() string { return d.fs.PathJoin(d.path, "ID") }

@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Disk configures an extra disk, which holds segments but no index. If the disk fails or hangs for a minute, or is
-// unusable at the start, the store stops using it and continues with the other disks. After the next start the store
-// uses the disk again, but deletes the segments on it first.
+// Disk configures an extra disk, which holds segments but no index. The store stops using the disk if it is unusable at
+// the start, or once it has failed or hung for a minute. The store then continues with the other disks. After the next
+// start the store deletes the disk's segments, and uses the disk again.
 type Disk struct {
 	// Dir is the directory in which the store creates its subdirectory.
 	Dir string
@@ -39,7 +39,8 @@ func (s *Store) Disks() []DiskStats {
 	for _, v := range s.space.volumes {
 		st := DiskStats{Dir: v.path, Capacity: v.capacity, Used: v.held.Load()}
 		if v.isExtra() {
-			st.GivenUp = v.guard.is(givenUp) // read first, so that a disk with GivenUp always has a Fault
+			// Read the state before the fault, so that a disk that is reported as GivenUp always has a Fault.
+			st.GivenUp = v.guard.is(givenUp)
 			_, st.Fault = v.guard.lastFault()
 		} else {
 			st.Used += s.db.bytes()
@@ -52,9 +53,10 @@ func (s *Store) Disks() []DiskStats {
 	return all
 }
 
-// CheckDisks checks opt.Disks without writing to them, and returns an error or nil for each. It refuses a disk whose
-// file system is smaller than the sum of the capacities configured on it, so that the store cannot fill the root disk
-// when a disk is not mounted. It also refuses a disk that has the same directory as an earlier one.
+// CheckDisks checks the disks in opt.Disks without writing to them, and returns one result for each disk: an error, or
+// nil. It refuses a disk whose file system is smaller than the sum of the capacities configured on that file system.
+// This check protects the root disk: if a disk is not mounted, its directory lies on the root disk, which the store
+// could fill. CheckDisks also refuses a disk that has the same directory as an earlier disk in the list.
 func CheckDisks(opt Options) []error {
 	if len(opt.Disks) == 0 {
 		return nil
@@ -84,15 +86,16 @@ func CheckDisks(opt Options) []error {
 	return errs
 }
 
-// fileSystem describes a mounted file system. It is zero if the vfs.FS does not use the operating system's files.
+// fileSystem describes a mounted file system. All fields are zero if the store's vfs.FS does not use the operating
+// system's files.
 type fileSystem struct {
 	device uint64
 	bytes  int64
 	inode  uint64 // the directory's inode; 0 if the directory does not exist yet
 }
 
-// fileSystemOf returns the file system that contains dir. If dir does not exist, it uses the nearest ancestor that
-// does.
+// fileSystemOf returns the file system that contains dir. If dir does not exist, fileSystemOf uses the nearest existing
+// ancestor of dir.
 func fileSystemOf(files vfs.FS, dir string) (fileSystem, error) {
 	info, err := files.Stat(dir)
 	if parent := files.PathDir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {

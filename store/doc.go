@@ -4,15 +4,18 @@
 //
 // The store owns its directory, and its files on a disk never exceed that disk's capacity. It chooses what to evict. It
 // never returns a byte that does not match its checksum, and never rewrites or reuses a file that a reader may have
-// open. Freshness, purges, owners and requests are left to the caller; the store only records the purge indexes and
-// times that the caller needs to decide on freshness and purges.
+// open. The caller decides whether an object is fresh or purged and which node owns it, and the caller handles the
+// requests. For the first two decisions the store records times and purge indexes (positions in the cluster's log of
+// purges).
 //
 // The store is a cache and not a source of truth, except for the small amount of data in a Durable. For all other data,
-// a fault on the disk (a bad block, a lost index entry, a hash collision of two keys, a full or failing disk, a corrupt
-// index) is counted and treated as a miss. Callers treat it as a miss too, and repair it by fetching the object again.
+// the store counts a fault and reports a miss, and the caller repairs the fault by fetching the object again. Faults
+// include a bad block, a lost index entry, a hash collision of two keys, a full or failing disk, and a corrupt index.
 //
-// An info is an object's metadata (object.Info). A record is one info, chunk or block run in a segment. A memory-only
-// key belongs to a bucket that may not use the disk, so its records are kept in the hot set.
+// An info is an object's metadata (object.Info). An object's bytes are divided into chunks, and each chunk into
+// checksummed blocks; a block run is a series of consecutive blocks of one chunk. A record is one info, chunk or block
+// run in a segment. A memory-only key belongs to a bucket that may not use the disk, so its records are kept in the hot
+// set.
 //
 // # Files
 //
@@ -59,10 +62,11 @@
 //
 // # Writes in the background
 //
-// A node sets Options.Background, so that no read waits for a disk. A change is then queued, and lookups find it in
-// memory until it is written. A write is never abandoned: while a disk hangs, the store only refuses new records. Reads
-// of the home disk go through a runner, which turns them into misses after 3 s. Without the option each caller does its
-// own writes and evictions, which makes tests and the benchmark of hit ratios repeatable.
+// A node sets Options.Background, so that no read waits for a disk. With that option, the store queues each change, and
+// lookups find the change in memory until it is written. A write is never abandoned: while a disk hangs, the store only
+// refuses new records. Reads of the home disk go through a runner, which turns a read into a miss after 3 s. Without
+// the option each caller does its own writes and evictions, which makes tests and the benchmark of hit ratios
+// repeatable.
 //
 // After a failed write the store reopens the index. If the disk still refuses writes, the store opens the index
 // read-only, and changes to infos stay queued.
@@ -73,20 +77,21 @@
 //	stream.mu         guards the end of an open segment; the active stream is locked after any other
 //	database.stripes  held while an index entry is compared and changed
 //
-// A hit takes none of these locks. It looks up a segment in the table, and holds a reference to it while it reads.
+// A hit takes none of these locks. The reader looks up a segment in the table of segments, and holds a reference to the
+// segment during the read.
 //
 // # Why segments
 //
-// The objects' bytes are not stored in Pebble, because Pebble wrote them twenty times more slowly and exceeded the
-// capacity (docs/dev/benchmarks.md, "Settled questions"). docs/dev/formats.md has the layout of records and index
-// entries.
+// The objects' bytes are not stored in Pebble, because in measurements Pebble wrote them twenty times more slowly than
+// segment files, and Pebble's files exceeded the capacity (docs/dev/benchmarks.md, "Settled questions").
+// docs/dev/formats.md has the layout of records and index entries.
 //
 // # Eviction
 //
 // Package eviction chooses the segment to evict (the victim), and docs/dev/eviction.md has the measurements. An
 // eviction reads the victim twice in large pieces, and uses the index only for the records that it copies. Reserves
-// keep no state on the disk. The store counts a victim's reserved bytes before it evicts the victim, so reserves are
-// enforced from the first write after a start.
+// (space that is set aside for certain objects) keep no state on the disk. They are still enforced from the first write
+// after a start, because the store counts a victim's reserved bytes before it evicts the victim.
 //
 // The hot set's admission filter maximises the number of hits and not the bytes served, because large objects are cheap
 // to send from the disk.

@@ -50,7 +50,7 @@ type Durable struct {
 	lost   <-chan struct{}
 }
 
-// pageEntries and pageBytes limit how much Scan reads at once, because a long read would delay closing the database.
+// pageEntries and pageBytes limit how much Scan reads at once, because the database cannot be closed during a read.
 const (
 	pageEntries = 256
 	pageBytes   = 1 << 20
@@ -95,7 +95,9 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	value, err := ix.get([]byte{}, d.key(key))
-	if failed := ix.failed(); failed != nil { // the value may never have reached the disk
+	// After a failure of the index, discard the value, because it may exist only in Pebble's memory and not on the
+	// disk.
+	if failed := ix.failed(); failed != nil {
 		err = failed
 	}
 	if errors.Is(err, errAbsent) {
@@ -108,7 +110,8 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 }
 
 // Scan passes the keys in [from, to) and their values to the callback, in ascending order, until the callback returns
-// false. Writes may continue during a scan, so a key has the value that it had when the scan reached it.
+// false. Writes may continue during a scan, so the scan is not a snapshot: each value is the one that was stored when
+// the scan reached its key.
 func (d *Durable) Scan(from, to []byte, each func(key, value []byte) bool) error {
 	for {
 		entries, more, err := d.page(from, to)
@@ -123,12 +126,13 @@ func (d *Durable) Scan(from, to []byte, each func(key, value []byte) bool) error
 		if !more {
 			return nil
 		}
-		from = slices.Concat(entries[len(entries)-1].key, []byte{0}) // the next possible key
+		// Continue with the smallest possible key after the last key of this page.
+		from = slices.Concat(entries[len(entries)-1].key, []byte{0})
 	}
 }
 
-// page copies the first entries of a range from the database, and reports whether there may be
-// more.
+// page returns copies of the first entries in the key range [from, to), and reports whether the range may have more
+// entries.
 func (d *Durable) page(from, to []byte) (entries []indexEntry, more bool, err error) {
 	ix, err := d.index()
 	if err != nil {
@@ -153,7 +157,8 @@ func (d *Durable) page(from, to []byte) (entries []indexEntry, more bool, err er
 }
 
 // Write first deletes the key ranges in drop, each given as {from, to} with to excluded. Then it stores the pairs in
-// set, each given as {key, value}. It makes all of these changes or none. When it returns nil, they are on the disk.
+// set, each given as {key, value}. Write makes all of these changes or none. If Write returns nil, the changes are on
+// the disk.
 func (d *Durable) Write(drop, set [][2][]byte) error {
 	ix, err := d.index()
 	if err != nil {
@@ -236,7 +241,8 @@ func (d *Durable) await(ctx context.Context, opened <-chan struct{}) error {
 	}
 }
 
-// index returns the store's database if it is usable and still the one that contains the namespace.
+// index returns the store's database. The error is ErrFull if the database is unusable at present, and ErrDiskLost if
+// the database that contained the namespace was replaced.
 func (d *Durable) index() (*index, error) {
 	select {
 	case <-d.lost:

@@ -20,9 +20,11 @@ import (
 // The values of the keys i, c and "m tail" begin with a format byte. Before a lookup uses an entry, it compares the
 // requested object key with the key in the record.
 const (
-	entryFormat       = 1
-	infoFormat        = 2 // for an info's entry; format 1 lacks the purge index
-	partialFormat     = 3 // infoFormat for an info with Partial set, which releases up to 0.2.0 must treat as a miss
+	entryFormat = 1
+	infoFormat  = 2 // the format of an info's entry, which adds the purge index to format 1
+	// partialFormat has the same layout as infoFormat, and is used for an info with Partial set. The different number
+	// makes releases up to 0.2.0 treat the info as a miss, as they must.
+	partialFormat     = 3
 	infoKeyBytes      = 1 + 16
 	chunkKeyBytes     = 1 + 16 + 16 + 4
 	locationBytes     = 1 + 8 + 4 + 4
@@ -44,25 +46,26 @@ var errEntry = errors.New("malformed index entry")
 // location is the position of a record in the segments.
 type location struct {
 	segment uint64
-	offset  uint32 // of the record's header
-	payload uint32 // bytes
+	offset  uint32 // where the record's header begins in the segment
+	payload uint32 // the length of the record's payload in bytes
 }
 
 // same reports whether two locations point to the same record.
 func (l location) same(o location) bool { return l.segment == o.segment && l.offset == o.offset }
 
 // infoEntry is the index entry of an info. It repeats the record's validation time and purge index, so that a
-// revalidation only has to rewrite these 65 bytes and does not write to a segment.
+// revalidation rewrites only this entry (65 bytes), and writes nothing to a segment.
 type infoEntry struct {
 	location
 	version    object.Version
 	validated  time.Time
 	purgeIndex object.PurgeIndex
-	partial    bool // object.Info.Partial
+	partial    bool // a copy of object.Info.Partial
 }
 
-// confirm records a revalidation of the info. If the given purge index and the stored one are from the same council,
-// confirm keeps the newer of the two, because revalidations may be recorded out of order.
+// confirm stores the time and the purge index of a revalidation in the entry. Revalidations may be recorded out of
+// order, so confirm keeps the stored purge index if it is newer than the given one. That comparison applies only if
+// both come from the same council (the group of nodes that keeps the log of purges).
 func (e *infoEntry) confirm(validated time.Time, purgeIndex object.PurgeIndex) {
 	e.validated = validated
 	if purgeIndex.Council != e.purgeIndex.Council || purgeIndex.Applied > e.purgeIndex.Applied {
@@ -145,9 +148,9 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 }
 
 // tail is the position in the segments up to which all records have been indexed. The tail is written in the same batch
-// as each new index entry. So if a killed process loses entries that Pebble had buffered, the tail's updates are lost
-// with them, and the next start indexes the records after the older tail again. The tail also records the highest
-// segment id that was ever used.
+// as each new index entry. If the process is killed and Pebble's buffered entries are lost, the stored tail therefore
+// still lies before the records of those entries. The next start indexes the records after the stored tail again. The
+// tail also records the highest segment id that was ever used.
 type tail struct {
 	segment uint64
 	end     uint32

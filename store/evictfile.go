@@ -21,12 +21,14 @@ const readersFor = 250 * time.Millisecond
 // the truncated file continues with a copy of its chunk in another segment, or gets a miss. Bytes that the kernel is
 // still sending stay intact, because truncation drops whole pages and does not modify them.
 func (t *segments) evict(seg *segment) error {
-	var writable vfs.File // the segment's own descriptor may be read-only
+	// Truncation needs a second file descriptor, because the segment's own descriptor may be read-only.
+	var writable vfs.File
 	if t.closing != nil && seg.file.Fd() != vfs.InvalidFd && seg.volume.isWritable() {
-		// If this fails, the file is not truncated, and its space stays in use until the readers close it.
+		// If opening the file fails, the file is not truncated, and its space stays in use until the readers close it.
 		writable, _ = seg.volume.dir.fs.OpenReadWrite(seg.path, vfs.WriteCategoryUnspecified)
 	}
-	seg.refs.Add(1) // keeps the space counted until both descriptors are closed
+	// Hold a reference, so that the file counts against the capacity until both of its descriptors are closed.
+	seg.refs.Add(1)
 	defer t.release(seg)
 	if writable != nil {
 		defer writable.Close()

@@ -13,7 +13,7 @@ import (
 // extraDirName is the store's directory on an extra disk.
 const extraDirName = "rookery-segments"
 
-// extraDisk is an extra disk, with the state that only extraDisks uses.
+// extraDisk is one extra disk: its volume, plus the state that only the type extraDisks uses.
 type extraDisk struct {
 	*volume
 	id           extraID // zero until the disk's segments are open
@@ -21,11 +21,11 @@ type extraDisk struct {
 	isPaused     bool // whether the last check found the disk failing or slow (suspect)
 }
 
-// extraDisks opens and probes the disks of Options.Disks, and stops using the broken ones. It needs no lock, because
-// only Open, Close and the maintenance loop call it, and never at the same time.
+// extraDisks opens and probes the disks of Options.Disks, and stops using the broken ones. The type needs no lock: only
+// Open, Close and the maintenance loop call its methods, and those three never do so at the same time.
 type extraDisks struct {
 	all       []*extraDisk
-	fs        vfs.FS // the plain file system, without a guard
+	fs        vfs.FS // the plain file system, without the timeouts that a disk's guard adds
 	db        *database
 	segments  *segments
 	space     *space
@@ -83,8 +83,9 @@ func (e *extraDisks) adopt(ix *index, openSegments func(*volume) error) error {
 	return nil
 }
 
-// attach opens a disk's segments if the disk's id is in covered, the index's list of extra disks. Otherwise attach
-// deletes the segments and gives the disk a new id.
+// attach starts using an extra disk. covered holds the ids of the disks whose records are in the index. If covered
+// contains the disk's id, attach opens the disk's segments. Otherwise attach deletes the segments and gives the disk a
+// new id.
 func (e *extraDisks) attach(d *extraDisk, covered []extraID, openSegments func(*volume) error) error {
 	d.guard.enter(starting, nil)
 	d.id = extraID{}
@@ -138,7 +139,8 @@ func (e *extraDisks) giveUp(d *extraDisk, reason error) {
 		"dir", d.path, "err", reason)
 	d.guard.enter(givenUp, reason)
 	d.id = extraID{}
-	e.writer.seal() // also waits for a segment that is being created
+	// End the writer's open segments. seal also waits for any segment that is still being created.
+	e.writer.seal()
 	e.segments.removeAllOf(d.volume)
 }
 
@@ -180,8 +182,8 @@ func (e *extraDisks) logPause(d *extraDisk, fault error) {
 	}
 }
 
-// drop stops using a disk that has worked so far, and removes the disk's id from the index. If no index is usable,
-// adopt removes the id later.
+// drop stops using a disk that has worked so far, and removes the disk's id from the index. If the index is unusable at
+// present, the method adopt removes the id when the index is reopened.
 func (e *extraDisks) drop(d *extraDisk, reason error) error {
 	e.giveUp(d, reason)
 	if ix := e.db.usable(); ix != nil {
@@ -220,8 +222,9 @@ func tryFile(fs vfs.FS, path string, bytes int) error {
 // limitFor is how long the store stops growing on an extra disk after that disk's file system was found full.
 const limitFor = time.Minute
 
-// limit stops the store's data on a disk from growing while the file system is full, or while the index is about to
-// outgrow the home disk. New segments on that disk then replace old ones.
+// limit sets or lifts the temporary size limit of an extra disk. The store's data on the disk may not grow while the
+// disk's file system is full, or while the index is about to outgrow the home disk (more records would need more index
+// entries). While the limit applies, new segments on the disk replace old ones.
 func (e *extraDisks) limit(d *extraDisk, fault error) {
 	switch {
 	case isOutOfSpace(fault):

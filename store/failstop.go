@@ -24,16 +24,16 @@ type failStopFS struct {
 	vfs.FS
 	used    atomic.Int64
 	mu      sync.Mutex
-	files   map[string]*fileSize // by path
+	files   map[string]*fileSize // the size of each file, by path
 	stopped atomic.Bool
 	// takesTurns makes flushes and compactions pause often while they write a table, so that requests get the processor
 	// (see turns).
 	takesTurns bool
-	// onStop is called with the error of a failed write, unless the file system has already stopped. The call comes
-	// before Pebble is told that the write succeeded.
+	// onStop is called with the error of the failed write that stops the file system. It is not called once the file
+	// system has stopped. The call comes before Pebble is told that the write succeeded.
 	onStop func(error)
-	// faults counts failed operations, including reads. If an index cannot be opened and there were
-	// no faults, the index is corrupt. Otherwise the disk has failed.
+	// faults counts failed operations, including reads. The count explains why an index could not be opened: if the
+	// count is 0, the index is corrupt, and otherwise the disk has failed.
 	faults atomic.Int64
 	memory *vfs.MemFS // contains the files that are created after the file system has stopped
 }
@@ -111,9 +111,9 @@ func (f *failStopFS) removed(path string) {
 	}
 }
 
-// hide reports whether the caller must hide err from Pebble and report success. If err is a real failure, hide first
-// stops the file system. It returns true whenever the file system has stopped. fs.ErrNotExist and fs.ErrExist are not
-// failures, because Pebble removes files that may not exist.
+// hide reports whether the caller must hide err from Pebble and report success. The result is true whenever the file
+// system has stopped. If err is a real failure, hide itself stops the file system. fs.ErrNotExist and fs.ErrExist are
+// not real failures, because they occur in normal use: Pebble removes files that may not exist.
 func (f *failStopFS) hide(err error) bool {
 	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 		return f.stopped.Load()
@@ -131,7 +131,7 @@ func (f *failStopFS) stop(err error) {
 	}
 }
 
-// countFault counts a failed read, and returns its error.
+// countFault adds one to the field faults if err means that a read has failed. It returns err.
 func (f *failStopFS) countFault(err error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, io.EOF) &&
 		!errors.Is(err, io.ErrUnexpectedEOF) {
@@ -145,7 +145,9 @@ func (f *failStopFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 		return f.createInMemory(name)
 	}
 	file, err := f.FS.Create(name, category)
-	if err != nil { // including fs.ErrNotExist, which means that the directory was removed
+	// Any error stops the file system. Here even fs.ErrNotExist is a failure, because it means that the directory was
+	// removed.
+	if err != nil {
 		f.stop(err)
 		return f.createInMemory(name)
 	}
@@ -163,8 +165,8 @@ func (f *failStopFS) ReuseForWrite(from, to string, category vfs.DiskWriteCatego
 	return f.Create(to, category)
 }
 
-// createInMemory creates a file in memory. After the file system has stopped, Pebble may still read back
-// what it has written, until the database is closed.
+// createInMemory creates a file in memory, for use after the file system has stopped. The file's contents cannot simply
+// be discarded, because Pebble may read them back until the database is closed.
 func (f *failStopFS) createInMemory(name string) (vfs.File, error) {
 	if err := f.memory.MkdirAll(f.memory.PathDir(name), 0o755); err != nil {
 		return nil, err
@@ -229,9 +231,12 @@ func (f *failStopFS) change(do func() error, account func()) error {
 	return err
 }
 
-// List lists a directory. An error is hidden and stops the file system, as a failed write does, because Pebble lists
-// its directory again late in pebble.Open. If pebble.Open failed at that point, Pebble would close resources that one
-// of Pebble's goroutines still uses, and that goroutine would panic (Pebble v2.1.7, collectTableStats).
+// List lists a directory. After an error it stops the file system and reports success, in the same way as a failed
+// write.
+//
+// The error must be hidden because Pebble lists its directory again late in pebble.Open. If pebble.Open failed at that
+// point, it would close resources that one of Pebble's goroutines still uses, and that goroutine would panic (Pebble
+// v2.1.7, collectTableStats).
 func (f *failStopFS) List(dir string) ([]string, error) {
 	names, err := f.FS.List(dir)
 	if err != nil && f.hide(err) {
@@ -245,8 +250,8 @@ func (f *failStopFS) Stat(name string) (vfs.FileInfo, error) {
 	return info, f.countFault(err)
 }
 
-// Lock does nothing once the file system has stopped, because locking would create a file. That is safe, because the
-// store locks its directory itself.
+// Lock locks a file. Once the file system has stopped, Lock does nothing, because locking would create a file. Skipping
+// Pebble's lock is safe, because the store holds its own lock on the directory.
 func (f *failStopFS) Lock(name string) (io.Closer, error) {
 	if f.stopped.Load() {
 		return io.NopCloser(nil), nil

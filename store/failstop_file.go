@@ -78,8 +78,9 @@ func (f *failStopFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, f.fs.countFault(err)
 }
 
-// Stat hides a failure if this handle created the file. Pebble calls Stat on each write-ahead log that Pebble has just
-// created, and an error would end the process. Instead, Stat stops the file system, which marks the index as failed.
+// Stat returns the file's metadata. If the call fails on a file that this handle created, Stat hides the error and
+// stops the file system, which marks the index as failed. The error must be hidden because Pebble calls Stat on each
+// new write-ahead log, and would end the process after an error.
 func (f *failStopFile) Stat() (vfs.FileInfo, error) {
 	info, err := f.File.Stat()
 	if err == nil || f.created == "" {

@@ -8,12 +8,14 @@ import (
 )
 
 // settleTime is how long a file must stay unchanged before its verified blocks may be sent without another check. The
-// wait is needed because a file's change time is too coarse to tell two quick writes apart (up to a second, depending
-// on the file system), and because a write sets the change time before it changes the bytes.
+// store detects writes by the file's change time, which can miss a write for two reasons. Its resolution is coarse (up
+// to a second, depending on the file system), so two quick writes may get the same time. And a write sets the change
+// time before it changes the bytes.
 const settleTime = 2 * time.Second
 
-// settleAfterAppend replaces the longer settleTime after the store has completed an append of its own, if the file
-// system records fractions of a second. Change times are then as precise as the kernel's tick, which is at most 10 ms.
+// settleAfterAppend is how long a file must stay unchanged after the store's own append, before its verified blocks may
+// be sent without another check. It replaces the longer settleTime only if the file system records fractions of a
+// second. On those file systems, change times are as precise as the kernel's tick, which is at most 10 ms.
 const settleAfterAppend = 20 * time.Millisecond
 
 // stamp is a file's size and change time (ctime), and so changes with every write. It does not use the modification
@@ -24,14 +26,15 @@ type stamp struct {
 }
 
 // fileState represents a period during which a segment's file kept the same size and change time (its stamp). A block
-// counts as verified only during the period in which it was read. The store's own appends also end a period, because a
-// change by another program at the same time would go unnoticed. So while records are being appended to a segment, the
-// segment's bytes are copied through a buffer, and the kernel does not send them directly from the file.
+// counts as verified only during the period in which it was read. The store's own appends also end a period, because
+// the new stamp could hide a change that another program made at the same time. So while records are being appended to
+// a segment, the segment's bytes are copied through a buffer, and the kernel does not send them directly from the file.
 type fileState struct {
 	stamp      stamp
-	generation uint64 // unique in the store
+	generation uint64 // identifies this period; no two periods in the store have the same number
 	settles    time.Time
-	settled    atomic.Bool // the file was seen unchanged at or after the time in the field settles
+	// settled is set when the file is found still unchanged at or after the time in the field settles.
+	settled atomic.Bool
 }
 
 // stamp returns the size and the change time of a segment's file. It costs one fstat.
@@ -60,8 +63,9 @@ func (r *verifier) observe(seg *segment) *fileState {
 	return state
 }
 
-// observeAppend creates a new fileState after the store has appended to the file. It uses settleAfterAppend instead of
-// the longer settleTime, so that a new object can soon be sent directly from the file.
+// observeAppend creates a new fileState after the store has appended to the file. The file must then stay unchanged
+// only for settleAfterAppend, instead of the longer settleTime, so that a new object can soon be sent directly from the
+// file.
 func (r *verifier) observeAppend(seg *segment) {
 	if current, ok := seg.stamp(); ok && current.changed.Nsec != 0 {
 		r.beginState(seg, current, settleAfterAppend)

@@ -14,7 +14,7 @@ import (
 // the index, and has no false negatives. Keys cannot be removed from a Bloom filter, so the filter is rebuilt from the
 // index once more keys have been added than it was sized for. Until the first build, mayHave always returns true.
 type filter struct {
-	max     int64        // bytes
+	max     int64        // the filter's memory limit in bytes
 	counted atomic.Int64 // the number of keys at the last build
 
 	// writing ensures that a rebuild of the filter misses no key. A goroutine that stores a key holds the read lock
@@ -22,8 +22,8 @@ type filter struct {
 	// set the field next. After that, every key is either already in the index, or will be added to next by the
 	// goroutine that stores it.
 	writing sync.RWMutex
-	now     atomic.Pointer[bloom] // used by lookups
-	next    atomic.Pointer[bloom] // being built
+	now     atomic.Pointer[bloom] // the filter that lookups use
+	next    atomic.Pointer[bloom] // the filter that is being built, or nil
 }
 
 // mayHave reports whether the index may have the key.
@@ -48,9 +48,9 @@ func (f *filter) added() { f.writing.RUnlock() }
 // room returns the number of keys that fit into the filter's memory limit.
 func (f *filter) room() int64 { return 8 * f.max / bitsPerKey }
 
-// IndexLoad returns the number of records, divided by the number that the index's memory is sized for. The further the
-// result exceeds 1, the more misses have to read the index. The records are counted at the start, and again whenever
-// many have been added.
+// IndexLoad returns the number of records, divided by the number of records that the index's memory is sized for. A
+// result above 1 means that the memory is too small: the higher the result, the more misses have to read the index. The
+// store counts the records at the start, and again whenever many records have been added.
 func (s *Store) IndexLoad() float64 {
 	ix := s.db.readable()
 	if ix == nil {
@@ -77,8 +77,8 @@ func (f *filter) begin(keys int64) *bloom {
 	return b
 }
 
-// end finishes building the next filter. built is the complete filter, or nil if the construction
-// was cancelled.
+// end finishes the rebuild that the method begin started. built is the complete new filter, or nil if the rebuild was
+// cancelled.
 func (f *filter) end(built *bloom) {
 	f.writing.Lock()
 	if built != nil {
@@ -91,16 +91,16 @@ func (f *filter) end(built *bloom) {
 const (
 	// bitsPerKey gives a false positive rate of one in a hundred.
 	bitsPerKey = 10
-	bloomBits  = 6 // bits that are set for each key
+	bloomBits  = 6 // how many bits are set for each key
 	lineWords  = 8 // 64-bit words in a cache line
-	// minKeys is the size of the smallest filter in keys. It takes 20 KiB.
+	// minKeys is the number of keys that the smallest filter is sized for. That filter takes 20 KiB.
 	minKeys = 16 << 10
 )
 
 // bloom is a blocked Bloom filter: all bits of a key are in the same cache line.
 type bloom struct {
 	words    []atomic.Uint64
-	keys     atomic.Int64 // how often a key was added, including repetitions
+	keys     atomic.Int64 // how many keys were added; a key that is added twice counts twice
 	sizedFor int64        // the number of keys above which the filter is rebuilt
 }
 
@@ -144,7 +144,7 @@ func isRecord(key []byte) bool { return key[0] == infoPrefix || key[0] == chunkP
 // entryBytes is the least space that an entry takes in the index's files.
 const entryBytes = 64
 
-// pageKeys limits how many keys addPage reads at once, because a long read would delay closing the database.
+// pageKeys limits how many keys addPage reads at once, because the database cannot be closed during a read.
 const pageKeys = 2 << 10
 
 // buildFilter builds the filter from the index keys of all records. It stops early if stop is
@@ -152,7 +152,8 @@ const pageKeys = 2 << 10
 func (ix *index) buildFilter(stop <-chan struct{}) error {
 	guess := 2 * ix.used() / entryBytes
 	keys, err := ix.buildFilterFor(guess, stop)
-	// The guess is too low if many entries are not in the index's files yet.
+	// The estimate from the size of the index's files is too low if many entries are not in those files yet. In that
+	// case, build the filter again, with a size based on the number of keys that were found.
 	if err == nil && keys > max(guess, minKeys)/3*2 {
 		_, err = ix.buildFilterFor(2*keys, stop)
 	}
@@ -184,7 +185,9 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 	keys = next.keys.Load()
 	ix.filter.counted.Store(keys)
 	next.sizedFor = max(2*keys, minKeys)
-	if room := ix.filter.room(); keys <= room { // rebuild early, because only a rebuild updates IndexLoad
+	// IndexLoad is updated only by a rebuild. So schedule the next rebuild early enough to report that the keys have
+	// outgrown the filter's memory limit.
+	if room := ix.filter.room(); keys <= room {
 		next.sizedFor = min(next.sizedFor, max(room+room/2, minKeys))
 	}
 	ix.filter.end(next)

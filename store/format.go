@@ -9,9 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 )
 
-// indexFormat is the Pebble format in which the index is written. Raise it only by hand, and only when every release to
-// which an operator may downgrade can read the new format. If Pebble raised the format automatically, older releases
-// could not read the index.
+// indexFormat is the Pebble format in which the index is written. Raise it only by hand, and only when older releases
+// can read the new format, as far back as an operator may downgrade. If Pebble raised the format automatically, older
+// releases could not read the index.
 const indexFormat = pebble.FormatValueSeparation
 
 // formatMarker is the name of the marker file in which Pebble records the format.
@@ -22,7 +22,7 @@ const formatMarker = "format-version"
 type IndexFormatError struct {
 	Dir            string
 	Format         uint64
-	Oldest, Newest uint64 // formats that this program can read
+	Oldest, Newest uint64 // the range of formats that this program can read
 }
 
 func (e *IndexFormatError) Error() string {

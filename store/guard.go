@@ -12,8 +12,8 @@ import (
 const (
 	// giveUpAfter is how long an extra disk may fail or hang before the store stops using it.
 	giveUpAfter = time.Minute
-	// spinUpTime is the timeout of a disk's operations while the store is opening the disk, which may have to spin up
-	// first. It replaces the shorter slowAfter.
+	// spinUpTime is the timeout for a disk's operations while the store is opening the disk. It replaces the shorter
+	// slowAfter, because a sleeping disk may have to spin up first.
 	spinUpTime = 20 * time.Second
 	// guardSlots limits the concurrent operations on an extra disk, and so the number of threads that the disk can
 	// block.
@@ -35,7 +35,9 @@ type diskState int32
 const (
 	starting diskState = iota
 	working
-	suspect // the disk is still read, but gets no new segments, and none of its segments are evicted
+	// suspect means that the disk recently failed or was slow. The store still reads from the disk, but neither creates
+	// nor evicts segments on it.
+	suspect
 	givenUp
 )
 
@@ -47,12 +49,13 @@ type guard struct {
 	mu           sync.Mutex // guards the fields below, and changes of state
 	fault        error      // the latest error, or the reason why the disk was given up
 	faultAt      time.Time
-	failingSince time.Time // time of the first error since the last successful probe, or zero
+	failingSince time.Time // when the first error after the last successful test of the disk occurred, or zero
 }
 
 func newGuard(opt *Options, d Disk) *guard {
 	g := &guard{runner: runner{now: opt.Now, after: d.after, slots: make(chan struct{}, guardSlots)}}
-	g.late = func(err error) { _ = g.record(err) } // no caller waits for the error any more
+	// An operation that has timed out has no caller left to receive its error, so only record the error.
+	g.late = func(err error) { _ = g.record(err) }
 	if g.after == nil {
 		g.after = time.After
 	}
@@ -78,14 +81,15 @@ func (g *guard) lastFault() (time.Time, error) {
 	return g.faultAt, g.fault
 }
 
-// guarded runs op on an extra disk with a timeout (see within). An error puts the disk into the state suspect, and is
-// returned wrapped in errExtraDisk.
+// guarded runs op on an extra disk with a timeout (see within). If op fails or times out, guarded marks the disk as
+// suspect (see diskState), and returns the error wrapped in errExtraDisk.
 func guarded[T any](g *guard, op func() (T, error)) (none T, _ error) {
 	patience := slowAfter
 	switch {
 	case g.is(givenUp):
 		return none, g.record(errSlow)
-	case g.is(starting): // no client waits yet, and a sleeping disk may have to spin up
+	case g.is(starting):
+		// Use a longer timeout at the start, when no client waits yet and a sleeping disk may have to spin up.
 		patience = spinUpTime
 	}
 	result, err := within(&g.runner, patience, op)
@@ -98,8 +102,8 @@ func (g *guard) do(op func() error) error {
 	return err
 }
 
-// close runs an operation that frees a resource. Unlike do, it starts op even if the disk is unresponsive, and in that
-// case does not wait for op to return.
+// close runs an operation that frees a resource. Unlike the method do, it starts op even if the disk is unresponsive.
+// On an unresponsive disk it does not wait for op to return.
 func (g *guard) close(op func() error) {
 	once := sync.OnceValue(op)
 	if errors.Is(g.do(once), errSlow) {
@@ -138,7 +142,8 @@ func isOutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// recordProbe records that a probe has succeeded, even if the probe ended after its timeout.
+// recordProbe records that a test of the disk (a probe) has succeeded, which ends the disk's period of failures. A
+// probe counts even if it ended after its timeout.
 func (g *guard) recordProbe() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -60,8 +60,8 @@ func (f guardedFS) MkdirAll(dir string, perm os.FileMode) error {
 
 // Lock locks a file with flock(2). It does not use Pebble's Lock, which holds a process-wide mutex while it creates the
 // file: a hanging disk would then keep the index from opening. If the file is already locked, Lock fails at once.
-// Waiting is pointless, because this process already holds the home disk's lock, and the node's previous process
-// released the extra disks before the home disk.
+// Waiting would not help, because the holder cannot be the node's previous process: that process released the extra
+// disks before the home disk, and this process already holds the home disk's lock.
 func (f guardedFS) Lock(name string) (io.Closer, error) {
 	return guarded(f.guard, func() (io.Closer, error) {
 		file, err := f.FS.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
@@ -101,14 +101,14 @@ func onFile[T any](f *guardedFile, op func() (T, error)) (T, error) {
 		f.mu.RLock()
 		defer f.mu.RUnlock()
 		if f.closed {
-			return none, nil // the caller timed out and has closed the file
+			return none, nil // skip op: the caller has timed out and has already closed the file
 		}
 		return op()
 	})
 }
 
-// ReadAt reads directly, without the guard's timeout, if the bytes are in the page cache, so most hits need no
-// goroutine and no extra copy.
+// ReadAt reads from the file. If the bytes are in the page cache, it reads them directly, without the guard's timeout.
+// Most hits therefore avoid the goroutine and the extra copy that a read with a timeout needs.
 func (f *guardedFile) ReadAt(p []byte, off int64) (int, error) {
 	if fd := f.Fd(); fd != vfs.InvalidFd && readIfCached(fd, p, off) {
 		return len(p), nil

@@ -8,24 +8,26 @@ import (
 )
 
 const (
-	// handOverGap is the pause without new records after which a hand-over (a leaving node's transfer of its records to
-	// this node) counts as finished.
+	// handOverGap defines the end of a hand-over, in which a node that leaves the cluster sends its records to this
+	// node. The hand-over counts as finished once no record has been offered for this long.
 	handOverGap = 5 * time.Second
-	// unknownFor is how long after Open the records from a leaving node may not evict the segments that an earlier
-	// process wrote. The store cannot tell yet which of those segments are in use, because their read marks
-	// (segment.marks) were lost with that process.
+	// unknownFor is how long after Open the segments of an earlier process are protected from being evicted for a
+	// leaving node's records. During that time the store cannot tell which of those segments are in use, because the
+	// bits that record reads (segment.marks) were lost with the earlier process.
 	unknownFor = 10 * time.Minute
-	// readsToKnow ends the period unknownFor early for a segment that has had no read since Open. Such a segment counts
-	// as unread once the store has served readsToKnow requests for each segment that an earlier process wrote.
+	// readsToKnow ends the protection of an earlier process's segments (see unknownFor) early on a busy store. The
+	// threshold is readsToKnow requests times the number of those segments. Once the store has served that many
+	// requests, a segment that nobody has read since Open counts as unread.
 	readsToKnow = 8
-	// leastUnread is how many unread segments a full store needs to accept a record from a leaving node. It leaves a
-	// margin for records that were accepted but have not arrived yet.
+	// leastUnread is how many unread segments a full store needs to accept a record from a leaving node. The number
+	// includes a margin for records that were accepted but have not arrived yet.
 	leastUnread = 2
 )
 
 // AdmitsHandOver reports whether the store accepts a chunk from a leaving node. The store accepts the chunk if it has
-// room, or if it can evict records that were not read recently; the next evictions then take those records first. A
-// chunk that belongs to a reserve is always accepted. size is the size of the whole object. For an info, pass chunk 0.
+// room, or if it can make room by evicting records that were not read recently. The next evictions remove those unread
+// records first. A chunk that belongs to a reserve is always accepted. size is the size of the whole object. For an
+// info, pass chunk 0.
 func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	plan := s.reclaimer.reserves.plan.Load()
 	isReserved := plan != nil && (*plan.of.Load())(key, chunk, size) >= 0
@@ -37,16 +39,16 @@ func (s *Store) AdmitsHandOver(key object.Key, chunk, size int64) bool {
 	return s.Filling() || s.segments.hasAtLeast(leastUnread, h.replaceable())
 }
 
-// handOver limits what the store evicts for the records that a leaving node sends to it (a hand-over). Records that are
-// in use on this node are not evicted for them, because the leaving node usually returns with its disk. It is safe for
-// concurrent use.
+// handOver limits what the store evicts during a hand-over, in which a node that leaves the cluster sends its records
+// to this node. The store does not evict records that are in use here to make room for the leaving node's records,
+// because that node usually returns with its disk. A handOver is safe for concurrent use.
 type handOver struct {
 	popularity *popularity
 	now        func() time.Time
 	opened     time.Time // when the store was opened
 
 	mu    sync.Mutex
-	last  time.Time // when the latest record was offered
+	last  time.Time // when a leaving node last offered a record
 	began int64     // when the hand-over began, as a value of popularity.clock
 }
 
@@ -63,8 +65,8 @@ func (h *handOver) extend() {
 }
 
 // replaceable returns a function that reports whether the hand-over may evict a segment. The function rejects the
-// segments that the hand-over itself has filled, because the leaving node sends its most useful records first. It
-// rejects all segments if no hand-over is in progress.
+// segments that the hand-over itself has filled: the leaving node sends its most useful records first, so its later
+// records must not replace the earlier ones. The function rejects all segments if no hand-over is in progress.
 func (h *handOver) replaceable() func(*segment) bool {
 	now := h.now()
 	h.mu.Lock()
@@ -79,7 +81,7 @@ func (h *handOver) replaceable() func(*segment) bool {
 	}
 }
 
-// victim returns the oldest segment in all that a hand-over may evict, or nil.
+// victim returns the oldest of the given segments that a hand-over may evict, or nil if it may evict none.
 func (h *handOver) victim(all []*segment) (oldest *segment) {
 	isReplaceable := h.replaceable()
 	for _, seg := range all {

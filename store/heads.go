@@ -19,13 +19,13 @@ type head struct {
 	at         location
 	start      int64 // offset of the payload in the segment
 	purgeIndex object.PurgeIndex
-	size       int64        // bytes of the whole object
+	size       int64        // the size of the whole object in bytes
 	info       *object.Info // nil for a chunk
 	sums       [4 * object.ChunkBytes / object.BlockBytes]byte
 }
 
-// newHead creates a head from the result of a lookup of entryKey. It copies everything that it
-// needs from f.
+// newHead creates a head (a record's location and header) from f, the result of looking up entryKey. It copies
+// everything that it needs from f.
 func newHead(entryKey []byte, key object.Key, f *found) *head {
 	h := &head{
 		key: key, at: f.at, start: int64(f.at.offset) + int64(f.h.bytes()),
@@ -36,7 +36,7 @@ func newHead(entryKey []byte, key object.Key, f *found) *head {
 	return h
 }
 
-// headBytesMax is the largest size of a cached head, in bytes.
+// headBytesMax is the most memory, in bytes, that one entry (a head) may use in the cache of record headers.
 const headBytesMax = 4 << 10
 
 // headBytes is the size of a head without its strings and its info, in bytes.
@@ -64,11 +64,12 @@ func (h *head) bytes() int64 {
 type heads struct {
 	sets   []headSet
 	shards [32]headShard
-	victim atomic.Uint32 // chooses the slot to replace in a full set
-	free   atomic.Int64  // bytes that are left for more heads
+	victim atomic.Uint32 // a counter that rotates the choice of the slot to replace in a full set
+	free   atomic.Int64  // the bytes of memory that are left for more heads
 }
 
-// headWays is the number of slots in each set. A head can be in any slot of its set.
+// headWays is the associativity of the cache of record headers: the number of slots in each set. A header can be in any
+// slot of its set.
 const headWays = 8
 
 // headSet is one set of the set-associative cache of record headers (the type heads). Beside each head the set stores a
@@ -81,7 +82,7 @@ type headSet struct {
 // headSetBytes is the size of a headSet.
 const headSetBytes = headWays * (4 + 8)
 
-// headShard serialises changes to some of the sets.
+// headShard holds the lock that serialises changes to one group of sets in the cache of record headers.
 type headShard struct {
 	mu      sync.Mutex
 	changes atomic.Uint64 // counts changes to the shard's index entries
@@ -93,14 +94,16 @@ func newHeads(memory int64) *heads {
 	return c
 }
 
-// at returns the set for an index key's head, the shard that guards the set, and the key's tag.
+// at returns the place of an index key in the cache: the key's set, the shard whose lock guards the set, and the key's
+// tag (a part of its hash).
 func (c *heads) at(entryKey []byte) (set *headSet, shard *headShard, tag uint32) {
 	hash := xxh3.Hash(entryKey)
 	n := hash % uint64(len(c.sets))
 	return &c.sets[n], &c.shards[n%uint64(len(c.shards))], uint32(hash >> 32)
 }
 
-// find returns the head of an index key and its slot; nil if the set does not have it.
+// find returns the cached head of an index key, and the number of the head's slot. h is nil if the set has no head for
+// the key.
 func (set *headSet) find(entryKey []byte, tag uint32) (h *head, way int) {
 	for i := range set.tags {
 		if set.tags[i].Load() != tag {
@@ -129,15 +132,16 @@ func (c *heads) byEntry(entryKey []byte) *head {
 	return h
 }
 
-// changes returns a counter of changed index entries. Call it before a lookup in the index, and pass the result to put,
-// which uses it to detect a change during the lookup.
+// changes returns a counter of changed index entries. Call it before a lookup in the index, and pass the result to the
+// method put. put compares the counter to detect a change during the lookup.
 func (c *heads) changes(entryKey []byte) uint64 {
 	_, shard, _ := c.at(entryKey)
 	return shard.changes.Load()
 }
 
-// put caches the head of a large object, unless the head is too large. since is the value that the method changes
-// returned before the lookup. put does nothing if the index entry may have changed in the meantime.
+// put caches h, a record's location and header, if the record belongs to a large object and h fits into headBytesMax.
+// The parameter since is the counter that heads.changes returned before the record was looked up. If that counter has
+// moved, the index entry may have changed, and put does nothing.
 func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	if h.size <= HotMax || h.bytes() > headBytesMax {
 		return
@@ -178,7 +182,7 @@ func (c *heads) choose(set *headSet, hasMemory bool) int {
 // remove frees a slot. The caller holds the lock of the set's shard.
 func (c *heads) remove(set *headSet, way int) { c.free.Add(set.heads[way].Swap(nil).bytes()) }
 
-// forget removes the head of an entry that was changed or deleted.
+// forget removes the cached head of an index entry that was changed or deleted.
 func (c *heads) forget(entryKey []byte) {
 	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()

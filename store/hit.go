@@ -9,21 +9,21 @@ import (
 // Hit holds an object's info and some or all of its bytes, which were read from the disk and verified. A copy of Info
 // stays valid after Release.
 type Hit struct {
-	Info   object.Info       // as Store.Info returns it
+	Info   object.Info       // the same info that Store.Info returns
 	Note   object.PurgeIndex // the purge index that the bytes were stored with
 	Offset int64             // the offset of Body in the object
 	Body   []byte
-	// File is set instead of Body if OpenSmall found that the kernel may send the bytes from the segment's file.
-	// Release closes it.
+	// File is the open chunk. It is set instead of Body if OpenSmall found that the kernel may send the bytes directly
+	// from the segment's file. Release closes the chunk.
 	File *Chunk
 
 	buffer []byte
 }
 
-// hitClassBytes is the step between the buffer sizes that the pools in hits provide.
+// hitClassBytes is the granularity of a Hit's buffer: buffer sizes are multiples of this many bytes.
 const hitClassBytes = 16 << 10
 
-// hits has a pool of *Hit for each size of a buffer.
+// hits holds one pool of *Hit values for each buffer size.
 var hits [(nearBytes+maxHeaderBytes+HotMax)/hitClassBytes + 1]sync.Pool
 
 // newHit returns a Hit with a buffer of at least n bytes.

@@ -17,8 +17,8 @@ const (
 	hotFieldOverhead = 32
 )
 
-// hotSet keeps objects in memory: whole small objects, infos, and the records of memory-only keys (memory.go). It never
-// uses the disk. It is safe for concurrent use, because otter locks each key.
+// hotSet keeps objects in memory: whole small objects, infos, and the records of memory-only keys (memory.go). The hot
+// set never uses the disk. It is safe for concurrent use, because the underlying cache library, otter, locks each key.
 //
 // The admission filter decides which new objects are admitted, and otter decides which ones to evict (W-TinyLFU by
 // weight). Otter can exceed its own limit by the size of its write buffer, so the hot set counts its bytes itself in
@@ -63,8 +63,8 @@ func newHotSet(max, largest int64, tiers *tiers, counts *counters) *hotSet {
 		spare += largest
 	}
 	h.cache = otter.Must(&otter.Options[object.Hash, *HotObject]{
-		// The limit is below max, so that otter evicts objects before hotSet.reserve fails. A completely full hot set
-		// would accept no new objects.
+		// Set otter's limit below the hot set's own limit (max), so that otter evicts objects before hotSet.reserve
+		// runs out of room. Otherwise the hot set would fill up completely and accept no new objects.
 		MaximumWeight: uint64(max - spare),
 		Weigher:       func(_ object.Hash, o *HotObject) uint32 { return uint32(o.weight) },
 		OnAtomicDeletion: func(e otter.DeletionEvent[object.Hash, *HotObject]) {
@@ -100,7 +100,7 @@ func (h *hotSet) fits(key object.Key, size int64) bool {
 	return h.cache != nil && size <= h.largest && !h.tiers.isOffMemory(key)
 }
 
-// hasRoom reports whether at least a quarter of the set would still be free after n more bytes.
+// hasRoom reports whether at least a quarter of the set would still be free after n more bytes were added to it.
 func (h *hotSet) hasRoom(n int64) bool { return h.used.Load()+n <= h.max/4*3 }
 
 // offer stores a whole object in the hot set, if the object fits and the admission filter accepts it.
@@ -138,14 +138,15 @@ func (h *hotSet) offerInfo(key object.Key, info *object.Info) {
 	}
 }
 
-// replace stores o in place of the current object of its key. A memory-only key keeps its stored info and chunks
-// (HotObject.records).
+// replace stores o in place of the current object with the same key. If the key's bucket may not use the disk, the
+// entry keeps its stored info and chunks (HotObject.records).
 func (h *hotSet) replace(o *HotObject) {
 	if !h.tiers.isOffDisk(o.key) {
 		h.put(o)
 		return
 	}
-	_ = h.change(o.key, func(next *HotObject) error { // an object that does not fit is ignored
+	// Ignore the error: an object that does not fit is simply not stored.
+	_ = h.change(o.key, func(next *HotObject) error {
 		next.show(o)
 		return nil
 	})
@@ -153,7 +154,8 @@ func (h *hotSet) replace(o *HotObject) {
 
 func (h *hotSet) put(o *HotObject) {
 	if !h.reserve(o.weight) {
-		h.cache.CleanUp() // finishes pending evictions, whose bytes are still counted in used
+		// Finish otter's pending evictions, whose bytes are still counted in h.used, and then try again.
+		h.cache.CleanUp()
 		if !h.reserve(o.weight) {
 			h.counts.hotRefused.Inc()
 			h.cache.Invalidate(o.key.Hash())
@@ -165,7 +167,7 @@ func (h *hotSet) put(o *HotObject) {
 	h.cache.Set(o.key.Hash(), o)
 }
 
-// reserve adds n bytes to used if they fit into max, and reports whether they did.
+// reserve adds n bytes to h.used, unless the sum would exceed h.max. It reports whether it added them.
 func (h *hotSet) reserve(n int64) bool {
 	for {
 		used := h.used.Load()
@@ -187,10 +189,12 @@ func hotWeight(key object.Key, info *object.Info, body int) int64 {
 	return int64(n)
 }
 
-// drop removes the key's object. A memory-only key keeps its stored info and chunks (HotObject.records).
+// drop removes the key's object. If the key's bucket may not use the disk, the entry keeps its stored info and chunks
+// (HotObject.records).
 func (h *hotSet) drop(key object.Key) {
 	if h.tiers.isOffDisk(key) {
-		_ = h.change(key, func(o *HotObject) error { // after an error the whole entry is gone
+		// Ignore the error: if the change fails, the whole entry is removed, and the object with it.
+		_ = h.change(key, func(o *HotObject) error {
 			o.Info, o.Body, o.isHidden = object.Info{}, nil, true
 			return nil
 		})
@@ -199,7 +203,7 @@ func (h *hotSet) drop(key object.Key) {
 	}
 }
 
-// dropWhere removes the entries of the keys that match, with their records.
+// dropWhere removes the entry of each key for which matches returns true, including the records in that entry.
 func (h *hotSet) dropWhere(matches func(object.Key) bool) {
 	if h.cache == nil {
 		return
@@ -243,7 +247,7 @@ func (h *hotSet) hottest() (all []*HotObject) {
 	if h.cache == nil {
 		return nil
 	}
-	for e := range h.cache.Hottest() { // the set is locked during this loop
+	for e := range h.cache.Hottest() { // otter holds its lock during this loop
 		all = append(all, e.Value)
 	}
 	return all

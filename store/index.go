@@ -26,8 +26,8 @@ var (
 // An index without compactions would grow without limit.
 const maxBackgroundErrors = 64
 
-// index wraps one opening of the Pebble database. After a failure the index accepts no writes, and the store reopens
-// the database as a new index value.
+// index wraps the Pebble database from the time it is opened until it is closed. After a failure the index accepts no
+// writes, and the store reopens the database as a new index value.
 type index struct {
 	db   engine
 	fs   *failStopFS
@@ -44,10 +44,10 @@ type index struct {
 	mu     sync.RWMutex // each use of db holds the read lock, and close holds the write lock
 	closed bool
 
-	isDirty    atomic.Bool // entries have changed since the last call of sync
+	isDirty    atomic.Bool // true if entries have changed since the last call of sync
 	failure    atomic.Pointer[indexFailure]
-	onFail     atomic.Pointer[func()] // nil until the index is in use
-	background atomic.Int64           // failed flushes and compactions
+	onFail     atomic.Pointer[func()] // called when the index fails; nil until the index is in use
+	background atomic.Int64           // the number of failed flushes and compactions
 }
 
 // indexFailure is the reason why an index is no longer usable. If corrupt is set, the index's files are unusable too.
@@ -59,8 +59,8 @@ type indexFailure struct {
 func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
-// indexSizes says how many bytes of Options.IndexMemory and Options.LocationMemory each of the index's caches and
-// tables gets.
+// indexSizes holds the size in bytes of each of the index's caches and tables. The sizes are derived from
+// Options.IndexMemory and Options.LocationMemory.
 type indexSizes struct {
 	memtable, cache, locations, heads, filter, verified, eviction, marks int64
 	files                                                                int
@@ -101,8 +101,8 @@ func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*i
 	return ix, nil
 }
 
-// openToRead opens the database in dir without writing to the disk; any changes stay in memory. The caller must mark
-// the index as failed before other goroutines use it.
+// openToRead opens the database in dir without writing to the disk; any changes stay in memory. Before other goroutines
+// use the index, the caller must mark it as failed, so that it refuses their writes.
 func openToRead(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
 	ix, err := newIndex(inner, dir, sizes, log)
 	if err != nil {
@@ -111,7 +111,9 @@ func openToRead(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*
 	ix.fs.stopped.Store(true)
 	opts := pebbleOptions(ix, sizes)
 	opts.ErrorIfNotExists, opts.DisableAutomaticCompactions, ix.isReadOnly = true, true, true
-	opts.L0StopWritesThreshold = math.MaxInt32 // compactions are off, so a stalled write would wait forever
+	// Never let Pebble stall a write. A stalled write waits for a compaction, and compactions are off, so the write
+	// would wait forever.
+	opts.L0StopWritesThreshold = math.MaxInt32
 	if ix.db, err = openEngine(dir, opts); err != nil {
 		return nil, err
 	}
@@ -152,8 +154,8 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { ix.failIfCorrupt(info.Details) },
 		},
 	}
-	// Pebble's default scheduler leaves a goroutine running if Open fails (Pebble v2.1.7), so use one without a
-	// goroutine. The goroutine is needed only if the number of concurrent compactions changes, and here that number is
+	// Pebble's default scheduler leaves a goroutine running if Open fails (Pebble v2.1.7), so use a scheduler without a
+	// goroutine. That goroutine is needed only if the number of concurrent compactions changes, and here that number is
 	// always 1.
 	opts.CompactionConcurrencyRange = func() (int, int) { return 1, 1 }
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
@@ -163,9 +165,10 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 	return opts
 }
 
-// backgroundError counts Pebble's failed flushes and compactions, which Pebble retries at once and without limit. If
-// the disk caused the errors, the files of the index may be intact, so the store reopens the index, and discards it
-// only if the failures continue (see recovery.wornOut).
+// backgroundError counts Pebble's failed flushes and compactions, which Pebble retries at once and without limit. After
+// maxBackgroundErrors failures it marks the index as failed. If the disk caused the errors, the index's files may be
+// intact. The store then reopens the index, and discards the index only if the failures continue (see
+// recovery.wornOut).
 func (ix *index) backgroundError(err error) {
 	if ix.failed() != nil {
 		return
@@ -176,8 +179,8 @@ func (ix *index) backgroundError(err error) {
 	}
 }
 
-// failIfCorrupt marks the index as failed if err means that its files are corrupt. It ignores
-// errors after a disk operation has failed, because the disk may have caused them.
+// failIfCorrupt marks the index as failed if err means that the index's files are corrupt. Once any disk operation has
+// failed, failIfCorrupt does nothing, because err may then come from the disk and not from corrupt files.
 func (ix *index) failIfCorrupt(err error) {
 	if pebble.IsCorruptionError(err) && ix.fs.faults.Load() == 0 {
 		ix.fail(err, true)
@@ -208,7 +211,8 @@ func (ix *index) isCorrupt() bool {
 	return f != nil && f.corrupt
 }
 
-// use calls do with the database, which stays open during the call. It returns errIndexClosed if the index has failed.
+// use calls the function do with the database, which stays open during the call. It returns errIndexClosed if the index
+// has failed.
 func (ix *index) use(do func(engine) error) error {
 	if ix.failure.Load() != nil {
 		return errIndexClosed
@@ -216,9 +220,9 @@ func (ix *index) use(do func(engine) error) error {
 	return ix.read(do)
 }
 
-// read calls do with the database, which stays open during the call. Unlike use, it also works after a failure, unless
-// the index is corrupt. A failed index may not match the disk, so the callback may read only the entries of cached
-// records, and not the data of a Durable.
+// read calls the function do with the database, which stays open during the call. Unlike the method use, read also
+// works on an index that has failed, as long as the index is not corrupt. A failed index may not match the disk, so the
+// function may read only the entries of cached records, and must not read the data of a Durable.
 func (ix *index) read(do func(engine) error) error {
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
@@ -261,14 +265,14 @@ func (ix *index) set(key, value []byte, t tail) error {
 	})
 }
 
-// update writes the entry of a record that is already indexed, so the position up to which the segments are indexed
-// (the tail) does not change.
+// update writes the index entry of a record. Unlike the method set, it does not change the tail, the position up to
+// which the segments are indexed.
 func (ix *index) update(key, value []byte) error {
 	return ix.writeEntry(key, func(b batch) error { return b.Set(key, value, nil) })
 }
 
-// writeEntry writes the entry of a record. It adds the key to the filter before the write, and
-// removes the entry from the caches after it.
+// writeEntry writes the index entry of a record. Before the write it adds the key to the Bloom filter. After the write
+// it removes the old entry from the caches in front of Pebble.
 func (ix *index) writeEntry(key []byte, fill func(batch) error) error {
 	ix.filter.add(key)
 	defer ix.filter.added()

@@ -21,7 +21,8 @@ func (s *Store) Info(key object.Key) (object.Info, bool) {
 	return s.infos.get(key)
 }
 
-// HasInfo reports whether the index may have an info of the key, even if Info cannot read it at present.
+// HasInfo reports whether the store may have an info for the key. The result can be true even while the method Info
+// cannot read that info.
 func (s *Store) HasInfo(key object.Key) bool {
 	if c, ok := s.reader.queued.find(key.Hash()); ok || s.tiers.isOffDisk(key) {
 		return ok && !c.isDropped
@@ -38,13 +39,15 @@ func (s *Store) HasInfo(key object.Key) bool {
 func (s *Store) LacksInfo(key object.Key) bool {
 	ix, hash := s.db.readable(), key.Hash()
 	var scratch [infoKeyBytes]byte
-	// Check the queue before the filter, because an info is added to the filter before it leaves the queue.
+	// Check the write queue before the Bloom filter. An info is added to the filter before it leaves the queue, so this
+	// order cannot miss an info that is being written.
 	return ix != nil && !s.tiers.isOffDisk(key) && !s.reader.queued.has(hash) &&
 		!ix.filter.mayHave(infoKey(scratch[:0], hash))
 }
 
-// Doubted reports whether an info that S3 last confirmed at the given time may be outdated. That is the case if the
-// index has failed since that time, because a newer info could not have been stored until the index was reopened.
+// Doubted reports whether an info that S3 last confirmed at the given time may be outdated. The result is true if the
+// index has failed since that time. A failed index stores nothing until it is reopened, so a newer info may have been
+// lost.
 func (s *Store) Doubted(validated time.Time) bool {
 	outage := s.db.outage.Load()
 	return outage != 0 && validated.UnixNano() < outage
@@ -64,9 +67,11 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 	return s.infos.put(r)
 }
 
-// Renew records that S3 confirmed the info of version v at the given time. purgeIndex must have been read before the
-// request to S3 was sent. purgeIndex replaces the stored purge index, unless the stored purge index is newer and from
-// the same council. Renew writes only the index entry. It returns ErrMiss if no info of version v is stored.
+// Renew records that S3 confirmed the info of version v at the given time. It writes only the index entry, and returns
+// ErrMiss if no info of version v is stored.
+//
+// The caller must have read purgeIndex before it sent the request to S3. Renew stores purgeIndex with the info, but
+// keeps the stored purge index if that one is from the same council and is newer.
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.confirm(validated, purgeIndex)
@@ -84,8 +89,8 @@ func (s *Store) Suspect(key object.Key, v object.Version) error {
 }
 
 // Extend moves the validation time of the key's info forward. Callers use it instead of Renew when their evidence is
-// weaker than a response from S3 about the object itself. It keeps the purge index, never moves the time back, and does
-// nothing if Suspect has cleared the time.
+// weaker than a response from S3 about the object itself. Extend keeps the purge index and never moves the time back.
+// It does nothing if the method Suspect has cleared the time.
 func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		if e.validated.IsZero() || !validated.After(e.validated) {
@@ -106,7 +111,8 @@ func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEnt
 }
 
 // DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version matches any
-// version. The version's chunks are then no longer requested, and are evicted with their segments.
+// version. DropInfo does not delete the version's chunks. Without the info nobody requests them, and they are evicted
+// with their segments.
 func (s *Store) DropInfo(key object.Key, v object.Version) error {
 	if s.tiers.isOffDisk(key) {
 		s.unindex(key)
@@ -116,9 +122,9 @@ func (s *Store) DropInfo(key object.Key, v object.Version) error {
 	return s.infos.drop(key.Hash(), v)
 }
 
-// unindex deletes the info that a memory-only key may still have on the disk from a time when its bucket used the disk.
-// The node is about to get newer information about the object, so the old info must not reappear if the bucket is
-// allowed to use the disk again.
+// unindex deletes a key's info from the disk's index. It is called for keys whose bucket may use only memory, because
+// an old info may remain from a time when the bucket used the disk. The node is about to get newer information about
+// the object, so the old info must not reappear if the bucket is allowed to use the disk again.
 func (s *Store) unindex(key object.Key) {
 	if s.db.usable() != nil && s.infos.drop(key.Hash(), object.Version{}) != nil {
 		s.counts.writeErrors.Inc()

@@ -59,7 +59,8 @@ func (n *inserter) put(r *newRecord) error {
 }
 
 // lanesFor counts a new record as a cache miss, and returns the group of streams to write it to. Most records go to
-// writer.probation, whose segments are evicted early unless they are read. The others go to writer.main.
+// writer.probation, whose segments are evicted early unless they are read. Records that are expected to be read again
+// go to writer.main.
 func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	request := eviction.ByReader
 	if n.prewarmed.has(r.hash, now) {
@@ -73,8 +74,9 @@ func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	return n.writer.probation
 }
 
-// mayRetry reports whether an append that returned err should be repeated, and evicts segments if the append lacked
-// room. If an extra disk failed or a disk is very slow, the repeated append goes to another disk.
+// mayRetry reports whether an append that returned err should be repeated. If the append failed for lack of room,
+// mayRetry first evicts segments. If an extra disk failed or a disk is very slow, the repeated append goes to another
+// disk.
 func (n *inserter) mayRetry(err error) bool {
 	if errors.Is(err, errExtraDisk) {
 		n.counts.writeErrors.Inc()
@@ -91,9 +93,9 @@ func (n *inserter) mayRetry(err error) bool {
 	return n.reclaimer.makeRoom()
 }
 
-// refuse stores err as the reason why the disk accepts no data, and wraps err in an ErrFull. It does not store
-// errNoRoom and errIndexClosed, which are not faults of the disk: room within the capacity returns when a reader closes
-// its chunk, and the maintenance loop reopens a closed index.
+// refuse returns err wrapped in an ErrFull. It also records err as a fault of the disk, which pauses all writes. Two
+// errors are not recorded, because they are not faults of the disk and end by themselves. errNoRoom ends when a reader
+// closes its chunk and so frees space, and errIndexClosed ends when the maintenance loop reopens the index.
 func (n *inserter) refuse(err error) error {
 	if !errors.Is(err, errNoRoom) && !errors.Is(err, errIndexClosed) {
 		n.counts.writeErrors.Inc()

@@ -8,9 +8,9 @@ type liveness struct {
 	isPurged func(object.Key, object.Version, object.PurgeIndex) bool // Options.Dead; may be nil
 }
 
-// check returns a record's key, and reports whether the index points to the record (current) and whether a purge has
-// invalidated the record (dead). For an info it uses the purge index of the last revalidation. Records of a key that
-// may no longer use the disk also count as dead. check holds no lock that a reader or Options.Dead needs.
+// check returns a record's key and two results. current is true if the index points to the record. dead is true if a
+// purge has invalidated the record, or if the record's key may no longer use the disk. For an info, the test for a
+// purge uses the purge index of the last revalidation. check holds no lock that a reader or Options.Dead needs.
 func (l liveness) check(ix *index, entryKey []byte, at location, h *header) (key object.Key, current, dead bool) {
 	var scratch [maxEntryBytes]byte
 	value, err := ix.get(scratch[:0], entryKey)

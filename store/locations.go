@@ -12,15 +12,15 @@ import (
 
 // locations caches the index entries of small objects, so that a hit from the disk needs no lookup in Pebble. One slot
 // holds the entries of an object's info and of its only chunk. A slot does not store the object's key, so the reader
-// must check the key in the record. A writer that changes an index entry also removes the entry from its slot as part
-// of that change, so a slot is never older than the index. It is safe for concurrent use.
+// must check the key in the record. Every change to an index entry also removes the entry from its slot, so a slot
+// never holds an outdated entry. The cache is safe for concurrent use.
 type locations struct{ shards [locationShards]locationShard }
 
 type locationShard struct {
 	mu       sync.Mutex
 	changes  uint64 // counts changes to the shard's index entries
 	sets     [][slotWays]slot
-	victim   uint8      // chooses the slot to replace in a full set
+	victim   uint8      // a counter that rotates the choice of the slot to replace in a full set
 	councils [][16]byte // the council ids that the slots' purge indexes refer to
 }
 
@@ -28,9 +28,9 @@ const (
 	locationShards = 64
 	slotBytes      = 32
 	slotWays       = 16 // slots in a set; an object can be in any slot of its set
-	bodyUnit       = 8  // bytes
-	// The low appliedBits of slot.purgeIndex hold PurgeIndex.Applied. The high bits hold the position of the council's
-	// id in locationShard.councils.
+	bodyUnit       = 8  // the unit of slot.body, in bytes
+	// appliedBits divides slot.purgeIndex into two parts. The low appliedBits bits hold PurgeIndex.Applied. The
+	// remaining high bits identify PurgeIndex.Council by its position in the list locationShard.councils.
 	appliedBits = 60
 	maxCouncils = 1 << (64 - appliedBits)
 )
@@ -39,16 +39,16 @@ type slot struct {
 	tag         uint16 // a part of the key's hash; 0 if the slot is free
 	body        uint16 // the chunk's length in units of bodyUnit bytes, rounded up; 0 without a chunk
 	segment     uint32
-	info, chunk uint32 // offsets in the segment
-	validated   int64  // nanoseconds since 1970; 0 for none
+	info, chunk uint32 // the offsets of the info's record and of the chunk's record in the segment
+	validated   int64  // when S3 last confirmed the info, in Unix nanoseconds; 0 if the info is unconfirmed
 	purgeIndex  uint64
 }
 
 // located is the decoded content of a slot: the cached index entries of a small object's info and chunk.
 type located struct {
-	info infoEntry // its fields payload and version are not set
-	// chunk is in the same segment as the info. chunk.payload is rounded up to a bodyUnit, and is 0 if the chunk's
-	// location is not cached.
+	info infoEntry // the info's index entry, without the fields payload and version
+	// chunk is the location of the object's chunk, which is in the same segment as the info. chunk.payload is rounded
+	// up to a multiple of bodyUnit, and is 0 if the chunk's location is not cached.
 	chunk location
 }
 
@@ -81,8 +81,9 @@ func slotWith(set *[slotWays]slot, tag uint16) *slot {
 	return nil
 }
 
-// get returns the cached entries of the object that entryKey belongs to. since is the shard's count of changes. A
-// caller that then reads the index passes since to put, which uses it to detect a change in between.
+// get returns the cached entries of the object that entryKey belongs to. It also returns the shard's counter of changes
+// (since). A caller that goes on to read the index passes this counter to the method put, so that put can detect a
+// change in the meantime.
 func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
@@ -115,8 +116,8 @@ func isInSlots(entryKey []byte) bool {
 	return entryKey[0] == infoPrefix || isFirstChunk
 }
 
-// put caches the index entry of a small object's record. since comes from an earlier call of get. put does nothing if
-// an entry of the shard has changed after that call.
+// put caches the index entry of a small object's record. The parameter since is the counter of changes that the method
+// get returned earlier. If any entry of the shard has changed after that call, e may be outdated, and put does nothing.
 func (l *locations) put(entryKey []byte, e *infoEntry, since uint64) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
@@ -163,8 +164,8 @@ func (h *locationShard) freeSlot(set *[slotWays]slot) *slot {
 	return &set[h.victim%slotWays]
 }
 
-// council returns the position of a council's id in councils, and adds the id if it is new. If councils is full, it
-// first clears the list and all slots of the shard.
+// council returns the position of a council's id in the list h.councils, and appends the id if it is new. If the list
+// is full, the method first clears the list, and also all of the shard's slots, which refer to positions in the list.
 func (h *locationShard) council(id [16]byte) uint64 {
 	if i := slices.Index(h.councils, id); i >= 0 {
 		return uint64(i)

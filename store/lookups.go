@@ -83,7 +83,8 @@ func (r *reader) infoEntry(hash object.Hash) (infoEntry, error) {
 	return e, nil
 }
 
-// indexed returns the location of a chunk or block run, if the index has it and its segment exists.
+// indexed returns the location of a chunk or block run. It returns false if the index has no entry for the record, or
+// if the record's segment no longer exists.
 func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (location, bool) {
 	ix := r.db.readable()
 	if ix == nil {

@@ -27,11 +27,12 @@ type maintenance struct {
 	now       func() time.Time
 	log       *slog.Logger
 
-	stop chan struct{} // closed by close
+	stop chan struct{} // closed by the method close to end the loop
 	done sync.WaitGroup
 }
 
-// start starts the loop. It calls tick for each value from ticks; nil means a real ticker.
+// start starts the maintenance loop, which calls the method tick for each value that it receives from ticks. If ticks
+// is nil, the loop uses a real ticker.
 func (m *maintenance) start(ticks <-chan time.Time) { m.done.Go(func() { m.run(ticks) }) }
 
 // close ends the loop and waits for it.
@@ -57,10 +58,10 @@ func (m *maintenance) run(ticks <-chan time.Time) {
 	}
 }
 
-// tick does the background work that is due: it checks the disks, reopens a failed index, syncs the index, counts the
-// bytes of reserves, reclaims segments if Pebble's files have grown so much that no room is left for a new segment,
-// forgets which blocks were verified too long ago, builds the index's filter, caches the locations of small objects
-// from a newly opened index, and verifies the checksums of some records.
+// tick does the background work that is due. It checks the disks, reopens a failed index, syncs the index, and counts
+// the bytes of reserves. If Pebble's files have grown so much that no room is left for a new segment, it evicts
+// segments. It also forgets which blocks were verified too long ago, builds the index's Bloom filter, and verifies the
+// checksums of some records. Once for each newly opened index, it caches the locations of small objects.
 func (m *maintenance) tick() {
 	m.verifier.expire(m.segments.sorted(), m.now())
 	m.extra.check()
@@ -76,7 +77,8 @@ func (m *maintenance) tick() {
 		m.probe(ix)
 	}
 	if ix.isDirty.Load() {
-		_ = ix.sync() // an error marks the index as failed, and the index logs it
+		// Ignore the error: a failed sync marks the index as failed, and the index logs the failure.
+		_ = ix.sync()
 	}
 	m.recounter.tick(ix)
 	if !m.space.hasRoom() {
@@ -92,7 +94,7 @@ func (m *maintenance) tick() {
 	m.scrubber.verifySome(ix)
 }
 
-// updateFilter builds the index's filter if that is due.
+// updateFilter builds the index's Bloom filter if the filter is missing or has outgrown its size.
 func (m *maintenance) updateFilter() {
 	ix := m.db.readable()
 	if ix == nil || !ix.filter.isDue() {
@@ -103,8 +105,8 @@ func (m *maintenance) updateFilter() {
 	}
 }
 
-// reopen opens a failed index again, unless it is too early to retry the disk. A read-only index stays open until a
-// test write to the disk succeeds.
+// reopen opens a failed index again, unless it is too early to retry the disk. If the index is open read-only, reopen
+// replaces it only after a test write to the disk has succeeded.
 func (m *maintenance) reopen() {
 	if m.full.is(m.now()) {
 		return
@@ -145,8 +147,10 @@ func (m *maintenance) tryHome() error {
 }
 
 // probe checks whether a full disk has free space again, by creating the next segment. Without the probe, the store
-// would notice the space only at its next write. If the disk has at least some free space, no other program is taking
-// all of it, so probe allows the store to evict another segment (see fullness.mayGiveUpSegment).
+// would notice the space only at its next write.
+//
+// If the disk has room for at least a small test file, probe also allows the store to evict another segment (see
+// fullness.mayGiveUpSegment). The free space shows that no other program takes all the space that evictions free.
 func (m *maintenance) probe(ix *index) {
 	var err error
 	isPaused := m.full.err() != nil
@@ -169,8 +173,8 @@ func (m *maintenance) probe(ix *index) {
 	}
 }
 
-// probeLimping tests each disk that gets no records because it is very slow. If a test write is fast, the disk gets
-// records again.
+// probeLimping tests the disks that the writer avoids because they are very slow. If a test write to one of these disks
+// is fast, the writer uses that disk again.
 func (m *maintenance) probeLimping() {
 	for _, v := range m.space.volumes {
 		if !v.isWritable() || !m.space.avoids(v) || m.now().Sub(v.probed) < retryAfter {

@@ -21,8 +21,9 @@ const runOverhead = 96
 // These records are part of the key's entry in the hot set, so they count against the hot set's limit and are evicted
 // with the entry. The records must not change once the entry is in the hot set.
 type memoryRecords struct {
-	info *object.Info // nil if there is none
-	// runs are the chunks and block runs of one version of the object. version and size describe that version.
+	info *object.Info // nil if no info is stored
+	// runs holds the chunks and block runs of one version of the object. The fields version and size describe that
+	// version.
 	runs    []memoryRun
 	version object.Version
 	size    int64
@@ -33,11 +34,11 @@ type memoryRun struct {
 	number     uint32 // the chunk number, as in header.chunk
 	purgeIndex object.PurgeIndex
 	data       []byte
-	isShared   bool // data is a part of the entry's buffer
+	isShared   bool // true if data points into the HotObject's buffer
 }
 
-// entry returns the key's entry, or nil if there is none. Unlike get, it also returns an entry that has only records
-// (isHidden). The call does not count as a read.
+// entry returns the key's entry, or nil if there is none. Unlike the method get, it also returns a hidden entry, which
+// holds only stored records (see HotObject.isHidden). The call does not count as a read.
 func (h *hotSet) entry(key object.Key) *HotObject {
 	if h.cache == nil {
 		return nil
@@ -76,16 +77,17 @@ func (h *hotSet) change(key object.Key, edit func(next *HotObject) error) (err e
 		if fits {
 			return err
 		}
-		h.cache.CleanUp() // finishes pending evictions, whose bytes are still counted in used
+		// Finish otter's pending evictions, whose bytes are still counted in h.used, so that a second attempt may fit.
+		h.cache.CleanUp()
 	}
 	h.counts.hotRefused.Inc()
 	h.cache.Invalidate(key.Hash())
 	return errNoMemory
 }
 
-// takeOver moves the bytes that hotSet.used counts for the entry old to its replacement next, and reserves any
-// additional bytes that next needs. It returns false if the hot set has no room for the additional bytes. The caller
-// holds otter's lock for the key, and replaces old afterwards.
+// takeOver updates hotSet.used before the entry next replaces the entry old. The bytes that were counted for old now
+// count for next, and takeOver reserves any additional bytes that next needs. It returns false if the hot set has no
+// room for the additional bytes. The caller holds otter's lock for the key, and replaces old afterwards.
 func (h *hotSet) takeOver(old, next *HotObject) bool {
 	more := next.counted - old.counted
 	if next.large != old.large {
@@ -130,8 +132,9 @@ func (o *HotObject) weigh() {
 	o.counted = o.weight - o.large.size()
 }
 
-// show copies the info and the body from shown into the entry of a memory-only key, so that Store.Hot returns the
-// entry. Stored chunks and block runs whose bytes equal a part of the body then share the body's memory.
+// show copies the info and the body of the object shown into o, the entry of a memory-only key. From then on Store.Hot
+// returns the entry. If a stored chunk or block run has the same bytes as a part of the body, show makes it point into
+// the body, so that the bytes are in memory only once.
 func (o *HotObject) show(shown *HotObject) {
 	o.Info, o.Body, o.isHidden = shown.Info, shown.Body, false
 	if o.Body == nil {
@@ -145,7 +148,8 @@ func (o *HotObject) show(shown *HotObject) {
 		switch {
 		case r.size == o.Info.Size && bytes.HasPrefix(o.Body[from:], run.data):
 			run.data, run.isShared = o.Body[from:][:len(run.data)], true
-		case run.isShared: // drop the run, which would keep the old buffer alive
+		case run.isShared:
+			// The run points into the old buffer. Drop the run, so that the old buffer can be freed.
 			continue
 		}
 		kept = append(kept, run)
@@ -160,8 +164,8 @@ func (h *hotSet) putBytes(key object.Key, described *header, data []byte) error 
 		return errNoMemory
 	}
 	if described.size > HotMax && !h.hasRoom(int64(len(data))) {
-		// The admission filter admits a hash that it has rejected before, so each chunk needs its own hash. With one
-		// hash per object, rejecting the first chunk would admit all the others.
+		// Give each chunk its own hash for the admission filter. The filter admits a hash that it has rejected before,
+		// so with one hash per object, rejecting the first chunk would admit all later chunks.
 		part := key.Hash()
 		binary.LittleEndian.PutUint32(part[:], binary.LittleEndian.Uint32(part[:])+described.chunk+1)
 		if !h.admission.admits(part, int64(len(data)), h.max) {
@@ -177,13 +181,15 @@ func (h *hotSet) putBytes(key object.Key, described *header, data []byte) error 
 		r.runs = append(slices.DeleteFunc(r.runs, run.replaces), run)
 		return nil
 	})
-	if err == nil && h.entry(key) == nil { // otter evicted the entry in favour of more popular objects
+	// Report a failure if otter has already evicted the new entry in favour of more popular objects.
+	if err == nil && h.entry(key) == nil {
 		return errNoMemory
 	}
 	return err
 }
 
-// replaces reports whether r makes other redundant: r has the same number, or is the whole chunk that contains other.
+// replaces reports whether the run r makes the run other redundant. That is so if both have the same chunk number, or
+// if r is the whole chunk of which other is a part.
 func (r *memoryRun) replaces(other memoryRun) bool {
 	return r.number == other.number || int64(r.number) == object.ChunkOf(offsetOf(other.number))
 }

@@ -39,7 +39,8 @@ func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoE
 // dropInfo deletes the info of a memory-only key if it is of version v. It keeps the version's chunks and block runs,
 // which readers may still need.
 func (h *hotSet) dropInfo(key object.Key, v object.Version) {
-	_ = h.change(key, func(o *HotObject) error { // an error also means that no info of v is stored
+	// Ignore the error: after any error, no info of version v is stored either.
+	_ = h.change(key, func(o *HotObject) error {
 		if o.records.info == nil || !isVersion(o.records.info.Version, v) {
 			return ErrMiss
 		}

@@ -9,7 +9,7 @@ import (
 // newRecord is a record that is about to be written, for the first time or as a copy.
 type newRecord struct {
 	h       header
-	hash    object.Hash // of the key
+	hash    object.Hash // the hash of the object's key
 	payload []byte
 	info    infoEntry // an info's index entry, without its location; unused for a chunk
 }

@@ -32,8 +32,8 @@ const (
 // Options configures a store. Dir and Capacity are required.
 type Options struct {
 	Dir string
-	// FS is the file system of Dir; nil means the operating system's. Its files must not modify the
-	// buffers that are passed to Write, although vfs allows that: readers may use the same buffers.
+	// FS is the file system of Dir; nil means the operating system's. A file's Write method must not modify the buffer
+	// that it is given, although package vfs allows that, because readers may be using the same buffer.
 	FS vfs.FS
 	// Capacity limits the bytes on the disk: segments, deleted segments that readers still have open, Pebble's files,
 	// and space that is set aside for Pebble's compactions.
@@ -48,8 +48,8 @@ type Options struct {
 	// times at which blocks were verified. 0 means 32 MiB.
 	IndexMemory int64
 	// MarkMemory is the memory for the bits that tell which records were read. GhostMemory is the memory for the hashes
-	// of recently evicted records. For each, 0 means a share of IndexMemory. Setting the two lets a small store make
-	// the same eviction decisions as a large store.
+	// of recently evicted records. For each, 0 means a share of IndexMemory. Set both to make a small store take the
+	// same eviction decisions as a large store.
 	MarkMemory, GhostMemory int64
 	// IndexFiles is how many of the index's files may be open. 0 means a number that suits IndexMemory.
 	IndexFiles int
@@ -67,21 +67,21 @@ type Options struct {
 	ReinsertShare float64
 	// Background moves all writes of records, and all evictions, to the store's own goroutines. A method that changes
 	// the store then returns once the change is queued, and lookups see the change at once. No method waits longer than
-	// 3 s for a hanging disk, except the methods of Durable. A read of an open chunk may become a miss after its
-	// segment is evicted, so that paused readers hold no disk space.
+	// 3 s for a hanging disk, except the methods of Durable. An eviction frees a segment's space even if paused readers
+	// still have its chunks open, so their next read may be a miss.
 	Background bool
-	// Dead reports whether a purge has invalidated a record that was stored with purgeIndex. Evictions do not copy dead
-	// records, except for chunks in a Window, and Store.Records omits dead records. Any goroutine that stores something
-	// may call Dead, because that goroutine may have to evict a segment. Dead must not block or call the store. nil
-	// means that no record is dead.
+	// Dead reports whether a purge has invalidated a record that was stored with purgeIndex. Store.Records omits dead
+	// records. An eviction does not copy a dead record either, unless the record is a chunk that a Window protects. Any
+	// goroutine that stores something may call Dead, because that goroutine may have to evict a segment. Dead must not
+	// block or call the store. nil means that no record is dead.
 	Dead func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool
-	// OnRead reports hits and misses of chunks. It is called with stored set to true when a chunk is read from the
-	// disk, and with stored set to false when a chunk that was missing is written. hash identifies the chunk. OnRead
-	// must not block or call the store. It may be nil.
+	// OnRead reports hits and misses of chunks. For a hit, it is called with stored set to true when the chunk is read
+	// from the disk. For a miss, it is called with stored set to false when the missing chunk is written. hash
+	// identifies the chunk. OnRead must not block or call the store. It may be nil.
 	OnRead  func(hash uint64, bytes int, stored bool)
 	Now     func() time.Time // nil means time.Now
 	Log     *slog.Logger     // nil discards all messages
-	Metrics *metrics.Set     // nil means a private set
+	Metrics *metrics.Set     // nil means that the store creates its own set
 
 	// Stop may be closed to make Open stop waiting for another process that has the store open. nil means that Open
 	// waits for up to 30 s.

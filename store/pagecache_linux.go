@@ -31,14 +31,15 @@ func inPageCache(fd uintptr, off, n int64) bool {
 }
 
 // readFromPageCache reads len(p) bytes at off, and returns false unless all of them were in the page cache. The read
-// never waits for the disk, so it uses a raw system call, which bypasses Go's scheduler. An ordinary system call would
-// wake the runtime's monitor thread whenever the process had been idle, and that costs more than the read.
+// never waits for the disk, so it uses a raw system call, which bypasses Go's scheduler. In a process that has been
+// idle, an ordinary system call would wake the runtime's monitor thread, and the wake-up costs more than the read.
 func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	part := unix.Iovec{Base: unsafe.SliceData(p)}
 	part.SetLen(len(p))
 	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1,
 		uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
-	// Some file systems, such as tmpfs, do not support RWF_NOWAIT.
+	// Some file systems, such as tmpfs, do not support RWF_NOWAIT. On these, use an ordinary read if the pages are in
+	// the page cache.
 	if failed == unix.EOPNOTSUPP && len(p) > 0 && inPageCache(fd, off, int64(len(p))) {
 		read, err := unix.Pread(int(fd), p, off)
 		return err == nil && read == len(p)
@@ -47,7 +48,8 @@ func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 }
 
 // readIfCached reads len(p) bytes at off if all of them are in the page cache. Unlike readFromPageCache, it does not
-// make the kernel start reading missing pages, which could block on the queue of a hanging disk.
+// make the kernel start reading missing pages. Starting such a read could block if the disk hangs and its queue is
+// full.
 func readIfCached(fd uintptr, p []byte, off int64) bool {
 	if len(p) == 0 || !inPageCache(fd, off, int64(len(p))) {
 		return false
@@ -63,10 +65,11 @@ func deviceReadAhead(file vfs.File) int64 {
 		return 0
 	}
 	var kib int64
-	for _, queue := range []string{"queue", "../queue"} { // the second is for a partition
+	// A partition has no queue directory of its own, so also try the directory of the parent device.
+	for _, queue := range []string{"queue", "../queue"} {
 		path := fmt.Sprintf("/sys/dev/block/%s/%s/read_ahead_kb", info.DeviceID().String(), queue)
 		if text, err := os.ReadFile(path); err == nil {
-			_, _ = fmt.Sscan(string(text), &kib) // after an error it stays 0
+			_, _ = fmt.Sscan(string(text), &kib) // after an error, kib stays 0
 		}
 	}
 	return kib << 10
@@ -74,7 +77,8 @@ func deviceReadAhead(file vfs.File) int64 {
 
 // sleepThread sleeps in a system call, because time.Sleep takes at least a millisecond in an otherwise idle process.
 func sleepThread(d time.Duration) {
-	_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil) // a signal only shortens it
+	// Ignore the error: an interruption by a signal only shortens the sleep.
+	_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil)
 }
 
 // inCore implements inPageCache with mincore, for kernels without cachestat. from must be the start of a page.

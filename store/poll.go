@@ -6,16 +6,16 @@ import (
 )
 
 const (
-	// A reader polls for its pages up to maxPolls times. It waits between leastPoll and longestPoll before the first
-	// poll. The lower bound suits local NVMe, and the upper bound suits cloud volumes.
+	// A reader polls the page cache up to maxPolls times. The wait before the first poll is at least leastPoll, which
+	// suits local NVMe, and at most longestPoll, which suits cloud volumes.
 	maxPolls, leastPoll, longestPoll = 4, 10 * time.Microsecond, time.Millisecond
 	// maxPollers limits how many threads sleep in a poller at once.
 	maxPollers = 64
 )
 
 // poller waits for pages that the kernel is already reading, by polling the page cache. Unlike a blocking read, polling
-// cannot hang. On a fast disk it also saves the two thread switches of a read in another goroutine (see runner). It is
-// safe for concurrent use.
+// cannot hang. On a fast disk, polling is also cheaper than a read in another goroutine (see runner), which costs two
+// thread switches. A poller is safe for concurrent use.
 type poller struct {
 	// wait is the delay before the first poll, in nanoseconds. It adapts so that four of five first polls succeed.
 	wait    atomic.Int64

@@ -18,7 +18,8 @@ type popularity struct {
 	policy  *eviction.Policy
 	windows *windows
 	guessed guessedChunks
-	_       [64]byte // padding: every hit writes clock, so it must not share a cache line with the fields above
+	// This padding keeps the field clock, which every hit writes, out of the cache line of the fields above.
+	_ [64]byte
 
 	// clock is the request clock, a logical time for the eviction policy. It advances by one for each chunk that is
 	// read, and for each missing chunk that is stored.
@@ -50,8 +51,9 @@ func (p *popularity) inherit(all []*segment) {
 	}
 }
 
-// countRead counts a request for the record at a location. It marks the record as read, unless this read may belong to
-// the same client request that caused the record to be stored.
+// countRead counts a request for the record at a location, and normally marks the record as read. It leaves the record
+// unmarked if this read may be part of the client request that caused the record to be stored, because that first read
+// says nothing about popularity.
 func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
 	if !seg.isRead.Load() {
 		seg.isRead.Store(true)
@@ -90,9 +92,9 @@ func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	return now
 }
 
-// countMiss counts the request for a record that is about to be stored, and reports whether the record goes directly to
-// a main segment, instead of a segment for new records (probation). An info goes wherever its object's first chunk
-// would go.
+// countMiss counts the request for a record that is about to be stored, and chooses the kind of segment for the record.
+// It returns true for a main segment, and false for a probation segment, which is evicted early unless it is read. An
+// info goes wherever its object's first chunk would go.
 func (p *popularity) countMiss(r *newRecord, request eviction.Request) (isMain bool) {
 	c := chunkOf(r.hash, &r.h)
 	if r.h.kind == kindInfo {
@@ -115,12 +117,13 @@ func chunkOf(hash object.Hash, h *header) eviction.Chunk {
 	}
 }
 
-// ReadHash returns the hash that Options.OnRead receives for the first chunk or block run of the given byte range of a
-// version.
+// ReadHash returns the hash by which Options.OnRead identifies the first chunk or block run of a byte range. The range
+// has length bytes and starts at offset. pin gives the object's version and size.
 func ReadHash(key object.Key, pin object.Pin, offset, length int64) uint64 {
 	number := uint32(object.ChunkOf(offset))
 	if offset%object.ChunkBytes != 0 || offset+length < object.ChunkEnd(offset, pin.Size) {
-		number, _ = blockRunNumber(offset + object.BlockBytes - 1) // a block run begins at a block boundary
+		// Round the offset up, because a block run begins at a block boundary.
+		number, _ = blockRunNumber(offset + object.BlockBytes - 1)
 	}
 	return xxh3.Hash(chunkKey(make([]byte, 0, maxEntryKey), key.Hash(), pin.Version, number))
 }

@@ -9,8 +9,8 @@ import (
 	"rookery/internal/object"
 )
 
-// guessedFor limits the effect of SkipNextRead: if the next read of the prefetched chunk comes later than this, the
-// read is counted as usual.
+// guessedFor is how long the store remembers that a chunk was prefetched (see SkipNextRead). If the chunk's next read
+// comes later than this, the read is counted as usual.
 const guessedFor = 2 * time.Minute
 
 // SkipNextRead tells the store that the bytes [from, to) were prefetched for a reader that has not read them yet.

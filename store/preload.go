@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// preloadPage is the number of chunk entries that preloadSome reads at once. The number is small, because an entry is
-// not cached if its shard of locations changes while the entries are being read.
+// preloadPage is the number of chunk entries that preloadSome reads at once. The number is small to keep each read
+// short: if a shard of the location cache changes during the read, the entries for that shard may be outdated and are
+// not cached.
 const preloadPage = 512
 
 // preload fills the cache of small objects' locations from a newly opened index, so that the first reads of these
@@ -71,7 +72,7 @@ func (ix *index) preloadSome(db engine, from []byte) (rest []byte, found int, er
 	return rest, found, infos.Close()
 }
 
-// shardChanges is a snapshot of the change counters of all shards of locations.
+// shardChanges is a snapshot of the location cache's change counters, one for each shard.
 type shardChanges [locationShards]uint64
 
 func (l *locations) changes() (all shardChanges) {
@@ -85,9 +86,9 @@ func (l *locations) changes() (all shardChanges) {
 
 func (l *locations) slots() int { return len(l.shards) * len(l.shards[0].sets) * slotWays }
 
-// preload caches the info's and the chunk's entry of an object, unless the object's shard has changed after the
-// counters in since were read. It fills only free slots, because the used slots belong to objects that clients have
-// requested.
+// preload caches the index entries of an object's info and chunk. It uses only a free slot, because the used slots
+// belong to objects that clients have requested. The parameter since holds the shards' change counters from before the
+// entries were read. If the object's shard has changed since then, preload does nothing.
 func (l *locations) preload(chunkKey []byte, at *located, since *shardChanges) {
 	shard, set, tag := l.lock(chunkKey)
 	defer shard.mu.Unlock()

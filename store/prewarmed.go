@@ -11,8 +11,9 @@ import (
 // maxPrewarmed is how many objects can be prewarmed at the same time.
 const maxPrewarmed = 1024
 
-// Prewarm tells the store that the key's bytes are about to be stored for future readers. These bytes skip the early
-// eviction of unread new data (probation), and Write.Skip does not drop them when the disks are slow.
+// Prewarm tells the store that the key's bytes are about to be stored for future readers. Unlike other new data, these
+// bytes are not evicted early for being unread (they skip probation). Write.Skip also does not drop them when the disks
+// are slow.
 func (s *Store) Prewarm(key object.Key) { s.inserter.prewarmed.add(key.Hash(), s.opt.Now()) }
 
 // IsPrewarming reports whether the bytes of a key would count as prewarmed if they were stored now.

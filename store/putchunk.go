@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Has reports whether the index has an entry for the chunk. It reads no segment, so Chunk may still
-// return a miss.
+// Has reports whether the index has an entry for the chunk. It reads no segment, so the method Chunk may still return a
+// miss.
 func (s *Store) Has(key object.Key, v object.Version, chunk int64) bool {
 	if chunk < 0 || chunk >= maxChunksStored {
 		return false
@@ -64,9 +64,10 @@ func (b *Blocks) record() (*newRecord, error) {
 		len(b.Data), b.Offset, b.Size)
 }
 
-// QueueBlocks stores blocks like PutBlocks, but neither copies the data nor waits for the disk. It calls done once with
-// the result, when the store no longer needs the data. done must not call the store. QueueBlocks returns nil if it has
-// already called done, which is always the case without Options.Background.
+// QueueBlocks stores blocks like PutBlocks, but neither copies the data nor waits for the disk. When the store no
+// longer needs the data, it calls the function done once with the result. done must not call the store. QueueBlocks
+// returns the queued write, or nil if done has already been called. Without Options.Background the result is always
+// nil.
 func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
 	if s.chunks == nil || s.tiers.isOffDisk(b.Key) {
 		done(s.PutBlocks(b.Key, b.Version, b.Size, b.Offset, b.PurgeIndex, b.Data))
@@ -80,8 +81,9 @@ func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
 	return s.chunks.add(r, done)
 }
 
-// Chunk opens a stored chunk. The caller must close it. The chunk stays readable until then, even if its segment is
-// evicted. With Options.Background, however, a read after the eviction may be a miss. Every error is ErrMiss.
+// Chunk opens a stored chunk, which the caller must close. Without Options.Background, the chunk stays readable until
+// it is closed, even if its segment is evicted. With that option, a read after the eviction may be a miss. Every error
+// is ErrMiss.
 func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, error) {
 	if chunk < 0 || chunk >= maxChunksStored {
 		return nil, ErrMiss

@@ -23,13 +23,13 @@ var errCanceled = errors.New("the write was canceled")
 type Write struct {
 	of    *queuedChunks
 	entry [maxEntryKey]byte
-	h     header // without checksums
+	h     header // the record's header, without the blocks' checksums
 	done  func(error)
 
 	record atomic.Pointer[newRecord] // nil once the write has begun or was canceled
 
 	mu   sync.RWMutex
-	data []byte // nil after the write
+	data []byte // the bytes to write; nil once the write has ended
 }
 
 // Cancel cancels the write if it has not begun, and reports whether it did. The write's done function then receives an
@@ -72,9 +72,9 @@ func (w *Write) run() {
 	}
 }
 
-// end finishes the write. It calls done, which gives the buffer back to the caller that queued the write, before it
-// removes the write from the queue. So if the write failed, a reader that no longer finds the write in the queue can
-// get the bytes from that caller.
+// end finishes the write in two steps. First it calls w.done, which gives the buffer back to the caller that queued the
+// write. Then it removes the write from the queue. The order matters if the write failed: a reader that no longer finds
+// the write in the queue can already get the bytes from the caller that queued it.
 func (w *Write) end(err error) {
 	w.mu.Lock()
 	w.data = nil
@@ -98,17 +98,18 @@ func (w *Write) readAt(p []byte, off int64) (int, bool) {
 type queuedChunks struct {
 	inserter *inserter
 	backlog  *backlog
-	refusal  func() error // Store.refusal
+	refusal  func() error // returns an error while the store accepts no writes (Store.refusal)
 
 	queued    [256]atomic.Int64 // number of queued writes, by the first byte of the key's hash
 	copied    atomic.Int64      // bytes that addCopy has queued and that are not written yet
-	skippedAt atomic.Int64      // the last Skip, in Unix nanoseconds
+	skippedAt atomic.Int64      // when Write.Skip last canceled a write, in Unix nanoseconds
 
 	mu      sync.Mutex
-	byEntry map[[maxEntryKey]byte]*Write // the latest write of each index key
+	byEntry map[[maxEntryKey]byte]*Write // the latest queued write for each index key
 }
 
-// add queues a record. If the disk accepts no data, it calls done at once and returns nil.
+// add queues a record. If the disk accepts no data, add calls the function done with the error at once, and returns
+// nil.
 func (q *queuedChunks) add(r *newRecord, done func(error)) *Write {
 	if err := q.refusal(); err != nil {
 		done(err)
@@ -155,7 +156,7 @@ func (q *queuedChunks) remove(w *Write) {
 	q.queued[w.entry[1]].Add(-1)
 }
 
-// find returns the last write of a chunk or block run, or nil. q may be nil.
+// find returns the latest queued write of a chunk or block run, or nil if none is queued. q may be nil.
 func (q *queuedChunks) find(hash object.Hash, v object.Version, number uint32) *Write {
 	if q == nil || q.queued[hash[0]].Load() == 0 {
 		return nil
@@ -167,7 +168,7 @@ func (q *queuedChunks) find(hash object.Hash, v object.Version, number uint32) *
 	return q.byEntry[entry]
 }
 
-// open opens a chunk or block run in the backlog, or returns nil.
+// open opens a chunk or block run that is still waiting to be written. It returns nil if no such write is queued.
 func (q *queuedChunks) open(r *reader, key object.Key, v object.Version, number uint32) *Chunk {
 	if q == nil {
 		return nil

@@ -15,7 +15,7 @@ const (
 	// queuedInfoBytes limits the memory of the queued changes to infos. Above the limit, new infos and renewals wait or
 	// are refused. Changes that invalidate an info are queued up to twice this limit.
 	queuedInfoBytes = 2 << 20
-	// changeBytes is the memory of a queued change without its record.
+	// changeBytes is the memory in bytes that a queued change uses, not counting its record.
 	changeBytes = 256
 )
 
@@ -23,7 +23,7 @@ const (
 // the info's index entry, and record, if it is not nil, replaces the info's record.
 type infoChange struct {
 	isDropped bool
-	record    *newRecord // never changed
+	record    *newRecord // the new record, or nil; the record itself is never modified
 	entry     infoEntry
 }
 
@@ -37,26 +37,27 @@ func (c *infoChange) bytes() int64 {
 // queuedInfo holds the latest change to a key's info until the change has been written to the disk.
 type queuedInfo struct {
 	infoChange
-	revision int // rises with each change
+	revision int // incremented whenever a new change replaces the queued one
 }
 
 // queuedInfos is an infoTable that writes in the background, through the backlog. Lookups see a change at once. Each
-// key has at most one queued change, and a later change replaces it, so changes cannot be reordered. If the index
-// refuses a change, the change is kept until the index works again. It is safe for concurrent use.
+// key has at most one queued change, and a later change replaces the queued one, so changes cannot be reordered. If the
+// index refuses a change, the change is kept until the index works again. A queuedInfos is safe for concurrent use.
 type queuedInfos struct {
 	stored  storedInfos
 	backlog *backlog
-	refusal func() error // Store.refusal
+	refusal func() error // returns an error while the store accepts no writes (Store.refusal)
 	now     func() time.Time
 
-	// queued counts the keys with a queued change, and written counts the completed changes. Both are indexed by the
-	// first byte of the key's hash.
+	// queued counts the keys that have a queued change. written counts the changes that have been written. Both arrays
+	// are indexed by the first byte of the key's hash.
 	queued, written [256]atomic.Int64
 
-	mu     sync.Mutex
-	byKey  map[object.Hash]*queuedInfo
-	bytes  int64
-	failed []object.Hash // keys whose change the index refused; retry adds them to the backlog again
+	mu    sync.Mutex
+	byKey map[object.Hash]*queuedInfo
+	bytes int64
+	// failed lists the keys whose change the index refused. The method retry queues these changes again.
+	failed []object.Hash
 }
 
 // has reports whether a key's info has a queued change. q may be nil.
@@ -98,8 +99,8 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 	return info, ok
 }
 
-// put queues an info. If the new info cannot be queued, put invalidates the key's previous info: it clears the previous
-// info's validation time if the two infos have the same version, and otherwise drops the previous info.
+// put queues an info. If the new info cannot be queued, put invalidates the key's previous info. If both infos have the
+// same version, put only clears the previous info's validation time. Otherwise it drops the previous info.
 func (q *queuedInfos) put(r *newRecord) error {
 	err := q.refusal()
 	if err == nil {
@@ -146,9 +147,9 @@ func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
 	return nil
 }
 
-// invalidate calls do with a key's current info, as update does. Callers use it for changes that invalidate the info.
-// Such a change must not be refused, so invalidate never waits for room in the queue. If the index cannot be read,
-// invalidate drops the info.
+// invalidate calls the function do with a key's current info, in the same way as the method update. Use it for changes
+// that invalidate the info. Those changes must not be refused, so invalidate never waits for room in the queue. If the
+// index cannot be read, invalidate drops the info instead of calling do.
 func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 	err := q.update(hash, func(c infoChange) error {
 		do(c)
@@ -162,8 +163,8 @@ func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
 }
 
 // setInvalid queues a change that invalidates an info. If the queue has no memory left even for this change, setInvalid
-// sets database.outage instead, as after a failure of the index, so that all infos must be revalidated (see
-// Store.Doubted). The caller holds mu.
+// instead records an outage of the index (database.outage). After an outage all infos must be revalidated, including
+// this one (see Store.Doubted). The caller holds mu.
 func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	if q.byKey[hash] == nil && q.bytes >= 2*queuedInfoBytes {
 		q.stored.db.outage.Store(q.now().UnixNano() + 1)
@@ -172,8 +173,9 @@ func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 	q.set(hash, c)
 }
 
-// awaitRoom waits for the queued changes to be written if their size has reached queuedInfoBytes. It returns ErrFull
-// instead of waiting if the disk cannot keep up with the writes or accepts no data.
+// awaitRoom returns at once while the queued changes take less than queuedInfoBytes. Otherwise it waits until those
+// changes are written. If the disk cannot keep up with the writes or accepts no data, awaitRoom returns ErrFull instead
+// of waiting.
 func (q *queuedInfos) awaitRoom() error {
 	q.mu.Lock()
 	isFull := q.bytes >= queuedInfoBytes
@@ -191,8 +193,9 @@ func (q *queuedInfos) awaitRoom() error {
 	return fmt.Errorf("%w: %w", ErrFull, errBehind)
 }
 
-// update calls do, with mu held, on the current state of a key's info: the queued change if there is one, and otherwise
-// the index entry. It returns ErrMiss if there is no info, and ErrFull if the index cannot be read.
+// update calls the function do with the current state of a key's info, and holds mu during the call. The current state
+// is the key's queued change or, if no change is queued, its index entry. update returns ErrMiss if there is no info,
+// and ErrFull if the index cannot be read.
 func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error {
 	var c infoChange
 	var err error
@@ -202,7 +205,9 @@ func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error 
 		if one != nil {
 			c, err = one.infoChange, nil
 		}
-		if one != nil || written == lookedAt { // otherwise the index may have changed since the lookup
+		// Stop if a change is queued, or if no change was written since this loop last read the index entry. Otherwise
+		// the entry is unread or may be outdated, so read it.
+		if one != nil || written == lookedAt {
 			break
 		}
 		q.mu.Unlock()
@@ -255,7 +260,8 @@ func (q *queuedInfos) write(hash object.Hash) {
 	}
 }
 
-// apply writes a change to the disk. If the change has a record that cannot be written, apply drops the previous info.
+// apply writes a change to the disk. If the change contains a new info record and that record cannot be written, apply
+// deletes the key's previous info, which is now outdated.
 func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	switch {
 	case c.record != nil:
@@ -272,7 +278,7 @@ func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	return q.stored.drop(hash, object.Version{})
 }
 
-// retry adds the changes that the index has refused to the backlog again. q may be nil.
+// retry queues the changes again that the index refused earlier. q may be nil.
 func (q *queuedInfos) retry() {
 	if q == nil {
 		return

@@ -14,8 +14,9 @@ const leastReadAhead = 128 << 10
 // the range's first chunk is already in the page cache. Beyond the first chunk, it requests only as much as the disk's
 // read-ahead setting allows. It returns the end of the requested range, or from if it requested nothing.
 //
-// The kernel's own read-ahead reads the next bytes of the file, which often belong to other objects. Reading the pages
-// that ReadAhead has requested does not trigger the kernel's own read-ahead.
+// ReadAhead is needed because the kernel's own read-ahead reads the next bytes of the file, which often belong to other
+// objects. The kernel does not start its own read-ahead when a caller later reads the pages that ReadAhead has
+// requested.
 func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end int64) {
 	if to-from < leastReadAhead || s.tiers.isOffDisk(key) {
 		return from
@@ -47,9 +48,10 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end
 	return from
 }
 
-// isUnmixed reports whether the chunks that start at from are contiguous in one file, for a length of several times the
-// disk's read-ahead size. The kernel's own read-ahead then reads few unneeded bytes, and is faster than ReadAhead
-// because the kernel uses larger pages.
+// isUnmixed reports whether the object's chunks lie one after the other in one file, with no other objects between
+// them. It checks a stretch that starts at the offset from and is several times as long as the disk's read-ahead size.
+// In a contiguous stretch the kernel's own read-ahead reads few unneeded bytes, and is faster than ReadAhead because
+// the kernel uses larger pages.
 func (r *reader) isUnmixed(hash object.Hash, v object.Version, from, readAhead int64) bool {
 	chunks := max(8, 4*readAhead/object.ChunkBytes)
 	first, _ := r.indexed(hash, v, uint32(object.ChunkOf(from)))
@@ -76,7 +78,8 @@ func rangeIn(at location, keyBytes int, from, to int64) fileRange {
 }
 
 // readAheadFor returns the read-ahead size of the disk that holds a range, or 0 if the range is in the page cache. It
-// checks only the middle page, because the pages at the ends are shared with other records.
+// checks only the range's middle page. The pages at the ends are shared with other records, so they may be cached
+// although the range is not.
 func (t *segments) readAheadFor(r fileRange) int64 {
 	seg := t.acquire(r.segment)
 	if seg == nil {
@@ -104,7 +107,9 @@ func (t *segments) request(r fileRange) {
 	}
 	defer t.release(seg)
 	if marks := seg.verified.Load(); marks != nil {
-		marks.clear(r.from, r.to) // otherwise Span would treat the newly read pages as verified
+		// Mark the range as unverified. Otherwise Span would treat the pages that are about to be read from the disk as
+		// verified.
+		marks.clear(r.from, r.to)
 	}
 	_, _ = seg.unlessHung(func() (int, error) {
 		if seg.volume.readAhead.Load() == 0 {
@@ -113,7 +118,8 @@ func (t *segments) request(r fileRange) {
 		// The kernel limits each call to the device's request size or read-ahead size, so several calls are needed.
 		for at := r.from; at < r.to; at += leastReadAhead {
 			if !inPageCache(seg.file.Fd(), at, min(leastReadAhead, r.to-at)) {
-				_ = seg.file.Prefetch(at, r.to-at) // Pebble v2.1.7 returns an error even after a success
+				// Ignore the error, because Pebble v2.1.7 returns one even if the call succeeds.
+				_ = seg.file.Prefetch(at, r.to-at)
 			}
 		}
 		return 0, nil

@@ -39,7 +39,7 @@ type found struct {
 	seg   *segment
 	at    location
 	value [maxEntryBytes]byte // the index entry
-	h     header              // points into the buffer that was passed to lookup
+	h     header              // the record's header, which points into the buffer that was passed to lookup
 }
 
 // lookup finds the record of key through the index, reads its header into buf, and checks that the
@@ -100,8 +100,8 @@ func (t *segments) readCached(f *found, e *infoEntry, entryKey, key, buf []byte)
 	return true
 }
 
-// locate reads the index entry and acquires its segment. If the segment has been removed in the
-// meantime, the record may have been copied to another one, so locate reads the entry once more.
+// locate reads the index entry and acquires its segment. If the segment was removed between these two steps, the record
+// may have been copied to another segment, so locate reads the entry once more.
 func (r *reader) locate(f *found, entryKey []byte) error {
 	for range 2 {
 		value, err := r.entry(f.ix, f.value[:0], entryKey)
@@ -200,8 +200,8 @@ func appendKey(dst []byte, key object.Key) ([]byte, object.Hash) {
 	return dst, object.Hash(xxh3.Hash128(dst).Bytes())
 }
 
-// recall returns a record's cached head (its location and header) and the record's segment. Both results are nil if
-// either is missing. The caller must release the segment.
+// recall returns a record's cached head (its location and header) and the record's segment. If the head is not cached
+// or the segment no longer exists, both results are nil. The caller must release the segment.
 func (r *reader) recall(ix *index, entryKey []byte, key object.Key) (*head, *segment) {
 	h := ix.heads.get(entryKey, key)
 	if h == nil {

@@ -7,7 +7,8 @@ import (
 
 // reclaimer frees space by evicting segments. It keeps room for one more segment, so that a stream whose segment is
 // full need not wait. Package eviction chooses the segment to evict (the victim). Before the reclaimer deletes the
-// victim, it copies to another segment the records that were read, and the records that a Window or a Reserve protects.
+// victim, it copies some records to another segment: the records that were read, and the records that a Window or a
+// Reserve protects.
 //
 // With Options.Background the reclaimer runs in its own goroutine. Otherwise the caller whose write used up the room
 // does the eviction.
@@ -29,7 +30,7 @@ type reclaimer struct {
 	// wanted wakes the reclaimer's goroutine. It is nil without Options.Background.
 	wanted chan struct{}
 
-	mu      ioLock // held while a segment is reclaimed, and by whilePaused
+	mu      ioLock // held while a segment is being evicted, and while whilePaused runs
 	sweeper *sweeper
 	turns   turns
 	only    *volume // if not nil, the next victim must be on this disk
@@ -49,7 +50,8 @@ func (r *reclaimer) run(stop <-chan struct{}) {
 		r.mu.Lock()
 		r.reclaimUntilRoom()
 		if r.space.room() <= r.space.ahead() {
-			r.reclaimOne() // reclaimOne wakes this loop again
+			// One eviction is enough here, because reclaimOne wakes this loop again.
+			r.reclaimOne()
 		}
 		if again = nil; r.sweeper.sweepSome() {
 			again = time.After(r.sweeper.pause())
@@ -90,9 +92,12 @@ func (r *reclaimer) makeRoomAhead() {
 	}
 }
 
-// whilePaused calls change while no segment is being reclaimed, so that change may read and delete any segment.
-// whilePaused evicts nothing afterwards, because Open calls it before UseReserves can be called, so an eviction could
-// delete reserved records. The next write, or the maintenance loop, evicts if necessary.
+// whilePaused calls the function change while no segment is being evicted, so that the function may read and delete any
+// segment.
+//
+// whilePaused evicts nothing afterwards, and leaves that to the next write or to the maintenance loop. The reason is
+// that Open calls whilePaused before the reserves are known (see UseReserves), so an eviction at that point could
+// delete reserved records.
 func (r *reclaimer) whilePaused(change func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -27,8 +27,8 @@ import (
 //	80  4  CRC32C of everything before the payload, except these four bytes
 //	84     canonical key, then the blocks' CRC32Cs, then the payload
 //
-// The segment's number is included because, after a power failure, a new file may contain bytes of a deleted one. The
-// old records in those bytes must not be accepted as records of the new segment.
+// The header includes the segment's number because, after a power failure, a new segment file may contain bytes of a
+// deleted file. The number keeps the old records in those bytes from being accepted as records of the new segment.
 const (
 	recordMagic  = 0x31524b52 // "RKR1"
 	recordFormat = 1
@@ -56,18 +56,18 @@ var (
 	errShortRecord = errors.New("record header is truncated")
 )
 
-// header is a record's header. key and sums alias the bytes that it was parsed from.
+// header is a record's header. The fields key and sums point into the buffer from which the header was parsed.
 type header struct {
 	kind       kind
 	segment    uint64
 	version    object.Version
 	chunk      uint32
-	payload    uint32 // bytes
-	size       int64  // bytes of the whole object
+	payload    uint32 // the length of the payload in bytes
+	size       int64  // the size of the whole object in bytes
 	purgeIndex object.PurgeIndex
 	written    time.Time
-	key        []byte // canonical
-	sums       []byte // 4 bytes for each block of the payload
+	key        []byte // the object's key in its canonical encoding
+	sums       []byte // the CRC32C of each block of the payload, 4 bytes each
 }
 
 // blocks returns how many blocks a payload of n bytes has.
@@ -116,7 +116,7 @@ func (h *header) append(dst []byte) []byte {
 	return dst
 }
 
-// putSum writes the CRC32C of a whole header into its field.
+// putSum computes the CRC32C of the encoded header b, and writes it into the header's checksum field.
 func putSum(b []byte) { binary.LittleEndian.PutUint32(b[crcAt:], headerSum(b)) }
 
 // headerSum returns the CRC32C of a whole header, without the field for the CRC32C itself.
@@ -125,8 +125,8 @@ func headerSum(b []byte) uint32 {
 	return crc32.Update(sum, castagnoli, b[fixedBytes:])
 }
 
-// parseFixed returns the lengths from the first fixedBytes of a header. It checks that they are
-// within their limits, but not the CRC32C, so the other fields cannot be trusted yet.
+// parseFixed returns the lengths of the key and the payload from the fixed-size start of a header. It checks that both
+// lengths are within their limits. It does not check the header's CRC32C, so the other fields cannot be trusted yet.
 func parseFixed(b []byte) (keyBytes int, payload uint32, err error) {
 	if len(b) < fixedBytes {
 		return 0, 0, errShortRecord

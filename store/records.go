@@ -19,15 +19,16 @@ const InfoRecord = -1
 type Record struct {
 	Key     object.Key
 	Version object.Version
-	Size    int64 // of the whole object, in bytes
+	Size    int64 // the size of the whole object in bytes
 	Chunk   int64 // the chunk's number, or InfoRecord
 	// From and To are the byte range of a block run in the object. Both are 0 for other records.
 	From, To int64
 	// Note is the purge index that a chunk was stored with. For an info it may be the purge index of a later
 	// revalidation.
 	Note object.PurgeIndex
-	// Read is true if the record was read again since it was written, is in one of the eviction policy's main segments
-	// (it has passed or skipped probation), or is in memory.
+	// Read is true if the record counts as popular, for one of three reasons: it was read again after it was written,
+	// it is in memory, or it is in one of the eviction policy's main segments. A main segment holds records that have
+	// passed or skipped probation, the trial period for new data.
 	Read bool
 	// Reserved is true if a reserve keeps the record.
 	Reserved bool
@@ -42,11 +43,13 @@ func (r *Record) setBytes(number uint32, length int) {
 	}
 }
 
-// Records iterates over the stored records that no purge has invalidated, without their data, until ctx ends. It yields
-// the records that reserves keep first, and then the objects in memory, from the most popular to the least. Then it
-// yields the records that were read since they were written, and finally all others. Within each of the last two
-// groups, the order is from the newest segment to the oldest. A record that is stored, moved or evicted during the
-// iteration may be skipped or yielded twice. The iteration blocks no other caller.
+// Records iterates over descriptions of the stored records, until ctx ends. It omits the records that a purge has
+// invalidated. The records come in four groups: first the records that reserves keep, second the objects in memory,
+// third the records that were read since they were written, and last all others. The objects in memory are ordered from
+// the most popular to the least. The last two groups are each ordered from the newest segment to the oldest.
+//
+// A record that is stored, moved or evicted during the iteration may be skipped or yielded twice. The iteration blocks
+// no other caller.
 func (s *Store) Records(ctx context.Context) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		s.backlog.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() || s.backlog.pace.isBehind() })
@@ -76,7 +79,9 @@ type recordWalk struct {
 func (w *recordWalk) all() {
 	segments := w.segments.sorted()
 	slices.Reverse(segments)
-	marks := make([][]uint64, len(segments)) // copied first, because w.inMemory marks the chunks that it opens as read
+	// Copy the segments' read marks (the bits that tell which records were read) now, because w.inMemory below opens
+	// chunks and so marks them as read.
+	marks := make([][]uint64, len(segments))
 	for i, seg := range segments {
 		marks[i] = seg.readMarks()
 	}
@@ -101,7 +106,7 @@ func (w *recordWalk) all() {
 	}
 }
 
-// recordGroup is one of the groups in which a segment's records are yielded.
+// recordGroup is a class of records (reserved, read or unread). Records yields the classes one after the other.
 type recordGroup int
 
 const (
@@ -146,7 +151,8 @@ func (w *recordWalk) inMemory() bool {
 			continue
 		}
 		r.Chunk, r.Note = 0, c.Note()
-		_ = c.Close() // closing errors are reported when the segment is removed
+		// Ignore the error: errors of closing a file are reported when the segment is removed.
+		_ = c.Close()
 		if !w.yield(r) {
 			return false
 		}

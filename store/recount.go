@@ -11,22 +11,25 @@ import (
 // This file decides when the store counts the reserved bytes in each segment.
 
 const (
-	// countedPerTick is about how many new records are counted in one tick, and recountedPerTick is about how many old
-	// records are counted again. Each record costs a read of its header and a lookup in the index.
+	// countedPerTick and recountedPerTick limit the work of counting reserved bytes in one tick of the maintenance
+	// loop. About countedPerTick new records are counted, and about recountedPerTick old records are counted again.
+	// Each record costs a read of its header and a lookup in the index.
 	countedPerTick, recountedPerTick = 16 << 10, 1 << 10
-	// recountedForVictim applies before the store evicts bytes that did not fit into their full reserve. Up to this
-	// many of the reserve's segments are then counted again, because a new count may show that the reserve has room.
+	// recountedForVictim is how many of a full reserve's segments may be counted again before the store evicts bytes
+	// that did not fit into that reserve. The new counts may show that the reserve has room for those bytes after all.
 	recountedForVictim = 2
-	// maxVersions limits the number of large objects in newestVersions.
+	// maxVersions limits the number of large objects whose newest version the type newestVersions remembers.
 	maxVersions = 1 << 14
 )
 
-// recounter counts the reserved bytes in the segments, on behalf of the maintenance loop. It counts new segments first,
-// oldest first, and recounts the other segments in rotation. Recounting frees the reserved space of records that were
-// purged or replaced, or that another node now owns.
+// recounter counts the reserved bytes in the segments, on behalf of the maintenance loop. It first counts the segments
+// that have new records, from the oldest segment to the newest. Then it recounts the other segments in rotation.
+// Recounting frees the reserved space of records that were purged or replaced, or that another node now owns.
 type recounter struct {
 	reclaimer *reclaimer
-	credit    int // how many records may still be recounted; negative after a segment with many records
+	// credit is how many records may still be recounted. A segment is always counted as a whole, so a segment with many
+	// records can make credit negative, and later ticks then do less.
+	credit int
 }
 
 func (c *recounter) tick(ix *index) {
@@ -64,8 +67,9 @@ func (c *recounter) count(ix *index, seg *segment, all bool) (records int) {
 	return records + 1
 }
 
-// due returns the segments to count. The result fresh holds the segments with records that were never counted. The
-// result others holds the remaining segments, starting with the segment that was counted longest ago.
+// due returns the segments to count, in two lists. The first list (fresh) holds the segments with records that were
+// never counted. The second list (others) holds the remaining segments, starting with the segment that was counted
+// longest ago.
 func (r *reserves) due() (fresh, others []*segment) {
 	for seg := range r.tallies {
 		if !r.segments.has(seg.id) {
@@ -100,8 +104,8 @@ func (r *reserves) countVictim(ix *index, seg *segment) {
 	r.admit(seg)
 }
 
-// newestVersions detects chunks that belong to a replaced version of an object. The store keeps such chunks until they
-// are evicted.
+// newestVersions detects chunks that belong to a replaced version of an object. Detection is needed because the store
+// does not delete those chunks: they stay on the disk until they are evicted.
 type newestVersions struct {
 	large cache.LRU[object.Hash, writtenVersion]
 }
@@ -111,10 +115,10 @@ type writtenVersion struct {
 	written int64 // when the version's newest chunk was written, in Unix nanoseconds
 }
 
-// isReplaced reports whether a chunk belongs to an outdated version of its object. For a chunk in the object's first
-// extent (object.ExtentBytes), it compares the chunk's version with the stored info, because the node that owns the
-// first extent has the current info. For a later chunk, it can only compare the version with the object's other chunks
-// on this node.
+// isReplaced reports whether a chunk belongs to an outdated version of its object. If the chunk lies in the object's
+// first extent (its first object.ExtentBytes bytes), isReplaced compares the chunk's version with the stored info,
+// because the node that owns the first extent also has the current info. For a later chunk this node may have no
+// current info, so isReplaced can only compare the version with the object's other chunks on this node.
 func (n *newestVersions) isReplaced(ix *index, hash object.Hash, h *header) bool {
 	if offsetOf(h.chunk) < object.ExtentBytes {
 		var scratch [maxEntryBytes]byte

@@ -28,16 +28,16 @@ type recovery struct {
 
 	// The following fields are used only within reclaimer.whilePaused, which serialises its callers.
 
-	corrupt bool // the index's files are unusable
+	corrupt bool // true if the index's files are unusable
 	// failedFirst and failedLast are the first and the latest time at which the index was closed because its flushes
 	// and compactions failed (see wornOut).
 	failedFirst, failedLast time.Time
 }
 
 // openIndex opens the index and makes it consistent with the segments. If the index is corrupt, it deletes the index
-// and all segments. Otherwise it restores the entries that were lost from the end of Pebble's log. Open calls openIndex
-// at the start. The maintenance loop calls it after a failure, when other goroutines may be using the store. After an
-// error the index is either closed or read-only, and openIndex may be called again.
+// and all segments. Otherwise openIndex restores the entries that were lost from the end of Pebble's log. Open calls
+// openIndex at the start. The maintenance loop calls it after a failure, when other goroutines may be using the store.
+// After an error the index is either closed or read-only, and openIndex may be called again.
 func (r *recovery) openIndex() error {
 	return r.reclaimer.whilePaused(func() error {
 		err := r.replaceIndex()
@@ -57,7 +57,8 @@ func (r *recovery) openToRead(reason error) {
 		return
 	}
 	if value, err := ix.get(nil, []byte(tailKey)); err == nil {
-		_ = r.replayFrom(ix, value) // after an error, the remaining records are misses
+		// Ignore the error: the records that were not indexed before the error are simply misses.
+		_ = r.replayFrom(ix, value)
 	}
 	ix.failure.Store(&indexFailure{err: reason})
 	r.db.outage.Store(r.now().UnixNano())
@@ -92,18 +93,20 @@ func (r *recovery) replaceIndex() error {
 	if err != nil {
 		return err
 	}
-	// A failed index still serves reads but records no changes, so note the time of the outage (see Store.Doubted).
+	// A failed index still serves reads but records no changes, so its infos may become outdated. When the index fails,
+	// record the time, which Store.Doubted uses to find those infos.
 	ix.onFail.Store(new(func() { r.db.outage.Store(r.now().UnixNano() + 1) }))
 	r.db.adopt(ix)
 	return nil
 }
 
 const (
-	// wornAfter is how long Pebble's flushes and compactions may keep failing, soon after each reopening of the index,
-	// before the store replaces the index with an empty one.
+	// wornAfter is how long the store keeps reopening an index whose flushes and compactions fail again soon after each
+	// reopening. After this time, the store replaces the index with an empty one.
 	wornAfter = 10 * time.Minute
-	// wornPause is how long the index must work without being closed for failed flushes or compactions. The period
-	// wornAfter then starts again from zero.
+	// wornPause is the longest gap between two failures of the index that still count as one series. A failure here
+	// means that the index was closed because its flushes or compactions failed. After a longer gap, the period
+	// wornAfter starts again from zero.
 	wornPause = time.Minute
 )
 
@@ -112,7 +115,8 @@ func isCorrupt(err error) bool {
 	return errors.As(err, &failure) && failure.corrupt
 }
 
-// adoptIndex opens the database and indexes the records that it does not contain yet.
+// adoptIndex opens the database, and adds index entries for the records that are in the segments but not yet in the
+// index.
 func (r *recovery) adoptIndex() (*index, error) {
 	ix, err := openIndex(r.dir.fs, r.dir.indexDir(), r.sizes, r.log)
 	if err != nil {
@@ -185,8 +189,9 @@ func (r *recovery) startEmpty() error {
 	return r.dir.removeLost()
 }
 
-// catchUp indexes the records that an opened index does not contain yet. If the index has no tail (the position up to
-// which the segments are indexed), it has no entries of records, and catchUp deletes all segments.
+// catchUp adds the missing entries to an index that was just opened. It starts at the index's tail, the position up to
+// which the segments are already indexed. An index without a tail has no entries for any record, so in that case
+// catchUp deletes all segments.
 func (r *recovery) catchUp(ix *index) error {
 	value, err := ix.get(nil, []byte(tailKey))
 	if errors.Is(err, errAbsent) {
@@ -233,7 +238,7 @@ func (r *recovery) replay(ix *index, seg *segment, t tail) error {
 		at := location{segment: seg.id, offset: uint32(offset), payload: h.payload}
 		entry, err := seg.entryFor(at, h)
 		if err != nil {
-			return nil // the record is corrupt and stays out of the index
+			return nil // skip the corrupt record, so that it stays out of the index
 		}
 		key := h.entryKey(nil, object.Hash(xxh3.Hash128(h.key).Bytes()))
 		return ix.set(key, entry, tail{segment: seg.id, end: uint32(offset + h.recordBytes())})
@@ -241,8 +246,8 @@ func (r *recovery) replay(ix *index, seg *segment, t tail) error {
 	return err
 }
 
-// entryFor returns the index entry of a record. It does not verify a chunk, because a chunk is verified when it is
-// read. It reads and verifies an info, because the entry repeats some of the info's fields.
+// entryFor returns the index entry of a record. For an info, entryFor reads and verifies the payload, because the entry
+// repeats some of the info's fields. For a chunk it reads nothing, because a chunk is verified later, when it is read.
 func (g *segment) entryFor(at location, h *header) ([]byte, error) {
 	if h.kind == kindChunk {
 		return at.append(nil), nil

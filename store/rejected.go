@@ -3,16 +3,18 @@ package store
 import "github.com/zeebo/xxh3"
 
 const (
-	// Each of the two Bloom filters has one bit for every rejectedBytesPerBit bytes of the hot set's capacity.
+	// Each of the two Bloom filters of a rejectedSet has one bit for every rejectedBytesPerBit bytes of the hot set's
+	// capacity.
 	rejectedBytesPerBit = 4 << 10
 	leastRejectedWords  = 1 << 10
-	// At most 1/rejectedFill of a filter's bits are set.
+	// A Bloom filter counts as full, and a new one is started, once 1/rejectedFill of its bits are set.
 	rejectedFill = 2
 )
 
-// rejectedSet remembers the objects that the admission filter has recently rejected. It forgets an object once later
-// rejections add up to between one and two times the hot set's capacity, or sooner if the objects are small. It
-// consists of two Bloom filters, so it may report objects that were never added. It is not safe for concurrent use.
+// rejectedSet remembers the objects that the admission filter has recently rejected. The set forgets an object once the
+// sizes of the objects rejected after it add up to between one and two times the hot set's capacity. It forgets sooner
+// if the objects are small. The set consists of two Bloom filters, so it may report objects that were never added. It
+// is not safe for concurrent use.
 type rejectedSet struct {
 	now, before []uint64
 	set         int   // number of bits that are set in the current filter
@@ -54,7 +56,8 @@ func rejectedBits(key []byte, words int) [2]uint64 {
 	return [2]uint64{h.Hi % uint64(64*words), h.Lo % uint64(64*words)}
 }
 
-// averageOver is the count at which an average halves its totals, so that it reflects about this many recent objects.
+// averageOver is roughly how many recent objects count in an average of object sizes (see average). When the number of
+// objects reaches averageOver, that number and the total size are both halved.
 const averageOver = 1 << 16
 
 // average is the average size of recent objects in bytes.

@@ -11,17 +11,20 @@ const (
 	// soonShare defines when an object's second read counts as soon after the first: the bytes that were read from the
 	// disk in between must add up to at most 1/soonShare of the hot set's size.
 	soonShare = 2
-	// rereadUnit is the unit of rereads.clock in bytes. No object in the hot set takes much less memory than one unit.
+	// rereadUnit is the unit of rereads.clock in bytes. The unit is fine enough, because no object in the hot set takes
+	// much less memory than this.
 	rereadUnit = 1 << 10
 )
 
 // rereads detects the small objects that are read from the disk twice within a short time. Only these objects are worth
-// copying into a full hot set, because most other objects would be evicted from it before their next read. Different
+// copying into a full hot set, because the hot set would evict most other objects before their next read. Different
 // keys may share a cell of the table, so some reads are forgotten. It is safe for concurrent use.
 type rereads struct {
-	cells []atomic.Uint64 // a part of a key's hash in the high half, and the clock at its last read in the low half
-	clock atomic.Uint32   // total size of all objects read so far, in rereadUnits; it wraps around
-	soon  uint32          // the longest gap between two reads that counts as soon, in rereadUnits
+	// Each cell describes the last read of one key. The high 32 bits hold a part of the key's hash, and the low 32 bits
+	// hold the value of the field clock at that read.
+	cells []atomic.Uint64
+	clock atomic.Uint32 // total size of all objects read so far, in rereadUnits; it wraps around
+	soon  uint32        // the longest gap between two reads that counts as soon, in rereadUnits
 }
 
 func newRereads(hotBytes int64) *rereads {

@@ -11,9 +11,11 @@ import (
 // Reserve is disk space that is set aside for certain objects. The bytes that the reserve holds are never evicted to
 // make room for other objects.
 type Reserve struct {
-	Bucket, Match string // identify the reserve; the store does not interpret them
+	// Bucket and Match identify the reserve. The store does not interpret them.
+	Bucket, Match string
 	Bytes         int64
-	// Idle is how long a segment of a full reserve must go unread before newer bytes may replace it in the reserve.
+	// Idle applies when the reserve is full. If one of the reserve's segments has not been read for this long, newer
+	// bytes may take that segment's place in the reserve.
 	Idle time.Duration
 }
 
@@ -52,8 +54,8 @@ type reservePlan struct {
 	used []atomic.Int64 // for each reserve, the bytes that it keeps
 }
 
-// use implements UseReserves. It does not wait for a running eviction; the reclaimer adopts the new plan the next time
-// it needs the reserves.
+// use implements UseReserves. It does not wait for a running eviction; the reclaimer switches to the new configuration
+// the next time that it needs the reserves.
 func (r *reserves) use(all []Reserve, of ReserveOf) {
 	plan := r.plan.Load()
 	if len(all) == 0 {

@@ -2,9 +2,10 @@ package store
 
 import "slices"
 
-// This file implements reserves in the reclaimer. The reclaimer does not evict a protected segment, which is one that
-// is nearly full of reserved records. When it evicts any other segment, it copies the reserved records to segments that
-// hold only such records, and that therefore become protected. So each reserved record is written at most twice.
+// This file implements reserves in the reclaimer. A segment that is nearly full of reserved records is protected: the
+// reclaimer does not evict it. When the reclaimer evicts any other segment, it copies that segment's reserved records
+// to segments that hold only reserved records. Those segments become protected in turn, so each reserved record is
+// written at most twice.
 
 const (
 	// countedInOrder is how many candidates unreservedVictim tries in eviction order. If none of them can be evicted,
@@ -15,10 +16,12 @@ const (
 	maxUncopyable = 64
 )
 
-// unreservedVictim returns the segment to evict. It tries the candidates in the order in which choose picks them, and
-// skips those that are protected (nearly full of reserved records). If every candidate is protected, which happens
-// after a disk was lost or made smaller, it returns a protected one. It returns nil if the victim's reserved records
-// cannot be copied for lack of room, and readers still hold the space of a deleted segment.
+// unreservedVictim returns the segment to evict. It tries the candidates in the order in which the function choose
+// picks them, and skips the protected segments, which are nearly full of reserved records. If every candidate is
+// protected, it returns a protected segment anyway; that happens after a disk was lost or made smaller.
+//
+// There may be no room to copy the chosen segment's reserved records. If readers still hold the space of a deleted
+// segment at that time, unreservedVictim returns nil, because that space becomes free when the readers finish.
 func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *segment) *segment {
 	ix := r.db.readable()
 	if !r.reserves.adopt() || ix == nil {
@@ -50,7 +53,9 @@ func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *se
 			return seg
 		case r.segments.hasUnlinked():
 			return nil
-		default: // a crash during an eviction left no room for copies, so another victim must be evicted first
+		default:
+			// There is no room to copy this segment's reserved records, because a crash interrupted an earlier
+			// eviction. Skip the segment, so that another segment is evicted first.
 			uncopyable = append(uncopyable, seg)
 		}
 	}
@@ -67,7 +72,8 @@ func (t *retirement) keep(one *retired) bool {
 	if !reserves.tallies[from].has(reserve) || !reserves.isCurrent(t.ix, from, int64(one.at.offset), &one.h) {
 		return false
 	}
-	seg, err := t.copy(one, &t.writer.kept) // a record that cannot be copied is evicted
+	// If the copy fails, the record is evicted with its segment.
+	seg, err := t.copy(one, &t.writer.kept)
 	if seg != nil && !reserves.tallies[seg].has(reserve) {
 		reserves.change(seg, func(t *tally) { t.share(reserve).isAdmitted = true })
 	}

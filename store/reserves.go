@@ -11,15 +11,15 @@ import (
 )
 
 // reserves counts how many bytes of each segment belong to each reserve. One reserve's bytes in one segment are called
-// a share. While a reserve has room it admits shares, which means that it keeps their records. A segment that is nearly
-// full of admitted shares is protected from eviction. When any other segment is evicted, its admitted records are
-// copied to segments that hold only such records (reservecopies.go).
+// a share. While a reserve has room it admits shares: the records of an admitted share are kept from eviction. A
+// segment that is nearly full of admitted shares is protected from eviction. When any other segment is evicted, its
+// admitted records are copied to segments that hold only admitted records (reservecopies.go).
 //
-// Reserves add no work to writes and hits. The maintenance loop counts the segments, and the reclaimer counts a segment
-// that it is about to evict, in case the loop has not reached that segment yet. Nothing is recorded on the disk.
-// reclaimer.mu guards all fields except plan.
+// Reserves add no work to writes and hits. The maintenance loop counts the reserved bytes in each segment. The
+// reclaimer also counts them in a segment that it is about to evict, in case the loop has not reached that segment yet.
+// Nothing is recorded on the disk. reclaimer.mu guards all fields except plan.
 type reserves struct {
-	plan atomic.Pointer[reservePlan] // nil without reserves
+	plan atomic.Pointer[reservePlan] // the latest configuration from UseReserves; nil if there are no reserves
 
 	segments *segments
 	space    *space
@@ -27,7 +27,7 @@ type reserves struct {
 	liveness liveness
 	now      func() time.Time
 
-	counted  *reservePlan // the configuration of reserves for which tallies was computed
+	counted  *reservePlan // the configuration for which the field tallies was computed
 	tallies  map[*segment]*tally
 	versions newestVersions
 	passes   uint64 // how many times a whole segment has been counted
@@ -104,7 +104,8 @@ func (r *reserves) isProtected(seg *segment) bool {
 	return r.tallies[seg].admitted() >= (seg.bytes-min(object.ChunkBytes, seg.bytes/4))/10*9
 }
 
-// change calls f to modify a segment's tally, and then updates the used bytes of each reserve.
+// change calls f to modify a segment's tally (its count of bytes per reserve), and then updates each reserve's total of
+// used bytes.
 func (r *reserves) change(seg *segment, f func(*tally)) {
 	before := r.tallies[seg]
 	if before == nil {
@@ -137,8 +138,8 @@ func (r *reserves) forget(seg *segment) {
 	}
 }
 
-// count adds up a segment's reserved bytes, and returns how many records it examined. If all is false, it examines only
-// the records that were added since the last count.
+// count adds up a segment's reserved bytes, and returns how many records it examined. If the parameter all is false, it
+// examines only the records that were added since the last count.
 func (r *reserves) count(ix *index, seg *segment, all bool) (records int) {
 	r.change(seg, func(t *tally) {
 		if all || t.end == 0 {
@@ -149,11 +150,14 @@ func (r *reserves) count(ix *index, seg *segment, all bool) (records int) {
 			}
 		}
 		end := seg.size.Load()
-		_ = seg.walk(t.end, func(offset int64, h *header) error { // unreadable records are not worth keeping
+		// Ignore an error of the walk, because records that cannot be read are not worth keeping.
+		_ = seg.walk(t.end, func(offset int64, h *header) error {
 			records, end = records+1, max(end, offset+h.recordBytes())
 			if reserve := r.counted.reserveOf(h); reserve >= 0 && r.isCurrent(ix, seg, offset, h) {
 				t.share(reserve).bytes += h.recordBytes()
-				if r.hot.hasRecord(hashOfKey(h), h.kind) { // reads from memory do not set seg.isRead
+				// Treat the segment as read if the hot set has a copy of the record, because reads from memory do not
+				// set seg.isRead.
+				if r.hot.hasRecord(hashOfKey(h), h.kind) {
 					t.lastRead = r.now()
 				}
 			}
@@ -174,8 +178,9 @@ func (r *reserves) isCurrent(ix *index, seg *segment, offset int64, h *header) b
 	return current && !dead && (h.kind == kindInfo || !r.versions.isReplaced(ix, hash, h))
 }
 
-// admit makes each reserve keep the bytes that it has in seg, if the reserve has room or can make room by releasing
-// segments that have not been read for Reserve.Idle. seg must have been counted.
+// admit makes each reserve protect its records in seg from eviction, if the reserve has room for them. A full reserve
+// first tries to make room by releasing segments that have not been read for Reserve.Idle. The reserved bytes in seg
+// must already have been counted.
 func (r *reserves) admit(seg *segment) {
 	for _, s := range r.tallies[seg].shares {
 		if !s.isAdmitted && (r.hasRoom(s.reserve) || r.releaseIdle(s.reserve, seg)) {
@@ -184,8 +189,9 @@ func (r *reserves) admit(seg *segment) {
 	}
 }
 
-// releaseIdle makes room in a full reserve for the recently read segment inUse, by no longer keeping the reserve's
-// bytes in segments that have not been read for Reserve.Idle. It reports whether the reserve now has room.
+// releaseIdle tries to make room in a full reserve for the segment inUse, provided that inUse was read recently. To
+// make room, the reserve stops protecting its bytes in segments that have not been read for Reserve.Idle. releaseIdle
+// reports whether the reserve now has room.
 func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	since := r.now().Add(-r.counted.all[reserve].Idle)
 	if !r.lastRead(inUse).After(since) {
@@ -201,8 +207,8 @@ func (r *reserves) releaseIdle(reserve int, inUse *segment) bool {
 	return true
 }
 
-// first returns the segment with the lowest rank among the segments in which the reserve keeps bytes. It returns nil if
-// there is none.
+// first looks at the segments in which the reserve keeps bytes, and returns the one for which the function rank gives
+// the lowest value. It returns nil if the reserve keeps no bytes.
 func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment) {
 	var lowest int64
 	for seg, t := range r.tallies {
@@ -218,8 +224,8 @@ func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment
 	return first
 }
 
-// lastRead returns when a read of a counted segment was last noticed. If the segment's isRead flag is set, lastRead
-// clears the flag and uses the current time.
+// lastRead returns when the store last noticed a read of seg, whose reserved bytes must have been counted. If
+// seg.isRead shows a new read, lastRead clears that flag and records the current time.
 func (r *reserves) lastRead(seg *segment) time.Time {
 	t := r.tallies[seg]
 	if seg.isRead.Swap(false) {

@@ -19,17 +19,19 @@ var errSlow = errors.New("an operation has not ended in time")
 type runner struct {
 	now   func() time.Time
 	after func(time.Duration) <-chan time.Time
-	slots chan struct{} // limits the concurrent operations, and so the threads that the disk can block
-	late  func(error)   // gets the result of each abandoned operation; may be nil
+	slots chan struct{} // a semaphore that limits concurrent operations, and so the threads that can block
+	// late receives the result of each abandoned operation, once the operation has ended. It may be nil.
+	late func(error)
 
 	overdue atomic.Int64 // the number of abandoned operations that are still running
 
 	mu           sync.Mutex // guards hangingSince, and serialises changes to overdue
-	hangingSince time.Time  // valid while overdue is positive
+	hangingSince time.Time  // when overdue last rose from 0; valid only while overdue is positive
 }
 
 // within runs op and returns its result. The error is errSlow if op takes longer than patience, or if an earlier
-// operation still hangs. op may then still run, so it must not use memory that the caller reuses.
+// operation still hangs. op may still be running after within has returned errSlow, so op must not use memory that the
+// caller reuses.
 func within[T any](r *runner, patience time.Duration, op func() (T, error)) (T, error) {
 	var result, none T
 	if r.overdue.Load() > 0 {
@@ -58,7 +60,7 @@ func within[T any](r *runner, patience time.Duration, op func() (T, error)) (T, 
 	return none, errSlow
 }
 
-// start runs op in a new goroutine when a slot is free.
+// start runs op in a new goroutine, which first waits until the limit on concurrent operations (r.slots) allows it.
 func (r *runner) start(op func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -77,8 +79,8 @@ func (r *runner) countOverdue(change int64) {
 	}
 }
 
-// hasHungFor reports whether at least one operation that has timed out was still running at every moment of the last
-// period of length d.
+// hasHungFor reports whether the disk has been hanging without a break for at least d. The disk counts as hanging while
+// any operation that has timed out is still running.
 func (r *runner) hasHungFor(d time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,7 +96,8 @@ const pieceBytes = 256 << 10
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
 // readInPieces reads like file.ReadAt, but through pooled buffers, so that a read can safely be abandoned. For each
-// buffer it calls run with a function that does the read, and run may abandon that function.
+// buffer, readInPieces calls the callback run, and passes it a function that fills the buffer. The callback may stop
+// waiting for that function after a timeout.
 func readInPieces(
 	file io.ReaderAt, p []byte, off int64, run func(func() (int, error)) (int, error),
 ) (done int, _ error) {

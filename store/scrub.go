@@ -18,9 +18,9 @@ import (
 const (
 	scrubBytesPerTick   = 4 << 20
 	scrubEntriesPerTick = 1024
-	// scrubEntriesIfBusy replaces scrubEntriesPerTick if the store has served more than scrubEntriesIfBusy requests
-	// since the last tick. Each entry costs a random read, and clients need the disk more. The clients' reads verify
-	// records too.
+	// scrubEntriesIfBusy is how many entries the scrubber verifies per tick while the store is busy. The store counts
+	// as busy if it has served more than this same number of requests since the last tick. The scrubber slows down
+	// because each entry costs a random read, and clients need the disk more. The clients' reads verify records too.
 	scrubEntriesIfBusy = 64
 )
 
@@ -29,11 +29,11 @@ type scrubber struct {
 	db         *database
 	segments   *segments
 	reader     *reader
-	popularity *popularity // its clock shows whether the store is busy
+	popularity *popularity // provides the count of requests, which shows whether the store is busy
 	log        *slog.Logger
 
-	next     []byte // the next index key; nil means the first one
-	payload  []byte // reused for each record
+	next     []byte // the index key at which the next tick continues; nil means the start of the index
+	payload  []byte // a buffer that is reused for the payload of each record
 	lastTick int64  // the value of popularity.clock at the last tick
 }
 
@@ -66,10 +66,12 @@ func (s *scrubber) verifySome(ix *index) {
 		}
 		done += s.verifyEntry(ix, e)
 	}
-	s.next = slices.Concat(entries[len(entries)-1].key, []byte{0}) // the smallest key after the last entry's key
+	// Continue next time with the smallest possible key after the last entry's key.
+	s.next = slices.Concat(entries[len(entries)-1].key, []byte{0})
 }
 
-// nextEntries copies the next entries, so that no iterator stays open after a tick.
+// nextEntries returns copies of the next index entries to verify; the parameter most limits their number. It copies the
+// entries so that no iterator stays open after a tick.
 func (s *scrubber) nextEntries(ix *index, most int) ([]indexEntry, error) {
 	var entries []indexEntry
 	from := s.next

@@ -17,20 +17,20 @@ import (
 
 const segmentSuffix = ".seg"
 
-// segment is one file of records. The bytes that lie before the offset in the field size never change. The table of
-// segments holds one reference to the segment, and so does every open chunk. The file is closed when the last reference
-// is released.
+// segment is one file of records. The file is append-only: the bytes before the offset in the field size never change.
+// A segment is reference-counted. The table of segments holds one reference, and each open chunk holds another. The
+// file is closed when the last reference is released.
 type segment struct {
 	id     uint64
 	path   string
 	file   vfs.File
 	volume *volume
-	bytes  int64 // the bytes that the segment counts against the capacity
+	bytes  int64 // how many bytes of the capacity the segment uses
 	// isInherited is true if an earlier process wrote the segment. modified is then the file's modification time.
 	isInherited bool
 	modified    time.Time
 
-	size atomic.Int64 // end of the last whole record
+	size atomic.Int64 // the offset at which the last whole record ends
 	refs atomic.Int64
 	use  eviction.Segment
 	// marks holds the read marks: two bits for each 1<<markShift bytes of the file. One bit is set when an info that
@@ -39,12 +39,12 @@ type segment struct {
 	markShift uint8
 	// isRead is set by each read, and cleared by reserves.lastRead.
 	isRead atomic.Bool
-	// isReserved is true if a reserve has admitted some of the segment's records.
+	// isReserved is true if a reserve keeps some of the segment's records from being evicted.
 	isReserved atomic.Bool
 	// isOpen is true while a stream appends to the segment.
 	isOpen atomic.Bool
-	// isDeleted is true if the segment was evicted while it had readers. isEmptied is true if its file was then
-	// truncated, so that those readers can no longer read it.
+	// isDeleted is true if the segment was evicted while it had readers. isEmptied is true if the segment's file was
+	// then also truncated, so that those readers can no longer read the file.
 	isDeleted, isEmptied atomic.Bool
 	// state is the last observed size and change time of the file. It is nil until the first append or call of
 	// Chunk.Span.
@@ -57,7 +57,7 @@ type segment struct {
 	untrack func()
 }
 
-// retain adds a reference, unless the last one was released.
+// retain adds a reference and returns true. If the last reference has already been released, it returns false.
 func (g *segment) retain() bool {
 	for n := g.refs.Load(); n > 0; n = g.refs.Load() {
 		if g.refs.CompareAndSwap(n, n+1) {
@@ -67,8 +67,7 @@ func (g *segment) retain() bool {
 	return false
 }
 
-// release releases one reference. If it was the last one, release closes the file and returns the
-// error.
+// release releases one reference. After the last reference it closes the file, and returns any error from closing.
 func (g *segment) release() error {
 	if g.refs.Add(-1) > 0 {
 		return nil
@@ -168,7 +167,8 @@ func (g *segment) readPayload(at location, h *header, p []byte) error {
 // readCached fills p, which is at most one chunk long, from offset off of the file. It tries the page cache first,
 // which usually has the bytes. With Options.Background it gives up if the disk hangs.
 func (g *segment) readCached(p []byte, off int64) error {
-	// Only vfs.Default may be bypassed. An extra disk's guard and a custom Options.FS must see every read.
+	// Read the file descriptor directly only if the file system is vfs.Default. Any other file system (an extra disk's
+	// guardedFS, or a custom Options.FS) must see every read.
 	v := g.volume
 	switch {
 	case v.dir.fs == vfs.Default && readFromPageCache(g.file.Fd(), p, off):
@@ -185,15 +185,15 @@ func (g *segment) readCached(p []byte, off int64) error {
 	return err
 }
 
-// unlessHung calls read, and abandons it if the home disk hangs. On an extra disk it calls read directly, because the
-// file's guard already has a timeout.
+// unlessHung calls the function read, and stops waiting for it if the home disk hangs. On an extra disk unlessHung adds
+// no timeout, because every operation on that disk's files already has one (see guard).
 func (g *segment) unlessHung(read func() (int, error)) (int, error) {
 	if g.volume.reads == nil {
 		return read()
 	}
 	return within(g.volume.reads, slowAfter, func() (int, error) {
 		if !g.retain() {
-			return 0, fs.ErrClosed // the caller gave up and released the segment
+			return 0, fs.ErrClosed // skip the read: the caller has timed out and released the segment
 		}
 		defer g.release() //nolint:errcheck // a file that was only read has nothing to report
 		return read()

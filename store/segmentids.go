@@ -2,20 +2,21 @@ package store
 
 // This file creates a stream's next segment, and assigns its id.
 
-// idsAside is how many segment ids are set aside at a time for the streams other than writer.active. The segments of
-// those streams need ids below the index's tail, so that recovery does not replay them (see writer).
+// idsAside is how many segment ids are set aside at a time for the streams other than writer.active. After a crash,
+// recovery replays the segments from a stored id (the index's tail) onwards, and it must not replay the segments of
+// those streams (see writer). Ids that were set aside in advance are below the tail, so recovery skips them.
 const idsAside = 1024
 
 // segmentIDs allocates the ids of new segments. The lock of the stream writer.active guards all fields.
 type segmentIDs struct {
 	last uint64 // the highest id that was ever used or set aside
-	// The ids in [next, end) were set aside and are still unused. The field named "of" is the index for which they were
-	// set aside; the ids are all lower than the segment id in that index's tail.
+	// The ids in [next, end) were set aside and are still unused. They are valid only for the index in the field "of".
+	// All of them are lower than the segment id in that index's tail (the position from which recovery replays).
 	of        *index
 	next, end uint64
 }
 
-// left returns how many unused ids remain of those that were set aside for the index ix.
+// left returns how many of the ids that were set aside for the index ix are still unused.
 func (s *segmentIDs) left(ix *index) uint64 {
 	if s.of != ix {
 		return 0
@@ -59,7 +60,8 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	if v == nil {
 		return errNoRoom
 	}
-	mayUseSpareRoom := to == &w.kept // the spare room is only for copies of reserved records
+	// The spare room (space.spare) is held back for copies of reserved records, so only their stream may use it.
+	mayUseSpareRoom := to == &w.kept
 	if w.space.room() == 0 && !mayUseSpareRoom {
 		return errNoRoom
 	}
@@ -78,10 +80,12 @@ func (w *writer) fit(ix *index, to *stream, n int64) error {
 	return nil
 }
 
-// nextID returns the id for a stream's next segment, which will be created on disk v. The streams other than the active
-// one take their ids from a range that was set aside. Setting a new range aside ends the active stream's segment, so
-// nextID does that before the old range is used up, at a time when the active stream needs a new segment anyway. The
-// caller holds the active stream's lock.
+// nextID returns the id for a stream's next segment, which will be created on disk v. The caller holds the lock of the
+// active stream (writer.active).
+//
+// All other streams take their ids from a range that was set aside. Setting a new range aside ends the active stream's
+// segment, even if that segment is not full. To avoid that waste, nextID renews the range early, when the active stream
+// needs a new segment anyway.
 func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	ids, isActive := &w.ids, to == w.active()
 	left := ids.left(ix)
@@ -98,7 +102,9 @@ func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	case !isActive:
 		ids.next++
 		return ids.next - 1, nil
-	case v.isExtra(): // record the id in the index, so that a later process without this disk does not reuse it
+	case v.isExtra():
+		// Record the id in the index. Otherwise a later process that runs without this disk would not see the segment,
+		// and could reuse its id.
 		err := w.claim(ix, ids.last+1)
 		return ids.last, err
 	}
@@ -106,9 +112,9 @@ func (w *writer) nextID(ix *index, to *stream, v *volume) (uint64, error) {
 	return ids.last, nil
 }
 
-// claim records that the ids up to id are taken. It moves the index's tail (the position from which recovery replays)
-// to the start of that segment, and syncs the index. The caller holds the lock of the active stream, which must have no
-// segment.
+// claim records that all segment ids up to and including id are in use. It moves the index's tail (the position from
+// which recovery replays) to the start of the segment with that id, and syncs the index. The caller holds the lock of
+// the active stream, which must have no open segment.
 func (w *writer) claim(ix *index, id uint64) error {
 	w.ids.last = id
 	return ix.setTail(tail{segment: id})

@@ -25,7 +25,7 @@ type segments struct {
 
 	mu      sync.RWMutex
 	byID    map[uint64]*segment
-	inOrder []*segment // by id
+	inOrder []*segment // the same segments as in byID, sorted by id
 	// held is the space that all segments use, including deleted ones that readers still have open.
 	held atomic.Int64
 	// closing tracks the goroutines that close the files of deleted segments. It is nil without Options.Background.
@@ -109,7 +109,7 @@ func (t *segments) removeAllOf(v *volume) {
 	}
 }
 
-// sorted returns the segments, oldest first, without new references.
+// sorted returns the segments, oldest first. It does not add references to them.
 func (t *segments) sorted() []*segment {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -122,8 +122,11 @@ func (t *segments) position(id uint64) (at int, isThere bool) {
 }
 
 // idle returns the segments that may be evicted, oldest first. It adds no references, because only the reclaimer
-// removes segments. While a removed segment still has readers, idle returns only segments without readers. Evicting
-// another segment with readers would free no space, so slow readers could make the store evict everything.
+// removes segments.
+//
+// Normally the result is all segments. But while an already evicted segment still has readers, the result is only the
+// segments without readers. Evicting a segment with readers frees no space yet, so without this rule slow readers could
+// make the store evict everything.
 func (t *segments) idle() []*segment {
 	all := t.sorted()
 	if !t.hasUnlinked() {
@@ -132,7 +135,8 @@ func (t *segments) idle() []*segment {
 	return slices.DeleteFunc(all, func(seg *segment) bool { return seg.refs.Load() > 1 })
 }
 
-// hasUnlinked reports whether a removed segment is still open.
+// hasUnlinked reports whether readers still have a segment open that was removed from the table, so that its space is
+// not free yet.
 func (t *segments) hasUnlinked() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -143,7 +147,7 @@ func (t *segments) hasUnlinked() bool {
 	return unlinked > 0
 }
 
-// hasAtLeast reports whether passes returns true for at least count segments.
+// hasAtLeast reports whether the function passes returns true for at least count segments.
 func (t *segments) hasAtLeast(count int, passes func(*segment) bool) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -179,9 +183,9 @@ func (t *segments) create(v *volume, id uint64) (*segment, error) {
 	return t.track(v, id, file, t.segmentBytes), nil
 }
 
-// open opens a segment that an earlier process wrote. The segment counts against the capacity with the size that was
-// preallocated for it, because the file system may still reserve that space. The current Options.SegmentBytes is not
-// used for this: if that option was raised after the segment was written, a full store would seem far too large and
+// open opens a segment that an earlier process wrote. The segment's whole preallocated size counts against the
+// capacity, because the file system may still reserve that space. open takes that size from the file, and not from the
+// current Options.SegmentBytes. Otherwise, after that option was raised, a full store would seem far too large and
 // evict most of its data.
 func (t *segments) open(v *volume, id uint64) (*segment, error) {
 	file, err := v.dir.fs.Open(v.segmentPath(id))
@@ -219,7 +223,8 @@ func (t *segments) track(v *volume, id uint64, file vfs.File, bytes int64) *segm
 }
 
 // closeFile closes the file of a segment without references, and frees its space and memory. Closing a deleted file
-// writes to the disk, so with Options.Background a goroutine closes it, and the reader does not wait.
+// writes to the disk, so with Options.Background a separate goroutine closes a deleted file. The reader that released
+// the last reference then does not have to wait.
 func (t *segments) closeFile(seg *segment) error {
 	closeNow := func() error {
 		defer seg.untrack()
@@ -237,8 +242,9 @@ func (t *segments) closeFile(seg *segment) error {
 	return nil
 }
 
-// unlink deletes a segment's file. The segment stays in the table and can still be read. unlink ignores an error of an
-// extra disk, because after the error that disk gets no new segments until a probe has deleted the file.
+// unlink deletes a segment's file. The segment stays in the table and can still be read. If the deletion fails on an
+// extra disk, unlink still returns nil. That is safe, because the error pauses the disk: it gets no new segments until
+// extraDisks.probe has deleted the file.
 func (t *segments) unlink(seg *segment) error {
 	if err := seg.volume.dir.fs.Remove(seg.path); !errors.Is(err, errExtraDisk) {
 		return err

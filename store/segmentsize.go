@@ -5,8 +5,8 @@ package store
 const markBytes = 4096
 
 // markShiftFor returns log2 of the number of bytes that share one read mark, the bit that tells whether a record was
-// read. It chooses the finest resolution at which the marks for the whole capacity take at most the number of bytes
-// given by memory.
+// read. The parameter memory limits the bytes that the marks for the whole capacity may take, and the result is the
+// finest resolution within that limit.
 func markShiftFor(capacity, memory int64) (shift uint8) {
 	for 1<<shift < markBytes || capacity>>shift > 4*memory {
 		shift++

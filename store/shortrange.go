@@ -11,9 +11,10 @@ const shortRangeBytes = 32 << 10
 // returns nil if accept returns false. A nil result does not mean that the range is not stored; the caller must then
 // use Info and Chunk.
 //
-// ReadShortRange also returns nil unless the info, the chunk and the following chunk (if it is in the same extent) were
-// all read recently. A sequential reader has not read the following chunk yet, so it gets nil and uses the ordinary
-// read path, which can read ahead.
+// ReadShortRange also returns nil for a client that seems to read sequentially, so that the client uses the ordinary
+// read path, which can read ahead. It serves the range only if the info, the chunk and the following chunk were all
+// read recently, and a sequential client has not read the following chunk yet. The following chunk is checked only if
+// it lies in the same extent (see object.ExtentBytes).
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -21,8 +22,8 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 	return s.reader.readShortRange(key, r, accept)
 }
 
-// readShortRange implements ReadShortRange. It returns nil unless the locations and headers of the info and the chunk
-// are cached (see heads), and accept returns true.
+// readShortRange implements ReadShortRange. It returns a hit only if accept returns true, and if the cache of record
+// headers (see heads) has both the info and the chunk. Otherwise it returns nil.
 func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
@@ -57,8 +58,8 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 	return o
 }
 
-// strongInfo returns the cached head of a key's info. It returns nil if the head is not cached, if the info has no
-// strong ETag, or if a change to the info is queued.
+// strongInfo returns the cached head (the location and header) of a key's info. It returns nil if the head is not
+// cached, if the info has no strong ETag, or if a change to the info is queued.
 func (r *reader) strongInfo(ix *index, key object.Key, hash object.Hash) *head {
 	if r.queued.has(hash) {
 		return nil
@@ -70,8 +71,8 @@ func (r *reader) strongInfo(ix *index, key object.Key, hash object.Hash) *head {
 	return nil
 }
 
-// countInfo tells the eviction policy that the info record that h describes was read. It returns false if the info was
-// evicted.
+// countInfo tells the eviction policy that an info was read. h holds the location of the info's record. countInfo
+// returns false if the record was evicted.
 func (r *reader) countInfo(h *head) bool {
 	seg := r.segments.acquire(h.at.segment)
 	if seg == nil {

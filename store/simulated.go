@@ -7,8 +7,8 @@ import (
 
 // simulatedFS is a file system whose operations take time on the clock of a testing/synctest bubble.
 type simulatedFS interface {
-	// MaintenanceTicks returns the channel that triggers the maintenance loop. It replaces the usual ticker, because
-	// each tick verifies records, and a simulated clock would tick so often that this would be costly.
+	// MaintenanceTicks returns the channel that triggers the maintenance loop. The channel replaces the usual ticker,
+	// which would fire very often on a fast simulated clock. That would be costly, because each tick verifies records.
 	MaintenanceTicks() <-chan time.Time
 }
 

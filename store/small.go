@@ -10,7 +10,8 @@ import (
 const nearBytes = 4 << 10
 
 // ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the index. It
-// returns the object if accept returns true for the object. Only then does the eviction policy count the read.
+// passes the object to the function accept. If accept returns true, ReadSmall returns the object, and the eviction
+// policy counts the read. Otherwise ReadSmall returns nil and counts nothing.
 //
 // A nil result does not mean that the object is not stored. The object's location may not be in memory, or its records
 // may be far apart or damaged. The caller must then use Info and Chunk to find out whether the object is stored.
@@ -31,7 +32,7 @@ func (s *Store) OpenSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	return s.reader.readSmall(key, true, accept)
 }
 
-// readSmall implements ReadSmall and OpenSmall. It returns nil unless the object's location is cached and accept
+// readSmall implements ReadSmall and OpenSmall. It returns a hit only if the object's location is cached and accept
 // returns true.
 func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
@@ -74,15 +75,15 @@ func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool)
 	return o
 }
 
-// maySend reports whether the kernel might be able to send a small object's chunk from the file. If not, the caller
-// reads the chunk together with the headers, in one request to the disk.
+// maySend reports whether the kernel might be able to send a small object's chunk from the file. If the result is
+// false, the caller reads the chunk's bytes together with the records' headers, in one request to the disk.
 func (g *segment) maySend(chunk location) bool {
 	return chunk.payload >= object.BlockBytes && !g.lacksPage(int64(chunk.offset)+object.BlockBytes/2)
 }
 
 // readSlot reads a small object's info record and chunk record with one read. If isHeaderOnly is set, it leaves out the
-// chunk's payload. It returns a Hit that holds the info, and separately the bytes of the chunk's record. It parses the
-// chunk's header into f. The hit is nil if either record is not the requested one.
+// chunk's payload. The result o holds the info, and the result chunk holds the raw bytes of the chunk's record.
+// readSlot also stores the chunk's parsed header in f. o is nil if either record is not the requested one.
 func readSlot(f *found, key []byte, at *located, isHeaderOnly bool) (o *Hit, chunk []byte) {
 	gap := int64(at.chunk.offset) - int64(at.info.offset)
 	n := gap + int64(headerBytes(len(key), at.chunk.payload))

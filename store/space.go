@@ -7,14 +7,14 @@ import (
 
 // space is the part of the store that compares the size of its files with the capacities of the disks.
 type space struct {
-	capacity     int64 // of all disks together
+	capacity     int64 // the capacity of all disks together, in bytes
 	reserve      int64 // bytes set aside for Pebble's flushes and manifests
 	segmentBytes int64
-	volumes      []*volume // the home disk is the first
+	volumes      []*volume // all disks, beginning with the home disk
 	db           *database
 	segments     *segments
-	mostAhead    int64 // upper limit of the method ahead; 0 without Options.Background
-	// spare is the number of free segments that are held back for copying the records of reserves.
+	mostAhead    int64 // the highest value that the method ahead returns; 0 without Options.Background
+	// spare is the number of segments for which room is held back, so that an eviction can copy reserved records.
 	spare atomic.Int64
 }
 
@@ -62,8 +62,8 @@ func (s *space) roomOn(v *volume) int64 {
 	return max(free, 0) / s.segmentBytes
 }
 
-// room returns how many new segments all disks can take now, not counting those that are held back for reserves (the
-// field spare).
+// room returns how many new segments all disks together can take now. The result excludes the room that is held back
+// for copying reserved records (the field spare).
 func (s *space) room() (segments int64) {
 	for _, v := range s.volumes {
 		segments += s.roomOn(v)
@@ -71,8 +71,8 @@ func (s *space) room() (segments int64) {
 	return max(0, segments-s.spare.Load())
 }
 
-// ahead returns the number of additional segments for which the reclaimer's goroutine keeps room free, so that none of
-// the parallel write streams has to wait for an eviction.
+// ahead returns how many extra segments' worth of space the reclaimer's goroutine frees in advance. With that space
+// free, none of the parallel write streams has to wait for an eviction.
 func (s *space) ahead() int64 {
 	var usable int64
 	for _, v := range s.volumes {
@@ -87,8 +87,8 @@ func (s *space) ahead() int64 {
 // evicted.
 func (s *space) hasRoom() bool { return s.room() > 0 && s.overfull() == nil }
 
-// overfull returns a disk whose segments exceed its capacity, or nil. That happens if the index grows, or if the
-// capacity was lowered.
+// overfull returns a disk whose segments exceed its capacity, or nil if there is none. A disk can exceed its capacity
+// if the index grows, or if the capacity was lowered.
 func (s *space) overfull() *volume {
 	for _, v := range s.volumes {
 		if v.isWritable() && v.segments.Load() > 0 && s.free(v) < 0 {

@@ -6,13 +6,15 @@ import (
 	"rookery/internal/object"
 )
 
-// Span returns the part of the segment's file that holds up to max bytes of the chunk, starting at off. It includes
-// only blocks that were verified within verifiedFor and since the file last changed, and that are still in the kernel's
-// page cache. So the kernel sends verified bytes and does not read the disk. If there are no such blocks, Length is 0,
-// and the caller uses ReadAt, which verifies the bytes. The file stays open until Close.
+// Span returns a part of the segment's file that the kernel may send directly. The part holds up to max bytes of the
+// chunk, starting at off. The file stays open until Close.
 //
-// If the kernel drops a page and reads it from the disk again, Span notices that only if ReadAt caused the read. The
-// time limit verifiedFor bounds the risk of sending such a page unverified.
+// The span includes only blocks that meet three conditions: the block was verified within verifiedFor, the file has not
+// changed since then, and the block is still in the kernel's page cache. So the kernel sends verified bytes and does
+// not read the disk. If no block qualifies, Length is 0, and the caller uses ReadAt, which verifies the bytes.
+//
+// The kernel may drop a verified page and later read it from the disk again. Span notices the new read only if ReadAt
+// caused it. In other cases the page may be sent unverified, and the time limit verifiedFor bounds that risk.
 func (c *Chunk) Span(off, max int64) object.Span {
 	if !c.hasSpans() || off < 0 {
 		return object.Span{}
@@ -28,8 +30,9 @@ func (c *Chunk) Span(off, max int64) object.Span {
 	return object.Span{FD: c.seg.file.Fd(), Offset: c.start + off, Length: n, Source: c, Generation: v.file.generation}
 }
 
-// trustedBytes returns how many bytes, starting at off and up to max, were recently verified according to v and are in
-// the page cache.
+// trustedBytes returns how many bytes of the chunk, starting at off, can be used without another checksum test. The
+// result is at most max. The bytes must be in the page cache, and the table v must show that they were verified
+// recently.
 func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
 	now, length := minuteOf(c.reader.verifier.now()), int64(c.at.payload)
 	end := off - off%object.BlockBytes
@@ -56,8 +59,8 @@ func (c *Chunk) readTrusted(p []byte, off int64) int {
 		n = c.trustedBytes(v, off, int64(len(p)))
 	}
 	isRead := n > 0 && c.seg.readCached(p[:n], c.start+off) == nil
-	// Call observe even if nothing was read, because blocks are marked as verified only after observe has seen that the
-	// file stayed unchanged for long enough (see settleTime).
+	// Call observe even if nothing was read. Blocks can be marked as verified only after observe has seen the file stay
+	// unchanged for long enough (see settleTime), so without this call they might never be marked.
 	if now := c.reader.verifier.observe(c.seg); !isRead || now != v.file {
 		return 0
 	}
@@ -65,8 +68,8 @@ func (c *Chunk) readTrusted(p []byte, off int64) int {
 }
 
 // IsIntact reports whether the file still holds the correct bytes for a span. It implements object.SpanSource, and may
-// be called after Close. If the file has changed since Span returned the span, it verifies the span's blocks again. An
-// evicted segment cannot be checked, and counts as intact.
+// be called after Close. If the file has changed since the method Span returned the span, IsIntact verifies the span's
+// blocks again. An evicted segment cannot be checked, and counts as intact.
 func (c *Chunk) IsIntact(span object.Span) bool {
 	if c.reader.segments.acquire(c.seg.id) == nil {
 		return true
@@ -108,7 +111,9 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	if n < left {
 		n -= n % object.BlockBytes
 	}
-	var last [1]byte // read the last byte, because inPageCache also returns true for pages that are still loading
+	// Also try to read the last byte without waiting, because inPageCache returns true even for pages that are still
+	// being loaded from the disk.
+	var last [1]byte
 	if n <= 0 || !inPageCache(fd, c.start+off, n) || !readFromPageCache(fd, last[:], c.start+off+n-1) {
 		return object.Span{}, nil
 	}
@@ -116,8 +121,8 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	return object.Span{FD: fd, Offset: c.start + off, Length: n}, c.sums[4*first:][:4*blocks]
 }
 
-// recordVerified marks the blocks of [from, to) as verified. state is the result of settledState from before the blocks
-// were read. If state is nil, nothing is marked.
+// recordVerified marks the blocks in the chunk's bytes [from, to) as verified. The parameter state must come from a
+// call of settledState before the blocks were read. If state is nil, nothing is marked.
 func (c *Chunk) recordVerified(state *fileState, from, to int64) {
 	if state == nil || !c.hasSpans() {
 		return

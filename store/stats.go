@@ -9,11 +9,11 @@ import (
 
 // Stats is a snapshot of the store's statistics. Sizes are in bytes.
 type Stats struct {
-	Capacity int64 // of all disks together
+	Capacity int64 // the capacity of all disks together
 	// Used is the space that the store uses on the disk: segments with their preallocated size,
 	// deleted segments that readers still have open, and Pebble's files. It never exceeds Capacity.
 	Used       int64
-	IndexBytes int64 // Pebble's files
+	IndexBytes int64 // the size of Pebble's files
 	Segments   int   // the number of segments, without deleted ones that are still open
 
 	HotCapacity int64
@@ -89,8 +89,8 @@ func (s *Store) Healthy() error {
 	return s.refusal()
 }
 
-// refusal returns an ErrFull if the store accepts no writes now. Unlike Healthy, it ignores a full disk once it is time
-// to retry the disk.
+// refusal returns an ErrFull if the store accepts no writes now. Unlike Healthy, it stops reporting a full disk when a
+// retry is due, so that the next write can test the disk.
 func (s *Store) refusal() error {
 	if s.full.is(s.opt.Now()) {
 		return ErrFull
@@ -131,8 +131,8 @@ func (s *Store) registerGauges() {
 	}
 }
 
-// unregisterGauges removes the gauges from the set, so that another store of the same node can
-// register its own.
+// unregisterGauges removes the gauges from Options.Metrics, so that another store of the same node can register gauges
+// with the same names.
 func (s *Store) unregisterGauges() {
 	for name := range s.gauges() {
 		s.opt.Metrics.UnregisterMetric(name)

@@ -17,8 +17,8 @@ var (
 	ErrFull = errors.New("disk is full or failing")
 )
 
-// Store stores infos, chunks and hot objects. All methods are safe for concurrent use. None may be
-// called after Close.
+// Store caches objects' metadata (infos) and bytes (chunks) on the disk, and popular objects in memory. All methods are
+// safe for concurrent use. None may be called after Close.
 //
 // A Store has no state apart from its parts, which the package comment describes. Each method chooses between memory
 // and the disk, and calls the part that does the work.
@@ -88,7 +88,7 @@ func Open(opt Options) (*Store, error) {
 	return s, nil
 }
 
-// assemble creates the parts of a store, from the lowest up. It does not use the disk.
+// assemble creates the parts of a store, each after the parts that it depends on. It does not use the disk.
 func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery) {
 	counts, tiers, full := newCounters(opt.Metrics), new(tiers), new(fullness)
 	hot := newHotSet(opt.HotBytes, opt.HotObjectBytes, tiers, counts)
@@ -168,8 +168,8 @@ func (s *Store) startBackground() {
 func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
 
 // Close waits for the maintenance loop and the queued changes, and closes the files. It drops the records that are
-// still queued after 3 s. A chunk that is still open keeps its file open until the chunk is closed. No other method may
-// be running.
+// still queued after 3 s. A chunk that is still open keeps its file open until the chunk is closed. No other method of
+// the store may be running when Close is called.
 func (s *Store) Close() error {
 	s.maintenance.close()
 	s.backlog.close()
@@ -190,6 +190,6 @@ func (s *Store) closeFiles() error {
 	return errors.Join(err, s.dir.close())
 }
 
-// Filling reports whether the store can still grow without evictions. It does not count the room that even a full store
-// keeps free, which is enough for one or a few segments.
+// Filling reports whether the store can still grow without evictions. Even a full store keeps room free for one or a
+// few segments, and that room does not count as room to grow.
 func (s *Store) Filling() bool { return s.space.room() >= 2+s.space.ahead() }

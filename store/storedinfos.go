@@ -57,8 +57,9 @@ func (s storedInfos) drop(hash object.Hash, v object.Version) error {
 // isVersion reports whether v equals wanted. If wanted is zero, every version matches.
 func isVersion(v, wanted object.Version) bool { return v == wanted || wanted == object.Version{} }
 
-// change calls do with the index entry of an info, and holds the entry's stripe lock during the call. It returns
-// ErrMiss if there is no entry or if do returns ErrMiss. It wraps any other error in ErrFull.
+// change calls the function do with the index entry of an info, and holds the entry's lock (see database.stripe) during
+// the call. change returns ErrMiss if there is no entry, or if the function returns ErrMiss. It wraps any other error
+// in ErrFull.
 func (s storedInfos) change(hash object.Hash, do func(*index, []byte, infoEntry) error) error {
 	ix := s.db.usable()
 	if ix == nil {

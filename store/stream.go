@@ -8,10 +8,12 @@ import (
 // stream appends records to one segment after another. The writer has several streams, so that new records, records
 // that were read before, and reserved records go to separate segments.
 type stream struct {
-	isMain bool // its segments enter the eviction policy's main queue, not the queue for new data
+	// isMain is true if the stream's segments enter the eviction policy's main queue, and false if they enter its queue
+	// for new data.
+	isMain bool
 
 	mu  ioLock   // held while a record is written
-	seg *segment // nil if the next append must create one
+	seg *segment // the segment being appended to; nil if the next append must create one
 }
 
 // end stops appending to the stream's segment, which may then be evicted. The caller holds mu.
@@ -30,30 +32,31 @@ func (s *stream) seal() {
 }
 
 const (
-	// maxLanes limits the number of additional parallel streams (lanes.further). That many streams and the first one
-	// together write about 10 GB/s. maxDiskLanes limits the additional streams that a store gets because it has several
-	// disks, which matters on a machine with few processors.
+	// maxLanes limits the number of additional parallel write streams (lanes.further). With this many additional
+	// streams, the store writes about 10 GB/s. maxDiskLanes is the limit for streams that are added because the store
+	// has several disks. It matters on a machine with few processors, which would otherwise get few streams.
 	maxLanes, maxDiskLanes = 15, 7
-	// segmentsPerLane is how many segments the capacity must hold for each parallel stream (lane) that is added because
-	// the store has several disks. The limit keeps the streams' unfinished segments a small part of the capacity.
+	// segmentsPerLane limits the parallel write streams that are added because the store has several disks. The store
+	// gets at most one such stream for every segmentsPerLane segments of its capacity. Each stream has an unfinished
+	// segment, and the limit keeps those segments a small part of the capacity.
 	segmentsPerLane = 32
-	// segmentsPerSpare is how many segments the capacity must hold for each parallel stream (lane) that is added
-	// because the machine has many processors, and for each segment that the reclaimer frees in advance. Each of these
-	// two uses takes less than a hundredth of the capacity.
+	// segmentsPerSpare limits two uses of space to less than a hundredth of the capacity each. For every
+	// segmentsPerSpare segments, the store may add one parallel write stream on a machine with many processors, and the
+	// reclaimer may free one segment in advance.
 	segmentsPerSpare = 128
 )
 
 // lanes is a group of streams that write in parallel. Records normally go to the stream in the field first. While that
-// stream is writing a large chunk, other large chunks go to the streams in further. The kernel copies into one file
-// with only one processor at a time, which is too slow for fast disks. So a store has one stream for every two
-// processors, or two streams per disk if it has several disks.
+// stream is writing a large chunk, other large chunks go to the streams in further. Several streams are needed because
+// the kernel uses only one processor at a time to write to one file, which is too slow for fast disks. So a store has
+// one stream for every two processors, or two streams per disk if it has several disks.
 type lanes struct {
 	first   stream
 	further []stream
-	isBusy  atomic.Bool // the first stream is writing a large chunk
+	isBusy  atomic.Bool // true while the first stream is writing a large chunk
 }
 
-// laneCount returns how many streams a group of lanes has in addition to its first one.
+// laneCount returns how many parallel write streams a group (see lanes) has in addition to its first stream.
 func laneCount(s *space, processors int) int {
 	segments := int(s.capacity / s.segmentBytes)
 	count := min(max(processors/2-1, 0), maxLanes, segments/segmentsPerSpare)

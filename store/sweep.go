@@ -7,32 +7,34 @@ import (
 )
 
 const (
-	// sweptPerEvicted is how many index entries the sweeper examines for each evicted record. In the steady state, a
-	// quarter of the examined entries and an eighth of the whole index then belong to evicted records.
+	// sweptPerEvicted is how many index entries the sweeper examines for each evicted record. With this ratio, in the
+	// steady state, a quarter of the examined entries belong to evicted records. In the index as a whole, an eighth of
+	// the entries do.
 	sweptPerEvicted = 4
 	// sweepPage is the largest number of entries that the sweeper examines without releasing reclaimer.mu.
 	sweepPage = 256
-	// sweepPause is the pause after each page of a background sweep, which lets requests use the processor. Even with
-	// the pause, the sweep still keeps up with 50,000 evicted records a second. The sweeper does not pause while more
-	// than sweepsOwed entries are waiting to be examined.
+	// sweepPause is how long the sweeper's background work pauses after each page of index entries, so that requests
+	// can use the processor. Even with the pause, the sweeper keeps up with 50,000 evicted records a second. It stops
+	// pausing while more than sweepsOwed entries are waiting to be examined.
 	sweepPause, sweepsOwed = time.Millisecond, 4 << 20
 )
 
-// sweeper deletes the index entries of evicted records. Until it does, lookups treat these entries as misses. It scans
-// the index in order and deletes in batches, which costs a tenth as much as one lookup and one commit per record. Only
-// the reclaimer uses it, with reclaimer.mu held.
+// sweeper deletes the index entries of evicted records. Until an entry is deleted, lookups treat it as a miss. The
+// sweeper scans the index in order and deletes in batches, which costs a tenth as much as one lookup and one commit per
+// record. Only the reclaimer calls the sweeper, and it holds reclaimer.mu during the calls.
 type sweeper struct {
 	db       *database
 	segments *segments
 
 	owed int    // how many entries are still to be examined
-	next []byte // the next index key; nil means the first one
+	next []byte // the index key at which the sweep continues; nil means the start of the index
 	// passes counts how often the sweep has reached the end of the index since the last eviction. After two passes, no
 	// entry of an evicted record is left.
 	passes int
 }
 
-// owe schedules the sweeping that is due after the given number of records were evicted.
+// owe tells the sweeper how many records were just evicted. The sweeper will examine sweptPerEvicted more index entries
+// for each of them.
 func (s *sweeper) owe(records int) { s.owed, s.passes = s.owed+sweptPerEvicted*records, 0 }
 
 // pause returns how long to wait before the next page.
@@ -59,7 +61,9 @@ func (s *sweeper) sweepSome() bool {
 		}
 		dead, err = dead[n:], s.delete(ix, dead[:n])
 	}
-	if err != nil { // the index logs its own failure, and the scrubber also deletes the entries of evicted records
+	// After an error, give up the remaining work. The index logs its own failure, and the scrubber will delete the
+	// entries that are left.
+	if err != nil {
 		s.owed = 0
 	}
 	return true
@@ -97,8 +101,9 @@ func (s *sweeper) isDead(value []byte) bool {
 	return err != nil || !s.segments.has(at.segment)
 }
 
-// delete deletes each given key's entry, if the entry is still malformed or points to an evicted segment. The keys must
-// be sorted, and share one stripe lock.
+// delete deletes the index entries with the given keys. It first checks each entry again, and deletes it only if it is
+// still malformed or still points to an evicted segment. The keys must be sorted, and must all have the same lock (see
+// database.stripe).
 func (s *sweeper) delete(ix *index, keys [][]byte) error {
 	mu := s.db.stripe(keys[0])
 	mu.Lock()

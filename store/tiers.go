@@ -6,9 +6,9 @@ import (
 	"rookery/internal/object"
 )
 
-// UseTiers sets the function that tells which tiers (the disk and the memory) a key's bucket may use. nil allows all
-// tiers for all keys. The function must not block or call the store. UseTiers must not be called concurrently with
-// itself.
+// UseTiers sets the function that tells which tiers (the disk and the memory) a key's bucket may use. A nil function
+// allows all tiers for all keys. The function must not block or call the store. UseTiers must not be called
+// concurrently with itself.
 //
 // The records of a key that may not use the disk are kept in the hot set (memory.go). If such a key still has older
 // records on the disk, the store never reads those records, and an eviction does not copy them. When a key's tiers

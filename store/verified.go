@@ -7,16 +7,16 @@ import (
 	"rookery/internal/object"
 )
 
-// verifiedFor is how long the kernel may send a block from the page cache without another checksum test, after the
-// block was verified.
+// verifiedFor is how long a block's verification stays valid. During this time the kernel may send the block from the
+// page cache without another checksum test.
 const verifiedFor = 10 * time.Minute
 
 // verified records when the blocks of one segment last matched their CRC32Cs.
 //
-// It has one cell for each 64 KiB of the file, for the block that begins there. The low half of a cell is the block's
-// offset within the 64 KiB. The high half is the minute of the verification, counted from the field began. Two whole
-// blocks never share a cell. A short block may share its cell with another one. The cell then belongs to the block that
-// was verified last, and the other one is verified again.
+// The table has one cell for each 64 KiB of the file. A cell describes the block that begins in those 64 KiB. The
+// cell's low half is the block's offset within the 64 KiB. Its high half is the time of the verification, in minutes
+// since verified.began. Two full-size blocks never share a cell, but a short block may share a cell with another block.
+// The cell then describes the block that was verified last, and the other block must be verified again.
 type verified struct {
 	file  *fileState // the state of the file when the blocks were read
 	began int64      // a time before the first verification, in minutes since 1970
@@ -24,7 +24,7 @@ type verified struct {
 	cells []atomic.Uint32
 }
 
-// maxMinute is the highest minute that a cell can hold.
+// maxMinute is the latest time, in minutes after verified.began, that fits into the 16 bits of a cell.
 const maxMinute = 1<<16 - 1
 
 func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
@@ -50,15 +50,16 @@ func (v *verified) holds(offset, now int64) bool {
 		isRecent(v.began+int64(cell>>16), now)
 }
 
-// isRecent reports whether less than verifiedFor has passed between then and now, which are both in minutes since 1970.
-// A result of true is correct whichever seconds within those two minutes are meant. It returns false if the clock was
+// isRecent reports whether less than verifiedFor has passed between two times, given in whole minutes since 1970.
+// Although the times lack their seconds, a result of true is always correct. isRecent returns false if the clock was
 // set back.
 func isRecent(then, now int64) bool {
 	return then <= now && now-then < int64(verifiedFor/time.Minute)
 }
 
-// verifier records which blocks were verified recently, in a file that has not changed since (filestate.go). The kernel
-// may send such blocks without another check. It is lock-free and safe for concurrent use.
+// verifier tracks the blocks that the kernel may send without another checksum test. These are the blocks that were
+// verified recently, and whose file has not changed since (filestate.go). A verifier is lock-free and safe for
+// concurrent use.
 type verifier struct {
 	now func() time.Time
 	max int64 // memory limit for the verified tables of all segments, in bytes
@@ -92,14 +93,15 @@ func (r *verifier) begin(g *segment, old *verified, file *fileState, now int64) 
 	return v
 }
 
-// drop removes old, a table of verified blocks, from a segment, unless the table was already replaced or removed.
+// drop removes the table of verified blocks from segment g, if the segment's table is still the one given as old.
 func (r *verifier) drop(g *segment, old *verified) {
 	if old != nil && g.verified.CompareAndSwap(old, nil) {
 		r.used.Add(-old.bytes())
 	}
 }
 
-// expire frees the table of verified blocks of each segment in which no block was verified recently.
+// expire frees memory: if none of a segment's blocks was verified recently, it drops the segment's table of verified
+// blocks.
 func (r *verifier) expire(segments []*segment, at time.Time) {
 	for _, g := range segments {
 		if v := g.verified.Load(); v != nil && !isRecent(v.last.Load(), minuteOf(at)) {

@@ -20,8 +20,8 @@ func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	return s.reader.lastVersion(key.Hash())
 }
 
-// firstChunkOf returns a version of the key for which the first chunk is queued for writing, if there is such a
-// version. q may be nil.
+// firstChunkOf looks in the write queue for the first chunk of any version of a key, and returns that chunk's version.
+// It returns false if no first chunk is queued. q may be nil.
 func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	if q == nil || q.queued[hash[0]].Load() == 0 {
 		return object.Version{}, false

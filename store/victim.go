@@ -12,17 +12,18 @@ import (
 // victim is a segment that is about to be evicted.
 type victim struct {
 	*segment
-	inWindows int64 // bytes of the records that windows protect
-	// wanted holds, for each sizeClass, the total size of the records that were read and that no Window protects.
+	inWindows int64 // the total size of the prefetched records that a Window protects
+	// wanted holds the total size of the records that were read, for each sizeClass. It leaves out the records that a
+	// Window protects.
 	wanted [sizeClasses]int64
 }
 
 // sizeClasses is the number of size classes: four for each power of two, up to the largest record.
 const sizeClasses = 4 * 22
 
-// sizeClass returns the size class of a record. An eviction copies the smallest classes first, because a copied record
-// saves one request to S3 whatever its size. The info of a small object gets the class of the object's chunk, since
-// neither is useful without the other.
+// sizeClass returns the size class of a record. An eviction copies the smallest classes first: each copied record saves
+// one request to S3, so small records save the most requests per copied byte. The info of a small object gets the class
+// of the object's chunk, since neither is useful without the other.
 func sizeClass(h *header) int {
 	bytes := uint64(h.payload)
 	if h.kind == kindInfo && h.size <= HotMax {
@@ -37,7 +38,9 @@ func sizeClass(h *header) int {
 // because only the caller removes segments.
 func (r *reclaimer) victim() *victim {
 	all := r.evictable()
-	if len(all) == 0 { // the store is tiny, or a disk has only open segments
+	// There is no candidate if the store is tiny, or if a disk has only segments that are still being written. End the
+	// open segments of the main and reserve streams, so that they become candidates, and look again.
+	if len(all) == 0 {
 		r.writer.main.seal()
 		r.writer.kept.seal()
 		if all = r.evictable(); len(all) == 0 {
@@ -58,8 +61,9 @@ func (r *reclaimer) victim() *victim {
 	return chosen
 }
 
-// firstToGo chooses which of the given segments to evict. It skips a segment if more than half of it holds prefetched
-// records that a Window protects, because copying those records would free too little space.
+// firstToGo chooses which of the given segments to evict. It skips a segment if more than half of the segment holds
+// prefetched records that a Window protects. Those records would have to be copied, so the eviction would free too
+// little space.
 func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 	if seg := r.handOver.victim(all); seg != nil {
 		if unread := r.survey(seg); unread.inWindows <= seg.bytes/2 {
@@ -82,7 +86,8 @@ func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 // survey reads a segment's record headers, and adds up the bytes that an eviction would want to copy.
 func (r *reclaimer) survey(seg *segment) *victim {
 	v := &victim{segment: seg}
-	_ = seg.walk(0, func(offset int64, h *header) error { // retireAll reports the error
+	// Ignore an error here. retireAll walks the segment again, and reports the error.
+	_ = seg.walk(0, func(offset int64, h *header) error {
 		r.turns.step()
 		switch hash := hashOfKey(h); {
 		case r.windows.protects(hash, h):
@@ -104,8 +109,8 @@ func (r *reclaimer) wasRead(seg *segment, offset uint32, hash object.Hash, h *he
 type quota [sizeClasses]int64
 
 // quota divides the bytes that may be copied among the size classes, smallest class first. The parameter most limits
-// the total. Together with the records that a Window protects, at most three quarters of a segment are copied, so that
-// an eviction always frees space.
+// the total. A second limit ensures that an eviction always frees space: all copies, including those of the records
+// that a Window protects, may take at most three quarters of the segment.
 func (v *victim) quota(most int64) (q quota) {
 	left := min(most, v.bytes/4*3-min(v.inWindows, v.bytes/2))
 	for class, bytes := range v.wanted {
@@ -119,7 +124,9 @@ func (v *victim) quota(most int64) (q quota) {
 func (q *quota) take(h *header) bool {
 	left := &q[sizeClass(h)]
 	if *left < h.recordBytes() {
-		*left = 0 // otherwise later infos of the class would be copied without their chunks
+		// Use up the quota. Otherwise later infos of this class, which are small enough to fit, would be copied without
+		// their chunks.
+		*left = 0
 		return false
 	}
 	*left -= h.recordBytes()

@@ -18,19 +18,19 @@ type volume struct {
 	reads *runner
 	polls poller
 
-	held     atomic.Int64 // this disk's part of segments.held
-	segments atomic.Int64 // how many of this disk's segments are in the table
+	held     atomic.Int64 // the bytes that this disk's segments use (its part of segments.held)
+	segments atomic.Int64 // how many of this disk's segments are in the table of segments
 	// limit is a temporary upper bound on the bytes of an extra disk's segments, or noLimit (see extraDisks.limit).
 	limit atomic.Int64
 	// readAhead is the read-ahead size of the disk's device, in bytes. It is 0 until it is first needed.
 	readAhead atomic.Int64
-	// limps is true while the disk counts as very slow. A write that takes longer than limpsAfter sets it, and a fast
-	// test write clears it.
+	// limps is true while the disk counts as very slow. The flag is set when a write takes longer than limpsAfter, and
+	// is cleared after a fast test write.
 	limps  atomic.Bool
 	probed time.Time // when the slow disk was last tested; only the maintenance loop uses it
 }
 
-// homeReadSlots limits the concurrent reads that reach the home disk. It is the queue depth of a fast SSD.
+// homeReadSlots limits the concurrent reads that reach the home disk. The value is the queue depth of a fast SSD.
 const homeReadSlots = 256
 
 // noLimit is the value of volume.limit while a disk may use its whole capacity.
@@ -53,7 +53,7 @@ func newVolumes(opt *Options, home *directory) []*volume {
 func (v *volume) isExtra() bool { return v.guard != nil }
 
 // isWritable reports whether segments may be created and deleted on the disk. It always returns true for the home disk,
-// whose failures the type fullness tracks.
+// because that disk's failures are tracked separately (see fullness).
 func (v *volume) isWritable() bool { return !v.isExtra() || v.guard.is(working) }
 
 func (v *volume) segmentPath(id uint64) string {

@@ -9,8 +9,8 @@ import (
 const (
 	// walkBytes is the size of the first read for a header. Only a longer header needs a second read.
 	walkBytes = 4096
-	// denseBytes is the record size up to which walk reads ahead in larger pieces. For such small records, reading the
-	// payloads too is cheaper than reading each header separately.
+	// denseBytes is the record size up to which the method walk reads many records at once. For such small records, one
+	// large read that includes the payloads is cheaper than a separate read for each header.
 	denseBytes = 32 << 10
 )
 
@@ -47,12 +47,14 @@ func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) err
 	return nil
 }
 
-// readHeader reads and parses the header at offset, using buf. It first reads want bytes, and reads again if the header
-// is longer. It also returns all the bytes that it has read. end is the end of the segment's data.
+// readHeader reads and parses the header at offset, using buf. The parameter want is the size of the first read; a
+// longer header needs a second read. The parameter end is the offset at which the segment's data ends. Besides the
+// header, readHeader returns all the bytes that it has read.
 func (g *segment) readHeader(buf []byte, want int, offset, end int64) ([]byte, header, error) {
 	for _, n := range [...]int{want, maxHeaderBytes} {
 		n, err := g.file.ReadAt(buf[:max(min(int64(n), end-offset), 0)], offset)
-		if err != nil && !errors.Is(err, io.EOF) { // the file may have been truncated
+		// Tolerate io.EOF, because the file may have been truncated.
+		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, header{}, err
 		}
 		if h, err := parseHeader(buf[:n]); !errors.Is(err, errShortRecord) {

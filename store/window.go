@@ -13,10 +13,12 @@ const windowShare = 4
 // open windows together exceed a quarter of the disk, all windows shrink in proportion. Only one goroutine at a time
 // may use a Window.
 type Window struct {
-	set         *windows
-	of          windowKey
-	opened      int64 // the value of popularity.clock when the window was opened
-	from, bytes int64 // the covered range, in whole chunks; guarded by set.mu
+	set    *windows
+	of     windowKey
+	opened int64 // the value of popularity.clock when the window was opened
+	// The window covers the given number of bytes, starting at the offset in the field from. Both values are aligned to
+	// chunks, and are guarded by set.mu.
+	from, bytes int64
 }
 
 type windowKey struct {
@@ -24,13 +26,14 @@ type windowKey struct {
 	version object.Version
 }
 
-// windows are the open windows of a store. Safe for concurrent use.
+// windows is the set of a store's open Windows, which protect prefetched bytes from eviction. It is safe for concurrent
+// use.
 type windows struct {
-	max int64        // bytes
+	max int64        // the most bytes that all windows together may protect
 	now func() int64 // returns the value of popularity.clock
 
 	mu    sync.Mutex
-	bytes int64 // total size of all windows, as requested by their readers, which may exceed max
+	bytes int64 // the total size that the readers have requested for all windows; may exceed max
 	byKey map[windowKey]map[*Window]struct{}
 }
 
@@ -55,8 +58,8 @@ func (set *windows) open(key object.Key, v object.Version) *Window {
 	return w
 }
 
-// Move makes the window cover [from, to), and returns the end of the protected range. The result is less than to if the
-// window had to shrink, but is never less than from.
+// Move makes the window cover [from, to), and returns the offset at which the protection ends. The result is normally
+// the end of that range. If the window had to shrink, the result is lower, but never below the start of the range.
 func (w *Window) Move(from, to int64) (end int64) {
 	w.set.mu.Lock()
 	defer w.set.mu.Unlock()
@@ -100,8 +103,9 @@ func (set *windows) protects(hash object.Hash, h *header) bool {
 	})
 }
 
-// hasFetched reports whether a chunk was prefetched for a window: it lies in a window that was already open when the
-// chunk's segment was last written. A read of such a chunk is the expected first read, and not a sign of popularity.
+// hasFetched reports whether a chunk was prefetched for the reader of a Window. The parameter written is the time of
+// the last write to the chunk's segment. The chunk counts as prefetched if it lies in a window that was already open at
+// that time. A read of a prefetched chunk is the expected first read, and not a sign of popularity.
 func (set *windows) hasFetched(entryKey []byte, written int64) bool {
 	v, number := parseChunkKey(entryKey)
 	return set.any(windowKey{hashOf(entryKey), v}, func(w *Window) bool {

@@ -11,11 +11,12 @@ const (
 	// pace.lag). It corresponds to 350 MB/s. The kernel's copy into the page cache takes up to 1.7 ms per MiB, and a
 	// typical cloud volume takes 4 to 8 ms.
 	timePerMiB = 3 * time.Millisecond
-	// behindAfter is the delay of the writes (pace.lag) at which the disks count as too slow to keep up. With a shorter
-	// delay, fetches wait for the disks instead of skipping writes, so all bytes of a burst of requests that is shorter
-	// than behindAfter are stored.
+	// behindAfter is the delay of the writes (pace.lag) at which the disks count as too slow to keep up. Below this
+	// delay, fetches wait for the disks instead of skipping writes. So if a burst of requests lasts less than
+	// behindAfter, all of its bytes are stored.
 	behindAfter = 5 * time.Second
-	// mostLag limits how much one write adds to pace.lag, so that a disk that hung once does not count as slow.
+	// mostLag limits how much one write adds to the disks' measured delay (pace.lag), so that a disk that hung once
+	// does not count as slow.
 	mostLag = time.Second
 	// limpsAfter is the longest that the write of one record may take before the disk counts as very slow ("limping").
 	// It is well above 200 ms, the longest pause that the kernel imposes on a writing process.
@@ -25,9 +26,9 @@ const (
 // pace measures how well the disks keep up with the writes of records. It uses the real clock. A nil pace measures
 // nothing. It is safe for concurrent use.
 type pace struct {
-	progress    atomic.Int64 // when a write last ended, in nanoseconds since start
+	progress    atomic.Int64 // when a write last ended, in nanoseconds since the time in the field start
 	start       time.Time
-	isSimulated bool // the clock is simulated, so processor time cannot be compared with it
+	isSimulated bool // true if the clock is simulated, and so cannot be compared with processor time
 
 	mu sync.Mutex
 	// lag is how far the disks have fallen behind. It grows when writes take longer than timePerMiB, and shrinks during
@@ -41,7 +42,7 @@ func newPace(isSimulated bool) *pace { return &pace{start: time.Now(), isSimulat
 // now returns the time since the start. It is never 0.
 func (p *pace) now() time.Duration { return time.Since(p.start) + 1 }
 
-// begin records the beginning of a write, and returns the time to pass to end.
+// begin records the beginning of a write, and returns the current time. The caller passes that time to the method end.
 func (p *pace) begin() time.Duration {
 	if p == nil {
 		return 0
@@ -54,8 +55,9 @@ func (p *pace) begin() time.Duration {
 	return now
 }
 
-// run calls write, and returns how much of its duration was spent on a processor or waiting for one, and so was not
-// caused by the disk. It measures this only once the disks have fallen behind by mostLag, and otherwise returns 0.
+// run calls the function write, and returns the part of the call's duration that the disk did not cause: the time spent
+// running on a processor or waiting for one. The measurement has a cost, so run makes it only once the disks have
+// fallen behind by mostLag. Until then run returns 0.
 func (p *pace) run(write func()) time.Duration {
 	if p != nil && !p.isSimulated && p.hasLag(mostLag) {
 		return timeOffDisk(write)
@@ -64,16 +66,16 @@ func (p *pace) run(write func()) time.Duration {
 	return 0
 }
 
-// look marks disk v as very slow (volume.limps) if the write that started at began has already taken longer than
-// limpsAfter.
+// look checks a write to disk v that started at the time given by began. If the write has already taken longer than
+// limpsAfter, look marks the disk as very slow (volume.limps).
 func (p *pace) look(v *volume, began time.Duration) {
 	if p != nil && p.now()-began > limpsAfter {
 		v.limps.Store(true)
 	}
 }
 
-// end records that a write of the given size to disk v has ended. began is the result of begin, and offDisk is the
-// result of run.
+// end records that a write of the given size to disk v has ended. The parameter began is the write's start time, from
+// the method begin. The parameter offDisk is the part of the duration that the disk did not cause, from the method run.
 func (p *pace) end(v *volume, began, offDisk time.Duration, bytes int64) {
 	if p == nil {
 		return

@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// errNoRoom means that a stream's segment is full, and that the capacity has no room for a new one until an old one is
-// reclaimed.
+// errNoRoom means that a stream's segment is full, and that no new segment fits into the capacity until an old segment
+// is evicted.
 var errNoRoom = errors.New("no room for another segment")
 
 // errLimps means that a disk gets no records because it is far slower than the others.
@@ -19,11 +19,13 @@ var errLimps = errors.New("its writes take more than " + limpsAfter.String())
 // A stream's appends are serialised, and each record is indexed before the next one is written. So a segment has no
 // gaps, except for a failed write at its end. Readers never lock a stream.
 //
-// The index's tail tracks only one stream, the active stream (see the method active). The tail is the position up to
-// which that stream's records are indexed. After a crash, recovery indexes the records after the tail again, in the
-// order of their segment ids. This replay must not let a copy override a newer record with the same index key, so the
-// segments of all other streams get ids below the tail (segmentids.go) and are not replayed. If a crash loses the index
-// entries of records in those segments, the records are misses.
+// The index stores a position called the tail. The tail belongs to one stream, the active stream (see the method
+// active), and says up to where that stream's records are indexed. After a crash, recovery replays the records after
+// the tail: it indexes them again, in the order of their segment ids.
+//
+// The other streams may hold copies of older records, and a replayed copy could override a newer record with the same
+// index key. So the segments of the other streams get ids below the tail (segmentids.go), and are not replayed. If a
+// crash loses the index entries of records in those segments, the records are misses.
 type writer struct {
 	db         *database
 	segments   *segments
@@ -33,10 +35,13 @@ type writer struct {
 	counts     *counters
 	pace       *pace
 
-	probation *lanes // for new records, which are evicted early unless read; its first stream is the active one
-	main      *lanes // for records that are expected to be read again, and for copies made by evictions
-	kept      stream // for the copies of records that reserves keep
-	ids       segmentIDs
+	// probation takes new records, which are evicted early unless they are read. Its first stream is the active stream.
+	probation *lanes
+	// main takes the records that are expected to be read again, and the copies that evictions make.
+	main *lanes
+	// kept takes the copies of the records that reserves keep.
+	kept stream
+	ids  segmentIDs
 }
 
 func (w *writer) active() *stream { return &w.probation.first }
@@ -52,8 +57,8 @@ func (w *writer) seal() {
 	}
 }
 
-// append writes a new record to the first stream of the given lanes. If the record is a large chunk and that stream is
-// already writing one, append uses a free stream from to.further instead of waiting.
+// append writes a new record to one stream of the given group, normally to.first. If the record is a large chunk and
+// to.first is already writing a large chunk, append uses a free stream from to.further instead of waiting.
 func (w *writer) append(to *lanes, r *newRecord) error {
 	isLargeChunk := r.h.kind == kindChunk && r.h.payload > HotMax
 	var lane *stream
@@ -127,7 +132,8 @@ func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original locati
 	if now, err := parseLocation(value); err != nil || !now.same(original) {
 		return nil, location{}, nil
 	}
-	r.info, _ = parseInfoEntry(value) // this fails for a chunk, but only info records need r.info
+	// Ignore the error: parsing fails for a chunk's entry, but only an info's record needs r.info.
+	r.info, _ = parseInfoEntry(value)
 	at, err := w.writeAndIndex(ix, to, r)
 	if err != nil {
 		return nil, at, err
@@ -164,9 +170,9 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 		defer to.end()
 		return at, errors.Join(err, w.segments.discardEmpty(seg))
 	}
-	// A record smaller than a block is never sent from the file, but appending it changes the file's size and change
-	// time. The verifier must see that change, so that the larger records before it can soon be sent from the file
-	// again.
+	// Tell the verifier that this append has changed the file's size and change time, so that the segment's records can
+	// soon be sent directly from the file again. A record smaller than a block is never sent that way itself, but its
+	// append must be reported too if the verifier already tracks the file for earlier, larger records.
 	if h.payload >= object.BlockBytes || seg.state.Load() != nil {
 		w.verifier.observeAppend(seg)
 	}
@@ -190,11 +196,13 @@ func (w *writer) index(ix *index, to *stream, r *newRecord, at location) (err er
 	return err
 }
 
-// bringInfoNear is called before a small object's chunk is appended. If the object's info is not within nearBytes of
-// the end of the stream's segment, bringInfoNear writes the info again, so that one read gets both records. The caller
-// holds the lock of the stream, whose segment has room for the info and the chunk.
+// bringInfoNear keeps a small object's info close to its chunk, so that one read gets both records. It is called just
+// before the chunk is appended. If the info is not within nearBytes of the end of the stream's segment, bringInfoNear
+// appends a copy of the info. The caller holds the stream's lock, and the stream's segment has room for the info and
+// the chunk.
 func (w *writer) bringInfoNear(ix *index, to *stream, entryKey []byte, chunk *header) error {
-	mu := w.db.stripe(entryKey) // this lock also guards the info's entry
+	// The info's index entry has the same lock as the chunk's, because both belong to one object.
+	mu := w.db.stripe(entryKey)
 	mu.Lock()
 	defer mu.Unlock()
 	at, _, ok := ix.locations.get(entryKey)
