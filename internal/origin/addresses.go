@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// provedFor is how long a probe's result is cached if it shows that S3 and the node resolve an address to the same
-	// bucket. unprovedFor is how long the result is cached if it does not show that.
+	// A probe checks whether S3 and the node resolve an address to the same bucket. provedFor is how long the result is
+	// cached if the probe confirms this. unprovedFor is how long the result is cached otherwise.
 	provedFor, unprovedFor = time.Minute, 5 * time.Second
-	// maxAddresses limits the cached results. Clients could otherwise create any number of them, by varying the port
-	// and the letter case of the host.
+	// maxAddresses limits the number of cached probe results. Without a limit, clients could fill the memory with
+	// results, by varying the port and the letter case of the host.
 	maxAddresses = 10_000
 	// probeWait is the timeout of a probe, including its wait for admission.
 	probeWait = time.Minute
@@ -30,8 +30,8 @@ const (
 // addresses caches the results of address probes. An address is the host and bucket that a client has signed a request
 // for. Safe for concurrent use.
 type addresses struct {
-	// results returns the cache, in which nil means that S3 and the node resolve an address to the same bucket. The
-	// cache is created on first use, because only buckets with auth.s3 need it.
+	// results returns the cache of probe results. A cached nil means that S3 and the node resolve the address to the
+	// same bucket. The cache is created on first use, because only buckets with auth.s3 need it.
 	results func() *cache.Loading[object.Address, *object.AddressError]
 	log     *slog.Logger // may be nil
 	warned  atomic.Int64 // time of the last warning, in Unix nanoseconds
@@ -43,9 +43,9 @@ func newAddresses(o *Options) *addresses {
 	})}
 }
 
-// CheckAddress returns nil if the first replica resolves an address to the same bucket as the node does. If
-// s3client.Client.KnowsAddress cannot confirm that, CheckAddress uses a recent result of s3client.Client.ProbeAddress,
-// and returns that method's errors.
+// CheckAddress returns nil if the first replica resolves an address to the same bucket as the node does. An address
+// that s3client.Client.KnowsAddress accepts needs no request. For any other address, CheckAddress returns the result of
+// s3client.Client.ProbeAddress, which it caches for a short time.
 func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error) {
 	m := o.replicas[0]
 	if m.client.KnowsAddress(a) {
@@ -54,7 +54,7 @@ func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error)
 	results := o.addresses.results()
 	unproved, isCached := results.Get(a, m.now())
 	if !isCached {
-		// Copy, because the request's buffer is reused.
+		// Copy the strings before they become a cache key, because they point into a request buffer that is reused.
 		a.Bucket, a.Host = strings.Clone(a.Bucket), strings.Clone(a.Host)
 		unproved, err = results.Load(ctx, a, m.now(), o.addresses.loader(m, a))
 	}
@@ -64,8 +64,8 @@ func (o *Origin) CheckAddress(ctx context.Context, a object.Address) (err error)
 	return err
 }
 
-// loader returns the function that probes an address. The probe is subject to the replica's limits and breaker, as a
-// read is.
+// loader returns the function that probes an address. Like a read, the probe must pass the replica's limits and circuit
+// breaker.
 func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.AddressError] {
 	return func(ctx context.Context) (result cache.Entry[*object.AddressError], _ error) {
 		ctx, cancel := context.WithTimeout(ctx, probeWait)
@@ -86,8 +86,8 @@ func (s *addresses) loader(m *replica, a object.Address) cache.Loader[*object.Ad
 	}
 }
 
-// warn logs a refused address, at most once in warnEvery. A client that has sent a HEAD gets no error message, so only
-// the log shows the cause.
+// warn logs a refused address, at most once per warnEvery. The response to a HEAD carries no error message, so for a
+// HEAD only the log shows the cause.
 func (s *addresses) warn(a object.Address, err error, now time.Time) {
 	last := s.warned.Load()
 	isDue := now.Sub(time.Unix(0, last)) >= warnEvery

@@ -14,21 +14,23 @@ import (
 // admission is the state of a request that has passed a replica's concurrency limit and circuit breaker.
 type admission struct {
 	*replica
-	// ctx is the request's context. For a parallel part or read-ahead, ctx is canceled when another request needs this
-	// request's slot.
+	// ctx is the request's context. If the request is a prefetch (a parallel part or read-ahead), ctx is canceled when
+	// another request needs the prefetch's slot.
 	ctx      context.Context
 	name     string // the request's key, or a list's prefix
 	class    congestion.Class
 	pass     pass
-	slot     slot                    // from the bucket's limit, or from the node's Bodies
-	took     atomic.Int64            // the time to S3's response, without the wait for the rate limit
+	slot     slot                    // the request's slot in the bucket's limit, or in the node's Bodies
+	took     atomic.Int64            // how long S3 took to respond, not counting the wait for the rate limit
 	withdraw func()                  // stops other requests from reclaiming the slot
-	cancel   context.CancelCauseFunc // cancels ctx; nil without a spare slot
-	stall    *time.Timer             // nil unless spare requests were running when this request was sent
+	cancel   context.CancelCauseFunc // cancels ctx; nil unless the request is a prefetch
+	// stall is a timer that cancels the running prefetches if S3 stalls while this request waits. It is nil if no
+	// prefetch was running when this request was sent.
+	stall *time.Timer
 }
 
-// admit waits until the request may be sent, or refuses it. The limit bounds the requests in progress, and the breaker
-// refuses requests to an S3 that fails.
+// admit waits until a request may be sent to the replica, or returns an error that refuses the request. The request
+// must pass the concurrency limit, and then the circuit breaker, which refuses requests while S3 is failing.
 func (m *replica) admit(ctx context.Context, name string, class congestion.Class) (a *admission, err error) {
 	a = &admission{replica: m, ctx: ctx, name: name, class: class, withdraw: nothing}
 	if a.slot, err = m.slots.enterFor(ctx, name, class); err != nil {
@@ -67,9 +69,9 @@ func (a *admission) timed(ctx context.Context, start time.Time, err error) {
 	}
 }
 
-// answered reports S3's response to the congestion controller, and returns the controller's finding. If the bucket has
-// other replicas, answered returns an empty finding instead. Failures are then never attributed to load, so they open
-// the breaker soon and requests fail over.
+// answered reports S3's response to the congestion controller, and returns what the controller concludes from it. If
+// the bucket has other replicas, answered returns an empty Finding instead, so that no failure is excused as overload.
+// Failures then open the breaker soon, and requests fail over to another replica.
 func (a *admission) answered(err error) congestion.Finding {
 	if found := a.slot.report(outcomeOf(a.ctx, a.class, err), time.Duration(a.took.Load())); a.isOnlyOne {
 		return found
@@ -112,7 +114,8 @@ func (a *admission) settle(err error) {
 	a.breaker.settle(a.ctx, a.pass, err)
 }
 
-// end reports the result of a request without an open body, releases its slot, and returns the error for the caller.
+// end finishes a request that leaves no response body open. It reports the result to the congestion controller and the
+// breaker, releases the request's slot, and returns the error for the caller.
 func (a *admission) end(err error) error {
 	found := a.answered(err)
 	if found.IsOfLoad {

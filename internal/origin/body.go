@@ -11,8 +11,8 @@ import (
 // trialBytes is how many bytes of a body must arrive to show that an origin can send bodies, and not only headers.
 const trialBytes = 64 << 10
 
-// watched is a response body that reports to the breaker, once, whether the transfer has succeeded. Closing the body
-// releases the request's slot.
+// watched wraps a response body, and reports to the circuit breaker, once, whether the transfer has succeeded. Closing
+// the body releases the request's slot in the concurrency limit.
 type watched struct {
 	io.ReadCloser
 	admission *admission
@@ -48,10 +48,11 @@ func (w *watched) Read(p []byte) (int, error) {
 	return n, a.explain(err)
 }
 
-// isFailure reports whether the error that ended the body counts as a failure of the origin. A connection that breaks
-// after it has delivered trialBytes counts only if another replica could send the rest. Otherwise the restart of a load
-// balancer, which breaks all its connections at once, would open the breaker. The GETs that resume the broken bodies
-// then show whether the origin works.
+// isFailure reports whether the error that ended the body counts as a failure of the origin.
+//
+// A connection that breaks after it has delivered trialBytes counts only if another replica could send the rest. The
+// reason is that a load balancer breaks all its connections when it restarts, and counting them all would open the
+// breaker. If the origin really is down, the GETs that resume the broken bodies will fail and be counted.
 func (w *watched) isFailure(err error) bool {
 	if w.paused || errors.Is(err, io.EOF) {
 		return false

@@ -8,9 +8,10 @@ import (
 	"rookery/internal/object"
 )
 
-// Bodies limits how many long response bodies a node reads at once, from all its origins. When the headers of a GET
-// have arrived, the GET exchanges its bucket's slot for a slot in Bodies, so that downloads do not use up the slots of
-// their bucket. If Bodies is full, the GET keeps the bucket's slot. Safe for concurrent use.
+// Bodies limits how many long response bodies a node reads at once, from all its origins. A GET starts with a slot in
+// its bucket's concurrency limit. When the response headers have arrived, the GET exchanges that slot for a slot in
+// Bodies, so that long downloads do not use up the bucket's slots. If Bodies is full, the GET keeps the bucket's slot.
+// Safe for concurrent use.
 type Bodies struct{ limit *limit }
 
 // NewBodies returns a Bodies that has the given number of slots.
@@ -22,8 +23,8 @@ func (b *Bodies) Show(set *metrics.Set) {
 	set.NewGauge("rookery_origin_body_places_used", func() float64 { _, n, _ := b.limit.load(); return float64(n) })
 }
 
-// take returns a free slot. If there is none, it reclaims the slot of the body that has been paused longest. b may be
-// nil.
+// take returns a slot for a response body. If no slot is free, take reclaims one from the body whose reader has been
+// paused longest. It returns false if that fails too, or if b is nil.
 func (b *Bodies) take(kind object.RequestKind) (slot, bool) {
 	if b == nil {
 		return slot{}, false

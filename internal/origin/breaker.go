@@ -13,12 +13,13 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Breaker configures when requests to a failing origin stop. Zero values are replaced by defaults.
+// Breaker configures the circuit breaker, which stops requests to a failing origin. Zero values are replaced by
+// defaults.
 type Breaker struct {
 	FailureThreshold int           // how many different keys must fail in a row to open the breaker; 0 means 5
-	SuccessThreshold int           // how many successes close it again; 0 means 2
-	Timeout          time.Duration // how long it stays open; 0 means 60 s
-	HalfOpenRequests int           // how many trial requests may run at once while it is half open; 0 means 3
+	SuccessThreshold int           // how many successes close the breaker again; 0 means 2
+	Timeout          time.Duration // how long the breaker stays open; 0 means 60 s
+	HalfOpenRequests int           // how many trial requests a half-open breaker allows at once; 0 means 3
 }
 
 func (b *Breaker) complete() {
@@ -30,17 +31,19 @@ func (b *Breaker) complete() {
 
 type state int
 
-// The states. Their numbers are the values of the metric.
+// The states of a breaker. The metric rookery_origin_breaker_state shows these numbers.
 const (
 	closed state = iota
 	halfOpen
 	open
 )
 
-// breaker is a circuit breaker. It opens after failures for several keys in a row, lets a few trial requests through
-// after a while, and closes when these succeed. Failures are a 5xx, a timeout, and a truncated body. A 4xx or 501 is a
-// valid response, and a request whose caller has left does not count. A key that fails repeatedly counts once, and so
-// does a prefix that S3 throttles; probes then find out whether the origin itself has failed. Safe for concurrent use.
+// breaker is a circuit breaker. It opens after requests for several different keys have failed in a row. After a while
+// it lets a few trial requests through, and it closes when the trials succeed. Safe for concurrent use.
+//
+// A 5xx, a timeout and a truncated body are failures. A 4xx or 501 is a valid response, and a request that its caller
+// has canceled does not count. A key that fails repeatedly counts as one failure, and so does a prefix that S3
+// throttles. In these two cases, probes find out whether the whole origin has failed.
 type breaker struct {
 	policy Breaker
 	now    func() time.Time
@@ -51,17 +54,20 @@ type breaker struct {
 
 	mu    sync.Mutex
 	state state
-	// opens is a context that the breaker cancels, by calling end, when it opens. Both fields are replaced when the
-	// breaker closes.
+	// opens is a context that is canceled when the breaker opens, and end is its cancel function. Both fields are
+	// replaced when the breaker closes.
 	opens context.Context
 	end   context.CancelFunc
-	term  int // increases with each change of state; results of requests from an earlier term are ignored
-	// failed holds the keys and prefixes that failed since the last success. The set is kept until the breaker closes.
+	// term is a counter that increases with each change of state. The breaker ignores the result of a request that it
+	// admitted before the last change.
+	term int
+	// failed holds the keys and prefixes that have failed since the last success. Once the breaker has opened, the set
+	// is not cleared until the breaker closes.
 	failed   map[string]struct{}
 	run      int  // successes in a row while half open
 	trials   int  // trial requests under way while half open
-	retrying bool // a request for a key in failed is under way
-	probes   int  // failed probes
+	retrying bool // a trial request is under way for a key that has already failed
+	probes   int  // number of probes that have failed while the breaker was closed
 	until    time.Time
 	// If the breaker opens again soon after probes have closed it, it requires more successful probes before it next
 	// closes. closedAt is when the breaker last closed. relapses is how many times in a row it has reopened within
@@ -71,11 +77,11 @@ type breaker struct {
 }
 
 const (
-	// If the breaker reopens within relapseWithin after it has closed, the probes that closed it were misleading. That
-	// can happen because probes are HEADs, and an S3 may hang only in GETs.
+	// A breaker that reopens within relapseWithin after closing has relapsed: the probes that closed it were
+	// misleading. Probes can mislead because they are HEADs, and an S3 may hang only in GETs.
 	relapseWithin = time.Minute
-	// maxRelapses caps how often the number of successful probes that the breaker requires can double. The maximum is
-	// thus 2^6 probes, which take about a minute.
+	// Each time that the breaker reopens soon after closing, it requires twice as many successful probes to close
+	// again. maxRelapses caps these doublings. The maximum is thus 2^6 probes, which take about a minute.
 	maxRelapses = 6
 )
 
@@ -93,8 +99,8 @@ func newBreaker(p Breaker, now func() time.Time, c breakerCounters) *breaker {
 type pass struct {
 	term int
 	name string // the request's key, or a list's prefix
-	// again says that the breaker is half open and that this key is among those that have already failed. Such a
-	// request does not count against HalfOpenRequests, and its failure is ignored.
+	// again is true if the breaker is half open and the request is for a key that has already failed. Such a request
+	// does not count against HalfOpenRequests, and its failure is ignored.
 	again bool
 }
 
@@ -116,15 +122,15 @@ func (b *breaker) admit(name string) (pass, error) {
 	return p, refuse(errOpen, "ServiceUnavailable", "The origin has failed too often in a row.", wait)
 }
 
-// admitAnyway lets a request through in any state. If admit would have refused the request, the breaker ignores the
-// request's result.
+// admitAnyway lets a request through even if the breaker is open. If admit would have refused the request, the breaker
+// ignores the request's result.
 func (b *breaker) admitAnyway(name string) pass {
 	p, _ := b.tryPass(name)
 	return p
 }
 
-// tryPass returns a pass if the request may be sent. Otherwise it returns how long the caller should wait, and a pass
-// whose result settle will ignore.
+// tryPass asks the breaker for permission to send a request. If the request may be sent, wait is 0. Otherwise wait is
+// how long the caller should wait, and p is a placeholder that settle ignores.
 func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -150,15 +156,15 @@ func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 	return pass{term: -1}, wait
 }
 
-// hasFailed reports whether the key or its prefix is among the failures that opened the breaker.
-// The caller holds mu.
+// hasFailed reports whether the given key, or the key's prefix, is among the failures that opened the breaker. The
+// caller holds mu.
 func (b *breaker) hasFailed(name string) bool {
 	_, key := b.failed[name]
 	_, prefix := b.failed[prefixOf(name)]
 	return key || prefix
 }
 
-// refuse returns the error for a request that is not sent.
+// refuse returns the 503 for a request that the node refuses to send to S3. wait becomes the error's Retry-After.
 func refuse(why error, code, message string, wait time.Duration) error {
 	return fmt.Errorf("%w: %w", &object.OriginError{
 		Status: http.StatusServiceUnavailable, Code: code, Message: message, Unsent: true,
@@ -231,7 +237,8 @@ func (b *breaker) progress() (failures, successes int) {
 	return len(b.failed), successes
 }
 
-// doubted reports whether a request has failed since the last success.
+// doubted reports whether the origin's health is in doubt: the breaker is not closed, or a request has failed since the
+// last success.
 func (b *breaker) doubted() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

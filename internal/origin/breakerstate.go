@@ -18,7 +18,7 @@ func (b *breaker) fail(name string, v healthSignal) {
 	b.requestProbe()
 }
 
-// requestProbe wakes the prober to check the origin.
+// requestProbe wakes the goroutine that probes the origin.
 func (b *breaker) requestProbe() {
 	select {
 	case b.doubt <- struct{}{}:
@@ -26,7 +26,7 @@ func (b *breaker) requestProbe() {
 	}
 }
 
-// trial counts a result while the breaker is half open. The caller holds mu.
+// trial counts the result of a trial request or a probe while the breaker is half open. The caller holds mu.
 func (b *breaker) trial(v healthSignal) {
 	switch v {
 	case bad, hung:
@@ -60,8 +60,9 @@ func (b *breaker) become(s state) {
 	}
 }
 
-// proven counts a trial request as successful once enough of its body has arrived. It does not wait for the end of the
-// body, because a slow reader could block other trials for hours. It returns false if the request was not a trial.
+// proven counts a trial request of the half-open breaker as successful, and is called once enough of the body has
+// arrived. Waiting for the end of the body would let a slow reader block other trials for hours. proven returns false
+// if the request was not a trial.
 func (b *breaker) proven(p pass) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -77,14 +78,14 @@ func (b *breaker) proven(p pass) bool {
 	return true
 }
 
-// probed counts the result of a probe. another says whether another replica can serve the readers.
+// probed counts the result of a probe. The parameter another is true if some other replica can serve the readers.
 //
-// While the breaker is closed, a failed probe counts like the failure of one more key. If another is true and a request
-// or probe has already failed, the failed probe opens the breaker at once.
+// While the breaker is closed, a failed probe counts like the failure of one more key. If another replica is available,
+// and a request or probe has already failed, the failed probe opens the breaker at once.
 //
-// While the breaker is not closed, a probe counts as a trial, even before the breaker's timeout is over. If another is
-// true, the number of probes that must succeed first doubles for each time that the breaker has recently reopened soon
-// after closing.
+// While the breaker is open or half open, a probe counts as a trial request, even before the breaker's timeout is over.
+// If another replica is available, an open breaker first requires a series of successful probes. The length of the
+// series doubles for each time in a row that the breaker has reopened soon after closing.
 func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -14,7 +14,8 @@ func (o *Origin) HasRoom() bool {
 	return o.replicas[p.order[0]].hasRoom()
 }
 
-// HasSpare reports whether a request of object.KindAhead would be sent now.
+// HasSpare reports whether a prefetch (a request of object.KindAhead) would be sent now. A prefetch never waits, so it
+// needs a free slot and room in the rate limit.
 func (o *Origin) HasSpare() bool {
 	if m := o.cdn; m != nil {
 		return m.isHealthy() && m.slots.hasSpare() && m.rateLimit.hasSpare()

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// cdnTimeout is the longest time for which the CDN's breaker stays open. The time is short because the node cannot
-// probe a CDN, which accepts only signed URLs, and so cannot close the breaker early.
+// cdnTimeout is the longest time for which the CDN's breaker stays open. Probes close other breakers early, but the
+// node cannot probe a CDN, which accepts only signed URLs. The time is therefore short.
 const cdnTimeout = 2 * time.Second
 
 // cdn has a separate breaker and separate limits for the GETs that Protection.IsForCDN selects. It shares the first
@@ -28,7 +28,7 @@ func newCDN(bucket string, first *replica, p Protection) *cdn {
 	return &cdn{m, p.IsForCDN}
 }
 
-// protected returns the replicas and the CDN.
+// protected returns everything that has its own breaker and limits: the replicas, and the CDN if there is one.
 func (o *Origin) protected() []*replica {
 	if o.cdn == nil {
 		return o.replicas

@@ -24,17 +24,18 @@ func (o *Origin) CheckReads(ctx context.Context) (all []s3client.Checked) {
 	return all
 }
 
-// Watch checks each replica in the background, and reports the results through Faults and the log. It checks at once,
-// whenever a response suggests a fault, and repeatedly while a fault lasts. slots is a semaphore for the checks, so
-// that a node with many buckets does not run them all at the same time. Call Watch at most once, before Close.
+// Watch checks each replica's settings in the background, and reports the results through Faults and the log. The first
+// check starts at once. Further checks run whenever a response suggests a fault, and repeatedly while a fault lasts.
+// slots is a semaphore for the checks, so that a node with many buckets does not run all checks at the same time. Call
+// Watch at most once, before Close.
 func (o *Origin) Watch(slots chan struct{}) {
 	for _, m := range o.replicas {
 		o.probers.Go(func() { m.client.Watch(o.probing, slots, o.probeEvery) })
 	}
 }
 
-// Faults returns the current faults of the replicas. Unless Watch is running, the only fault that is detected is that
-// S3 refuses the node's signature.
+// Faults returns the current faults of the replicas. Most faults are detected only while Watch is running. Without
+// Watch, Faults can report only that S3 refuses the node's signature.
 func (o *Origin) Faults() (all []s3client.Fault) {
 	for _, m := range o.replicas {
 		if f := m.client.Fault(); f != nil {

@@ -15,12 +15,13 @@ import (
 
 // This file connects a limit to its congestion.Controller.
 
-// prefixOf returns a key's name up to its last slash, as a guess at the prefix by which S3 throttles the key. S3 does
-// not reveal those prefixes. If S3 throttles a shorter prefix, each guessed prefix below it gets refusals of its own
+// prefixOf returns a key's name up to its last slash. S3 throttles requests by prefix but does not reveal the prefixes,
+// so the node assumes this one. If S3 really throttles a shorter prefix, each assumed prefix below it receives refusals
 // and is slowed down separately.
 func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 
-// slowedDown reports whether S3 asks to slow down. Any 503 counts, since the response to a HEAD has no code.
+// slowedDown reports whether err is S3's request to slow down. Any 429 or 503 counts, because the response to a HEAD
+// has no body that could carry the error code SlowDown.
 func slowedDown(err error) bool {
 	var refused *object.OriginError
 	return errors.As(err, &refused) && !refused.Unsent && !errors.Is(err, s3client.ErrNoAddress) &&
@@ -43,7 +44,8 @@ func outcomeOf(ctx context.Context, class congestion.Class, err error) congestio
 	return congestion.Unknown
 }
 
-// crowdedError wraps a refusal by S3 that the node's own optional requests may have caused.
+// crowdedError wraps S3's refusal of a request. It marks a refusal that the node may have caused itself, by crowding S3
+// with optional requests (those that no client waits for).
 type crowdedError struct {
 	error
 	repeatAfter time.Duration
@@ -51,8 +53,9 @@ type crowdedError struct {
 
 func (e *crowdedError) Unwrap() error { return e.error }
 
-// besideOptional calls send, and calls it once more after a crowdedError. So if S3 refuses a request because of the
-// node's own optional requests, the repeat counts neither as one of the client's attempts nor against the retry budget.
+// besideOptional calls send. If S3 refuses the request, possibly because of the node's own optional requests (a
+// crowdedError), besideOptional waits briefly and calls send once more. Because the repeat happens here, it counts
+// neither as one of the client's attempts nor against the retry budget.
 func besideOptional[T any](
 	ctx context.Context, m *replica, send func(context.Context, *replica) (T, error),
 ) (T, error) {
@@ -63,7 +66,8 @@ func besideOptional[T any](
 	return answer, err
 }
 
-// report tells the controller how a request has ended. A body may still hold the slot afterwards.
+// report tells the congestion controller how the slot's request has ended. It does not release the slot, because the
+// response body may still need it.
 func (s slot) report(outcome congestion.Outcome, took time.Duration) congestion.Finding {
 	if s.ticket == nil {
 		return congestion.Finding{}
@@ -90,8 +94,8 @@ func (s slot) isQueued() bool {
 	return l.control.IsQueued(s.ticket, l.now())
 }
 
-// onStall starts a timer that calls stop if the request is still waiting and S3 has stopped responding to other
-// requests too (congestion.Controller.Stall).
+// onStall starts a timer that calls stop if S3 has stalled. S3 has stalled if, when the timer fires, the slot's request
+// is still waiting and S3 has stopped responding to other requests too (congestion.Controller.Stall).
 func (s slot) onStall(stop func()) *time.Timer {
 	l := s.limit
 	l.mu.Lock()
@@ -106,14 +110,16 @@ func (s slot) onStall(stop func()) *time.Timer {
 	})
 }
 
-// want tells the controller that requests are waiting in another queue, so that its window may grow.
+// want tells the congestion controller that requests are waiting in another limit's queue, so that the controller may
+// allow more concurrent requests.
 func (l *limit) want() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.control.Want(l.now())
 }
 
-// forgetFailures calls congestion.Controller.ForgetFailures, and admits the waiting requests that then fit.
+// forgetFailures makes the congestion controller undo the reductions that failures have caused. It then admits the
+// waiting requests for which there is now room.
 func (l *limit) forgetFailures() {
 	if l == nil {
 		return
@@ -133,8 +139,8 @@ func (l *limit) requestOf(n need) congestion.Request {
 	}
 }
 
-// controlAllows reports whether the controller allows the request now. If the controller is pacing requests,
-// controlAllows starts a timer that admits the next request.
+// controlAllows reports whether the congestion controller allows the request now. If the controller is pacing requests
+// (leaving pauses between them), controlAllows starts a timer that admits the next request after the pause.
 func (l *limit) controlAllows(n need) bool {
 	if l.control == nil {
 		return true
@@ -151,8 +157,8 @@ func (l *limit) controlAllows(n need) bool {
 	return ok
 }
 
-// isFull reports whether no waiting read can be admitted, whatever its prefix. It checks only the first waiter, which
-// has the highest priority.
+// isFull reports whether the limit has no room for any waiting read, whatever the read's prefix. It is enough to check
+// the first request in the queue, which has the highest priority.
 func (l *limit) isFull() bool {
 	return l.used >= l.slots() || !l.controlAllows(anyRead(l.waiting[0].kind))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// LongDelay is the response time above which the network path from a node to S3 may be faulty. Even a store on another
+// LongDelay is the response time above which a node suspects a fault in its network path to S3. Even a store on another
 // continent responds sooner.
 const LongDelay = 500 * time.Millisecond
 
@@ -52,8 +52,8 @@ func (o *Origin) IsDelayed() bool {
 }
 
 // TimeProbe returns how long S3 takes to respond to a probe. All nodes send the same probe, so their times are
-// comparable. It returns the time of the first working replica or, if ChoosesReplicas is true, of the fastest. The
-// result does not affect the breakers.
+// comparable. TimeProbe normally returns the time of the first working replica. If ChoosesReplicas is true, it returns
+// the time of the fastest replica. The probes do not affect the breakers.
 func (o *Origin) TimeProbe(ctx context.Context) (took time.Duration, hasResponded bool) {
 	for _, m := range o.replicas {
 		start := m.now()
@@ -70,7 +70,8 @@ func (o *Origin) TimeProbe(ctx context.Context) (took time.Duration, hasResponde
 	return took, hasResponded
 }
 
-// respondsToProbe sends a probe, unless the replica is known to fail, and reports whether it has succeeded.
+// respondsToProbe sends a probe, and reports whether the probe has succeeded. If the replica is already known to fail,
+// respondsToProbe returns false without a probe.
 func (m *replica) respondsToProbe(ctx context.Context) bool {
 	return m.isHealthy() && m.client.Refused() == "" && signalOf(ctx, m.client.Probe(ctx)) == good
 }

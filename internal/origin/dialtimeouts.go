@@ -14,8 +14,8 @@ const cutOffFor = 10 * time.Second
 
 type dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// cutOff detects that packets do not reach a replica. The breaker would detect that much later, because each request
-// keeps trying to connect until its timeout. Safe for concurrent use.
+// cutOff detects from dial timeouts that a replica is unreachable. The breaker would notice much later, because each
+// request keeps trying to connect until the request's own timeout. Safe for concurrent use.
 type cutOff struct {
 	now      func() time.Time
 	timedOut atomic.Pointer[time.Time] // time of the last dial timeout; nil if a connection has opened since

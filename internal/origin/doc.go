@@ -37,6 +37,7 @@
 // A request tries the replicas in turn until one responds, starting with those whose breakers are closed. While another
 // replica is healthy, a replica has at most 2 s to respond. After that its breaker opens, and the request goes to the
 // next replica. A timeout in a body also opens the breaker, and the next replica sends the rest. After a failure a
-// replica is probed every second, and two successful probes close its breaker (probe.go). Metadata and error responses
-// from any replica but the first are marked as possibly out of date, and nodes use them for 30 s at most.
+// replica is probed every second, and two successful probes close its breaker (probe.go). Any replica but the first
+// may lag behind, so its metadata and error responses are marked as possibly out of date, and nodes use them for 30 s
+// at most.
 package origin

@@ -13,7 +13,7 @@ import (
 
 // The requests in this file go to the first replica alone, because it is authoritative.
 
-// Write calls s3client.Client.Write on the first replica. Writes have their own pools of slots, but share the
+// Write calls s3client.Client.Write on the first replica. Writes have concurrency limits of their own, but share the
 // congestion controller with reads.
 func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	m := o.replicas[0]
@@ -84,8 +84,8 @@ func (m *replica) writeInTurn(ctx context.Context, w *object.Write) (*object.Wri
 	return written, err
 }
 
-// Permit calls s3client.Client.Permit on the first replica. The request is subject to the replica's limits and breaker,
-// as a read is.
+// Permit calls s3client.Client.Permit on the first replica. Like a read, the request must pass the replica's limits and
+// circuit breaker.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
 	a, err := m.admitAlone(ctx, w.Key.Name, congestion.Head)

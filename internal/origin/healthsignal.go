@@ -14,7 +14,7 @@ import (
 type healthSignal int
 
 const (
-	silent healthSignal = iota // no information about the origin
+	silent healthSignal = iota // the outcome says nothing about the origin's health
 	good
 	bad
 	hung // a timeout while another replica is healthy; such a timeout opens the breaker at once
@@ -39,7 +39,9 @@ func signalOf(ctx context.Context, err error) healthSignal {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return failure(ctx, errors.Is(err, s3client.ErrSilent))
 	}
-	return good // another version, not modified, or an inconsistent response: the origin works
+	// The remaining errors report another version, a 304 or an inconsistent response. In each case the origin has
+	// responded, so it works.
+	return good
 }
 
 func failure(ctx context.Context, timedOut bool) healthSignal {
@@ -49,7 +51,8 @@ func failure(ctx context.Context, timedOut bool) healthSignal {
 	return bad
 }
 
-// culprit returns the name under which the breaker counts a failure: the key, or its prefix if S3 asks to slow down.
+// culprit returns the name under which the breaker counts a failure. That is normally the key, but it is the key's
+// prefix if S3 has asked the node to slow down.
 func culprit(name string, err error) string {
 	if slowedDown(err) {
 		return prefixOf(name)
@@ -60,7 +63,7 @@ func culprit(name string, err error) string {
 // errNoSignal stands for a result that says nothing about the health of S3.
 var errNoSignal = &object.OriginError{Unsent: true}
 
-// isServerError reports whether a request has failed with a 5xx, and not by a timeout.
+// isServerError reports whether a request has failed with a 5xx other than a timeout.
 func isServerError(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && refused.Status != http.StatusGatewayTimeout && signalOf(context.Background(), err) == bad

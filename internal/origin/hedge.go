@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// Hedge configures a second request when the first takes longer than usual. The zero value is off.
+// Hedge configures hedging, which sends a request a second time when the first attempt takes longer than usual. The
+// zero value turns hedging off.
 type Hedge struct {
-	// Quantile sets the delay before the second request, as a quantile of the recent times until a response header. It
-	// is between 0 and 1.
+	// Quantile sets how long to wait before the second request is sent. It is a quantile, between 0 and 1, of the times
+	// that recent requests have waited for their response header.
 	Quantile float64
 	// MaxExtra limits the second requests to this fraction of all requests; 0 means 0.05.
 	MaxExtra float64
@@ -19,20 +20,20 @@ type Hedge struct {
 
 const (
 	hedgeSamples    = 128 // number of recent response times that are kept
-	hedgeMinSamples = 20  // no hedging with fewer samples
-	hedgeMaxCredit  = 5   // the largest burst of second requests that credit can allow
+	hedgeMinSamples = 20  // hedging starts once this many response times are known
+	hedgeMaxCredit  = 5   // the most second requests that may be sent in one burst
 )
 
-// hedge sends a second request if the header of the first is late, and uses the first useful response. The other
-// request is cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
+// hedge sends a request a second time if the response header is late, and uses the first useful response. The request
+// that loses is cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
 type hedge struct {
 	policy Hedge
-	slots  *limit // second requests are only sent if there is a free slot; nil: no limit
+	slots  *limit // a second request needs a free slot in this limit; nil means no limit
 	count  hedgeCounters
 	losers sync.WaitGroup
 
 	mu     sync.Mutex
-	times  []time.Duration // ring buffer of the last hedgeSamples
+	times  []time.Duration // ring buffer of the last hedgeSamples response times
 	oldest int
 	credit float64 // how many second requests may be sent
 	closed bool
@@ -43,7 +44,7 @@ func newHedge(p Hedge, slots *limit, c hedgeCounters) *hedge {
 	return &hedge{policy: p, slots: slots, count: c}
 }
 
-// lap is the result of one of the two requests.
+// lap is the result of one of the two attempts of a hedged request.
 type lap[T any] struct {
 	answer T
 	err    error
@@ -87,7 +88,8 @@ func race[T any](
 		h.took(start, l.err)
 		return l.answer, cancelFirst, l.err
 	}
-	defer extra.leave() // the winner continues in the first request's slot
+	// Release the second request's slot on return. Whichever request wins continues in the first request's slot.
+	defer extra.leave()
 	second, cancelSecond := context.WithCancel(ctx)
 	h.losers.Go(func() {
 		answer, err := send(second)
@@ -126,8 +128,8 @@ func decide[T any](ctx context.Context, h *hedge, laps <-chan lap[T], drop func(
 	return won
 }
 
-// begin adds one request's share to the credit for second requests, and returns how long to wait before sending a
-// second request. known is false while there are too few samples.
+// begin is called for each request. It adds MaxExtra to the credit that pays for second requests, and returns how long
+// to wait before sending a second request. known is false while too few response times have been recorded.
 func (h *hedge) begin() (delay time.Duration, known bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -135,7 +137,9 @@ func (h *hedge) begin() (delay time.Duration, known bool) {
 	if h.closed || len(h.times) < hedgeMinSamples {
 		return 0, false
 	}
-	h.losers.Add(1) // released when race returns, so that close waits for requests that race has yet to start
+	// Count the running call of race too, so that hedge.close also waits for the requests that race has yet to start.
+	// race calls Done when it returns.
+	h.losers.Add(1)
 	sorted := slices.Sorted(slices.Values(h.times))
 	return sorted[int(float64(len(sorted))*h.policy.Quantile)], true
 }
@@ -155,7 +159,7 @@ func (h *hedge) took(start time.Time, err error) {
 	h.oldest = (h.oldest + 1) % hedgeSamples
 }
 
-// reserve reserves credit and a slot for a second request.
+// reserve takes a slot and one unit of credit for a second request. ok is false if either is unavailable.
 func (h *hedge) reserve() (s slot, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

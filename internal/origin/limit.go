@@ -11,7 +11,7 @@ import (
 const (
 	// waitersPerSlot limits the length of the queue, relative to the number of slots.
 	waitersPerSlot = 20
-	// reserveDivisor sets the share of the slots that is reserved for the first request of a read: one fifth.
+	// One slot in reserveDivisor, so a fifth of all slots, is reserved for the first request of a client's read.
 	reserveDivisor = 5
 )
 
@@ -20,54 +20,54 @@ const (
 // control.go). A nil limit allows everything. Safe for concurrent use.
 type limit struct {
 	max        int
-	base       int     // slots that are not borrowed from budget
-	budget     *Budget // lends the slots beyond base; nil if there are none
+	base       int     // number of slots that the limit has without borrowing
+	budget     *Budget // lends the slots beyond base; nil if the limit cannot borrow
 	halfOf     *limit  // if set, this limit has half as many slots as halfOf
 	maxWaiting int
-	patience   time.Duration // how long a request may wait
+	patience   time.Duration // how long a request may wait for a slot
 	now        func() time.Time
 	count      limitCounters
 
 	mu            sync.Mutex
-	control       *congestion.Controller // nil for none
+	control       *congestion.Controller // nil if the limit has no congestion controller
 	pacing        *time.Timer            // set while a request waits because the controller paces requests
 	used          int
-	unreserved    int       // used slots whose requests may not use the reserve
-	waiting       []*waiter // in the order in which they get slots
+	unreserved    int       // number of slots held by requests that may not use the reserved slots
+	waiting       []*waiter // the queued requests, in the order in which they get slots
 	waitingWrites int
-	offers        []*offer // in the order in which they are reclaimed
+	offers        []*offer // the slots that may be reclaimed, in the order in which they are taken
 }
 
 func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
 	return &limit{base: slots, max: slots, maxWaiting: waitersPerSlot * slots, now: now, count: c, patience: maxWait}
 }
 
-// half returns a limit with half as many slots as l. Long-running requests need a slot in the returned limit before
-// they take one in l, so that they cannot occupy all slots of l.
+// half returns a limit with half as many slots as l. A long-running request must get a slot in the returned limit
+// before it takes a slot in l. Such requests can therefore never occupy all slots of l.
 func (l *limit) half(patience time.Duration) *limit {
 	return &limit{halfOf: l, maxWaiting: l.maxWaiting, patience: patience, now: l.now, count: l.count}
 }
 
-// need describes a request for a slot. Only the congestion controller uses its prefix and class.
+// need describes a request that asks for a slot. Only the congestion controller uses the fields prefix and class.
 type need struct {
 	kind   object.RequestKind
 	prefix string
 	class  congestion.Class
 }
 
-// anyRead returns the need of a GET that belongs to no particular prefix.
+// anyRead describes a GET of the given kind that belongs to no particular prefix.
 func anyRead(kind object.RequestKind) need { return need{kind, congestion.AnyPrefix, congestion.Get} }
 
-// isWrite reports whether the request is a write. Writes take their slots from separate pools, so the limit for reads
-// applies only its congestion controller to writes.
+// isWrite reports whether the request is a write. Writes take their slots from separate limits. In the limit for reads,
+// a write therefore uses no slot, and only has to pass the congestion controller.
 func (n need) isWrite() bool { return n.class == congestion.Write }
 
-// slot is one request's share of a limit. A nil limit returns the zero slot.
+// slot is a limit's permission for one request to run. A nil limit hands out the zero slot.
 type slot struct {
 	limit        *limit
 	isInPool     bool               // the slot counts in limit.used
 	isUnreserved bool               // the slot counts in limit.unreserved
-	ticket       *congestion.Ticket // nil without a controller
+	ticket       *congestion.Ticket // nil if the limit has no congestion controller
 }
 
 // leave gives the slot back. It must be called once.
@@ -79,7 +79,7 @@ func (s slot) leave() {
 	}
 }
 
-// try takes a slot if one is free, and no request waits.
+// try takes a slot without waiting. It succeeds only if a slot is free and the queue is empty.
 func (l *limit) try() (slot, bool) {
 	if l == nil {
 		return slot{}, true
@@ -112,7 +112,7 @@ func (l *limit) hasWaiters() bool {
 	return waiting > 0
 }
 
-// load returns the numbers of open slots, used slots and waiting requests.
+// load returns how many slots may be in use now, how many are in use, and how many requests are waiting.
 func (l *limit) load() (slots, used, waiting int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,8 +181,9 @@ func (l *limit) slots() int {
 	return l.max
 }
 
-// open returns how many of the pool's slots may be in use now, given the controller's window. A request whose response
-// has arrived still holds a slot, but no longer counts in the window.
+// open returns how many of the pool's slots may be in use now. The congestion controller's window may allow fewer than
+// the pool has. The window counts only requests that await a response, so slots that are held for response bodies come
+// on top of the window.
 func (l *limit) open() int {
 	if l.control == nil {
 		return l.slots()
@@ -190,7 +191,7 @@ func (l *limit) open() int {
 	return min(l.slots(), max(1, l.used+l.control.Free(l.now())))
 }
 
-// slotsBesideReserve returns the number of slots outside the reserve.
+// slotsBesideReserve returns the number of slots that are not reserved for the first request of a read.
 func (l *limit) slotsBesideReserve() int {
 	slots := l.slots()
 	return slots - slots/reserveDivisor

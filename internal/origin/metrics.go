@@ -8,7 +8,7 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// gauges are the gauges of one replica, by their full names.
+// gauges holds the gauges of one replica, keyed by metric name with labels.
 type gauges struct {
 	set *metrics.Set
 	of  map[string]func() float64

@@ -15,40 +15,43 @@ import (
 // Protection configures how a bucket's replicas are protected from overload. Each replica has its own breaker, slots,
 // rate limit and hedge.
 type Protection struct {
-	Breaker           Breaker
-	MaxRequests       int     // concurrent requests; 0 is no limit
-	Bodies            *Bodies // shared by the node; if nil, long bodies count in MaxRequests
-	Growth            *Growth // shared by the node; nil: MaxRequests is fixed, and limits all writes together
-	RequestsPerSecond int     // 0 is no limit
+	Breaker     Breaker
+	MaxRequests int // maximum number of concurrent requests; 0 means no limit
+	// Bodies is the node-wide limit for long response bodies. If it is nil, long bodies count against MaxRequests.
+	Bodies *Bodies
+	// Growth lets the limits grow beyond MaxRequests, and is shared by the whole node. If it is nil, MaxRequests is
+	// fixed, and all writes share one further limit of that size.
+	Growth            *Growth
+	RequestsPerSecond int // 0 is no limit
 	Hedge             Hedge
 	Routing           Routing
 	// IsForCDN selects the GETs that the first replica sends to a CDN instead of its usual server. It may be nil. These
 	// GETs have their own breaker and limits, so that a failure of one server does not block the other.
 	IsForCDN func(object.Fetch) bool
 
-	probeEvery time.Duration // 0 means the constant probeEvery
+	probeEvery time.Duration // the interval between probes; 0 means the constant probeEvery
 }
 
-// Options select a replica and how to access it.
+// Options say where a replica is and how to access it.
 type Options = s3client.Options
 
 // Origin sends a node's requests to the replicas of one bucket, and protects each replica from overload. Safe for
 // concurrent use.
 type Origin struct {
-	replicas  []*replica // by priority
+	replicas  []*replica // in order of priority
 	router    *router
-	cdn       *cdn // nil for none
+	cdn       *cdn // nil unless Protection.IsForCDN is set
 	addresses *addresses
 
-	probing    context.Context // ends with Close
+	probing    context.Context // the context of the probes; Close cancels it
 	cancel     context.CancelFunc
 	probeEvery time.Duration
 	probers    sync.WaitGroup
 }
 
-// Open creates a bucket's origin from the options of its replicas, in the order of their priority.
-// The first is authoritative; the others may lag behind. Replicas that fail are probed until Close.
-// Like s3client.New, Open sends nothing to S3. Its gauges only appear among the metrics after Show.
+// Open creates a bucket's origin from the options of its replicas, which are given in order of priority. The first
+// replica is authoritative, and the others may lag behind. Replicas that fail are probed until Close. Like
+// s3client.New, Open sends nothing to S3. The origin's gauges appear among the metrics only after Show.
 func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, error) {
 	o := &Origin{}
 	for _, options := range by {
@@ -81,7 +84,7 @@ func (o *Origin) Counts() (requests, bytes uint64) {
 	return requests, bytes
 }
 
-// HasLiteralNames reports whether all replicas are known to use each key as it is spelled.
+// HasLiteralNames reports whether all replicas are known to use each object key exactly as it is spelled.
 func (o *Origin) HasLiteralNames() bool {
 	return !slices.ContainsFunc(o.replicas, func(r *replica) bool { return !r.client.HasLiteralNames() })
 }
@@ -101,7 +104,8 @@ func (o *Origin) IsReachable() bool {
 // ChoosesReplicas reports whether reads may go to other replicas even while the first replica is healthy.
 func (o *Origin) ChoosesReplicas() bool { return o.router.chooses }
 
-// Refused returns S3's error code if a replica refuses the node's credentials; otherwise "".
+// Refused returns S3's error code and the replica's name if a replica refuses the node's credentials. Otherwise it
+// returns "".
 func (o *Origin) Refused() string {
 	for _, m := range o.replicas {
 		if code := m.client.Refused(); code != "" {

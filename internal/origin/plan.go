@@ -10,13 +10,13 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// plan is the order in which replicas get a request.
+// plan is the order in which a request tries the replicas.
 type plan struct {
 	order   []int // indices of the replicas
 	healthy int   // number of healthy replicas, which come first in order
-	// pinned means that the request names a version, so that any replica may send the bytes. If a replica other than
-	// the first refuses the request, that replica may not have received the version yet, so the remaining replicas are
-	// tried too.
+	// pinned means that the request names an object version by its ETag, so any replica may send the bytes. A replica
+	// other than the first may refuse such a request only because it has not received the version yet. After such a
+	// refusal, the remaining replicas are therefore tried too.
 	pinned bool
 	// explores means that the replica at the front was chosen in order to measure its speed.
 	explores bool
@@ -37,15 +37,16 @@ func (o *Origin) byPriority() plan {
 	return plan{order: append(order, rest...), healthy: len(order)}
 }
 
-// forBytes returns the plan for a read of bytes.
+// forBytes returns the order in which to try the replicas for a read of an object's bytes.
 func (o *Origin) forBytes() plan {
 	p := o.byPriority()
 	p.explores = o.router.order(p.order[:p.healthy], true)
 	return p
 }
 
-// forMetadata returns the plan for all requests that forBytes does not cover. Those requests go to the first replica as
-// long as it is healthy, because the others may lag behind.
+// forMetadata returns the order in which to try the replicas for a request that is not just for bytes, such as a HEAD
+// or a list. Such a request goes to the first replica as long as that replica is healthy, because the other replicas
+// may lag behind.
 func (o *Origin) forMetadata() plan {
 	p := o.byPriority()
 	if p.order[0] != 0 {
@@ -81,14 +82,14 @@ func isAnswer(ctx context.Context, err error) bool {
 	return !unsent && !worthFailover(ctx, err) && ctx.Err() == nil
 }
 
-// worthFailover reports whether another replica might succeed after this error. It is false if this node's own limit
-// has refused the request: failover would not reduce the load, and the other replica may lag behind.
+// worthFailover reports whether another replica might succeed after err. It is false if this node's own limit has
+// refused the request, because failover would not reduce the load, and the other replica may lag behind.
 func worthFailover(ctx context.Context, err error) bool {
 	return signalOf(ctx, err) >= bad || errors.Is(err, errOpen) || errors.Is(err, s3client.ErrCredentials)
 }
 
-// capRetryAfter shortens the Retry-After of an open breaker to the time that two probes take. Probes can close the
-// breaker before its timeout is over.
+// capRetryAfter shortens the Retry-After in the error of an open breaker to the time that two probes take. Clients need
+// not wait for the breaker's whole timeout, because probes can close the breaker sooner.
 func (o *Origin) capRetryAfter(err error) error {
 	var refused *object.OriginError
 	if errors.Is(err, errOpen) && errors.As(err, &refused) {
@@ -97,9 +98,10 @@ func (o *Origin) capRetryAfter(err error) error {
 	return err
 }
 
-// behind sets the Replica flag in an error or a 304 from any replica but the first, because such a replica may lag
-// behind. If such a replica returns 404 for a request that names a version (pinned), it may not have received the
-// version yet, so behind returns a 503 instead.
+// behind adjusts an error that a replica has returned. The parameter by is that replica's index. Any replica but the
+// first may lag behind, so behind sets the Replica flag in such a replica's error or 304. It also turns such a
+// replica's 404 into a 503 if the request names a version (pinned is true), because the replica may not have received
+// that version yet.
 func (o *Origin) behind(by int, err error, pinned bool) error {
 	var refused *object.OriginError
 	var same *object.NotModified

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// probeEvery is the interval of probes for a replica that has failed.
+// probeEvery is the interval between probes of a replica that has failed.
 const probeEvery = time.Second
 
 // probe runs until ctx ends. After a replica has failed, it probes the replica until a request or a probe succeeds. If
@@ -35,8 +35,8 @@ func (o *Origin) probe(ctx context.Context, m *replica, every time.Duration) {
 	}
 }
 
-// needsProbe reports whether the replica has failed since its last success, refuses the node's credentials, or needs a
-// new measurement.
+// needsProbe reports whether the replica should be probed: it has failed since its last success, it refuses the node's
+// credentials, or its speed must be measured again.
 func (m *replica) needsProbe() bool {
 	return m.breaker.doubted() || m.client.Refused() != "" || m.unmeasured.Load()
 }
@@ -78,8 +78,8 @@ func (o *Origin) Responds(ctx context.Context) bool {
 	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.respondsToProbe(ctx) })
 }
 
-// maxPardons limits how many times in a row a successful probe can keep the breaker closed. The limit is needed because
-// an S3 may respond to probes and fail all other requests.
+// maxPardons limits how many times in a row checkByProbe may excuse a failure because a probe has succeeded. Without
+// the limit, the breaker would never open for an S3 that responds to probes but fails all other requests.
 const maxPardons = 20
 
 // checkByProbe is called when a failure is about to open the breaker. It sends a probe, and returns the result that the

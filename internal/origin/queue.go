@@ -15,8 +15,8 @@ import (
 const (
 	// maxWait is how long a request may wait for a slot.
 	maxWait = 10 * time.Second
-	// maxLongWait replaces maxWait for lists and copies if the pool can grow, because the lists and copies that hold
-	// the slots may run for that long.
+	// maxLongWait is how long a list or a copy may wait for a slot if the limit can grow. It is longer than maxWait,
+	// because the lists and copies that hold the slots may run for this long.
 	maxLongWait = 10 * time.Minute
 	// recheckEvery is how often a waiting request looks for a slot. Slots can become available even if no request ends,
 	// for example when a pause of the congestion controller expires.
@@ -26,7 +26,7 @@ const (
 // waiter is a request in the queue.
 type waiter struct {
 	need
-	granted chan struct{} // closed when slot is set
+	granted chan struct{} // closed when the request has been given a slot
 	slot    slot
 }
 
@@ -54,13 +54,13 @@ func (l *limit) enterFor(ctx context.Context, name string, class congestion.Clas
 	return s, err
 }
 
-// join returns a slot if one is free. Otherwise it queues the request and returns its waiter, or refuses it with an
-// error.
+// join returns a slot if one is free. Otherwise it puts the request in the queue and returns the queue entry, or
+// returns an error if the request may not wait.
 func (l *limit) join(n need) (slot, *waiter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// Slots become available over time. Admit the waiting requests first, so that the new request cannot overtake one
-	// that fits.
+	// Slots can become available merely because time has passed. Admit the waiting requests first, so that the new
+	// request cannot take a slot that a waiting request could use.
 	l.admit()
 	switch r := rulesOf(n.kind); {
 	case l.fits(n):
@@ -82,7 +82,8 @@ func (l *limit) join(n need) (slot, *waiter, error) {
 	return slot{}, w, nil
 }
 
-// await waits until a queued request gets a slot. If the request's kind changes, it is queued again under the new kind.
+// await waits until a queued request gets a slot. If the request's kind, which is its priority, changes meanwhile,
+// await queues the request again under the new kind.
 func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority) (s slot, err error) {
 	began, tick := time.Now(), time.NewTicker(recheckEvery)
 	defer tick.Stop()
@@ -110,7 +111,7 @@ func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority)
 	return s, err
 }
 
-// recheck looks for a slot for a request in the queue, and reports whether it still waits.
+// recheck looks for a slot for the queued request w, and reports whether w still has to wait.
 func (l *limit) recheck(w *waiter) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,8 +122,8 @@ func (l *limit) recheck(w *waiter) bool {
 	return true
 }
 
-// giveUp removes a request from the queue. If it got a slot at the same moment, the next request
-// gets that slot.
+// giveUp removes a request from the queue. If the request has just been given a slot, giveUp releases that slot for the
+// next request.
 func (l *limit) giveUp(w *waiter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +136,9 @@ func (l *limit) giveUp(w *waiter) {
 
 // admit gives free slots to waiting requests. The caller holds mu.
 func (l *limit) admit() {
-	var blocked *need // the last need that did not fit; most waiters in a long queue have the same need
+	// blocked describes the last request that did not fit. Equal requests are skipped without a check, because most
+	// requests in a long queue are equal.
+	var blocked *need
 	for i := 0; i < len(l.waiting); {
 		w := l.waiting[i]
 		if blocked != nil && w.need == *blocked {
@@ -145,7 +148,8 @@ func (l *limit) admit() {
 		if l.waitingWrites == 0 && l.isFull() {
 			return
 		}
-		if !l.fits(w.need) { // its prefix is throttled, or only the reserve is free
+		if !l.fits(w.need) {
+			// Skip this request: its prefix is throttled, or the only free slots are reserved for other kinds.
 			blocked = &w.need
 			continue
 		}
@@ -168,7 +172,8 @@ func (l *limit) reject() error {
 	return refuse(object.ErrNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
 }
 
-// noSpare returns the error for a request that may only use a spare slot, and has none.
+// noSpare returns the error for a prefetch that cannot have a slot. A prefetch may use only a slot that no other
+// request needs.
 func noSpare() error {
 	return refuse(object.ErrNoSpare, "SlowDown", "Too many requests to the origin.", time.Second)
 }

@@ -17,15 +17,15 @@ import (
 // maxWait. A nil rateLimit allows everything. Safe for concurrent use.
 type rateLimit struct {
 	limiter *rate.Limiter
-	// turn has a single slot, held by the request that gets the next token. The other requests wait in its queue, which
-	// orders them by kind.
+	// turn is a limit with a single slot. The request that holds the slot gets the limiter's next token. The other
+	// requests wait in the limit's queue, which orders them by priority.
 	turn  *limit
 	count limitCounters
 }
 
 var errTooFast = errors.New("too many requests a second to the origin")
 
-// newRateLimit allows bursts of one second's requests.
+// newRateLimit returns a limit of perSecond requests per second. It allows a burst of up to perSecond requests.
 func newRateLimit(perSecond int, c limitCounters) *rateLimit {
 	turn := newLimit(1, time.Now, limitCounters{waited: new(metrics.Counter), rejected: c.rejected})
 	turn.maxWaiting = perSecond*int(maxWait/time.Second) - 1

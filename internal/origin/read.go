@@ -8,8 +8,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Head calls s3client.Client.Head on the first replica. If that replica is down, it uses another, and sets
-// Info.Replica.
+// Head calls s3client.Client.Head on the first replica. If that replica is down, Head uses another replica, and sets
+// Info.Replica in the result.
 func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	info, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Info, error) {
 		return m.Head(ctx, key, ifNoneMatch)
@@ -33,9 +33,10 @@ func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 	return document, nil
 }
 
-// Get calls s3client.Client.Get on one of the replicas. With f.IfMatch, it uses the replica that the routing prefers.
-// Without IfMatch, the response also determines the current version, for which only the first replica is authoritative.
-// If the routing then prefers another replica, Get sends requests to both at once: see getConfirmed.
+// Get calls s3client.Client.Get on one of the replicas. If f.IfMatch names a version, Get uses the replica that the
+// routing prefers. Without f.IfMatch, the response also says which version is current, and only the first replica is
+// authoritative for that. If the routing prefers another replica for such a request, Get asks both replicas at once
+// (see getConfirmed).
 func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
 	if o.cdn != nil && o.cdn.takes(f) {
 		return o.cdn.Get(ctx, f)
@@ -66,8 +67,8 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 }
 
 // try sends a request to each replica of the plan in turn, until a replica gives a definite response. Failover is safe
-// here, because the reader has not received any bytes yet. by is the index of the replica whose result or error is
-// returned.
+// here, because the reader has not received any bytes yet. The second result is the index of the replica whose response
+// or error is returned.
 func try[T any](
 	ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error),
 ) (answer T, by int, err error) {
@@ -95,9 +96,9 @@ func try[T any](
 // tries is the state of a request during failover.
 type tries struct {
 	plan
-	by      int // the replica whose error is err
+	by      int // index of the replica that returned err
 	err     error
-	lacking []*replica // replicas that lack the version
+	lacking []*replica // the replicas that did not have the requested version
 }
 
 // failed records a replica's error, and reports whether the next replica should be tried.
@@ -107,7 +108,8 @@ func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 		t.lacking = append(t.lacking, m)
 	}
 	next := len(t.order) > 1 && (lacks || worthFailover(ctx, err))
-	// Prefer the error of the first replica. An open breaker's error is the least informative.
+	// Choose the error that the caller will get. Prefer the first replica's error. The error of an open breaker says
+	// the least, so any later error replaces it.
 	isOfFirstReplica := i == 0 && !errors.Is(err, errOpen)
 	countsMore := t.err == nil || errors.Is(t.err, errOpen) || isOfFirstReplica
 	if countsMore || !next || lacks {
@@ -116,8 +118,8 @@ func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 	return next
 }
 
-// answered records that m has responded, and records for each replica that lacked the requested version that it is
-// lagging behind.
+// answered records that the replica m has responded. Replicas that were tried before m and lacked the requested version
+// are recorded as lagging behind.
 func (t *tries) answered(m *replica) {
 	if t.pinned {
 		m.lag.ended()
@@ -128,9 +130,9 @@ func (t *tries) answered(m *replica) {
 }
 
 // getConfirmed reads a whole object from a replica other than the first, and sends a HEAD to the first replica at the
-// same time. It uses the bytes if both responses have the same ETag. That is as safe as If-Match, but the read only
-// takes as long as the slower of the two requests. done is false if the other replica has not sent the current version;
-// the caller must then read from the first replica.
+// same time. It uses the bytes if both responses have the same ETag. This is as safe as a HEAD followed by a GET with
+// If-Match, but takes only as long as the slower of the two requests. done is false if the other replica has not sent
+// the current version; the caller must then read from the first replica.
 func (o *Origin) getConfirmed(
 	ctx context.Context, f object.Fetch, from *replica,
 ) (fetched *object.Fetched, done bool, err error) {
@@ -139,10 +141,12 @@ func (o *Origin) getConfirmed(
 	fetched, err = from.Get(s3client.WithFailover(reading, from.breaker), f)
 	first := <-head
 	switch {
-	case first.err != nil && !worthFailover(ctx, first.err): // there is no such object, or the reader has left
+	case first.err != nil && !worthFailover(ctx, first.err):
+		// The object does not exist, or the reader has left, so return the HEAD's error.
 		discard(fetched, cancel)
 		return nil, true, first.err
-	case err == nil && first.err != nil: // the first replica is down
+	case err == nil && first.err != nil:
+		// The first replica is down, so use the other replica's bytes, marked as possibly out of date.
 		o.replicas[0].count.failovers.Inc()
 		fetched.Info.Replica = true
 	case err == nil && isSame(first.info, fetched.Info):
@@ -160,7 +164,7 @@ func (o *Origin) getConfirmed(
 	return fetched, true, nil
 }
 
-// headed is the response to a HEAD.
+// headed is the result of a HEAD request.
 type headed struct {
 	info *object.Info
 	err  error

@@ -8,20 +8,20 @@ import (
 
 // This file reclaims slots from GETs that can do without them, and gives the slots to waiting requests.
 
-// offer is a GET that gives up its slot if another request needs it.
+// offer is the slot of a running GET, together with the means to end the GET if another request needs the slot.
 type offer struct {
 	slot slot
-	// spare is the priority of a GET for a parallel part or for read-ahead. Once a reader waits for that GET, its
-	// priority rises and its slot can no longer be reclaimed. spare is nil if the slot is offered because the GET's
-	// reader has paused.
+	// spare is set if the GET is a prefetch (a parallel part or read-ahead), and holds the GET's priority. Once a
+	// reader waits for the GET, the priority rises, and the slot can no longer be reclaimed. spare is nil if the slot
+	// may be reclaimed because the GET's reader has paused.
 	spare *object.Priority
 	// giveUp makes the GET end soon. It is called with the limit's mutex held.
 	giveUp func()
 }
 
-// offer lets other requests reclaim the slot of a GET, until withdraw is called. The slots of parallel parts and
-// read-ahead are reclaimed first, beginning with the newest GET because its bytes are needed last. Paused GETs follow,
-// beginning with the one that has been paused longest.
+// offer lets other requests reclaim the slot of a GET, until withdraw is called. The slots of prefetches (parallel
+// parts and read-ahead) are reclaimed first, beginning with the newest prefetch, whose bytes are needed last. Next come
+// the slots of GETs whose readers have paused, beginning with the reader that has been paused longest.
 func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	l := s.limit
 	if l == nil {
@@ -46,8 +46,8 @@ func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	}
 }
 
-// helps reports whether a request of the given kind may reclaim the offered slot, and could then use it. The caller
-// holds mu.
+// helps reports whether reclaiming the slot in o would help a request of the given kind. The request must be allowed
+// both to reclaim the slot and to use it. The caller holds mu.
 func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	r := rulesOf(kind)
 	if r.onlySpare {
@@ -62,11 +62,11 @@ func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
 }
 
-// lacksSlot reports whether a request waits because the pool is full. Reclaiming a slot would not help a request that
-// waits for the controller. The caller holds mu.
+// lacksSlot reports whether the request w waits because all slots are in use. A request may also wait for the
+// congestion controller, and reclaiming a slot would not help such a request. The caller holds mu.
 func (l *limit) lacksSlot(w *waiter) bool { return !w.isWrite() && !l.fitsPool(w.kind) }
 
-// reclaimFor asks a GET to give up its slot if a waiting request needs one. The caller holds mu.
+// reclaimFor asks a running GET to give up its slot if the waiting request w needs a slot. The caller holds mu.
 func (l *limit) reclaimFor(w *waiter) {
 	if l.lacksSlot(w) {
 		l.reclaim(w.kind)

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// source answers HEADs, GETs and queries for one bucket at one S3. It is a Client, except in tests.
+// source sends HEADs, GETs and queries to one bucket at one S3. It is an s3client.Client, except in tests.
 type source interface {
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
 	Get(ctx context.Context, f object.Fetch) (*object.Fetched, error)
@@ -20,25 +20,27 @@ type source interface {
 // replica is one of the S3 servers that hold a bucket's objects, together with its limits and breaker. It admits a
 // request (see admit), sends it, and may send it again if the response is late (see hedge).
 type replica struct {
-	name      string
-	client    *s3client.Client
-	s3        source  // the same as client, except in tests
-	slots     *limit  // limits reads, and has the controller that writes also pass; nil: no limit
-	bodies    *Bodies // nil: a GET keeps its slot until its body is closed
-	uploads   *limit  // for writes, so that slow ones do not delay reads; nil: no limit
-	bodiless  *limit  // for writes without a body; the same as uploads unless the limits grow
-	lists     *limit  // a list needs a slot here before it takes its regular slot; nil: no limit
-	copies    *limit  // a copy needs a slot here before it takes one in bodiless; nil: no limit
+	name   string
+	client *s3client.Client
+	s3     source // the same as client, except in tests
+	// slots limits concurrent reads. Its congestion controller also applies to writes. This field and the other *limit
+	// fields may be nil, which means no limit.
+	slots     *limit
+	bodies    *Bodies // limits long bodies; if nil, a GET keeps its slot until its body is closed
+	uploads   *limit  // limits writes separately, so that slow writes do not delay reads
+	bodiless  *limit  // limits writes without a body; the same as uploads unless the limits can grow
+	lists     *limit  // limits lists; a list needs a slot here in addition to its regular slot
+	copies    *limit  // limits copies; a copy needs a slot here before it takes a slot in bodiless
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
 	delays    delays
-	hedge     *hedge     // nil: off
-	rateLimit *rateLimit // nil: no limit
+	hedge     *hedge     // nil if hedging is off
+	rateLimit *rateLimit // nil if there is no rate limit
 	now       func() time.Time
 	// anyIsHealthy reports whether one of the bucket's replicas has a closed breaker.
 	anyIsHealthy func() bool
-	isOnlyOne    bool         // the bucket has no other replica, so an open breaker fails all its misses
+	isOnlyOne    bool         // the bucket has no other replica, so all its cache misses fail if the breaker opens
 	isChecking   atomic.Bool  // checkByProbe is running
 	pardons      atomic.Int32 // failures that checkByProbe has excused since the last successful request
 
@@ -59,9 +61,9 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 		return nil, err
 	}
 	if protection.MaxRequests > 0 && options.MaxConns > 0 {
-		// The limit bounds the requests, so connections must not run out first. A read may need a second request, for
-		// example to find the object's size. If such reads held all connections, they would deadlock. So allow two
-		// connections for each read slot, one for each write slot, and one for a probe.
+		// The concurrency limit should bound the requests, so the connections must not run out first. A read may need a
+		// second request, for example to find the object's size. If such reads held all connections, they would
+		// deadlock. So allow two connections for each read slot, one for each write slot, and one for a probe.
 		options.MaxConns = 3*max(options.MaxConns, protection.MaxRequests) + 1
 		if protection.Bodies != nil {
 			options.MaxConns += protection.Bodies.limit.max
@@ -103,7 +105,8 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 	return m
 }
 
-// anyUploads is a ceiling that is never reached, because the gateway accepts fewer concurrent uploads.
+// anyUploads is the maximum number of upload slots. The maximum is never reached, because the gateway accepts fewer
+// concurrent uploads than this.
 const anyUploads = 1 << 24
 
 func (m *replica) setLimits(p *Protection, c limitCounters) {
@@ -132,8 +135,8 @@ func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) 
 	})
 }
 
-// Query calls s3client.Client.Query once the request is admitted. It never hedges, because the duration of a list
-// depends on its size and cannot be compared with other requests.
+// Query calls s3client.Client.Query once the request is admitted. It never hedges (sends a second request when the
+// first is late), because a list's duration depends on the list's size, so the usual response time does not apply.
 func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, error) {
 	if q.IsList() {
 		s, err := m.lists.enter(ctx)
@@ -149,8 +152,8 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 	return roundTrip(a, nil, func(ctx context.Context) (*object.Document, error) { return m.s3.Query(ctx, q) })
 }
 
-// roundTrip sends an admitted request and releases its slot. It is for requests whose whole response has been read when
-// send returns.
+// roundTrip sends an admitted request and releases the request's slot. Use it only if send reads the whole response
+// before it returns.
 func roundTrip[T any](a *admission, h *hedge, send func(context.Context) (T, error)) (T, error) {
 	answer, cancel, err := race(a.ctx, h, attempts(a, send), func(T) {})
 	cancel()
@@ -193,8 +196,8 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return fetched, nil
 }
 
-// timeHeader records the time until S3's response header. The router uses these times to choose between replicas, and
-// IsDelayed uses them to detect that this node's path to S3 may be slow.
+// timeHeader records how long a request has waited for S3's response header. The router uses these times to choose
+// between replicas, and IsDelayed uses them to detect that this node's path to S3 may be slow.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
 	now, signal := m.now(), signalOf(ctx, err)
 	if m.delays.count(start, now, signal); m.isTimed && signal == good {

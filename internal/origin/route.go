@@ -20,16 +20,17 @@ const (
 )
 
 const (
-	// keepUntil prevents flapping: another replica replaces the current one only if it needs less than this fraction of
-	// the current replica's time.
+	// keepUntil keeps the router from switching back and forth between replicas. Another replica replaces the current
+	// one only if its expected time is less than this fraction of the current replica's expected time.
 	keepUntil = 0.8
-	// measureEvery is the age at which a replica's speed estimates are refreshed, as long as there are reads.
+	// measureEvery is how old a replica's speed estimates may get before they are refreshed. They are refreshed only
+	// while there are reads.
 	measureEvery = 5 * time.Second
 	// exploring is the largest fraction of reads that are sent to a slower replica in order to measure it.
 	exploring = 0.05
-	// If maxLags reads in a row find that a replica's version differs from the first replica's, the router ranks that
-	// replica last for the duration lagFor. Some S3s give each copy of an object its own ETag, so their versions always
-	// differ.
+	// A replica counts as lagging after maxLags reads in a row have found that its version of an object differs from
+	// the first replica's. The router then ranks the replica last for the duration lagFor. Some S3s give each copy of
+	// an object its own ETag, so such replicas always seem to lag.
 	maxLags = 3
 	lagFor  = time.Minute
 )
@@ -39,11 +40,11 @@ type router struct {
 	routing  Routing
 	replicas []*replica
 	now      func() time.Time
-	chooses  bool // false if the order is always that of the priorities
+	chooses  bool // false if the replicas are always tried in order of priority
 
 	mu      sync.Mutex
-	current int     // ByLatency: the replica in use
-	credit  float64 // how many reads may be used to measure another replica
+	current int     // index of the replica in use, if the routing is ByLatency
+	credit  float64 // how many reads may now go to a slower replica to measure its speed
 	length  average // average length of bodies, in bytes
 }
 
@@ -55,7 +56,7 @@ func newRouter(by Routing, replicas []*replica, now func() time.Time) *router {
 	}
 }
 
-// rank is a replica's position in the order: by group, then by cost.
+// rank is the sort key of the replica with the index i. Replicas are sorted by group, and then by cost.
 type rank struct {
 	i, group int
 	cost     float64
@@ -68,9 +69,9 @@ const (
 	lagGroup
 )
 
-// order sorts the indices of the healthy replicas, which the caller passes in order of priority, so that the best
-// source of bytes comes first. If read is true, it also counts a read, and may move another replica to the front in
-// order to measure that replica's speed. explores reports whether a replica was moved for that purpose.
+// order sorts healthy, the indices of the healthy replicas, so that the best source of bytes comes first. The caller
+// passes the indices in order of priority. If the parameter read is true, order also counts a read, and may move
+// another replica to the front to measure that replica's speed. explores reports whether it has done so.
 func (r *router) order(healthy []int, read bool) (explores bool) {
 	if !r.chooses || len(healthy) < 2 {
 		return false
@@ -114,8 +115,9 @@ func (r *router) rank(i int, now time.Time) rank {
 	return is
 }
 
-// choose moves the replica for the next read to the front. Usually that is the replica that r.routing prefers. explores
-// is true if choose has instead picked a replica whose speed has not been measured for a while. The caller holds mu.
+// choose picks the replica for the next read, and moves it to the front of ranks. Usually that is the replica that
+// r.routing prefers. explores is true if choose has instead picked a replica whose speed has not been measured for a
+// while. The caller holds mu.
 func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	same := slices.IndexFunc(ranks, func(o rank) bool { return o.group != ranks[0].group })
 	if same < 0 {
@@ -135,8 +137,8 @@ func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	return r.routing == ByLatency && chosen > 0
 }
 
-// explore returns the index in ranks of the replica for the next read. The index is 0, except that up to one read in
-// twenty goes to a replica whose measurement is old. The caller holds mu.
+// explore returns the index in ranks of the replica for the next read. The index is normally 0. Up to one read in
+// twenty goes instead to a replica whose speed has not been measured for a while. The caller holds mu.
 func (r *router) explore(ranks []rank, now time.Time) int {
 	r.credit = min(1, r.credit+exploring)
 	if r.credit < 1 {
@@ -153,8 +155,8 @@ func (r *router) explore(ranks []rank, now time.Time) int {
 	return 0
 }
 
-// nextByWeight is a smooth weighted round robin: each replica gets its share of every sequence of reads. The
-// caller holds mu.
+// nextByWeight returns the index in ranks of the replica for the next read. It uses smooth weighted round robin, which
+// spreads each replica's share of the reads evenly over time. The caller holds mu.
 func (r *router) nextByWeight(ranks []rank) int {
 	next, total := 0, 0
 	for n := range ranks {
@@ -194,10 +196,11 @@ func (r *router) isFaster(i int) bool {
 	return max(header, body) < keepUntil*alone
 }
 
-// lag records that a replica lacks versions that the first one has. Safe for concurrent use.
+// lag tracks whether a replica is lagging, which means that it lacks object versions that the first replica has. Safe
+// for concurrent use.
 type lag struct {
-	run   atomic.Int32 // reads in a row that found another version
-	until atomic.Int64 // Unix nanoseconds
+	run   atomic.Int32 // number of reads in a row that have found another version at the replica
+	until atomic.Int64 // when the replica stops counting as lagging, in Unix nanoseconds
 }
 
 func (l *lag) found(now time.Time) {

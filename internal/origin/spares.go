@@ -6,8 +6,9 @@ import (
 	"rookery/internal/object"
 )
 
-// spares tracks a replica's running GETs that were sent before any reader needed their bytes: parallel parts and
-// read-ahead. Their bodies can occupy all the workers of a small store. Safe for concurrent use.
+// spares tracks a replica's running prefetches: GETs for parallel parts and read-ahead, which were sent before any
+// reader needed their bytes. They are tracked so that they can be canceled, because their bodies can occupy all the
+// workers of a small store. Safe for concurrent use.
 type spares struct {
 	mu      sync.Mutex
 	running map[*admission]bool
@@ -34,7 +35,7 @@ func (s *spares) areRunning() bool {
 	return len(s.running) > 0
 }
 
-// cancel ends the GETs whose bytes no reader is waiting for yet, and reports whether there were any.
+// cancel cancels the prefetches that no reader is waiting for yet, and reports whether there were any.
 func (s *spares) cancel() (found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,8 +13,8 @@ const (
 	averageOver = 2 * time.Second
 	// maxWeight caps the weight of a new sample, however long ago the previous sample was.
 	maxWeight = 0.7
-	// measuredBytes is how many bytes of a body make one sample of the speed. A sample of less than leastMeasured is
-	// ignored, because the first bytes arrive together with the header.
+	// One sample of a replica's speed covers measuredBytes bytes of a body. A sample with fewer than leastMeasured
+	// bytes is ignored, because the first bytes arrive together with the header, and so seem to take no time.
 	measuredBytes = 1 << 20
 	leastMeasured = 32 << 10
 )
@@ -24,8 +24,8 @@ const (
 // for concurrent use.
 type speed struct {
 	mu      sync.Mutex
-	header  average // seconds
-	perByte average // seconds
+	header  average // seconds until the response header arrives
+	perByte average // seconds for each byte of a body
 	readAt  time.Time
 }
 
@@ -51,7 +51,7 @@ func (s *speed) answered(took time.Duration, now time.Time) {
 	s.header.add(took.Seconds(), now)
 }
 
-// received counts bytes of a body, and the time that its reader waited for them.
+// received records that a reader has got the given number of body bytes, and how long it waited for them.
 func (s *speed) received(bytes int64, waited time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,15 +61,15 @@ func (s *speed) received(bytes int64, waited time.Duration, now time.Time) {
 	}
 }
 
-// forget drops all values.
+// forget discards both moving averages.
 func (s *speed) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.header, s.perByte = average{}, average{}
 }
 
-// expected returns the estimated seconds until the header, and until the end of a body of the given length. Both are
-// infinite if there are no samples.
+// expected estimates how many seconds the replica takes to send the response header, and to finish a body of the given
+// length. Both estimates are infinite if there are no samples.
 func (s *speed) expected(bytes float64) (header, body float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +86,7 @@ func (s *speed) measuredAt() (header, body time.Time) {
 	return s.header.at, s.readAt
 }
 
-// timed measures how long the reader of a body waits for S3.
+// timed wraps a response body, and measures how long its reader waits for S3.
 type timed struct {
 	io.ReadCloser
 	m      *replica
@@ -100,7 +100,8 @@ func (t *timed) Read(p []byte) (int, error) {
 	t.waited += t.m.now().Sub(start)
 	t.bytes += int64(n)
 	switch {
-	case err != nil && !errors.Is(err, io.EOF): // discard the sample; the breaker counts failures
+	case err != nil && !errors.Is(err, io.EOF):
+		// Discard the sample of a failed transfer. Counting failures is the breaker's job.
 		t.bytes, t.waited = 0, 0
 	case t.bytes >= measuredBytes:
 		t.report()

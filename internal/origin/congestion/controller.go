@@ -9,22 +9,24 @@ const (
 	// longestCount is the longest time for which a write or a list occupies a place in the congestion windows. After
 	// that it no longer holds other requests back, even if it is still running.
 	longestCount = time.Second
-	// recentSuccess is how long after a success the store counts as working, even if it refuses other requests.
+	// recentSuccess is how long the store counts as working after a successful request, even if it refuses other
+	// requests meanwhile.
 	recentSuccess = time.Second
-	// sparesPause is how long spare requests (see Request.IsSpare) are held back after End has returned a Finding with
-	// StopsSpares set.
+	// sparesPause is how long prefetches of parallel parts (see Request.IsSpare) are held back after they were
+	// suspected of overloading the store (see Finding.StopsSpares).
 	sparesPause = 10 * time.Second
 	// movingQueue is the longest gap between two responses at which the store's queue still counts as moving.
 	movingQueue = 5 * time.Second
-	// sharedLimitFor is how long after a refused read the store is assumed to have one limit for reads and writes
-	// together.
+	// For sharedLimitFor after the store has refused a read, the controller assumes that reads and writes share one
+	// limit at the store. During that time, a refused write also shrinks the windows of reads.
 	sharedLimitFor = 10 * time.Second
 )
 
 // Class groups requests that take about equally long.
 type Class uint8
 
-// The classes. The duration of lists and writes depends on their size, so it is not used to detect overload.
+// The classes of requests. The duration of a list or a write depends on its size, so only the durations of HEADs and
+// GETs are used to detect overload.
 const (
 	Head Class = iota
 	Get
@@ -42,7 +44,8 @@ type Request struct {
 	// IsOptional says that no client waits for the request. IsSpare says that an optional request is for a parallel
 	// part of a large object.
 	IsOptional, IsSpare bool
-	// ReadsWait says that reads are waiting in the caller's queue. Writes may then use only half of the window.
+	// ReadsWait says that reads are waiting in the caller's queue. While reads wait, writes may use only half of the
+	// congestion window.
 	ReadsWait bool
 }
 
@@ -52,8 +55,8 @@ type Outcome uint8
 // The outcomes.
 const (
 	Unknown  Outcome = iota // the outcome says nothing about the store's load
-	Accepted                // any response that shows that the store works
-	Refused                 // 503 or 429
+	Accepted                // the store has sent a response that shows that it works
+	Refused                 // the store has responded with 503 or 429
 	TimedOut
 )
 
@@ -70,17 +73,17 @@ type Ticket struct {
 	lapsing             *list.Element // entry in Controller.lapsing, for a write or a list
 }
 
-// totals count the outcomes of all requests so far.
+// totals holds the numbers of successes and timeouts among all requests so far.
 type totals struct{ successes, timeouts uint64 }
 
-// Finding is what a Controller has concluded from the end of a request.
+// Finding is what a Controller has concluded from the outcome of a request.
 type Finding struct {
 	// IsOverloaded says that the window has shrunk because the store's response times have risen.
 	IsOverloaded bool
 	// IsOfLoad says that the request has failed because the store is overloaded, and not because the store is broken.
 	IsOfLoad bool
-	// MeetsOptional says that the refused request was optional, or ran at the same time as optional requests. The
-	// controller now holds optional requests back.
+	// MeetsOptional says that the refused request was optional (no client waited for it), or ran at the same time as
+	// optional requests. The controller now holds optional requests back.
 	MeetsOptional bool
 	// StopsSpares says that the store keeps refusing requests, although the refused request was the only one in
 	// progress for its prefix. Downloads of parallel parts (see Request.IsSpare) may be occupying the store, so the
@@ -94,21 +97,22 @@ type Finding struct {
 // Controller holds the congestion windows of one store, which limit how many requests may await a response at once. It
 // is not safe for concurrent use.
 type Controller struct {
-	// all has the windows that apply to every request. writes has additional windows that apply only to writes, because
-	// a store may limit writes separately.
+	// The field all has the congestion windows that apply to every request. The field writes has additional windows
+	// that apply only to writes, because a store may limit writes separately.
 	all, writes   *lane
 	readRefusedAt time.Time
 	overload      overload
-	// Optional requests may read different objects than clients do, so the usual response times are tracked separately.
+	// ofClients and ofOptional track the response times of clients' requests and of optional requests. They are
+	// separate because optional requests may read different objects, whose usual response time differs.
 	ofClients, ofOptional lateness
 
 	serial       uint64                   // serial number of the newest request
 	lapsing      list.List                // the *Tickets of writes and lists, oldest first
-	optional     int                      // optional requests that count in the windows
-	mostOptional float64                  // limit on optional requests; see fitOptional
+	optional     int                      // number of optional requests that count in the windows
+	mostOptional float64                  // limit on concurrent optional requests; see fitOptional
 	newestTook   [Write + 1]time.Duration // duration of the latest success of each class
 	totals       totals
-	stallPause   time.Duration // the last pause of spare requests after a stall
+	stallPause   time.Duration // how long prefetches were paused after the store last stalled
 }
 
 // New returns a Controller whose window starts at initial, and grows up to ceiling.
@@ -118,8 +122,9 @@ func New(initial, ceiling int) *Controller {
 	return &Controller{all: all, writes: newLane(unlimited, unlimited, outageSize), mostOptional: all.bucket.ceiling}
 }
 
-// Allows reports whether a request may be sent now. If not, it records that a request is waiting, so that the window
-// may grow. retryIn is positive if the caller should ask again after that time, instead of when another request ends.
+// Allows reports whether a request may be sent now. If not, it records that a request is waiting, so that the
+// congestion window may grow. The caller normally asks again when another request ends. If retryIn is positive, the
+// caller should instead ask again after that time.
 func (c *Controller) Allows(r Request, now time.Time) (ok bool, retryIn time.Duration) {
 	c.lapse(now)
 	if r.IsOptional && (c.isDelayRising(now) || float64(c.optional) >= c.mostOptional) {
@@ -200,9 +205,9 @@ func (c *Controller) accepted(t *Ticket, e event) (isOverloaded bool) {
 	return isOverloaded
 }
 
-// fitOptional adjusts the limit on optional requests. It halves the limit while the delay is rising, and adds one for
-// every four responses that were not late. Without this limit, the optional requests would all resume at once after
-// each pause, and fill the store's queue again.
+// fitOptional adjusts the limit on concurrent optional requests. It halves the limit while response times are rising,
+// and raises the limit by one for every four responses that were not late. Without this limit, the optional requests
+// would all resume at once after each pause, and fill the store's queue again.
 func (c *Controller) fitOptional(t *Ticket, now time.Time) {
 	switch {
 	case !t.request.IsOptional:
@@ -238,10 +243,12 @@ func (c *Controller) refused(t *Ticket, e event) Finding {
 	return f
 }
 
-// timedOut counts a timeout. If the window has shrunk because of long response times since the request was sent,
-// timedOut instead returns true, because the overload that caused the timeout has already been handled. A timeout
-// reflects the load of some time ago, so timedOut compares the timeouts with the successes over the request's whole
-// lifetime.
+// timedOut counts a timeout, and reports a failure to the bucket's window if timeouts have become frequent. A timeout
+// reflects the load of some time ago, so timedOut compares the numbers of timeouts and successes over the request's
+// whole lifetime.
+//
+// There is one exception. If long response times have shrunk the window since the request was sent, the overload that
+// caused the timeout has already been handled. timedOut then counts nothing, and returns true.
 func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	if c.overload.precedesCut(t.serial) {
 		return true
@@ -254,7 +261,7 @@ func (c *Controller) timedOut(t *Ticket, e event) (isOfLoad bool) {
 	return false
 }
 
-// uncount removes a request from the windows.
+// uncount stops counting a request against the congestion windows.
 func (c *Controller) uncount(t *Ticket) {
 	if !t.isCounted {
 		return
@@ -271,7 +278,7 @@ func (c *Controller) uncount(t *Ticket) {
 	}
 }
 
-// lapse removes the writes and lists that are older than longestCount from the windows.
+// lapse stops counting writes and lists against the congestion windows once they have run for longestCount.
 func (c *Controller) lapse(now time.Time) {
 	for c.lapsing.Len() > 0 {
 		oldest := c.lapsing.Front().Value.(*Ticket)
@@ -282,8 +289,8 @@ func (c *Controller) lapse(now time.Time) {
 	}
 }
 
-// IsQueued reports whether a request is probably waiting in a moving queue at the store. That is assumed if other
-// responses still arrive, and have taken about as long as this request has waited.
+// IsQueued reports whether a request is probably waiting in a moving queue at the store. It assumes so if responses to
+// other requests still arrive, and those requests have taken about as long as this request has waited.
 func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
 	return now.Sub(c.all.bucket.succeededAt) < movingQueue && 2*c.newestTook[t.request.Class] > now.Sub(t.began)
 }
@@ -291,7 +298,8 @@ func (c *Controller) IsQueued(t *Ticket, now time.Time) bool {
 // Want tells the controller that requests outside the caller's queue are waiting, so that the window may grow.
 func (c *Controller) Want(now time.Time) { c.all.bucket.want(now) }
 
-// Free returns how many more reads the bucket's window allows. It is negative while the window is shrinking.
+// Free returns how many more reads the bucket's congestion window allows. The number is negative if the window has
+// shrunk below the number of requests in progress.
 func (c *Controller) Free(now time.Time) int {
 	c.lapse(now)
 	return c.all.bucket.free(now)

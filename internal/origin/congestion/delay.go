@@ -11,30 +11,31 @@ const (
 	slack = 10 * time.Millisecond
 	// A response is late if it takes lateFactor times as long as usual, and slow if it takes slowFactor times as long.
 	lateFactor, slowFactor = 1.25, 2
-	// lateInARow late responses in a row indicate a short queue at the store, which pauses optional work. slowInARow
-	// slow responses in a row indicate overload, which shrinks the window.
+	// lateInARow is how many late responses in a row indicate a short queue at the store; optional requests then pause.
+	// slowInARow is how many slow responses in a row indicate overload; the congestion window then shrinks.
 	lateInARow, slowInARow = 8, 5
-	// A slow store would take a long time to send lateInARow responses. So as few as fewestLate late responses in a row
-	// also pause optional work, if they are spread over at least sparseFor and the last one takes slowFactor times as
-	// long as usual.
+	// A slow store would take a long time to send lateInARow responses, so fewer late responses can also pause optional
+	// requests. There must be at least fewestLate in a row, spread over at least the time sparseFor, and the last one
+	// must take slowFactor times as long as usual.
 	fewestLate, sparseFor = 3, 500 * time.Millisecond
 	// When a slow store has sent late responses for at least sparseFor, optional work pauses so that the store's queue
 	// can drain. The pause is drainFactor times the duration of the last response, and at most longestDrain.
 	drainFactor, longestDrain = 4, 10 * time.Second
-	// risingFor is how long optional work stays paused after lateInARow late responses, if no further response arrives.
+	// risingFor is how long optional requests stay paused after a series of lateInARow late responses, if no further
+	// response arrives.
 	risingFor = time.Second
-	// firstBatch is the number of samples in the first median. It is small, because later samples may already include
-	// queueing that the node itself has caused.
+	// firstBatch is the number of response times from which the first median is taken. It is small, because later
+	// responses may already be delayed by a queue that the node itself has caused.
 	firstBatch = 3
-	// gentleSize is the number of concurrent requests below which delay never shrinks a window. A store may be slow at
-	// any load, and a smaller window would then make clients wait for no benefit.
+	// While fewer than gentleSize requests run concurrently, slow responses never shrink the congestion window. A store
+	// may be slow at any load, and a smaller window would then make clients wait for no benefit.
 	gentleSize = 50
-	// After an overload, the window shrinks to the number of requests that the store completes in longestQueue, or to
-	// gentleSize if that is less.
+	// After an overload, the congestion window shrinks to the number of requests that the store completes within the
+	// time longestQueue, or to gentleSize if that is less.
 	longestQueue = 2 * time.Second
 )
 
-// medians computes the median of each batch of times.
+// medians collects response times in batches, and computes the median of each batch.
 type medians struct {
 	batch  [15]time.Duration
 	count  int
@@ -57,7 +58,7 @@ func (m *medians) add(took time.Duration) time.Duration {
 // usualTime is the baseline response time: the lowest median so far. Only requests that were sent under light load can
 // raise the baseline, because their response times do not include any queueing that the node has caused.
 type usualTime struct {
-	lowest     time.Duration // 0 until the first median
+	lowest     time.Duration // the baseline; 0 until the first median is known
 	all, light medians
 }
 
@@ -94,30 +95,33 @@ func (s *streak) add(isTooLong bool, e event) {
 	s.last, s.took = e.now, e.took
 }
 
-// showsQueue reports whether the streak has at least the given number of responses, and has lasted at least half of a
-// response time. As CoDel assumes, a queue at the store delays every request. Other causes give shorter streaks: slow
-// objects among fast ones, single requests that hang, or a pause that delays all requests at once.
+// showsQueue reports whether the series of late responses indicates a queue at the store. The series must have at least
+// the given number of responses, and have lasted at least half of a response time. As in the CoDel algorithm, the idea
+// is that a queue delays every request. Other causes give shorter series: slow objects among fast ones, single requests
+// that hang, or a pause that delays all requests at once.
 func (s *streak) showsQueue(responses int) bool {
 	return s.count >= responses && s.last.Sub(s.first) >= max(s.took/2, shortestRound)
 }
 
-// lateness detects a short queue at the store. Optional work pauses while there is one.
+// lateness detects from the response times that the store has a short queue. Optional requests, for which no client
+// waits, pause while that queue lasts.
 type lateness struct {
 	usual [Get + 1]usualTime
 	late  streak
 	until time.Time // optional work pauses until this time, so that the store's queue can drain
 }
 
-// beginLike initializes l's baseline response time for a class from other, unless l already has a baseline. The first
-// optional requests come in a burst, so their own queueing would otherwise become the baseline.
+// beginLike copies the baseline response time for a class from the tracker other, unless l already has a baseline. The
+// first optional requests come in a burst and queue behind each other, so their own response times would give too high
+// a baseline.
 func (l *lateness) beginLike(other *lateness, class Class) {
 	if l.usual[class].lowest == 0 {
 		l.usual[class].lowest = other.usual[class].lowest
 	}
 }
 
-// observe records a successful request. optional is the number of optional requests that were in progress when the
-// request was sent.
+// observe records a successful request. The parameter optional is the number of optional requests that were in progress
+// when this request was sent.
 func (l *lateness) observe(class Class, optional int, e event) {
 	usual := &l.usual[class]
 	usual.add(e.took, optional == 0)
@@ -141,8 +145,8 @@ type overload struct {
 	cutAfter uint64 // serial number of the last request sent before an overload last shrank the window
 }
 
-// observe records a successful request. others is the number of reads that were in progress when the request was sent.
-// If the store is overloaded, observe returns the new size of the window.
+// observe records a successful request. The parameter others is the number of reads that were in progress when this
+// request was sent. If the store is overloaded, observe returns the new size of the congestion window.
 func (o *overload) observe(class Class, others int, e event) (size float64, isOverloaded bool) {
 	if o.precedesCut(e.serial) {
 		return 0, false

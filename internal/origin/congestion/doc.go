@@ -8,10 +8,10 @@
 // # The window
 //
 // The window grows in rounds while requests wait (growth.go). At first it doubles in each round. If the response time
-// rises as the window grows, the store has reached its maximum throughput. The window then takes back its last growth,
+// rises as the window grows, the store has reached its maximum throughput. The window's last growth is then undone,
 // in proportion to the added delay.
 //
-// Two signals shrink the window, which is called a cut:
+// A reduction of the window is called a cut. Two signals cause a cut:
 //
 //   - More than about one request in twenty is refused or times out (window.go). The window then falls just below the
 //     number of concurrent requests that the store has accepted. The window stays there for a while, and then grows in

@@ -6,29 +6,31 @@ import (
 )
 
 const (
-	// A step is the share by which a window grows in one round. It doubles with each round, up to fullStep.
+	// A step is the fraction by which a congestion window grows in one round. After failures the step starts at
+	// cautiousStep, and it doubles with each round, up to fullStep.
 	cautiousStep, fullStep = 1.0 / 32, 1.0
 	// shortestRound is the minimum duration of a round of growth. With a nearby store, a round would otherwise be so
 	// short that a brief fluctuation of the response time could decide whether the window grows.
 	shortestRound = 20 * time.Millisecond
 	// judgedGrowth is the smallest factor by which a window must grow to have a measurable effect on the delay.
 	judgedGrowth = 1.25
-	// smallestJudged is the smallest window whose rounds have enough responses to measure the effect of growth.
+	// smallestJudged is the smallest window size at which the effect of growth on the delay is evaluated. A smaller
+	// window gets too few responses in one round.
 	smallestJudged = 8
-	// mostAddedDelay roughly caps the delay that a doubling of the window may add when the delay is already long. Each
-	// of several nodes adds only a small fraction to the store's queue, so with a relative limit alone they would all
-	// keep doubling.
+	// mostAddedDelay roughly caps the delay that a doubling of the window may add when the delay is already long. A
+	// limit relative to the current delay would not be enough. When several nodes share a store, each node adds only a
+	// small fraction to the store's queue, so all of them would keep doubling their windows.
 	mostAddedDelay = 100 * time.Millisecond
-	// Growth pauses after the window has had to shrink. The pause begins at shortestRest, and quadruples up to
-	// longestRest whenever growth fails again.
+	// A window stops growing for a while after it has had to shrink. The pause is shortestRest at first. It quadruples,
+	// up to longestRest, each time that the window grows and has to shrink again.
 	shortestRest, longestRest = 125 * time.Millisecond, 2 * time.Second
-	// restOfWrites is the pause after the growth of a large window has made a write fail. It is long, because the node
-	// cannot retry a write that S3 has refused.
+	// restOfWrites is how long a large window stops growing after its growth has made a write fail. The pause is long,
+	// because the node cannot retry a write that S3 has refused.
 	restOfWrites = 8 * time.Second
 )
 
-// growth enlarges a window in rounds. A round ends when as many requests as the window's size have been sent and have
-// succeeded since the round began.
+// growth enlarges a congestion window in rounds. A round ends when a full window's worth of requests have been sent in
+// the round and have succeeded.
 type growth struct {
 	isWanted bool // a request had to wait for room in the window during this round
 	step     float64
@@ -41,8 +43,8 @@ type growth struct {
 	newest uint64    // serial number of the last request before the round
 	times  []time.Duration
 
-	// before and delayBefore are the window size and the delay against which later rounds are compared. before is 0
-	// unless the window is growing.
+	// The fields before and delayBefore hold the window size and the delay of an earlier round, against which later
+	// rounds are compared. The field before is 0 while the window is not growing.
 	before      float64
 	delayBefore time.Duration
 	shortest    time.Duration // the delay of the fastest round
@@ -68,8 +70,8 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 		g.shortest = delay
 	}
 	if g.onlyQueues(size, delay) {
-		// Shrink the window to the number of requests that the store processes at once, by Little's law. That number
-		// may exceed the window's size before it grew.
+		// The growth has only lengthened the store's queue. Shrink the window to the number of requests that the store
+		// processes at once, by Little's law. That number may be larger than the window was before it grew.
 		size = max(g.before, size*float64(g.shortest)/float64(delay))
 		g.rest(e, fullStep)
 		g.hasMetQueue = true
@@ -88,8 +90,8 @@ func (g *growth) observe(e event, size, ceiling float64) float64 {
 	return size
 }
 
-// onlyQueues reports whether the delay has grown by more than half as much as the window. In that case the additional
-// requests mostly wait at the store, and its throughput has hardly risen.
+// onlyQueues reports whether the window's growth has mostly lengthened the store's queue, and has hardly raised the
+// throughput. It assumes so if the delay has grown, in relative terms, by more than half as much as the window.
 func (g *growth) onlyQueues(size float64, delay time.Duration) bool {
 	if g.before < smallestJudged || size < judgedGrowth*g.before {
 		return false

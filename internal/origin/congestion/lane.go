@@ -9,7 +9,7 @@ import (
 const (
 	// unlimited is the initial size of a window that imposes no limit until the store refuses requests.
 	unlimited = math.MaxInt32
-	// maxIdlePrefixes limits the windows that are kept for prefixes without a request.
+	// maxIdlePrefixes limits how many congestion windows are kept for prefixes that have no request in progress.
 	maxIdlePrefixes = 1000
 )
 
@@ -35,7 +35,8 @@ func (l *lane) allows(r Request, now time.Time) (ok bool, retryIn time.Duration)
 	return l.bucket.allows(r, now)
 }
 
-// add counts a request. The window of its prefix is kept at least until leave is called.
+// add counts a request against the windows of the bucket and of the request's prefix. The prefix's window is kept at
+// least until leave is called.
 func (l *lane) add(r Request, now time.Time) {
 	p := l.prefixes[r.Prefix]
 	if p == nil {
@@ -57,8 +58,8 @@ func (l *lane) succeeded(prefix string, e event) {
 	l.bucket.succeeded(e)
 }
 
-// refused counts a refusal against the prefix's window. It also counts against the bucket's window if the previous
-// refusal was for another prefix.
+// refused counts a refusal against the prefix's window. If the previous refusal was for another prefix, the refusal
+// also counts against the bucket's window.
 func (l *lane) refused(prefix string, e event) {
 	l.prefixes[prefix].failed(e)
 	if l.lastRefused != nil && *l.lastRefused != prefix {
@@ -67,9 +68,11 @@ func (l *lane) refused(prefix string, e event) {
 	l.lastRefused = &prefix
 }
 
-// leave deletes the window of a prefix after its last request, unless the window has shrunk, has seen recent failures,
-// or is holding back spare requests. If too many idle windows remain, it deletes those that have not shrunk. If that is
-// not enough, it deletes all idle windows.
+// leave records that a request for a prefix has ended. After the prefix's last request, leave normally deletes the
+// prefix's window. It keeps a window that has shrunk, has seen recent failures, or is holding back prefetches.
+//
+// If too many idle windows are kept, leave deletes the idle windows that have not shrunk. If there are still too many,
+// it deletes all idle windows.
 func (l *lane) leave(prefix string, now time.Time) {
 	p := l.prefixes[prefix]
 	if p.tickets--; p.tickets > 0 {

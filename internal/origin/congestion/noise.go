@@ -3,18 +3,18 @@ package congestion
 import "time"
 
 const (
-	// The window may ignore failures as unrelated to the load if their ratio to successes is between rareShare and
-	// mildShare. Below rareShare, failures seldom shrink the window anyway. Above mildShare, retries could not hide the
-	// failures from clients.
+	// Failures may be ignored as unrelated to the load if the ratio of failures to successes is between rareShare and
+	// mildShare. Below rareShare, failures seldom shrink the congestion window anyway. Above mildShare, retries could
+	// not hide the failures from clients.
 	rareShare, mildShare = 0.025, 0.2
-	// judgedAfter is how long failures must continue, although the window has shrunk, before they may be ignored as
-	// unrelated to the load.
+	// judgedAfter is how long failures must persist after the congestion window has shrunk, before they may be ignored
+	// as unrelated to the load.
 	judgedAfter = 4 * time.Second
-	// fewFailures is a tolerance for chance while the window ignores failures. If the failures exceed mildShare of the
-	// successes by more than this number, the window stops ignoring them.
+	// While a window ignores failures as unrelated to the load, it expects at most mildShare failures per success.
+	// fewFailures is how many further failures it tolerates as chance before it stops ignoring failures.
 	fewFailures = 8
-	// doubtFor is how long the window reacts to every failure after it has had to stop ignoring failures. Failures that
-	// are caused by the load of other nodes look unrelated to the load at first.
+	// doubtFor is how long a window reacts to every failure after it has ignored failures and seen their rate rise.
+	// This caution is needed because failures that the load of other nodes causes look unrelated to the load at first.
 	doubtFor = 5 * time.Minute
 )
 
@@ -24,15 +24,18 @@ const (
 // If a moderate failure rate persists although the window has shrunk, the window ignores those failures and grows
 // again. When the window reaches a real limit, the failure rate rises and failures count again.
 type noise struct {
-	series            series
-	excess            float64 // recent failures beyond mildShare, while the window ignores failures
+	series series
+	// excess counts the recent failures beyond the tolerated mildShare per success. It is used only while the window
+	// ignores failures.
+	excess            float64
 	until, doubtUntil time.Time
 }
 
-// series has the statistics that noise.judge evaluates. A series begins at a moment when failures shrink the window.
+// series counts the failures and successes since a moment when failures shrank the window. noise.judge uses the counts
+// to decide whether the failures are unrelated to the load.
 type series struct {
 	began               time.Time
-	size                float64 // the largest window whose requests have succeeded
+	size                float64 // the largest window size at which a request has succeeded
 	failures, successes float64
 }
 
@@ -54,7 +57,9 @@ func (n *noise) explains(sent float64, now time.Time) bool {
 		return false
 	}
 	n.excess++
-	if n.excess > fewFailures+mildShare*sent { // refusals arrive before the successes of their round trip
+	// The tolerance grows with the number of concurrent requests, because refusals arrive sooner than the successes of
+	// requests that were sent at the same time.
+	if n.excess > fewFailures+mildShare*sent {
 		*n = noise{doubtUntil: now.Add(doubtFor)}
 		return false
 	}

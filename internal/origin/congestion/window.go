@@ -10,16 +10,17 @@ const (
 	// toleratedShare, so the strain rises while more than one request in twenty fails. The strain also falls by one
 	// each second.
 	toleratedShare = 1.0 / 20
-	// A window shrinks when its score of recent failures (its strain) reaches shrinkingStrain, which rare failures
-	// hardly ever cause. For a large window the threshold is toleratedShare of the requests in flight, because refusals
-	// arrive sooner than successes. After the window has shrunk, the score is lowered to strainAfterCut.
+	// A window shrinks when its score of recent failures (its strain) reaches shrinkingStrain. Rare failures hardly
+	// ever add up to that score. A large window has a higher threshold, toleratedShare times the number of requests in
+	// flight, because refusals arrive before the successes that would offset them. After the window has shrunk, the
+	// score is lowered to strainAfterCut.
 	shrinkingStrain, strainAfterCut = 3.5, 2
 
 	// belowLevel sets the size of a window after failures, as a fraction of the number of requests that were in flight
 	// when the failures occurred.
 	belowLevel = 0.9
-	// calmAfter is the time after which a shrunk window returns to its initial size, if in that time it has not shrunk
-	// again or no request has had to wait for it.
+	// calmAfter is the quiet period after which a shrunk window returns to its initial size. A period is quiet if the
+	// window has not shrunk again, or if no request has had to wait for the window.
 	calmAfter = 30 * time.Second
 
 	// smallBelow is the size below which a window counts as small. A small window sends few requests per round trip, so
@@ -41,7 +42,7 @@ type event struct {
 	now              time.Time
 }
 
-// window bounds the requests of a bucket or a prefix that wait for a response.
+// window is a congestion window: it limits how many requests to a bucket or a prefix may await a response at once.
 type window struct {
 	initial, ceiling, size float64
 	outageSize             float64 // the minimum size while all requests fail
@@ -51,11 +52,13 @@ type window struct {
 	takesSome   bool
 	succeededAt time.Time
 
-	tickets  int // open tickets of a prefix, including those that no longer count in the window
+	// tickets is the number of a prefix's requests that have begun and not ended. It includes long writes and lists,
+	// which no longer count against the window.
+	tickets  int
 	awaiting int
 	writes   int // how many of the awaiting requests are writes
-	// accepted estimates how many concurrent requests the store has accepted: the value of awaiting when the newest
-	// request was sent, minus the failures since.
+	// accepted estimates how many concurrent requests the store has accepted. It is the number of requests that awaited
+	// a response when the newest request was sent, minus the number of failures since then.
 	accepted int
 
 	strain   float64
@@ -65,26 +68,27 @@ type window struct {
 	noise    noise
 	wantedAt time.Time
 
-	// Downloads for spare requests (see Request.IsSpare) load the store, but do not count in the window. So when the
-	// store has refused two spare requests in a row, no spare request is sent until the time sparesFrom.
+	// Prefetches of parallel parts (see Request.IsSpare) keep loading the store while their bodies download, but by
+	// then no longer count against the window. They are therefore paused when the store refuses two of them in a row.
+	// refusedSpares counts these refusals, and sparesFrom is when the pause ends.
 	refusedSpares int
 	sparesFrom    time.Time
 
 	roundTrip time.Duration // moving average of the durations of successful requests
-	nextAt    time.Time     // when a window smaller than one allows the next request
+	nextAt    time.Time     // when the next request may be sent, if the window's size is below one
 }
 
 // cut describes the last time that a window has shrunk.
 type cut struct {
 	at     time.Time
-	newest uint64 // requests up to this serial number were sent before the cut
-	// level is the number of concurrent requests at which failures occurred, and before is the window's size at that
-	// time. Both are 0 if only long response times have shrunk the window.
+	newest uint64 // serial number of the last request that was sent before the window shrank
+	// level is the number of concurrent requests at which failures occurred. The field before is the window's size at
+	// that time. Both fields are 0 if the window has shrunk only because of long response times.
 	level, before float64
-	// isSlight says that a small window was only a little too large. The new size is then derived from before, because
-	// level is a whole number and too coarse for a small window.
+	// isSlight says that a small window was only a little too large. The new size is then computed from the old size
+	// (the field before), because level is a whole number and too coarse for a small window.
 	isSlight   bool
-	hasSuccess bool // a request has succeeded since the cut
+	hasSuccess bool // a request has succeeded since the window shrank
 }
 
 func newWindow(initial, ceiling, outageSize float64) *window {
@@ -120,7 +124,8 @@ func (w *window) places() int { return max(1, int(w.size)) }
 
 func (w *window) reads() int { return w.awaiting - w.writes }
 
-// used returns how many requests count in the window. Writes count only after failures have shown the store's limit.
+// used returns how many requests count against the window. Reads always count. Writes count only after failures have
+// shown how many concurrent requests the store accepts.
 func (w *window) used(now time.Time) int {
 	if w.hasLevel(now) {
 		return w.awaiting
@@ -128,9 +133,11 @@ func (w *window) used(now time.Time) int {
 	return w.reads()
 }
 
-// free returns how many more requests fit in the window. If the store queues requests and the window does not limit
-// writes, each write in progress allows one more read. Otherwise only reads would be held back, and writes would get a
-// larger share of the store's time than they would without the proxy.
+// free returns how many more requests fit in the window.
+//
+// If the store queues requests and the window does not limit writes, each write in progress allows one more read.
+// Without this allowance the window would hold back only reads, and writes would get a larger share of the store's time
+// than they would without the proxy.
 func (w *window) free(now time.Time) int {
 	if w.hasLevel(now) || !w.growth.hasMetQueue {
 		return w.places() - w.used(now)
@@ -172,8 +179,9 @@ func (w *window) hasRoomForOptional(now time.Time) bool {
 
 func (w *window) isSmall(now time.Time) bool { return w.hasLevel(now) && w.size < smallBelow }
 
-// add counts a request. If the window's size is below one, add also sets the time at which the next request may be
-// sent. Timers fire late, so add shortens that pause by the time that this request is overdue, up to half of the pause.
+// add counts a request against the window. A window whose size is below one leaves a pause between requests, so add
+// then also sets the time at which the next request may be sent. Timers fire late, so add shortens the pause by the
+// time that this request is overdue, but by at most half.
 func (w *window) add(r Request, now time.Time) {
 	if w.awaiting++; r.Class == Write {
 		w.writes++
@@ -196,7 +204,7 @@ func (w *window) addStrain(delta float64, now time.Time) {
 	w.strain, w.strainAt = max(0, left+delta), now
 }
 
-// succeeded counts a success, which may end a round of growth.
+// succeeded counts a successful request. If the request completes a round of growth, succeeded resizes the window.
 func (w *window) succeeded(e event) {
 	if w.endsOutage(e) {
 		w.growth = newGrowth()
@@ -233,7 +241,8 @@ func (w *window) endsOutage(e event) bool {
 	return w.hasLevel(e.now) && !w.cut.hasSuccess && !w.works(e.now.Add(-e.took))
 }
 
-// smallest returns the minimum size of the window, at which the gap between requests reaches longestGap.
+// smallest returns the minimum size of the window. A size below one means a pause between requests, and at the minimum
+// size that pause is longestGap.
 func (w *window) smallest() float64 {
 	if w.roundTrip == 0 {
 		return 1
@@ -283,14 +292,18 @@ func (w *window) failed(e event) {
 		}
 	}
 	w.strain, w.size = min(w.strain, strainAfterCut), max(w.smallest(), w.cut.size())
-	if !w.takesSome { // in an outage, a tiny window would only delay the clients' errors or stale responses
+	if !w.takesSome {
+		// No later request has succeeded, so the store may be down. Keep a minimum size, because in an outage a tiny
+		// window would only delay the clients' errors or stale responses.
 		w.size = max(w.size, min(w.outageSize, w.cut.before))
 	}
 }
 
-// rest pauses the growth after failures have shrunk the window. If this window had not grown before the failures, the
-// growth of another node's window has caused them. Both nodes then shrink their windows, which leaves a small store
-// partly idle, so a small window pauses only half as long.
+// rest pauses the window's growth after failures have shrunk the window.
+//
+// If this window had not grown before the failures, another node has caused them by growing its own window. Both nodes
+// then shrink their windows, which leaves a small store partly idle. In that case a small window therefore pauses only
+// half as long.
 func (w *window) rest(e event) {
 	wasProbe, isSmall := w.growth.hasGrown, w.size < smallBelow
 	w.growth.rest(e, cautiousStep)
@@ -305,8 +318,9 @@ func (w *window) rest(e event) {
 // works reports whether a request has succeeded lately.
 func (w *window) works(now time.Time) bool { return now.Sub(w.succeededAt) < recentSuccess }
 
-// largestUseful returns the size from which the window shrinks after failures. That is normally its current size. A
-// prefix's window is unlimited until it first shrinks, so largestUseful then returns an assumed size.
+// largestUseful returns the size to take as the starting point when failures shrink the window. That is normally the
+// window's current size. A prefix's window is unlimited until it first shrinks, so for such a window largestUseful
+// returns an assumed size.
 func (w *window) largestUseful(sent float64) float64 {
 	const assumed = 64
 	if w.size < unlimited {
@@ -315,8 +329,9 @@ func (w *window) largestUseful(sent float64) float64 {
 	return max(sent, assumed)
 }
 
-// size returns the size to which the window shrinks. If all requests have failed, c.level does not show the store's
-// limit, so the window is halved.
+// size returns the size to which the window shrinks: normally just below the number of concurrent requests that the
+// store has accepted (c.level). If all requests have failed, that number says nothing about the store's limit, so the
+// window is halved.
 func (c *cut) size() float64 {
 	switch {
 	case c.isSlight:

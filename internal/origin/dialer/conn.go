@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// minLifetime is the minimum age at which a connection is retired. Each connection gets a random lifetime of up to
-	// twice this value, so that connections that were opened together are not all renewed together.
+	// minLifetime is the minimum age at which a connection is retired (gets no further requests). Each connection gets
+	// a random lifetime between this value and twice this value, so that connections that were opened together are not
+	// all replaced together.
 	minLifetime = time.Minute
 	// A request that has waited silentAfter without a response counts as a failure of the address, even if its caller
 	// then cancels it. Cancellations must count, because a node cancels and repeats a slow request long before the
@@ -19,13 +20,15 @@ const (
 	silentAfter = time.Second
 )
 
-// Conn is a connection that a Dialer has opened. A nil *Conn can be used for any other connection: it is never retired,
-// and its failures are not recorded. Conn is safe for concurrent use.
+// Conn is a connection that a Dialer has opened. A nil *Conn stands for a connection from any other source: such a
+// connection is never retired, and its failures are not recorded. Conn is safe for concurrent use.
 type Conn struct {
 	*net.TCPConn
-	dialer    *Dialer
-	address   string
-	family    []string // the host's addresses in the same IP family, when the connection was opened
+	dialer  *Dialer
+	address string
+	// family holds the addresses that the host had when the connection was opened. It has only those in the same IP
+	// family (IPv4 or IPv6) as this connection's address.
+	family    []string
 	opened    time.Time
 	lifetime  time.Duration
 	hasFailed atomic.Bool
@@ -39,7 +42,8 @@ func (d *Dialer) newConn(conn net.Conn, address string, family []string) *Conn {
 	}
 }
 
-// ConnOf returns the Conn below all wrappers that have a NetConn method, such as TLS, or nil if there is none.
+// ConnOf unwraps conn and returns the Conn inside, or nil if there is none. It removes all wrappers that have a NetConn
+// method, such as TLS.
 func ConnOf(conn net.Conn) *Conn {
 	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		return ConnOf(wrapper.NetConn())
@@ -48,9 +52,9 @@ func ConnOf(conn net.Conn) *Conn {
 	return c
 }
 
-// IsRetired reports whether the connection should get no further requests. That is true if it is old or has failed, or
-// if its address has failed since it was opened and the host has another address that has not failed recently. The
-// caller closes a retired connection between two requests.
+// IsRetired reports whether the connection should get no further requests. A connection is retired when it is old or
+// has failed. It is also retired when its address has failed since the connection was opened, provided that the host
+// has another address without a recent failure. The caller closes a retired connection between two requests.
 func (c *Conn) IsRetired() bool {
 	if c == nil {
 		return false
@@ -78,7 +82,7 @@ type Exchange struct {
 	isReused bool
 }
 
-// Begin starts an Exchange. isReused says that the connection has been idle before.
+// Begin starts an Exchange on the connection. isReused is true if the connection was taken from a pool of idle ones.
 func (c *Conn) Begin(isReused bool) Exchange {
 	if c == nil {
 		return Exchange{}
@@ -97,9 +101,11 @@ func (x Exchange) Responded(status int) (hasFailed bool) {
 	return false
 }
 
-// Aborted records that the exchange, which ran with ctx, has ended without a response. That counts as a failure of the
-// address, unless the exchange has lasted less than silentAfter and either the caller has cancelled ctx or the
-// connection was reused. Reused connections are excused because servers may close an idle connection at any time.
+// Aborted records that the exchange has ended without a response. ctx is the context with which the exchange ran.
+//
+// This normally counts as a failure of the address. An exchange that has lasted less than silentAfter is excused in two
+// cases: the caller has cancelled ctx, or the connection was reused, since a server may close an idle connection at any
+// time.
 func (x Exchange) Aborted(ctx context.Context) {
 	if x.conn == nil {
 		return

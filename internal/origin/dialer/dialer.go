@@ -1,9 +1,9 @@
-// Package dialer spreads TCP connections over all addresses of a host, and avoids those that have just failed.
+// Package dialer spreads TCP connections over all addresses of a host, and avoids addresses that have just failed.
 //
-// A net.Dialer tries addresses in the resolver's order, so all its connections go to one server. This package owns the
-// choice of the address, and decides when a connection is retired and whether closing a connection discards its unsent
-// bytes. It keeps no connections, and uses former DNS results only while the name server fails. It leaves the check of
-// each address to the Control function of the net.Dialer.
+// A net.Dialer tries addresses in the resolver's order, so all its connections go to one server. This package chooses
+// the address itself. It also decides when a connection is retired, and whether closing a connection discards the
+// unsent bytes. The package keeps no pool of connections, and uses earlier DNS results only while the name server
+// fails. It does not check whether an address is allowed: the Control function of the net.Dialer does that.
 package dialer
 
 import (
@@ -30,8 +30,8 @@ type Dialer struct {
 	failures failures
 }
 
-// New returns a Dialer that connects to each address with single. The Timeout of single must be set, and limits the
-// lookup and all attempts together.
+// New returns a Dialer that makes each connection attempt with the net.Dialer single. single.Timeout must be set, and
+// limits the DNS lookup and all attempts together.
 func New(single *net.Dialer, lookup Lookup, now func() time.Time) *Dialer {
 	last := &lastAddresses{lookup: lookup, timeout: single.Timeout}
 	last.byHost.Max = maxHosts
@@ -43,8 +43,8 @@ type sharedSource struct{}
 
 func (sharedSource) Uint64() uint64 { return rand.Uint64() }
 
-// DialContext returns a *Conn to one of the host's addresses. network must be "tcp". The errors are those of a
-// net.Dialer: if no address works, the error is that of the resolver's first address.
+// DialContext returns a *Conn to one of the host's addresses. network must be "tcp". As with a net.Dialer, if no
+// address works, DialContext returns the error of the address that the resolver listed first.
 func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.single.Timeout)
 	defer cancel()
@@ -64,7 +64,8 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	return d.newConn(conn, winner, preferred), nil
 }
 
-// resolve returns the addresses with their port, by IP family. The resolver's first address is preferred[0].
+// resolve looks up a host and returns its addresses, each with the port, split by IP family. preferred begins with the
+// address that the resolver listed first, and has all addresses of that family. other has the rest.
 func (d *Dialer) resolve(ctx context.Context, address string) (preferred, other []string, err error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -39,7 +39,7 @@ func (f *failures) add(address string, now time.Time) {
 	f.list.Store(&list)
 }
 
-// recent returns the failures within avoidFor, the newest first. The caller must not change them.
+// recent returns the failures that are less than avoidFor old, the newest first. The caller must not change the slice.
 func (f *failures) recent(now time.Time) []failure {
 	list := f.list.Load()
 	if list == nil {
@@ -61,9 +61,9 @@ func (f *failures) last(address string, now time.Time) time.Time {
 	return time.Time{}
 }
 
-// avoided returns the addresses of a host that have failed recently. If all have failed, it returns only the address
-// that failed last. A retry then goes to another address, and the connections after an outage are still spread over the
-// addresses.
+// avoided returns which of a host's addresses to avoid, because they have failed recently. If all addresses have
+// failed, it returns only the address that failed last. A retry thus goes to a different address, and new connections
+// after an outage are still spread over the addresses.
 func (f *failures) avoided(addresses []string, now time.Time) []string {
 	var failed []string
 	for _, old := range f.recent(now) {

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// lookupPatience is how long a lookup may take before connections use the host's last addresses.
+	// lookupPatience is how long a dial waits for a DNS lookup before it uses the host's previous addresses.
 	lookupPatience = 250 * time.Millisecond
-	// maxHosts limits the hosts whose addresses are kept. Each bucket at AWS has a host of its own.
+	// maxHosts limits the number of hosts whose addresses are cached. It is large because each bucket at AWS has a host
+	// name of its own.
 	maxHosts = 1000
 )
 
@@ -21,13 +22,13 @@ const (
 // Safe for concurrent use.
 type lastAddresses struct {
 	lookup  Lookup
-	timeout time.Duration // of a lookup
+	timeout time.Duration // time limit for one DNS lookup
 
 	mu     sync.Mutex
 	byHost cache.LRU[string, *knownHost]
 }
 
-// knownHost is guarded by lastAddresses.mu.
+// knownHost is the cached DNS result for one host. lastAddresses.mu guards it.
 type knownHost struct {
 	addresses []net.IPAddr // nil after the name server has said that the host does not exist
 	// patience is canceled when the lookup in progress finishes or exceeds lookupPatience. It is nil if no lookup is in
@@ -59,7 +60,8 @@ func (l *lastAddresses) find(ctx context.Context, host string) ([]net.IPAddr, er
 	return addresses, err
 }
 
-// renew starts a lookup of a known host, unless one is in progress. It returns nil for other hosts.
+// renew starts a DNS lookup in the background for a host whose addresses are cached, unless a lookup is already in
+// progress. It returns nil if no addresses are cached for the host.
 func (l *lastAddresses) renew(host string) (known *knownHost, patience context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,7 +12,7 @@ type race struct {
 	network   string
 	addresses []string
 
-	errs    []error // for each attempt that has started; nil while it runs
+	errs    []error // one entry for each attempt that has started; the entry is nil while the attempt runs
 	running int
 	results chan result
 }
@@ -24,7 +24,8 @@ type result struct {
 	err   error
 }
 
-// run returns the first connection that opens, and its address. If none opens, errs has the error of each address.
+// run returns the first connection that opens, and its address. If no connection opens, run returns nil, and r.errs
+// holds the error of each address.
 func (r *race) run(ctx context.Context) (net.Conn, string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.closeLosers()
@@ -33,7 +34,8 @@ func (r *race) run(ctx context.Context) (net.Conn, string) {
 	for r.startNext(ctx); r.running > 0; r.startNext(ctx) {
 		select {
 		case <-time.After(r.dialer.delay):
-		case ended := <-r.results: // the end of ctx ends every attempt
+		// No case for ctx.Done is needed, because every attempt sends its result when ctx ends.
+		case ended := <-r.results:
 			r.running--
 			if ended.err == nil {
 				r.failOvertaken(ended.index)
@@ -62,8 +64,8 @@ func (r *race) startNext(ctx context.Context) {
 	}()
 }
 
-// failOvertaken records a failure for each address whose connection attempt is still running although it started before
-// the attempt that has succeeded.
+// failOvertaken records a failure for each address that the winning attempt has overtaken: the address was tried
+// earlier, but its attempt is still running.
 func (r *race) failOvertaken(winner int) {
 	for i, err := range r.errs[:winner] {
 		if err == nil {

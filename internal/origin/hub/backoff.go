@@ -20,12 +20,12 @@ const (
 	// refreshTime limits the wait for the Hub when the node may have a stale copy of the object. The node can then
 	// serve that copy before Hugging Face's Python client gives up, which that client does after 10 s.
 	refreshTime = 6 * time.Second
-	// maxRest is the longest pause of a repository's refreshes.
+	// maxRest is the longest time for which a repository's refreshes are paused after a timeout or a 429.
 	maxRest = 10 * time.Second
 )
 
-// refresh calls find with a time limit. After a timeout or a 429, refreshes of the repository are paused for a while:
-// they fail without sending a request.
+// refresh calls find with a time limit. After a timeout or a 429, the repository is paused for a while: further calls
+// of refresh for that repository fail without sending a request.
 func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity, error)) (*entity, error) {
 	h, repo := c.hub, c.name.Repo
 	rest := min(h.o.Refresh, maxRest)
@@ -43,7 +43,8 @@ func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity,
 	found, err := find(limited)
 	switch refused, _ := errors.AsType[*object.OriginError](err); {
 	case refused != nil && refused.Status == http.StatusTooManyRequests:
-		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // too long a wait for the node to retry
+		// Make Retry-After longer than the node is willing to wait, so that the node does not retry.
+		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second))
 		h.resting.Add(repo, cache.Entry[int]{Value: refused.Status, Until: h.o.Now().Add(rest)})
 	case err != nil && limited.Err() != nil && ctx.Err() == nil:
 		h.resting.Add(repo, cache.Entry[int]{Value: http.StatusServiceUnavailable, Until: h.o.Now().Add(rest)})
@@ -51,10 +52,12 @@ func (c *call) refresh(ctx context.Context, find func(context.Context) (*entity,
 	return found, err
 }
 
-// quota is one of the Hub's limits on requests. A nil quota has no limit. Safe for concurrent use.
+// quota tracks whether the node has used up one of the Hub's rate limits. A nil quota has no limit. Safe for concurrent
+// use.
 type quota struct{ renewed atomic.Pointer[time.Time] }
 
-// quotaOf returns the quota against which a request counts. The Hub counts its API and its files separately.
+// quotaOf returns the quota against which a request for u counts, or nil if u is not at the Hub. The Hub has separate
+// quotas for API calls and for files.
 func (h *Hub) quotaOf(u *url.URL) *quota {
 	path := strings.TrimPrefix(u.EscapedPath(), h.endpoint.EscapedPath())
 	switch {

@@ -19,13 +19,14 @@ import (
 // lists all its files.
 const maxDocumentBytes = 16 << 20
 
-// document reads a document of the API.
+// document fetches a JSON document from the Hub's API.
 func (c *call) document(ctx context.Context) (*entity, error) {
 	text, header, err := c.readJSON(ctx, c.name.Query)
 	if err != nil {
 		return nil, err
 	}
-	if c.name.Subject == hubname.Access { // only the status matters
+	if c.name.Subject == hubname.Access {
+		// For an access check only the response's status matters, so the document is discarded.
 		return inMemory([]byte("OK"), "text/plain; charset=utf-8", c.hub.untilRefresh()), nil
 	}
 	if err := c.checkDocument(text); err != nil {
@@ -92,7 +93,7 @@ func (c *call) readJSON(ctx context.Context, query string) ([]byte, http.Header,
 
 var nextLink = regexp.MustCompile(`<([^>]*)>\s*;\s*rel="?next\b`)
 
-// nextPage returns the query of a tree's next page; "" for none.
+// nextPage returns the query string for the next page of a repository's file listing, or "" if there is no next page.
 func (c *call) nextPage(h http.Header) (string, error) {
 	found := nextLink.FindStringSubmatch(strings.Join(h.Values("Link"), ", "))
 	if found == nil || c.name.Subject != hubname.Tree {
@@ -101,15 +102,17 @@ func (c *call) nextPage(h http.Header) (string, error) {
 	next := c.name
 	link, err := url.Parse(found[1])
 	if err != nil || link.Query().Get("cursor") == "" || next.SetQuery(link.RawQuery) != nil || next == c.name {
-		return "", broken("an invalid link to the next page") // ignoring the link would make the tree look complete
+		// Fail, because a file listing without its link would look complete.
+		return "", broken("an invalid link to the next page")
 	}
 	return next.Query, nil
 }
 
-// xetKey is the JSON member of a file's entry that would let clients fetch the file directly from the Hub's storage.
+// xetKey is the name of a JSON field in the Hub's description of a file. The node removes the field, because clients
+// could use it to fetch the file directly from the Hub's storage.
 const xetKey = "xetHash"
 
-// withoutXet removes xetKey from a valid document.
+// withoutXet returns a JSON document with all fields named xetKey removed. text must be valid JSON.
 func withoutXet(text []byte) []byte {
 	if !bytes.Contains(text, []byte(`"`+xetKey+`"`)) {
 		return text

@@ -16,7 +16,8 @@ import (
 // because a repository may be created or made public at any time.
 const ofRefusal = "max-age=10"
 
-// untilRefresh returns the Cache-Control for an object that can change. It replaces the Hub's own Cache-Control.
+// untilRefresh returns the Cache-Control for an object that can change. The node uses this value instead of the Hub's
+// own Cache-Control.
 func (h *Hub) untilRefresh() string { return hubname.CacheControl(h.o.Refresh, hubname.WhileFailing) }
 
 // lifetimeOf returns the Cache-Control for one of the Hub's API documents.
@@ -25,8 +26,8 @@ func (h *Hub) lifetimeOf(n hubname.Name) string {
 	case !n.CanChange():
 		return hubname.AtCommit
 	case n.Subject.HasRevision():
-		// Allow the stale document for a year while the Hub is down, so that clients that name a commit can still load
-		// it as long as its files are cached.
+		// Allow the document to be served stale for a year while the Hub is down. A client that names a commit can then
+		// still load that commit, as long as the commit's files are cached.
 		return hubname.CacheControl(h.o.Refresh, hubname.Year)
 	}
 	return h.untilRefresh()
@@ -34,13 +35,13 @@ func (h *Hub) lifetimeOf(n hubname.Name) string {
 
 // entity is the current version of an object at the Hub.
 type entity struct {
-	header http.Header // with a strong ETag
+	header http.Header // the response header, which always has a strong ETag
 	size   int64
 	// open returns the non-empty byte range [from, to). If isWhole is true, the body has the whole object instead.
 	open func(ctx context.Context, from, to int64) (body io.ReadCloser, isWhole bool, err error)
 }
 
-// inMemory returns an object whose ETag is the hash of its bytes and fields.
+// inMemory returns an entity whose content is body. Its ETag is a hash of body and of the given header fields.
 func inMemory(body []byte, contentType, lifetime string, fields ...object.Field) *entity {
 	header, hash := http.Header{"Content-Type": {contentType}, "Cache-Control": {lifetime}}, sha256.New()
 	hash.Write(body)
@@ -62,7 +63,8 @@ func (h *Hub) entityOf(r *hubname.Refusal) *entity {
 	switch {
 	case r.MovedTo != "":
 		lifetime = h.untilRefresh()
-	case r.Code == hubname.EntryNotFound: // a commit is immutable
+	case r.Code == hubname.EntryNotFound:
+		// A file that is missing from a commit stays missing, because a commit is immutable.
 		lifetime = hubname.AtCommit
 	}
 	return inMemory(nil, "text/plain", lifetime, r.Fields()...)
@@ -83,8 +85,8 @@ func (e *entity) respond(ctx context.Context, method string, f object.Fetch) (*h
 	case f.IfNoneMatch == etag:
 		res.StatusCode = http.StatusNotModified
 	case method == http.MethodHead, e.size == 0 && f.To == 0:
-		// Return a 200 for an empty object whatever the range, because a refusal by the Hub is encoded in the header
-		// fields of an empty object.
+		// For an empty object, return a 200 whatever range was requested. A refusal by the Hub is encoded in the header
+		// fields of an empty object, and a 416 would hide the refusal.
 		return res, nil
 	case err != nil:
 		res.StatusCode = http.StatusRequestedRangeNotSatisfiable

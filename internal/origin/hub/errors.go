@@ -15,13 +15,13 @@ import (
 
 const (
 	maxMessageBytes = 512
-	// warnEvery is how often a continuing refusal of the token is logged.
+	// warnEvery is the least time between two log messages that say that the Hub refuses the node's token.
 	warnEvery = time.Minute
 )
 
-// errorOf returns the error for a response with an unexpected status. The error is a *hubname.Refusal only if the
-// response clearly comes from the Hub. A bare 403 or 404, or a web page, may come from a proxy or a firewall, and must
-// not replace the cached commit of a branch.
+// errorOf returns the error for a response with an unexpected status. The error is a *hubname.Refusal, which the node
+// caches, only if the response clearly comes from the Hub. A bare 403 or 404, or a web page, may come from a proxy or a
+// firewall, and must not replace the cached commit of a branch.
 func (h *Hub) errorOf(res *http.Response) error {
 	status, isOfHub := res.StatusCode, h.isHub(res.Request.URL)
 	code, message := printable(res.Header.Get("X-Error-Code")), printable(res.Header.Get("X-Error-Message"))
@@ -35,7 +35,9 @@ func (h *Hub) errorOf(res *http.Response) error {
 		case refusesToken(res):
 			h.warnOfToken(message)
 			return &object.OriginError{Status: http.StatusBadGateway, Message: "The Hub refuses huggingface.token."}
-		case status == http.StatusUnauthorized: // the Hub does not tell anonymous clients whether a repository exists
+		case status == http.StatusUnauthorized:
+			// The Hub hides from anonymous clients whether a repository exists, so a 401 without a code is reported as
+			// a missing repository.
 			return &hubname.Refusal{Status: status, Code: cmp.Or(code, hubname.RepoNotFound), Message: message}
 		case code != "" || message != "":
 			return &hubname.Refusal{Status: status, Code: code, Message: message}
@@ -65,13 +67,14 @@ func printable(value string) string {
 // resetTime finds the seconds until the Hub's limit is reset, in a field such as RateLimit: "api";r=0;t=55.
 var resetTime = regexp.MustCompile(`;\s*t=(\d+)`)
 
-// retryAfter returns the seconds that a 429 asks to wait, up to an hour; 0 if it names none.
+// retryAfter returns how many seconds a 429 response asks the node to wait, up to an hour. It returns 0 if the response
+// gives no such number.
 func retryAfter(h http.Header) int {
 	text := h.Get("Retry-After")
 	if found := resetTime.FindStringSubmatch(h.Get("Ratelimit")); text == "" && found != nil {
 		text = found[1]
 	}
-	seconds, _ := strconv.Atoi(text) // 0 for a date
+	seconds, _ := strconv.Atoi(text) // if Retry-After is a date, seconds is 0
 	return min(max(seconds, 0), 3600)
 }
 

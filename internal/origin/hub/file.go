@@ -13,8 +13,8 @@ import (
 	"rookery/internal/object/hubname"
 )
 
-// file locates a file. It uses a cached location only if the request names a version with IfMatch. Other requests ask
-// the Hub, so that the node gets a fresh location after a purge.
+// file finds out where a file's bytes are, and returns the file's entity. A request that names a version with IfMatch
+// may use a cached location. Any other request asks the Hub, so that the node gets a fresh location after a purge.
 func (c *call) file(ctx context.Context) (*entity, error) {
 	var at *location
 	var err error
@@ -39,7 +39,7 @@ func (c *call) locate(ctx context.Context) (*location, error) {
 	if err != nil {
 		return nil, err
 	}
-	var etag, commit string // from the first response that has them
+	var etag, commit string // each is taken from the first response in the chain of redirects that has it
 	isLinked := func(res *http.Response) bool {
 		etag, commit = cmp.Or(etag, res.Header.Get("X-Linked-Etag")), cmp.Or(commit, res.Header.Get("X-Repo-Commit"))
 		return etag != "" && res.Header.Get("X-Linked-Size") != ""
@@ -79,7 +79,8 @@ func locationOf(res *http.Response) *location {
 	if isEncoded(res) {
 		at.size = -1
 	}
-	// Anybody can put a web page into a repository, and a browser would run its scripts with the node's cookies.
+	// Serve text and JSON as plain text. Anybody can put a web page into a repository, and a browser would run the
+	// page's scripts with the node's cookies.
 	if text := res.Header.Get("Content-Type"); strings.HasPrefix(text, "text/") || strings.Contains(text, "json") {
 		at.contentType = "text/plain; charset=utf-8"
 	}
@@ -96,7 +97,8 @@ func strongETag(etag string) string {
 	return `"` + strings.Trim(strings.TrimPrefix(etag, "W/"), `"`) + `"`
 }
 
-// open gets some bytes of a file. If the location's signature has expired, it asks the Hub once for a new one.
+// open requests the bytes [from, to) of a file. If the signed URL in the location has expired, open gets a new location
+// and tries once more.
 func (c *call) open(ctx context.Context, at *location, from, to int64) (io.ReadCloser, bool, error) {
 	res, err := c.getRange(ctx, at, from, to)
 	if err == nil && isExpired(res.StatusCode) {
@@ -135,8 +137,8 @@ func (c *call) getRange(ctx context.Context, at *location, from, to int64) (*htt
 	return c.follow(r, nil)
 }
 
-// checkBytes returns an error unless the response has the requested range or the whole file, and the file has the size
-// that the location gives.
+// checkBytes verifies that a response has the requested range or the whole file, and that the file's size matches
+// at.size.
 func (c *call) checkBytes(res *http.Response, at *location, wanted string) error {
 	etag := cmp.Or(res.Header.Get("X-Linked-Etag"), res.Header.Get("ETag"))
 	var fits bool

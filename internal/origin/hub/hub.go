@@ -28,8 +28,8 @@ import (
 // Options select the Hub and the repositories to read from it.
 type Options struct {
 	Endpoint string   // a URL without a trailing slash
-	Token    string   // "" for none
-	Repos    []string // patterns for hubname.Repo.IsIn
+	Token    string   // the access token for the Hub; "" if there is none
+	Repos    []string // patterns of the repositories that may be read; see hubname.Repo.IsIn
 	// Refresh is how long a mutable object, such as a branch, stays fresh.
 	Refresh time.Duration
 	// Timeout limits the search for a file's location, which several requests may share.
@@ -43,7 +43,7 @@ type Options struct {
 	Now            func() time.Time
 }
 
-// remembered is the capacity of the two caches in Hub: file locations, and repositories whose refreshes are paused.
+// remembered is the maximum number of entries in each of a Hub's two caches: Hub.locations and Hub.resting.
 const remembered = 4096
 
 // Hub implements s3client.Dialect. It is safe for concurrent use, and needs no closing.
@@ -53,7 +53,7 @@ type Hub struct {
 	locations  *cache.Loading[fileVersion, *location]
 	resting    *cache.Loading[hubname.Repo, int] // paused repositories, with the status of their failed refresh
 	api, files quota
-	warned     atomic.Int64 // when the refusal of the token was last logged
+	warned     atomic.Int64 // when the Hub's refusal of the token was last logged, in Unix nanoseconds
 }
 
 // New returns a Hub. It sends no request.
@@ -68,7 +68,8 @@ func New(o Options) (*Hub, error) {
 	}, nil
 }
 
-// IsForCDN reports whether a GET is for the bytes of a file in large-file storage, whose ETag is known.
+// IsForCDN reports whether a GET reads a file that the Hub keeps in its large-file storage, behind a CDN. Such a GET is
+// recognized by its If-Match, which is a SHA-256 hash.
 func IsForCDN(f object.Fetch) bool {
 	name, _ := hubname.Parse(f.Key.Name)
 	return name.Subject == hubname.File && hubname.IsSHA256(f.IfMatch)
@@ -128,7 +129,7 @@ type call struct {
 	fetch object.Fetch
 }
 
-// find returns the object. The error may be a *hubname.Refusal.
+// find returns the current version of the object that the call asks for. The error may be a *hubname.Refusal.
 func (c *call) find(ctx context.Context) (*entity, error) {
 	switch {
 	case c.name.Subject == hubname.File:

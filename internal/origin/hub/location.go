@@ -15,8 +15,9 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// A location is cached until its signature expires, within these bounds. The lower bound allows for URLs without an
-// expiry and for a wrong clock. If the CDN refuses a URL sooner, the URL is replaced at that point.
+// A file's download URL is cached until its signature expires, but at least for minLocationTime and at most for
+// maxLocationTime. The minimum allows for URLs without an expiry and for a wrong clock. If the CDN refuses a cached URL
+// sooner, the URL is replaced at that point.
 const (
 	minLocationTime = 10 * time.Minute
 	maxLocationTime = 24 * time.Hour
@@ -28,13 +29,13 @@ type Memos interface {
 	PutMemo(ctx context.Context, key object.Key, text string) error
 }
 
-// fileVersion is the key of a location.
+// fileVersion identifies one version of a file. It is the key under which the file's location is cached.
 type fileVersion struct{ name, etag string }
 
 // location says where the bytes of a file are. It is cached, because each 8 MiB range of the file would otherwise cost
 // a request to the Hub. Immutable.
 type location struct {
-	url               string // a secret, if it is signed
+	url               string // the download URL, which is a secret if it is signed
 	etag, contentType string
 	size              int64
 	expires           time.Time
@@ -49,17 +50,18 @@ func (at *location) entry() cache.Entry[*location] {
 func expiryOf(signed string, now time.Time) time.Time {
 	var left time.Duration
 	if u, err := url.Parse(signed); err == nil {
-		seconds, _ := strconv.ParseInt(u.Query().Get("X-Amz-Expires"), 10, 32) // 0 without it
+		seconds, _ := strconv.ParseInt(u.Query().Get("X-Amz-Expires"), 10, 32) // 0 if the URL lacks the parameter
 		left = time.Duration(seconds) * time.Second
 		if date, err := strconv.ParseFloat(u.Query().Get("Expires"), 64); err == nil {
 			left = time.Unix(int64(date), 0).Sub(now)
 		}
 	}
-	return now.Add(min(max(left, minLocationTime), maxLocationTime)).Round(0) // wall-clock time, for other nodes
+	// Round(0) drops the monotonic clock reading, because the time is shared with other nodes.
+	return now.Add(min(max(left, minLocationTime), maxLocationTime)).Round(0)
 }
 
-// remembered returns a location of the file that is still valid after the time beyond, from the cache if possible.
-// Concurrent calls for the parts of a file share one request to the Hub.
+// remembered returns the file's location, from the cache if possible. The parameter beyond is a time: a cached location
+// is used only if it expires later. Concurrent calls for the parts of a file share one request to the Hub.
 func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*location, error) {
 	load := func(ctx context.Context) (cache.Entry[*location], error) {
 		ctx, cancel := context.WithTimeout(ctx, c.hub.o.Timeout)
@@ -83,10 +85,12 @@ func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*
 	return nil, fmt.Errorf("%w: %w", s3client.ErrNoAddress, err)
 }
 
-// locationMemo is the format of a shared location: the ETag, the size, the expiry, the content type and the URL.
+// locationMemo is the format in which a location is shared with other nodes. It has the ETag, the size, the expiry, the
+// content type and the URL.
 const locationMemo = "%q %d %d %q %q"
 
-// locationKey returns the key of the memo with the file's location. A purge of the file also removes that memo.
+// locationKey returns the key under which nodes share the file's location (see Memos). A purge of the file also removes
+// the shared location.
 func (c *call) locationKey() object.Key {
 	key := c.fetch.Key
 	key.Version = "location"
@@ -105,7 +109,7 @@ func (c *call) share(ctx context.Context, at *location) {
 	}
 }
 
-// shared returns the location that a node has shared, or nil.
+// shared returns the file's location if a node of the cluster has published it with share, and nil otherwise.
 func (c *call) shared(ctx context.Context, etag string) *location {
 	if c.hub.o.Memos == nil || !hubname.IsSHA256(etag) {
 		return nil

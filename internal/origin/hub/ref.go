@@ -26,7 +26,8 @@ func (c *call) ref(ctx context.Context) (*entity, error) {
 	return inMemory([]byte(commit), "text/plain", c.hub.untilRefresh(), field), nil
 }
 
-// commitIn returns the commit that a repository's description names; "" for none.
+// commitIn returns the commit that is named in text, the Hub's JSON description of a repository. It returns "" if the
+// description names no commit.
 func (c *call) commitIn(text []byte) (string, error) {
 	var repo struct{ ID, SHA string }
 	err := json.Unmarshal(text, &repo)

@@ -17,14 +17,16 @@ import (
 // maxRedirects limits the redirects of one request.
 const maxRedirects = 5
 
-// newRequest returns a request without a token. form is the body; "" for none.
+// newRequest returns a request that does not carry the node's token. form is the URL-encoded body, or "" for a request
+// without a body.
 func newRequest(ctx context.Context, method, target, form string) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(form))
 	if err != nil {
-		return nil, broken("an invalid URL") // err could reveal the URL's signature
+		return nil, broken("an invalid URL") // err is left out, because it could reveal the URL's signature
 	}
 	r.Header.Set("User-Agent", "rookery")
-	r.Header.Set("Accept-Encoding", "identity") // otherwise the Hub sends no length, and a weak ETag
+	// Ask for no compression. Otherwise the Hub omits Content-Length, and sends a weak ETag.
+	r.Header.Set("Accept-Encoding", "identity")
 	if form != "" {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
@@ -92,7 +94,8 @@ func (h *Hub) isHub(u *url.URL) bool {
 	return u.Scheme == h.endpoint.Scheme && strings.EqualFold(u.Host, h.endpoint.Host)
 }
 
-// repoOf returns the repository that a URL is about, if it is one of the Hub's routes.
+// repoOf returns the repository to which a URL refers. It returns false if the URL is not one of the Hub's URLs for a
+// repository.
 func (h *Hub) repoOf(u *url.URL) (hubname.Repo, bool) {
 	path, isBelow := strings.CutPrefix(u.EscapedPath(), h.endpoint.EscapedPath()+"/")
 	if !h.isHub(u) || !isBelow {
@@ -110,7 +113,8 @@ func isRedirect(status int) bool {
 	return false
 }
 
-// targetOf returns the URL to which a redirect leads. If that is another repository, the error is a *hubname.Refusal.
+// targetOf returns the URL to which a redirect leads. If the URL belongs to another repository, targetOf returns a
+// *hubname.Refusal as its error instead.
 func (c *call) targetOf(res *http.Response) (*url.URL, error) {
 	from := res.Request.URL
 	to, err := res.Location()
@@ -118,7 +122,8 @@ func (c *call) targetOf(res *http.Response) (*url.URL, error) {
 	if !hasSafeScheme || to.User != nil {
 		return nil, broken("a redirect without a valid target, or from HTTPS to HTTP")
 	}
-	// The transport checks the address of each connection, but behind a proxy it sees only the proxy's address.
+	// Refuse a redirect to a forbidden IP address here. The transport also checks the address of each connection, but
+	// behind a proxy it sees only the proxy's address.
 	if address, err := netip.ParseAddr(to.Hostname()); err == nil {
 		if why := netguard.Refuses(address, c.hub.o.AllowLinkLocal); why != "" {
 			return nil, broken("a redirect to %s, which is refused: %s", address, why)

@@ -27,13 +27,13 @@ var errStale = errors.New("a kept connection was closed")
 type conn struct {
 	pool      *Pool
 	to        endpoint
-	top, tcp  net.Conn        // top includes TLS, if any; tcp is the connection below it
-	socket    syscall.RawConn // nil if tcp has none
-	dialed    *dialer.Conn    // nil if tcp is from another dialer
+	top, tcp  net.Conn        // top is the outermost connection, TLS if it is used; tcp is the innermost
+	socket    syscall.RawConn // the socket of tcp; nil if tcp does not expose one
+	dialed    *dialer.Conn    // nil if the connection was not opened by package dialer
 	limited   io.LimitedReader
-	in        *bufio.Reader // reads limited, which reads top
+	in        *bufio.Reader // reads from top, through the LimitedReader above
 	out       *bufio.Writer
-	idleSince time.Time // zero before the first response
+	idleSince time.Time // when the connection last became idle; zero before its first response
 }
 
 func newConn(p *Pool, to endpoint, top net.Conn) *conn {
@@ -47,7 +47,7 @@ func newConn(p *Pool, to endpoint, top net.Conn) *conn {
 func (c *conn) close() { _ = c.tcp.Close() }
 
 // roundTrip sends a request and reads the header of its response. After an error it closes the connection. Otherwise
-// the connection and its slot return to the pool when the response body ends.
+// the connection returns to the pool when the response body ends, and the request's slot in Pool.slots is released.
 func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	ctx, isReused := r.Context(), !c.idleSince.IsZero()
 	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
@@ -115,13 +115,14 @@ func (c *conn) receive(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// isDrained reports whether the buffers are empty after the response. Leftover bytes would be mistaken for the next
-// response.
+// isDrained reports whether the connection's read buffers are empty after a response. Leftover bytes would be mistaken
+// for the next response.
 func (c *conn) isDrained() bool {
 	if _, isSecure := c.top.(interface{ ConnectionState() tls.ConnectionState }); !isSecure {
 		return c.in.Buffered() == 0
 	}
-	if c.top.SetReadDeadline(time.Unix(1, 0)) != nil { // an expired deadline makes TLS return only buffered bytes
+	// TLS has a buffer of its own. With a deadline in the past, a read returns only the bytes that are buffered.
+	if c.top.SetReadDeadline(time.Unix(1, 0)) != nil {
 		return false
 	}
 	_, err := c.in.Peek(1)
@@ -133,7 +134,7 @@ func (c *conn) isQuiet() (yes bool) {
 	if c.socket == nil {
 		return true
 	}
-	_ = c.socket.Control(func(fd uintptr) { // it fails only on a closed connection
+	_ = c.socket.Control(func(fd uintptr) { // Control fails only on a closed connection
 		var one [1]byte
 		_, err := sockets.Read(fd, one[:])
 		yes = errors.Is(err, syscall.EAGAIN)
@@ -147,9 +148,9 @@ type body struct {
 	from    io.Reader
 	ctx     context.Context
 	unwatch func() bool
-	isLast  bool // the connection carries no further request
+	isLast  bool // the connection must be closed after this response
 	ended   atomic.Bool
-	err     error // of the last Read
+	err     error // the error that the last Read returned
 }
 
 func (b *body) Read(p []byte) (n int, err error) {
@@ -169,7 +170,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 	return n, b.err
 }
 
-// Close closes the connection, unless the body was read to its end.
+// Close ends the body. If the body has not been read to its end, Close also closes the connection.
 func (b *body) Close() error {
 	b.end(false)
 	return nil

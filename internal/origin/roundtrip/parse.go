@@ -12,9 +12,9 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// readPlain is a fast path for http.ReadResponse, and gives the same result. It handles an HTTP/1.1 200 or 206 with one
-// Content-Length, if the whole head is buffered and has only simple lines. For any other response it returns nil, and
-// consumes nothing.
+// readPlain is a fast path for http.ReadResponse, and gives the same result. It handles only an HTTP/1.1 200 or 206
+// with exactly one Content-Length. The whole header must already be in the buffer, and parseFields must accept its
+// lines. For any other response readPlain returns nil, and consumes nothing.
 func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
 	arrived, _ := in.Peek(in.Buffered()) // peeking at buffered bytes cannot fail
 	end := bytes.Index(arrived, []byte("\r\n\r\n"))
@@ -41,7 +41,7 @@ func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
 	if res.ContentLength = int64(length); length > 0 && r.Method != http.MethodHead {
 		res.Body = &plainBody{in, res.ContentLength}
 	}
-	_, _ = in.Discard(end + 4) // the bytes are buffered
+	_, _ = in.Discard(end + 4) // this cannot fail, because the bytes are buffered
 	return res
 }
 
@@ -92,5 +92,5 @@ func (b *plainBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing. The enclosing body keeps or closes the connection.
+// Close does nothing. The type body, which wraps a plainBody, decides whether the connection is reused or closed.
 func (b *plainBody) Close() error { return nil }

@@ -27,8 +27,8 @@ type Pool struct {
 	slots     chan struct{} // semaphore for the requests in progress; nil without a limit
 
 	mu      sync.Mutex
-	idle    map[endpoint][]*conn // most recently used last
-	sweeper *time.Timer          // nil while no connection is idle
+	idle    map[endpoint][]*conn // the idle connections of each endpoint, the most recently used last
+	sweeper *time.Timer          // closes connections that are idle too long; nil while none is idle
 	// closing is true from CloseIdleConnections until the next request. While closing is true, connections are not kept
 	// for reuse.
 	closing bool
@@ -37,8 +37,9 @@ type Pool struct {
 // endpoint is the scheme and the host of a URL.
 type endpoint struct{ scheme, host string }
 
-// New returns a Pool that uses t's two dial functions, and t's limits on connections, idle time and header size. All of
-// these must be set, except for MaxConnsPerHost. The Pool applies MaxConnsPerHost to all hosts together.
+// New returns a Pool that takes its settings from t: the two dial functions, and the limits on connections, idle time
+// and header size. All of these settings are required, except for MaxConnsPerHost. The Pool applies MaxConnsPerHost to
+// all hosts together.
 func New(t *Transport) *Pool {
 	p := &Pool{transport: t, idle: make(map[endpoint][]*conn)}
 	if t.MaxConnsPerHost > 0 {
@@ -56,9 +57,11 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	return p.SendHead(r, nil)
 }
 
-// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r. head may hold the encoded
-// request line and header. If head is not nil, SendHead writes those bytes instead of r, and r only provides the
-// context, the method, the scheme and the host. head is not used after SendHead returns.
+// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r.
+//
+// The parameter head is nil, or holds the request line and header in encoded form. In the second case SendHead writes
+// these bytes instead of encoding r, and r only provides the context, the method, the scheme and the host. SendHead
+// does not use the bytes after it returns.
 func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	ctx := r.Context()
 	if err := p.enter(ctx); err != nil {
@@ -82,8 +85,8 @@ func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	}
 }
 
-// takes reports whether the Pool sends a request itself. It leaves invalid requests to the Transport, which reports the
-// error.
+// takes reports whether the Pool sends a request itself, instead of passing it to the Transport. Invalid requests are
+// passed on, so that the Transport reports the error.
 func (p *Pool) takes(r *http.Request) bool {
 	isGetOrHead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	if !isGetOrHead || r.Body != nil || r.Close {
@@ -109,7 +112,7 @@ func (p *Pool) IsDirect(r *http.Request) bool {
 	return proxy == nil && err == nil
 }
 
-// enter waits for one of the Pool's slots.
+// enter waits until the Pool's limit on concurrent requests allows one more.
 func (p *Pool) enter(ctx context.Context) error {
 	if p.slots == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -128,7 +131,8 @@ func (p *Pool) leave() {
 	}
 }
 
-// get returns an idle connection that is not retired and on which nothing has arrived, or a new one.
+// get returns an idle connection to the endpoint, or dials a new one. It closes idle connections that the dialer has
+// retired, and those on which the server has sent bytes or closed its side.
 func (p *Pool) get(ctx context.Context, to endpoint) (*conn, error) {
 	for c := p.takeIdle(to); c != nil; c = p.takeIdle(to) {
 		if !c.dialed.IsRetired() && c.isQuiet() {
@@ -156,7 +160,8 @@ func (p *Pool) takeIdle(to endpoint) *conn {
 	return c
 }
 
-// keep makes a connection idle. It returns false if the caller must close it instead.
+// keep adds a connection to the idle connections. If the Pool cannot keep the connection, keep returns false, and the
+// caller must close it.
 func (p *Pool) keep(c *conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -178,8 +183,8 @@ func (p *Pool) CloseIdleConnections() {
 	p.closeIdle(0)
 }
 
-// closeIdle closes the connections that have been idle for at least age, and schedules the sweeper for the next
-// connection to reach that age.
+// closeIdle closes the connections that have been idle for at least age. It then sets the timer p.sweeper to fire when
+// the next connection reaches that age.
 func (p *Pool) closeIdle(age time.Duration) {
 	var old []*conn
 	p.mu.Lock()

@@ -17,10 +17,11 @@ type Transport struct{ *http.Transport }
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	var exchange dialer.Exchange
-	var writing *dialer.Conn // the connection of a write
+	var writing *dialer.Conn // the request's connection if the request is a write, and otherwise nil
 	ctx := r.Context()
 	r = r.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { // net/http calls it again when it repeats the request
+		GetConn: func(string) {
+			// net/http calls GetConn again when it repeats a request, so record the previous attempt as aborted.
 			exchange.Aborted(ctx)
 			exchange = dialer.Exchange{}
 		},
@@ -37,11 +38,13 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		},
 	}))
 	res, err := t.Transport.RoundTrip(r)
-	if err == nil && res.StatusCode < http.StatusInternalServerError { // S3 may send a 5xx before the write has ended
+	// A 5xx does not count as the end of a write, because S3 may send a 5xx while the write is still going on.
+	if err == nil && res.StatusCode < http.StatusInternalServerError {
 		writing.FinishWrite()
 	}
 	switch {
-	case err != nil && isRead(r): // only reads count, since a client can make its own write fail
+	case err != nil && isRead(r):
+		// Only failed reads count against the server's address, because a client can make its own write fail.
 		exchange.Aborted(ctx)
 	case err == nil && exchange.Responded(res.StatusCode):
 		res.Body = failedBody{res.Body, t}
@@ -56,7 +59,8 @@ func retire(got httptrace.GotConnInfo, r *http.Request) {
 	switch {
 	case isRead(r) && got.Reused:
 		got.Conn.Close()
-	case r.Header.Get("Connection") == "": // a client may have signed its own value
+	case r.Header.Get("Connection") == "":
+		// A Connection header that is already present stays unchanged, because a client may have signed it.
 		r.Header.Set("Connection", "close")
 	}
 }
@@ -73,8 +77,8 @@ type failedBody struct {
 	transport *Transport
 }
 
-// Close closes all idle connections, because net/http cannot drop a single one. Closing the failed connection directly
-// could interrupt a write that has started to use it in the meantime.
+// Close closes the body, and then all of the transport's idle connections, because net/http cannot drop just the failed
+// one. Closing the failed connection directly could interrupt a write that has started to use it in the meantime.
 func (b failedBody) Close() error {
 	defer b.transport.CloseIdleConnections()
 	return b.ReadCloser.Close()

@@ -1,9 +1,9 @@
-// Package writecheck finds out whether a node's credentials may write to a bucket, for rookery check. It uploads one
-// small object with a random name, and tries the operations that applications use around an upload.
+// Package writecheck finds out whether a node's credentials may write to a bucket. The command "rookery check" uses it.
+// It uploads one small object with a random name, and tries the operations that applications use around an upload.
 //
 // Before the check creates an object or a multipart upload, it tests that the credentials may remove such an item, so
-// that nothing stays in the bucket. The exception is a bucket with versioning whose versions the credentials may not
-// delete. The result then lists the leftovers.
+// that nothing stays in the bucket. Something can still stay if the bucket has versioning and the credentials may not
+// delete versions. The result then lists the leftovers.
 package writecheck
 
 import (
@@ -42,7 +42,7 @@ type Writer interface {
 
 // Problem is a request of the check that has failed.
 type Problem struct {
-	// Essential says that uploads or deletions fail. If it is false, the problem affects only some applications.
+	// Essential is true if the problem makes uploads or deletions fail. Other problems affect only some applications.
 	Essential     bool
 	Symptom, Cure string
 	Detail        string // S3's message or the network's error; may contain any character
@@ -56,7 +56,8 @@ type check struct {
 	markers  []string // for each DELETE of the object, the id of its delete marker; "" if S3 has named none
 }
 
-// Run checks a bucket, and returns no problems if everything works. bucket is its configured name.
+// Run checks that the node may write to a bucket, and returns the problems that it finds. bucket is the bucket's name
+// in the configuration.
 func Run(ctx context.Context, to Writer, bucket string) []Problem {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
 	defer cancel()
@@ -81,7 +82,7 @@ func (c *check) tryUpload(ctx context.Context) {
 		if isRefused(err) {
 			return
 		}
-		written = &object.Written{} // S3 may have stored the object
+		written = &object.Written{} // carry on to the deletion, because S3 may have stored the object despite the error
 	} else {
 		c.tryOptional(ctx, "GetObjectAcl", c.request(http.MethodGet, "acl="))
 	}
@@ -112,7 +113,8 @@ func (c *check) delete(ctx context.Context) bool {
 	switch {
 	case err == nil:
 		c.markers = append(c.markers, versionOf(written))
-	case !hasStatus(err, http.StatusNotFound): // some stores answer 404 for a missing object
+	// A 404 is not a problem, because some stores respond with 404 when the object to delete is missing.
+	case !hasStatus(err, http.StatusNotFound):
 		c.report("DeleteObject", request, err).Essential = true
 		return false
 	}
@@ -120,15 +122,16 @@ func (c *check) delete(ctx context.Context) bool {
 }
 
 // deleteMarkers removes the delete markers that the check has created. versioning is S3's response to
-// GetBucketVersioning; nil if that has failed. While versioning is suspended, MinIO creates markers without naming
-// them. The id of such a marker is "null".
+// GetBucketVersioning, or nil if that request has failed. While versioning is suspended, MinIO creates markers without
+// returning their ids. The id of such a marker is "null".
 func (c *check) deleteMarkers(ctx context.Context, versioning *object.Written) {
 	for _, id := range slices.Compact(c.markers) {
 		switch {
 		case id != "":
 			c.deleteVersion(ctx, "a delete marker", id)
 		case versioning == nil:
-			// Ignore errors, since there is probably no marker.
+			// The bucket's versioning state is unknown, so try to delete a marker with the id "null". Ignore errors,
+			// since there is probably no marker.
 			_, _ = c.to.Write(ctx, c.request(http.MethodDelete, "versionId=null"))
 		case bytes.Contains(versioning.Document, []byte(">Suspended<")):
 			c.deleteVersion(ctx, "a delete marker", "null")
@@ -181,7 +184,8 @@ func (c *check) tryOptional(ctx context.Context, operation string, w *object.Wri
 	return written
 }
 
-// report records a failed request, unless a problem with the same symptom is already recorded, and returns the problem.
+// report records a failed request as a problem, and returns the problem. If a problem with the same symptom is already
+// recorded, report returns that one instead.
 func (c *check) report(operation string, w *object.Write, err error) *Problem {
 	p := Problem{Symptom: operation + " fails", Cure: "check that the store supports it", Detail: err.Error()}
 	if s3client.IsDenied(err) {
@@ -210,8 +214,8 @@ func (c *check) ofBucket(query string) *object.Write {
 	return w
 }
 
-// upload returns the PUT of the test object. Its Content-MD5 is computed from summed, which may differ from the
-// content. Buckets with object lock require Content-MD5.
+// upload returns the PUT of the test object. Its Content-MD5 is the checksum of the parameter summed, so a caller can
+// send a wrong checksum on purpose. Buckets with object lock require Content-MD5.
 func (c *check) upload(summed string) *object.Write {
 	sum := md5.Sum([]byte(summed)) //nolint:gosec // see the import
 	w := withBody(c.request(http.MethodPut, ""), content)

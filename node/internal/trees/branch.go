@@ -11,29 +11,32 @@ import (
 	"rookery/node/flight"
 )
 
-// After insistAfter failed referrals within an extent, a client's body demands that the owner itself be its parent.
-// After plainAfter failures, the body leaves the tree and reads from the owner without a relay. Losing one parent can
-// cause three failures: one at that parent, and one at a member below each of the owner's two children.
+// A referral tells a node from which parent to read, and fails if that parent does not deliver. After insistAfter
+// failed referrals within one extent, a client's body demands the extent's owner as its parent. After plainAfter
+// failures, the body leaves the distribution tree and reads directly from the owner, without a relay.
+//
+// The loss of a single parent can cause three failures: one at that parent, and one at a member below each of the
+// owner's two children.
 const insistAfter, plainAfter = 3, 5
 
-// Branch tracks the position of one client's body in the tree of each extent that it reads. The zero value joins no
-// trees. Only one goroutine at a time may use it.
+// Branch tracks from which parent one client's response body reads, in the distribution tree of each extent of the
+// object. The zero value joins no trees. Only one goroutine at a time may use a Branch.
 type Branch struct {
 	trees    *Trees
 	extent   int64
-	failures int // failed referrals in this extent
+	failures int // number of referrals that have failed in this extent
 	left     string
 	lacked   bool
 
-	owner, parent string // the nodes in the current referral; "" if there is none
+	owner, parent string // the extent's owner and the parent in the current referral; "" without a referral
 }
 
-// NewBranch returns a branch that joins trees.
+// NewBranch returns a Branch for a client's body that may join distribution trees.
 func (t *Trees) NewBranch() Branch { return Branch{trees: t} }
 
-// Order describes a referral that a body follows.
+// Order describes a referral: the instruction from an extent's owner to read a part of the extent from a given parent.
 type Order struct {
-	Part          *flight.Part // Follow may shorten it
+	Part          *flight.Part // the bytes to read; Follow may shorten the range
 	Owner, Parent string
 	Request       *object.ReadRequest // the request for Part
 	// Keep stores whole blocks of the part's extent. It may be nil.
@@ -54,8 +57,8 @@ func (b *Branch) Ask(key object.Key, offset int64) object.TreeRequest {
 	return ask
 }
 
-// Enter prepares the branch for the body's next part, which begins at offset. It clears the current referral, and also
-// the failures if offset is in another extent. Ask and Follow call it.
+// Enter prepares the branch for the body's next part, which begins at offset. It clears the current referral. If offset
+// is in another extent, Enter also resets the count of failed referrals. Ask and Follow call Enter.
 func (b *Branch) Enter(offset int64) {
 	if extent := object.ExtentOf(offset); extent != b.extent {
 		*b = Branch{trees: b.trees, extent: extent}
@@ -63,10 +66,11 @@ func (b *Branch) Enter(offset int64) {
 	b.owner, b.parent = "", ""
 }
 
-// Follow opens the bytes that a referral points to, and waits for the first byte. On failure it returns nil, and the
-// body asks the owner again.
+// Follow starts to read the order's bytes from the parent that the owner has named, and waits for the first byte. On
+// failure Follow returns nil, and the caller should ask the owner again.
 func (b *Branch) Follow(ctx context.Context, o *Order) io.ReadCloser {
-	if b.trees == nil { // the node has lost its lease since it sent the request
+	if b.trees == nil {
+		// The node has lost its lease since it sent the request, so it may no longer join a tree.
 		return nil
 	}
 	b.Enter(o.Part.From)
@@ -78,10 +82,11 @@ func (b *Branch) Follow(ctx context.Context, o *Order) io.ReadCloser {
 	return body
 }
 
-// Continues reports whether the body can recover from a part's error by asking the owner again. It returns false for a
-// part that Follow has not opened, and for errors that the owner itself has returned. A lost connection to the owner is
-// recoverable, because a saturated link can break the connection to a healthy owner. If the owner really has failed,
-// the next request skips it.
+// Continues reports whether the client's body can recover from err, the error of its current part, by asking the owner
+// again. It returns false if Follow did not open the part, or if the owner itself has returned the error.
+//
+// A lost connection to the owner counts as recoverable, because a saturated link can break the connection to a healthy
+// owner. If the owner really has failed, the next request skips the owner.
 func (b *Branch) Continues(err error) bool {
 	isOfRelay := errors.Is(err, errDropped) || errors.Is(err, object.ErrUnreachable)
 	isOfOwner := b.parent == b.owner && !isOfRelay
@@ -92,8 +97,8 @@ func (b *Branch) Continues(err error) bool {
 	return true
 }
 
-// fail records a failed referral. errDropped means that this node's own relay has dropped the body, because the client
-// is slow or memory is short.
+// fail records that the current referral has failed with err. If err is errDropped, the cause is local: this node's own
+// relay has dropped the body, because the client is slow or memory is short.
 func (b *Branch) fail(err error) {
 	t := b.trees
 	t.leftParents.Inc()
@@ -101,7 +106,8 @@ func (b *Branch) fail(err error) {
 	b.left, b.lacked = b.parent, errors.Is(err, object.ErrNotHeld)
 	switch isLocal := errors.Is(err, errDropped); {
 	case isLocal && t.Rings.OwnsNothing && !errors.Is(err, errNoMemory):
-		// A node that owns nothing stays in the tree, because it can store the remaining bytes only through a relay.
+		// This node owns no keys, so it can store the remaining bytes only through a relay. It therefore stays in the
+		// tree instead of reading directly from the owner.
 		if b.left = t.Name; b.parent == t.Name {
 			b.failures++
 		}
@@ -112,7 +118,8 @@ func (b *Branch) fail(err error) {
 	}
 }
 
-// open returns the bytes of a referral.
+// open returns a reader for the bytes of an order. If the order names this node as the parent, the bytes come from an
+// existing relay or from the disk. Otherwise open starts a relay that reads from the parent.
 func (t *Trees) open(ctx context.Context, o *Order) (io.ReadCloser, error) {
 	if o.Parent == t.Name {
 		body, end, err := t.relays.open(ctx, o.Part, false)
@@ -130,8 +137,8 @@ func (t *Trees) open(ctx context.Context, o *Order) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// start starts a relay for the blocks of an order's part, and returns a reader of that part. The relay continues after
-// ctx has ended if the relay has other readers.
+// start starts a relay that receives the order's part, extended to whole blocks, and returns a reader of the part. If
+// the relay has other readers, it continues after ctx has ended.
 func (s *relays) start(ctx context.Context, o *Order, open source, report reporter) (*reader, error) {
 	p := *o.Part
 	blocks := span{object.BlockStart(p.From), object.BlockEnd(p.To-1, p.Pin.Size)}

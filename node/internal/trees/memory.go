@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// leastPieces is the minimum number of pieces that should fit in the memory for relays. Many relays may run at
-	// once, because clients such as aws-cli read ten ranges in parallel.
+	// leastPieces is the minimum number of buffers (pieces) that should fit in the memory for relays. Many relays may
+	// run at once, because clients such as aws-cli read ten ranges in parallel.
 	leastPieces = 32
-	// maxRemembered limits the relays that are remembered for one extent.
+	// maxRemembered limits how many relays, running or ended, are listed for one extent.
 	maxRemembered = 128
 )
 
@@ -28,29 +28,31 @@ const (
 type piece struct {
 	span
 	data []byte
-	refs int // held by the relay, and by a goroutine that is storing the piece
+	refs int // reference count; the relay holds one, as does a goroutine that fills or stores the piece
 	free func()
 }
 
-// relays has the relays of a node, and divides the memory among them. Safe for concurrent use.
+// relays holds all relays of a node, and divides the memory among them. A relay buffers bytes from a parent node for
+// this node's clients and children. Safe for concurrent use.
 type relays struct {
 	host.Host
 	flights    *flight.Table
 	memory     *flight.RelayMemory
-	pieceBytes int64     // a power of two
+	pieceBytes int64     // size of a full piece; a power of two
 	buffers    sync.Pool // holds *[]byte of length pieceBytes
 	sentBytes  *metrics.Counter
-	droppedAt  atomic.Pointer[time.Time] // when this node last dropped a child; nil for never
+	droppedAt  atomic.Pointer[time.Time] // when this node last dropped a slow child; nil if it never has
 
 	mu sync.Mutex // also guards all relays, their pieces and their readers
 	// byExtent lists the relays of each extent. It includes relays that have ended, so that a child that comes too late
 	// is refused at once, instead of waiting for a relay to start.
 	byExtent cache.LRU[extent, []*relay]
 	added    signal
-	asked    cache.LRU[object.Hash, time.Time] // when each key was last requested, if the node owns nothing
-	holding  []*relay                          // the relays that may have pieces, the oldest first
-	running  int64                             // the number of relays that are receiving bytes
-	received int64                             // the bytes that all relays have received
+	// asked records when this node last asked an owner for each key. Only a node that owns no keys fills it.
+	asked    cache.LRU[object.Hash, time.Time]
+	holding  []*relay // the relays that may have pieces, the oldest first
+	running  int64    // the number of relays that are receiving bytes
+	received int64    // the bytes that all relays have received
 }
 
 func newRelays(h host.Host, flights *flight.Table) *relays {
@@ -66,7 +68,7 @@ func newRelays(h host.Host, flights *flight.Table) *relays {
 	return s
 }
 
-// hasRelayed reports whether this node has lately received bytes of an extent in a tree.
+// hasRelayed reports whether this node has recently received bytes of the extent e through a distribution tree.
 func (s *relays) hasRelayed(e extent) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +76,8 @@ func (s *relays) hasRelayed(e extent) bool {
 	return len(known) > 0 && time.Since(known[len(known)-1].began) < timing.HerdFor
 }
 
-// noteAsked records that this node asks an owner for bytes of an object.
+// noteAsked records that this node is asking an owner for bytes of an object. Only a node that owns no keys needs the
+// record (see mayBeReferred).
 func (s *relays) noteAsked(key object.Key) {
 	if !s.Rings.OwnsNothing {
 		return
@@ -84,10 +87,12 @@ func (s *relays) noteAsked(key object.Key) {
 	s.asked.Add(key.Hash(), time.Now())
 }
 
-// mayBeReferred reports whether an owner's referral for an object may be on its way to this node, so that a child
-// should wait for this node's relay to start. That is always assumed on a node that owns keys. A node that owns nothing
-// may also get children because it stored the bytes in an earlier tree. If it has evicted the bytes and has not asked
-// for the object lately, it must refuse these children at once.
+// mayBeReferred reports whether this node may be about to start a relay for an object, because the owner's referral may
+// still be on its way here. If so, a child that asks for the bytes should wait for that relay.
+//
+// A node that owns keys always assumes so. A node that owns no keys assumes so only if it has recently asked for the
+// object. Such a node may also get children because it stored the bytes in an earlier tree. If it has evicted the bytes
+// since then, it must refuse these children at once.
 func (s *relays) mayBeReferred(key object.Key) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,14 +113,14 @@ func (s *relays) add(r *relay) {
 	s.added.notify()
 }
 
-// window returns how many bytes the slowest reader of a relay may fall behind. The running relays share half of the
-// memory for their windows. The other half keeps older bytes for children that join late.
+// window returns how many bytes the slowest reader of a relay may fall behind. Half of the memory is divided among the
+// running relays for this purpose. The other half keeps older bytes for children that join late.
 func (s *relays) window() int64 {
 	return max(s.memory.Max()/2/max(s.running, 1), 2*leadPieces*s.pieceBytes)
 }
 
-// newPiece allocates the piece that begins at from. To make room, it drops the oldest pieces that no reader needs. It
-// returns nil if readers need all of the memory.
+// newPiece allocates a relay's next buffer, which begins at the byte offset in the parameter from. To make room, it
+// drops the oldest pieces that no reader needs. It returns nil if readers need all of the memory.
 func (s *relays) newPiece(from, limit int64) *piece {
 	p := &piece{span: span{from, min(from-from%s.pieceBytes+s.pieceBytes, limit)}, refs: 1}
 	for {
@@ -156,7 +161,8 @@ func (s *signal) notify() {
 	}
 }
 
-// await releases mu until the signal comes, done is closed, or a deadline passes. The zero deadline never passes.
+// await releases mu and waits until the given signal is notified, done is closed, or the deadline passes. It locks mu
+// again before it returns. A zero deadline means no deadline.
 func (s *relays) await(on *signal, done <-chan struct{}, deadline time.Time) {
 	if on.changed == nil {
 		on.changed = make(chan struct{})

@@ -7,8 +7,8 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file lets the owner detect the members of a tree that receive slowly. A member's children cannot detect this,
-// because they cannot tell a slow parent from a slow S3, a slow owner or a slow network.
+// This file lets an extent's owner detect which members of the extent's distribution tree receive slowly. A member's
+// children cannot detect this, because they cannot tell a slow parent from a slow S3, a slow owner or a slow network.
 
 const (
 	// slowAfter is how many consecutive progress reports must show a member to be slow before the owner treats it as
@@ -17,10 +17,11 @@ const (
 	// leastLead is the minimum lead in bytes at which one node counts as far ahead of another.
 	leastLead = 1 << 20
 	// leastSiblingLead is the minimum lead in bytes at which a child counts as far ahead of another child of the same
-	// parent. It is only two frames of the peer protocol, because a parent with little memory lets no child get much
-	// further ahead.
+	// parent. The value is small, only two frames of the peer protocol, because a parent with little memory cannot let
+	// one child get much further ahead than that.
 	leastSiblingLead = 512 << 10
-	// maxSent limits the length of tree.sent. A client may read one extent in eight ranges.
+	// maxSent limits how many finished bodies a tree remembers in tree.sent. One node may account for several, because
+	// a client may read one extent in eight ranges.
 	maxSent = 32
 )
 
@@ -29,45 +30,46 @@ type progress struct {
 	span
 	node string
 	at   time.Time
-	rate float64 // bytes per second since the previous progress
+	rate float64 // the speed since the previous record, in bytes per second
 }
 
-// next returns the progress of the same node at a later time.
+// next returns a copy of p for a later moment, at which the same node has reached the given offset. It recomputes the
+// rate.
 func (p progress) next(reached int64, at time.Time) progress {
 	p.rate = float64(max(reached-p.to, 0)) / max(at.Sub(p.at), 1).Seconds()
 	p.to, p.at = reached, at
 	return p
 }
 
-// farAhead returns the offset that another node must have reached to count as far ahead of p. The offset is at least
-// least bytes beyond p.
+// farAhead returns the offset that another node must have reached to count as far ahead of p. The parameter least is
+// the minimum lead in bytes.
 func (p progress) farAhead(least int64) int64 {
 	return p.to + max(int64(p.rate*timing.FarBehind.Seconds()), least)
 }
 
-// isComparable reports whether p can be compared with the member m. p must belong to another node, include m's next
-// byte, and be recorded after m joined the tree.
+// isComparable reports whether the progress p is a fair reference for the speed of the member m. To be one, p must
+// belong to another node, include the next byte that m needs, and have been recorded after m joined the tree.
 func (p progress) isComparable(m *member) bool {
 	return p.node != m.node && p.has(m.last.to) && p.at.After(m.placed)
 }
 
-// outruns reports whether p is both far ahead of a member and far faster. Speed alone proves nothing, because a node
-// that starts late is fast until it catches up with the download from S3.
+// outruns reports whether the node with the progress p is both far ahead of the member m and far faster than m. Speed
+// alone proves nothing, because a node that starts late is fast until it catches up with the download from S3.
 func (p progress) outruns(m *member) bool {
 	return p.isComparable(m) && p.to >= min(m.last.farAhead(leastLead), m.to) && p.rate > slowFactor*m.last.rate
 }
 
-// report is the progress of a member's relay, as sent to the owner.
+// report is a progress report, in which a member of a tree tells the owner how far its relay has come.
 type report struct {
 	node         string
 	reached      int64 // the first byte that the member has not received
 	at           time.Time
 	isStarved    bool
-	isOwnerAhead bool // the owner has stored the next bytes, so the member does not wait for S3
+	isOwnerAhead bool // the owner has already stored the next bytes, so S3 is not what delays the member
 }
 
-// noteSent records the progress of a body that the owner has finished sending. The owner measures the speed of fast
-// nodes this way, because fast nodes finish before they send their first report.
+// noteSent records how far and how fast the owner has sent a body that is now closed. This is how the owner learns the
+// speed of fast nodes, which finish before they send their first progress report.
 func (t *tree) noteSent(body progress) {
 	t.sent = append(t.sent[max(0, len(t.sent)+1-maxSent):], body)
 }
@@ -97,14 +99,15 @@ func (t *tree) shouldLeave(r *report) bool {
 	return false
 }
 
-// record updates a member from its progress report. If the member is slow, record ensures that it gets no new children.
+// record updates a member from its progress report. If the reports show that the member is slow, record marks the
+// member so that it gets no new children.
 func (t *tree) record(m *member, r *report) {
 	m.last = m.last.next(r.reached, r.at)
 	if m.parent != nil && r.reached > m.from {
 		m.parent.delivered = max(m.parent.delivered, r.reached)
 	}
-	// The owner may already have closed the body that it sent to this node, while the last bytes were still in the
-	// socket's buffer. The progress that noteSent recorded for that body is then too high, so it is dropped.
+	// Drop what noteSent has recorded for this node if the report contradicts it. The owner may have closed the body
+	// while the last bytes were still in the socket's buffer, and the recorded progress is then too high.
 	t.sent = slices.DeleteFunc(t.sent, func(p progress) bool { return p.node == m.node && p.has(r.reached) })
 	if !r.isStarved {
 		m.starved, m.outrun = 0, 0
@@ -125,23 +128,24 @@ func (t *tree) isOutrun(m *member) bool {
 		t.find(func(other *member) bool { return other.last.outruns(m) }) != nil
 }
 
-// hasSlowSibling reports whether a member is slow, and another child of its parent is falling behind too. This means
-// that the parent sends slowly. The whole branch should then leave together, so that it can form one new tree.
+// hasSlowSibling reports whether the member m is slow, and another child of m's parent is falling behind too. Two slow
+// children show that the parent sends slowly. All nodes below that parent should then leave it together, so that they
+// can form one new tree.
 func (t *tree) hasSlowSibling(m *member) bool {
 	isSibling := func(other *member) bool { return other != m && other.parent == m.parent && other.outrun > 0 }
 	return m.isSlow && t.find(isSibling) != nil
 }
 
-// isSlowByItself reports whether a member is slow through no fault of its parent, which has sent far more to another
-// child. If the parent were stalled or slow, its children would stay close together.
+// isSlowByItself reports whether a member is slow through no fault of its parent. The evidence is that the parent has
+// sent far more to another child. If the parent were stalled or slow, its children would stay close together.
 func (m *member) isSlowByItself() bool {
 	isBehindSibling := m.parent == nil || m.parent.delivered >= m.last.farAhead(leastSiblingLead)
 	return m.outrun >= slowAfter && isBehindSibling
 }
 
-// needsTrial reports whether a child should leave its parent to start a second branch, which shows whether the parent
-// is slow. This applies if the parent's transfer will still take long, and the owner has no other node to compare the
-// parent's speed with, because all other readers are below that parent.
+// needsTrial reports whether a child should leave the given parent and start a second branch, as a test of whether the
+// parent is slow. The test is needed if all other readers are below this parent, because the owner then has no node to
+// compare the parent's speed with. It is worthwhile only if the parent's transfer will still take long.
 func (t *tree) needsTrial(parent *member) bool {
 	takesLong := float64(parent.to-parent.last.to) > parent.last.rate*timing.TrialFrom.Seconds()
 	if parent.starved < slowAfter || !takesLong || !parent.isOpen() {

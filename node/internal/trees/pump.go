@@ -13,7 +13,8 @@ import (
 
 // This file has the two goroutines that move a relay's bytes: pump receives them, and store writes them to the disk.
 
-// pump receives the bytes of a relay, and frees their memory afterwards. ctx ends when the relay stops.
+// pump reads the relay's bytes from the parent node into memory. When the relay has ended, pump frees that memory. ctx
+// ends when the relay stops.
 func (r *relay) pump(ctx context.Context, open source) {
 	var err error
 	for pos := r.from; pos < r.to && err == nil; {
@@ -23,7 +24,8 @@ func (r *relay) pump(ctx context.Context, open source) {
 			pos, err = r.receive(ctx, res.Body, end)
 			res.Body.Close()
 		}
-		if errors.Is(err, object.ErrInterrupted) { // the connection was closed while the relay waited for readers
+		if errors.Is(err, object.ErrInterrupted) {
+			// The connection was closed while the relay waited for its readers, so request the remaining bytes again.
 			err = nil
 		}
 	}
@@ -59,7 +61,7 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 	return r.end, nil
 }
 
-// The callers of the next three methods hold mu.
+// The callers of the next three methods hold relays.mu.
 
 // readParent reads once from the parent's body, with mu released, and adds the time that the read took to r.starved.
 func (r *relay) readParent(body io.Reader, room []byte) (int, error) {
@@ -71,7 +73,8 @@ func (r *relay) readParent(body io.Reader, room []byte) (int, error) {
 	return n, err
 }
 
-// awaitRoom waits until the readers have caught up enough, and returns the piece that will hold the next byte.
+// awaitRoom waits until the relay's readers have caught up enough for the relay to receive more. It returns the buffer
+// (piece) that will hold the next byte.
 func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {
 	for idleSince := time.Now(); ctx.Err() == nil; {
 		if n := len(r.pieces); n > 0 && r.end < r.pieces[n-1].to {
@@ -116,8 +119,8 @@ func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
 	return time.Now().Before(deadline)
 }
 
-// linger frees the pieces of a relay that has ended. It first waits until the readers have read the pieces, and until
-// timing.Linger has passed, so that children that arrive late can still read them. The caller holds mu.
+// linger frees the buffers of a relay that has ended. It first waits until the current readers have read the buffers.
+// It also waits for timing.Linger, so that children that arrive late can still get the bytes. The caller holds mu.
 func (r *relay) linger() {
 	closing := r.all.Tasks.Context
 	for until := time.Now().Add(timing.Linger); len(r.pieces) > 0 && closing.Err() == nil; {
@@ -140,8 +143,9 @@ func (r *relay) linger() {
 	r.all.holding = slices.DeleteFunc(r.all.holding, func(other *relay) bool { return other == r })
 }
 
-// store passes each complete piece to keep, which writes it to the disk. own is this goroutine's cursor in the relay.
-// store stops if keep fails, or if the relay drops own because the disk is too slow.
+// store passes each complete buffer (piece) of the relay to the function keep, which writes it to the disk. The
+// parameter own is this goroutine's read position in the relay. store stops if keep fails, or if the disk is so slow
+// that the relay drops this goroutine like a slow reader.
 func (r *relay) store(own *cursor, keep func(offset int64, data []byte) error) {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()
@@ -155,7 +159,8 @@ func (r *relay) store(own *cursor, keep func(offset int64, data []byte) error) {
 			own.due = time.Now().Add(timing.LagCredit)
 			continue
 		}
-		if r.stored < r.first() { // the node is closing
+		if r.stored < r.first() {
+			// The next piece has already been freed, because the node is closing.
 			return
 		}
 		p := r.pieceAt(r.stored)
@@ -171,7 +176,7 @@ func (r *relay) store(own *cursor, keep func(offset int64, data []byte) error) {
 	}
 }
 
-// isIncompleteAt reports whether bytes of the piece at an offset have yet to arrive.
+// isIncompleteAt reports whether the piece that contains offset is still waiting for some of its bytes.
 func (r *relay) isIncompleteAt(offset int64) bool {
 	if offset == r.end {
 		return true

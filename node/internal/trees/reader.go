@@ -13,7 +13,7 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// maxCopy limits the bytes that one read copies while it holds the lock.
+// maxCopy limits how many bytes one Read copies out of a relay, because the copy is made while relays.mu is held.
 const maxCopy = 256 << 10
 
 var errLacked = fmt.Errorf("no relay has the bytes: %w", object.ErrNotHeld)
@@ -24,13 +24,16 @@ type reader struct {
 	ctx   context.Context
 	relay *relay
 
-	disk    io.ReadCloser // the stored bytes [pos, diskEnd); nil if none are open
+	disk    io.ReadCloser // reads the bytes [pos, diskEnd) from the disk; nil if no such read is open
 	diskEnd int64
 }
 
-// OpenForChild answers a child's request for a part. It sets the body of res to as many of the part's leading bytes as
-// this node can serve without asking another node. It sets res.Stored if the bytes come from the disk, in which case
-// the child's speed depends only on this node, and not on the nodes above.
+// OpenForChild serves a request from a child, which is a node that the owner has told to read the part p from this
+// node. It sets the body of res to as many of the part's leading bytes as this node can serve without asking another
+// node.
+//
+// It sets res.Stored if the bytes come from the disk. The child's speed then depends only on this node, and not on the
+// nodes higher up in the tree.
 func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Result) (*object.Result, error) {
 	body, end, err := t.relays.open(ctx, p, true)
 	if err != nil {
@@ -68,9 +71,9 @@ func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body i
 	return body, stored.To, nil
 }
 
-// attach returns a reader of the newest relay that can supply the first byte of a part. If mayWait is set and no relay
-// has had that byte, attach waits up to timing.RelayWait for such a relay to start. It skips relays whose readers are
-// so slow that they would delay the new reader.
+// attach returns a reader of the newest relay that can supply the first byte of a part. It skips relays whose readers
+// are so slow that they would delay the new reader. If no relay has had that byte and mayWait is true, attach waits up
+// to timing.RelayWait for a suitable relay to start.
 func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bool) (*reader, error) {
 	e, deadline := extentOf(p.Key, p.Pin.Version, p.From), time.Now().Add(timing.RelayWait)
 	s.mu.Lock()
@@ -94,7 +97,8 @@ func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bo
 	}
 }
 
-// newReader adds a reader of some bytes that the relay offers. The caller holds mu.
+// newReader adds a reader for a range of the relay's bytes. The relay must be able to supply the range (see offers).
+// The caller holds mu.
 func (r *relay) newReader(ctx context.Context, bytes span, isChild bool) *reader {
 	c := r.newCursor(bytes)
 	c.isChild, r.readers = isChild, append(r.readers, c)
@@ -102,15 +106,15 @@ func (r *relay) newReader(ctx context.Context, bytes span, isChild bool) *reader
 	return &reader{cursor: c, ctx: ctx, relay: r}
 }
 
-// isFarAhead reports whether the reader's position is so far ahead of the relay that waiting is not worthwhile: more
-// bytes must arrive before that position than the reader has left to read.
+// isFarAhead reports whether the reader starts so far beyond the bytes that have arrived that waiting is not
+// worthwhile. That is the case if the gap is longer than the range that the reader has left to read.
 func (r *reader) isFarAhead() bool {
 	r.relay.all.mu.Lock()
 	defer r.relay.all.mu.Unlock()
 	return r.pos-r.relay.end > r.to-r.pos
 }
 
-// awaitFirst waits until the reader's first byte has arrived. The zero deadline never passes.
+// awaitFirst waits until the reader's first byte has arrived. A zero deadline means no deadline.
 func (r *reader) awaitFirst(deadline time.Time) error {
 	r.relay.all.mu.Lock()
 	defer r.relay.all.mu.Unlock()
@@ -128,7 +132,8 @@ func (r *reader) awaitByte(deadline time.Time) error {
 		case r.ctx.Err() != nil:
 			return r.ctx.Err()
 		case from.hasEnded && r.isChild, !deadline.IsZero() && !time.Now().Before(deadline):
-			return errDropped // the relay's own error is of no use to another node
+			// A child gets errDropped instead of the relay's own error, which is of no use to another node.
+			return errDropped
 		case from.hasEnded:
 			return from.err
 		}
@@ -178,7 +183,8 @@ func (r *reader) readDisk(p []byte) (int, error) {
 		stored := *r.relay.part
 		stored.From, stored.To, stored.OnlyStored = r.pos, r.diskEnd, true
 		body, err := all.flights.Open(r.ctx, stored)
-		if err != nil { // the bytes were evicted
+		if err != nil {
+			// The bytes have been evicted from the disk, so the reader cannot continue in this relay.
 			return 0, errDropped
 		}
 		r.disk = body

@@ -9,18 +9,20 @@ import (
 )
 
 const (
-	// minBytes is the minimum length of a read that joins a tree. For a shorter read, a referral is not worth its cost.
+	// minBytes is the minimum length of a read that joins a distribution tree. For a shorter read, being referred to
+	// another node costs more than it saves.
 	minBytes = 2 << 20
-	// smallCluster is the largest number of nodes for which a tree cannot help, because an owner then has at most two
-	// readers.
+	// smallCluster is the largest number of nodes for which a distribution tree cannot help. In such a cluster an owner
+	// sends to at most two other nodes anyway.
 	smallCluster = fanOut + 1
-	// aheadExtents is how many extents the fastest nodes may get ahead while the other nodes read one extent. The value
-	// assumes that the fastest nodes are twice as fast as the others.
+	// aheadExtents is the assumed lead, in extents, that the fastest readers of an object can gain while the other
+	// nodes read one extent. The value assumes that the fastest nodes are twice as fast as the others.
 	aheadExtents = 3
 )
 
-// Refer may replace the body of an owner's result with a referral, which names the node to read the bytes from. It does
-// so if other nodes are reading the same bytes, or if the asking node will store them.
+// Refer runs on an owner before it sends a result to another node. Refer may replace the result's body with a referral,
+// which names the node from which to read the bytes. It does so if other nodes are reading the same bytes, or if the
+// asking node will store the bytes.
 func (t *Trees) Refer(req *object.ReadRequest, res *object.Result) {
 	if body, isStream := res.Body.(*flight.Body); isStream && req.Tree.Role == object.TreeRoot {
 		t.watch(body, t.treeOf(extentOf(req.Key, res.Info.Version, res.Offset)), req.Asker, nil)
@@ -65,7 +67,8 @@ func wantedEnd(req *object.ReadRequest, res *object.Result) int64 {
 	return object.ExtentEnd(res.Offset, to)
 }
 
-// join gives the asking node its place in the tree of an extent.
+// join adds the asking node to the distribution tree of an extent. Unless that node should read the body directly, join
+// replaces the result's body with a referral to the node's parent.
 func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	readers := len(t.Rings.RingOf(res.Info.Size).Load().Members()) + t.o.Outsiders()
 	a := &applicant{span: wanted, node: req.Asker, TreeRequest: req.Tree, staysPlain: readers <= smallCluster}
@@ -77,8 +80,8 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	referral := object.Referral{Node: t.Name, End: min(wanted.to, m.to)}
 	switch {
 	case m.isPlain:
-		// The body is always a flight.Body here. For any other body, choose calls join only if the node stores the
-		// bytes, and such a node is never a plain member.
+		// The node gets the body directly, without a referral. The type assertion always succeeds: with any other body,
+		// choose calls join only for a node that stores the bytes, and such a node always gets a referral.
 		if body, ok := res.Body.(*flight.Body); ok {
 			t.watch(body, in, req.Asker, m)
 		}
@@ -92,9 +95,9 @@ func (t *Trees) join(req *object.ReadRequest, res *object.Result, wanted span) {
 	t.replace(res, referral)
 }
 
-// ownsNext reports whether the asking node owns one of the object's next extents. If so, the asking node will soon be
-// busy sending that extent to the fastest readers of the object. This node is one of the fastest readers, because it
-// reads the current extent, which it owns, without delay.
+// ownsNext reports whether the asking node owns one of the object's next extents. If so, the asking node is a poor
+// parent, because it will soon be busy sending its own extent to the object's fastest readers. This node is one of
+// those readers, because it owns the current extent and so reads it without delay.
 func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	size, here := res.Info.Size, object.ExtentOf(res.Offset)
 	for next := here + 1; next <= min(here+aheadExtents, object.ExtentOf(size-1)); next++ {
@@ -122,9 +125,9 @@ func (t *Trees) treeOf(e extent) *tree {
 	return in
 }
 
-// watch keeps a tree alive until body, which the owner is sending to node, is closed. When the body is closed, watch
-// records its speed, and removes plain from the tree. plain is the member that receives the body without a referral, or
-// nil.
+// watch keeps the given tree alive while the owner sends body to another node. When the body is closed, watch records
+// the speed at which it was sent. If the node receives the body without a referral, the parameter plain is the node's
+// member, which watch then removes from the tree. Otherwise plain is nil.
 func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
 	opened := progress{node: node, span: span{body.Offset(), body.Offset()}, at: t.Now()}
 	count := func(change int) {
@@ -141,13 +144,14 @@ func (t *Trees) watch(body *flight.Body, in *tree, node string, plain *member) {
 	body.OnClose(func() { count(-1) })
 }
 
-// replace closes a result's body, and gives the result a referral instead. The referral may be zero.
+// replace closes a result's body, and gives the result a referral instead, which names the node to read the bytes from.
+// The referral may be the zero value.
 func (t *Trees) replace(res *object.Result, referral object.Referral) {
 	body := res.Body
 	isNeededSoon := referral.Node == t.Name && res.Outcome == object.Miss && !res.InMemory()
 	res.Body, res.Length, res.Referral = nil, 0, referral
 	if !isNeededSoon || !t.Tasks.Start(func() {
-		_ = pause.For(t.Tasks.Context, timing.RootWait) // the body is closed either way
+		_ = pause.For(t.Tasks.Context, timing.RootWait) // close the body even if the pause is cut short
 		body.Close()
 	}) {
 		body.Close()

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// leadPieces is how many pieces a relay reads ahead of its fastest reader.
+	// leadPieces is how many buffers (pieces) a relay may receive ahead of its fastest reader.
 	leadPieces = 2
-	// slowFactor is how many times slower than both the relay and the relay's fastest reader a reader may be before it
-	// is dropped. The factor must tolerate a healthy tree, in which a node divides its bandwidth between two children,
-	// and at times also between two readers of the extents that the node owns.
+	// A relay drops a reader that is more than slowFactor times slower than both the relay itself and the relay's
+	// fastest reader. The factor must be large enough for a healthy tree. There a node divides its bandwidth between
+	// two children, and at times also between two readers of the extents that the node owns.
 	slowFactor = 6
 )
 
@@ -33,9 +33,9 @@ var (
 // cursor is a reader's position in a relay. relays.mu guards it.
 type cursor struct {
 	from, pos, to int64
-	// idle is the total time for which the relay has waited because all readers, including this one, were behind.
-	// perByte estimates this reader's speed in nanoseconds per byte. It is idle divided by the bytes that this reader
-	// had read at the last such wait.
+	// idle is the total time that the relay has waited because all its readers, including this one, were behind.
+	// perByte estimates how many nanoseconds this reader needs for a byte. The estimate is the idle time divided by the
+	// number of bytes that this reader had read when the relay last waited.
 	idle    time.Duration
 	perByte float64
 	// due is the deadline after which the reader counts as too slow. Each byte that it reads extends the deadline.
@@ -49,22 +49,27 @@ func (c *cursor) earn(credit time.Duration) {
 	c.due = c.due.Add(min(credit, timing.LagCredit-time.Until(c.due)))
 }
 
-// relay buffers the bytes that a node is receiving from its parent. The relay waits for its slowest reader, so that the
-// readers of a tree stay close together and a small buffer is enough. However, the relay drops a reader that reads far
-// more slowly than the bytes arrived before the relay first had to wait. relays.mu guards the fields, and callers of
-// the methods hold that lock.
+// relay buffers the bytes that a node is receiving from its parent in a distribution tree. The node's own clients and
+// its children read from the relay.
+//
+// The relay waits for its slowest reader, so that the readers of a tree stay close together and a small buffer is
+// enough. However, the relay drops a reader that is far slower than the relay's own receiving speed, as measured before
+// the relay first had to wait.
+//
+// relays.mu guards the fields, and callers of the methods hold that lock.
 type relay struct {
 	span // the relay's range, in whole blocks
 	all  *relays
-	// part provides the key, the pin and the purge mark. The mark becomes the purge index of the bytes.
+	// part provides the object's key, the version to read (Pin) and the purge mark (Floor). The bytes that the relay
+	// receives count as fetched after that purge.
 	part   *flight.Part
 	cancel context.CancelFunc
 
-	pieces []*piece // contiguous; the last piece may be incomplete
-	end    int64    // the end of the bytes that have arrived
-	stored int64    // the end of the bytes that are on the disk
-	// readers are the cursors of the node's clients and children. storer is the cursor of the goroutine that writes to
-	// the disk, or nil if no more bytes are stored.
+	pieces []*piece // the buffers in memory, in order and without gaps; the last may be incomplete
+	end    int64    // the offset up to which bytes have arrived
+	stored int64    // the offset up to which bytes are on the disk
+	// readers are the read positions of the node's clients and children. storer is the read position of the goroutine
+	// that writes the bytes to the disk, or nil if no such goroutine is running.
 	readers []*cursor
 	storer  *cursor
 
@@ -74,25 +79,27 @@ type relay struct {
 
 	began          time.Time
 	receivedBefore int64 // the value of relays.received when the relay began
-	// perByte is the speed at which the node receives bytes, summed over all relays, in nanoseconds per byte. It is 0
-	// while the measurement is in progress. The measurement starts with this relay. It ends when the relay first waits
-	// for its slowest reader, or has spent most of its time waiting for its fastest reader.
+	// perByte is how many nanoseconds the node needs to receive a byte, counting the bytes of all its relays together.
+	// It is 0 while the measurement is in progress. The measurement starts when this relay starts. It ends when the
+	// relay first waits for its slowest reader, or has spent most of its time waiting for its fastest reader.
 	perByte float64
-	idle    time.Duration // the total wait for the fastest reader
-	// waitBegan is the start of the current wait for the fastest reader, which idle does not include yet. It is zero if
-	// the relay is not waiting.
+	idle    time.Duration // how long the relay has waited for its fastest reader in total
+	// waitBegan is when the relay began its current wait for the fastest reader, or zero if the relay is not waiting.
+	// The field idle does not include the current wait yet.
 	waitBegan time.Time
-	// shared is the highest number of relays, including this one, that have run at once. They share the node's link.
+	// shared is the highest number of relays, including this one, that have run at once and so have shared the node's
+	// network link.
 	shared int64
-	// starved is how long the relay has waited for its parent since its last report. readBegan is the start of the
-	// current wait, which starved does not include yet. It is zero if the relay is not waiting.
+	// starved is how long the relay has waited for bytes from its parent since the last progress report. It does not
+	// include the current wait, which began at readBegan. readBegan is zero if the relay is not waiting.
 	starved   time.Duration
 	readBegan time.Time
 
 	arrived, consumed signal
 }
 
-// first returns the offset of the first byte in memory. If there is none, it returns the offset of the next byte.
+// first returns the offset of the first byte in memory. If no bytes are in memory, it returns the offset of the next
+// byte to arrive.
 func (r *relay) first() int64 {
 	if len(r.pieces) == 0 {
 		return r.end
@@ -100,7 +107,7 @@ func (r *relay) first() int64 {
 	return r.pieces[0].from
 }
 
-// offers reports whether a reader can begin at an offset, now or when the byte arrives.
+// offers reports whether the relay can serve a new reader from offset on, either now or once that byte arrives.
 func (r *relay) offers(offset int64) bool {
 	if !r.has(offset) {
 		return false
@@ -150,12 +157,12 @@ func (r *relay) lead() int64 {
 	return lead
 }
 
-// fastest returns the reader that has come furthest. The relay must have one.
+// fastest returns the reader that has read furthest. The relay must have at least one reader.
 func (r *relay) fastest() *cursor {
 	return slices.MaxFunc(r.readers, func(a, b *cursor) int { return cmp.Compare(a.pos, b.pos) })
 }
 
-// hasSparePiece reports whether the first piece is complete, and no reader needs it.
+// hasSparePiece reports whether the relay's oldest buffer can be freed, because it is complete and no reader needs it.
 func (r *relay) hasSparePiece() bool {
 	_, needed := r.slowest()
 	return len(r.pieces) > 0 && (r.pieces[0].to <= r.end || r.hasEnded) && r.pieces[0].to <= needed
@@ -172,8 +179,8 @@ func (r *relay) pieceAt(offset int64) *piece {
 	return r.pieces[offset/size-r.pieces[0].from/size]
 }
 
-// pace returns the node's receiving speed in nanoseconds per byte: perByte if it is set, and otherwise the speed
-// measured so far.
+// pace returns how many nanoseconds the node needs to receive a byte. It returns r.perByte once the measurement has
+// ended, and until then the average since the relay began.
 func (r *relay) pace() float64 {
 	if r.perByte > 0 {
 		return r.perByte
@@ -185,8 +192,10 @@ func (r *relay) pace() float64 {
 func (r *relay) measure() { r.perByte = r.pace() }
 
 // countIdle records that the relay has waited for its fastest reader. No reader has delayed another during this wait,
-// so countIdle extends the deadlines of all readers. Once such waits make up most of the relay's life, the relay's
-// average speed shows only how slow the client is. countIdle then sets perByte to the speed with the waits left out.
+// so countIdle extends the deadlines of all readers.
+//
+// Once such waits make up most of the relay's life, the relay's average speed shows only how slow the client is.
+// countIdle then ends the measurement of the receiving speed, and leaves the waits out of the result (r.perByte).
 func (r *relay) countIdle() {
 	waited := time.Since(r.waitBegan)
 	r.waitBegan = time.Time{}
@@ -207,7 +216,8 @@ func (r *relay) newCursor(bytes span) *cursor {
 	return &cursor{from: bytes.from, pos: bytes.from, to: bytes.to, due: time.Now().Add(timing.LagCredit)}
 }
 
-// advance moves a reader past n bytes, and extends the reader's deadline by the time that these bytes may take.
+// advance moves a reader forward by n bytes. It extends the reader's deadline by the time that a reader is allowed to
+// take for n bytes.
 func (r *relay) advance(c *cursor, n int64) {
 	r.shared = max(r.shared, r.all.running)
 	pace := r.pace() * float64(r.shared)
@@ -221,8 +231,8 @@ func (r *relay) advance(c *cursor, n int64) {
 	r.consumed.notify()
 }
 
-// remove takes a reader out of the relay. If no readers remain, the relay ends, unless less than one block is left to
-// receive.
+// remove takes a reader out of the relay. When the last reader is gone, remove stops the relay. A relay that has less
+// than one block left to receive is allowed to finish.
 func (r *relay) remove(gone *cursor) {
 	if gone == r.storer {
 		r.storer = nil
@@ -243,9 +253,9 @@ func (r *relay) drop(slow *cursor) {
 	r.arrived.notify()
 }
 
-// dropIfLate drops a child that is too slow and far behind, and reports whether it did. Such a child delays no other
-// reader if its bytes are on the disk. It is still dropped, because this node's link may be what slows it, and another
-// parent may be faster. Unlike the other methods, dropIfLate takes the lock.
+// dropIfLate drops a child that is too slow and far behind, and reports whether it did. A child that reads from the
+// disk delays no other reader, but is dropped all the same: this node's link may be the bottleneck, and another parent
+// may be faster. Unlike the other methods, dropIfLate takes the lock.
 func (r *relay) dropIfLate(child *cursor) bool {
 	r.all.mu.Lock()
 	defer r.all.mu.Unlock()

@@ -16,11 +16,11 @@ import (
 
 var errSlowBranch = fmt.Errorf("a node above this one receives slowly: %w", object.ErrUnreachable)
 
-// reporter tells the owner which bytes a relay still lacks, and reports whether the relay should leave its parent. The
-// error is object.ErrNotHeld if the owner does not accept reports.
+// reporter sends a progress report to the extent's owner, with the range that a relay has yet to receive. It returns
+// whether the relay should leave its parent. The error is object.ErrNotHeld if the owner does not accept reports.
 type reporter func(ctx context.Context, lacking span, isStarved bool) (shouldLeave bool, err error)
 
-// reporterOf returns the reporter for the relay of an order.
+// reporterOf returns the function that sends the progress reports for the order o to the owner o.Owner.
 func (t *Trees) reporterOf(o *Order) reporter {
 	key, pin, owner := o.Part.Key, o.Part.Pin, o.Owner
 	return func(ctx context.Context, lacking span, isStarved bool) (bool, error) {
@@ -33,8 +33,8 @@ func (t *Trees) reporterOf(o *Order) reporter {
 	}
 }
 
-// keepReporting reports the relay's progress to the owner until ctx ends, and stops the relay if the owner tells it to
-// leave its parent. The caller must not hold relays.mu.
+// keepReporting reports the relay's progress to the owner until ctx ends. If the owner responds that the relay should
+// leave its parent, keepReporting stops the relay. The caller must not hold relays.mu.
 func (r *relay) keepReporting(ctx context.Context, report reporter) {
 	for last := time.Now(); pause.For(ctx, timing.ReportEvery) == nil; {
 		lacking, starved := r.takeProgress()

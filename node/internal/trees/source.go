@@ -15,14 +15,14 @@ var errStalled = fmt.Errorf("the parent has sent no bytes for %v: %w", timing.Pa
 // source requests the bytes [from, to) from a relay's parent. The result may contain only the beginning of that range.
 type source func(ctx context.Context, from, to int64) (*object.Result, error)
 
-// sourceOf returns a source that requests bytes from the node o.Parent. The requests clear Relayed, which makes the
-// parent send checksums, because this node may store the bytes.
+// sourceOf returns a function that requests bytes from the node o.Parent. This node may store the bytes, so it needs
+// their checksums. The function therefore sets ReadRequest.Relayed to false, which makes the parent send them.
 func (t *Trees) sourceOf(o *Order) source {
 	return func(ctx context.Context, from, to int64) (*object.Result, error) {
 		req := *o.Request
 		req.Range.First, req.Range.Last, req.Relayed = from, to-1, false
-		// The response to the client has begun. A Consumed above 0 tells the owner so, and the owner then keeps
-		// retrying S3.
+		// If this is not the first request for the part, the response to the client has begun. Tell the owner so by
+		// setting Consumed above 0, which makes the owner keep retrying S3 after a failure.
 		if from > o.Part.From {
 			req.Consumed = max(req.Consumed, 1)
 		}
@@ -39,8 +39,9 @@ func (t *Trees) sourceOf(o *Order) source {
 	}
 }
 
-// sendToParent sends a child's request to its parent, and cancels the request if no bytes arrive in time. The
-// connection's own timeout is not enough: it is five times as long if the parent is reachable but sends no bytes.
+// sendToParent sends this node's request to its parent, and cancels the request if no bytes arrive in time. The
+// connection's own timeout is not enough, because it waits five times as long for a parent that is reachable but sends
+// no bytes.
 func (t *Trees) sendToParent(ctx context.Context, parent string, req *object.ReadRequest) (*object.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stalled := time.AfterFunc(timing.RelayWait+timing.ParentWait, func() { cancel(errStalled) })

@@ -12,8 +12,8 @@ import (
 // smaller share of the parent's bandwidth.
 const fanOut = 2
 
-// maxHolders limits how many members an ended tree remembers as holders, which are nodes that have stored the bytes.
-// One node may count several times, because a client may read one extent in eight ranges.
+// maxHolders limits how many holders a tree remembers after it has ended. A holder is a member that has stored the
+// bytes. One node may count several times, because a client may read one extent in eight ranges.
 const maxHolders = 32
 
 // span is the bytes [from, to) of an extent.
@@ -21,15 +21,16 @@ type span struct{ from, to int64 }
 
 func (s span) has(offset int64) bool { return s.from <= offset && offset < s.to }
 
-// member is a node that reads some bytes of an extent.
+// member is a node's entry in a distribution tree, for one range of the extent that the node reads.
 type member struct {
 	span
 	node, zone string
 	parent     *member // nil if the node reads from the owner
-	depth      int     // the number of members above it
+	depth      int     // the number of members between this member and the owner
 	isLoaded   bool
 	keeps      bool // the node stores all that it reads
-	// isHolder is true if the node read and stored the bytes in an earlier tree. A holder has no parent.
+	// isHolder is true if the node has already read and stored the bytes, in an earlier tree for this extent. Such a
+	// member has no parent.
 	isHolder bool
 	// isPlain is true if the node gets the bytes directly from the owner, without a referral, and does not relay them.
 	isPlain bool
@@ -41,9 +42,10 @@ type member struct {
 
 	placed    time.Time
 	last      progress // the progress in the member's last report
-	delivered int64    // the highest offset that any of its children has reported
-	// starved counts the member's consecutive reports in which it was mostly waiting for its parent. outrun counts the
-	// consecutive reports in which the member was waiting and, in addition, another node was far ahead and far faster.
+	delivered int64    // the highest offset that any of the member's children has reported
+	// starved counts the consecutive progress reports in which the member has spent most of its time waiting for its
+	// parent. outrun counts the consecutive reports in which the member was waiting in this way while another node was
+	// far ahead and far faster.
 	starved, outrun int
 }
 
@@ -63,20 +65,21 @@ func (m *member) root() *member {
 	return m
 }
 
-// tree is the owner's view of the nodes that read an extent. The owner receives the progress of slow members and the
-// failures of referrals, but is not told when a member finishes. A tree does no I/O, and is not safe for concurrent
-// use.
+// tree is the owner's record of which nodes read an extent, and from which parents. The owner receives progress reports
+// from slow members, and learns when a node fails to read from its parent. It is not told when a member finishes. A
+// tree does no I/O, and is not safe for concurrent use.
 type tree struct {
 	ownerZone string
-	// members lists the holders first, then the other members from the oldest on. Apart from plain members, there is at
-	// most one for each node and byte.
+	// members begins with the nodes that stored the bytes in an earlier tree (isHolder). The other members follow, the
+	// oldest first. A node has at most one member for each byte, not counting members that read without a referral
+	// (isPlain).
 	members []*member
-	sending int        // the number of bodies that the owner has open
-	sent    []progress // the progress of the bodies that the owner has closed last
-	used    time.Time  // the time of the last request, or of the end of the last body
+	sending int        // the number of bodies that the owner is sending now
+	sent    []progress // how far and how fast the owner sent its most recently closed bodies
+	used    time.Time  // when the last request arrived, or the last body ended
 }
 
-// applicant is a node that asks for some bytes.
+// applicant is a node that asks the owner for a range of an extent, and needs a place in the extent's tree.
 type applicant struct {
 	span
 	node string
@@ -86,8 +89,8 @@ type applicant struct {
 	staysPlain bool
 }
 
-// end removes the members of a tree that is no longer in use. Members that have stored the bytes stay as holders, the
-// newest first.
+// end removes the members of a tree that is no longer in use. Members that have stored the bytes are kept, the newest
+// first, so that they can be parents in a later tree (see member.isHolder).
 func (t *tree) end() {
 	var holders []*member
 	for _, m := range t.members {
@@ -104,8 +107,8 @@ func (t *tree) end() {
 	t.members, t.sent = slices.Clone(holders[:min(len(holders), maxHolders)]), nil
 }
 
-// place decides where a node reads its bytes. If isNew is true, m is a new member, and the node reads from m's parent.
-// Otherwise m is the node's existing member.
+// place decides from which parent the asking node reads its bytes. If isNew is true, m is a new member, and the node
+// reads from m's parent. Otherwise the node is already in the tree for these bytes, and m is its existing member.
 func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) })
 	if own != nil {
@@ -131,9 +134,10 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	return m, true
 }
 
-// rejoinAt returns the offset up to which a node that has lost its parent reads from the owner. The lost parent's other
-// children have stopped at slightly different offsets. If one that is a little further ahead has already rejoined the
-// tree, the node reads from the owner only up to that sibling's first byte, and can then join the sibling's branch.
+// rejoinAt returns the offset up to which a node that has lost its parent reads from the owner. Normally that is the
+// end of the wanted range. But the lost parent's children have stopped at slightly different offsets, and a sibling
+// that is a little further ahead may already have rejoined the tree. The node then reads from the owner only up to that
+// sibling's first byte, where it can join the sibling's branch.
 func (t *tree) rejoinAt(wanted span) int64 {
 	near := span{wanted.from + 1, min(wanted.from+object.ChunkBytes, wanted.to)}
 	if next := t.find(func(m *member) bool { return near.has(m.from) && m.isOpen() }); next != nil {
@@ -153,15 +157,17 @@ func (t *tree) remove(m *member) {
 	t.members = slices.DeleteFunc(t.members, func(other *member) bool { return other == m })
 }
 
-// leave removes the existing member of a node that asks again. If the node reports that its parent failed, that parent
-// gets no new children. If the parent no longer had the bytes, the whole branch gets no new children: all members below
-// one root advance together, so the other members have discarded the bytes too.
+// leave removes own, the existing member of a node that asks the owner again. If the node reports that its parent has
+// failed, that parent gets no new children. If the parent no longer had the bytes, the parent's whole branch gets no
+// new children. The members of a branch advance together, so the other members have discarded the bytes too.
 func (t *tree) leave(own *member, a *applicant) {
-	// If one holder lacked the bytes, a purge or an eviction has probably removed them from all holders.
+	// A holder is a node that stored the bytes in an earlier tree. If the parent was a holder and lacked the bytes,
+	// remove all holders, because a purge or an eviction has probably removed the bytes from all of them.
 	if a.LeftLacked && own.parent != nil && own.parent.isHolder {
 		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
 	}
-	// If the parent's branch already gets no new children, an earlier report has explained the failure.
+	// Blame the parent or its branch only if the branch still accepts new children. Otherwise an earlier report has
+	// already explained the failure.
 	if own.parent.isOpen() {
 		switch {
 		case a.LeftLacked:
@@ -174,7 +180,8 @@ func (t *tree) leave(own *member, a *applicant) {
 	t.remove(own)
 }
 
-// isAlone reports whether a node gets its bytes without a referral, because no other node is reading them.
+// isAlone reports whether the asking node should get its bytes directly from the owner, without a referral. The usual
+// reason is that no other node is reading these bytes.
 func (t *tree) isAlone(a *applicant) bool {
 	if a.Keeps || a.staysPlain {
 		return !a.Keeps
@@ -209,10 +216,13 @@ func (t *tree) parentFor(a *applicant) *member {
 	return best
 }
 
-// compare orders two candidate parents for a node, the better one first. It prefers, in this order: a member in the
-// same zone, because traffic between zones costs money; a member that is not loaded; a holder, which takes load off the
-// owner; a member that began at the node's first byte, and so is the least likely to have dropped it; and the member
-// that is closer to the owner.
+// compare orders two candidate parents for the asking node, the better one first. It prefers, in this order:
+//
+//  1. a member in the same zone, because traffic between zones costs money;
+//  2. a member that is not busy (isLoaded);
+//  3. a member that stored the bytes in an earlier tree (isHolder), because it takes load off the owner;
+//  4. a member that began at the node's first byte, because it is the least likely to have dropped that byte;
+//  5. the member that is closer to the owner.
 func (a *applicant) compare(x, y *member) int {
 	rank := func(m *member) (rank int) {
 		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, !m.isHolder, m.from != a.from} {

@@ -13,7 +13,7 @@
 //
 // A parent sends only bytes that it has. It waits only briefly for the first byte, so nodes that were referred to each
 // other in a cycle time out instead of deadlocking. The package does not choose versions: every request for bytes
-// carries the pin and the purge mark of a client's body.
+// carries the version (the pin) and the purge mark of the client's body that needs the bytes.
 package trees
 
 import (
@@ -32,10 +32,11 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// maxExtents limits the number of extents for which a node keeps a tree, and the number for which it records relays.
+// maxExtents limits for how many extents a node keeps a distribution tree as their owner. The same limit applies to the
+// extents for which the node lists its relays.
 const maxExtents = 1024
 
-// extent identifies an extent of a version.
+// extent identifies one extent (a range of bytes with its own owner) of one version of an object.
 type extent struct {
 	key     object.Hash
 	version object.Version
@@ -48,8 +49,8 @@ func extentOf(key object.Key, v object.Version, offset int64) extent {
 
 // Options describe a node's place in its cluster.
 type Options struct {
-	Zone string // may be empty
-	// Outsiders returns how many running nodes own nothing. It must be safe for concurrent use.
+	Zone string // the node's availability zone; may be empty
+	// Outsiders returns how many running nodes own no keys. It must be safe for concurrent use.
 	Outsiders func() int
 }
 
@@ -78,8 +79,8 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table, r *remote.Nodes,
 	}
 }
 
-// Ask returns the value of ReadRequest.Tree for a client's read. A node joins trees only while it has a lease, just as
-// it serves copies only while it has a lease.
+// Ask returns the value of ReadRequest.Tree for a client's read. A node joins distribution trees only while it holds a
+// lease, which is the leader's permission to serve cached data. The same rule applies to serving copies.
 func (t *Trees) Ask(req *object.ReadRequest) object.TreeRequest {
 	mayKeep := req.Wish == nil || !req.Wish.NoStore
 	if req.HeadOnly || req.OnlyStored() || req.Key.Variant != "" || !mayKeep || t.remote.IsAlone() ||
@@ -94,7 +95,8 @@ func (t *Trees) ask(key object.Key) object.TreeRequest {
 	return object.TreeRequest{Role: object.TreeAsk, Zone: t.o.Zone, Keeps: t.Rings.OwnsNothing, IsLoaded: t.isLoaded()}
 }
 
-// isLoaded reports whether this node is sending a long body as an owner, or has lately dropped a child.
+// isLoaded reports whether this node is too busy to be a good parent: it is sending a long body as an owner, or it has
+// recently dropped a child.
 func (t *Trees) isLoaded() bool {
 	dropped := t.relays.droppedAt.Load()
 	if t.sending.Load() > 0 {

@@ -10,8 +10,8 @@ import (
 	"rookery/node/flight"
 )
 
-// ReadPinned adds the body to the result of a request that has a Pin. It makes the variant again if the bytes are
-// missing, or if the purge at mark has invalidated them.
+// ReadPinned serves a request that names one version of a variant (req.Pin), by adding the body to res. It makes the
+// variant again if the bytes are not stored, or if they date from before the purge that the parameter mark identifies.
 func (v *Reader) ReadPinned(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) (*object.Result, error) {
@@ -41,8 +41,8 @@ func (v *Reader) remake(
 	return nil, fmt.Errorf("%s has other bytes now: %w", key, object.ErrGone)
 }
 
-// openStored sets the result's body to the stored bytes that its Offset and Length describe. It never starts a fetch.
-// Bytes with a purge index below mark count as not stored.
+// openStored sets the body of res to the stored bytes in the range that res.Offset and res.Length describe. It never
+// starts a fetch. Bytes that date from before the purge that the parameter mark identifies count as not stored.
 func (v *Reader) openStored(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) error {
@@ -70,7 +70,7 @@ type body struct {
 	version  object.Version
 	pos, end int64
 	stored   *flight.Body
-	remade   io.ReadCloser // replaces stored; nil until then
+	remade   io.ReadCloser // the body of the variant that was made again; nil until that happens
 }
 
 // Read implements io.Reader.
@@ -99,7 +99,7 @@ func (b *body) Span(most int64) object.Span {
 	return b.stored.Span(most)
 }
 
-// Blocks calls flight.Body.Blocks on the stored body. It returns an empty span once the variant was made again.
+// Blocks calls flight.Body.Blocks on the stored body. After the variant has been made again, it returns an empty span.
 func (b *body) Blocks(most int64) (object.Span, []byte) {
 	if b.remade != nil {
 		return object.Span{}, nil

@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// content holds the fields of a variant's info that are not copied from the source's info.
+// content holds a variant's own metadata: the fields of its object.Info that are not copied from the source object.
 type content struct {
 	etag                string
 	size                int64
@@ -26,7 +26,7 @@ const markerETag = `"unchanged"`
 // an ETag for an MD5 checksum, and check the body against it.
 const etagBytes = 20
 
-// newContent returns the content for a job's output.
+// newContent returns the metadata of the variant that a Deriver has produced.
 func newContent(d *object.Derived) content {
 	if d.Unchanged {
 		return content{etag: markerETag, unchanged: true}
@@ -38,7 +38,7 @@ func newContent(d *object.Derived) content {
 	}
 }
 
-// contentOf returns the content of a stored variant.
+// contentOf extracts a stored variant's own metadata from its info.
 func contentOf(variant *object.Info) content {
 	return content{
 		etag: variant.ETag, size: variant.Size, unchanged: variant.Unchanged,
@@ -46,7 +46,7 @@ func contentOf(variant *object.Info) content {
 	}
 }
 
-// info returns the info of the variant that has this content and is made from source. The variant's info has the
+// info builds a variant's object.Info from the variant's own metadata c and the source object's info. It copies the
 // source's time of validation, purge index, caching headers and tags, so the variant expires and is purged together
 // with the source.
 func (c content) info(source *object.Info) *object.Info {
@@ -86,20 +86,22 @@ func describesBytes(name string) bool {
 	return strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
-// variantVersion returns a version that identifies both a variant's bytes and the version of its source. A variant's
-// info thus needs no field for the source's version. And chunks that two jobs have made are combined in one body only
-// if both jobs produced the same bytes.
+// variantVersion returns a version that identifies both a variant's bytes and the version of its source. This has two
+// benefits. A variant's info needs no field for the source's version. And a response body can mix chunks from two runs
+// of the Deriver only if both runs produced the same bytes.
 func variantVersion(source object.Version, etag string, size int64) object.Version {
 	return object.VersionOf(etag+string(source[:]), size)
 }
 
-// markerVersion returns the version of the marker (see markerETag) that is made from a source.
+// markerVersion returns the version of the marker for a source object. A marker is the empty variant which records that
+// clients get the source unchanged (see markerETag).
 func markerVersion(source *object.Info) object.Version {
 	return variantVersion(stableVersion(source), markerETag, 0)
 }
 
-// stableVersion returns a version that is equal for two reads of an unchanged object. Without a strong ETag each GET
-// gets a different Info.Version, so stableVersion then hashes the ETag, Last-Modified and size instead.
+// stableVersion returns a version that is equal for two reads of an unchanged object. That is normally Info.Version.
+// But an object without a strong ETag gets a different Info.Version with each GET, so for such an object stableVersion
+// hashes the ETag, Last-Modified and size.
 func stableVersion(info *object.Info) object.Version {
 	if info.Strong() {
 		return info.Version

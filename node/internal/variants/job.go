@@ -9,8 +9,9 @@ import (
 	"rookery/node/flight"
 )
 
-// job makes one variant from one version of its source, for all readers that have read this version. Each reader has
-// read the source itself, so the job need not check leases, purges or cache directives.
+// job makes one variant from one version of its source object. All readers that have seen this version of the source
+// share the job. Each reader has already read the source itself, with the usual checks of leases, purges and cache
+// directives, so the job need not repeat these checks.
 type job struct {
 	reader *Reader
 	id     jobID
@@ -20,17 +21,17 @@ type job struct {
 	// refs counts the references from readers, from open bodies and from the job's goroutine. Reader.mu guards refs,
 	// isAhead and isQueued.
 	refs     int
-	isAhead  bool // the job makes its variant in advance, and has never had a reader
+	isAhead  bool // the job makes its variant in advance, and no client has requested it yet
 	isQueued bool // the job waits for the Deriver's workers or memory; see object.Queued
 
 	done     chan struct{} // closed when the fields below are set
 	content  content
-	derived  *object.Derived // nil if the variant was stored already
+	derived  *object.Derived // the Deriver's output; nil if the variant was stored already
 	isStored bool
 	err      error
 }
 
-// jobID is equal for readers that can share a job.
+// jobID identifies a job. Readers whose requests give the same jobID can share one job.
 type jobID struct {
 	key      object.Hash
 	source   object.Version
@@ -38,8 +39,8 @@ type jobID struct {
 	stores   bool
 }
 
-// lend sets a result's body to the range that its Offset and Length describe, without copying the job's output. The
-// body holds a reference to the job until it is closed.
+// lend sets the body of res to the range of the job's output that res.Offset and res.Length describe. It does not copy
+// the bytes, so the body holds a reference to the job until the body is closed.
 func (j *job) lend(res *object.Result) {
 	j.reader.mu.Lock()
 	defer j.reader.mu.Unlock()
@@ -64,8 +65,8 @@ func (j *job) await(ctx context.Context) error {
 	}
 }
 
-// run is the job's goroutine. It makes the variant or finds it in the store, and only then removes the job from
-// Reader.jobs, so that later readers find either the job or the stored variant.
+// run is the job's goroutine. It makes the variant or finds it in the store. Only afterwards does it remove the job
+// from Reader.jobs, so that a later reader always finds either the job or the stored variant.
 func (j *job) run(ctx context.Context, d Deriver, when occasion) {
 	defer j.Release()
 	if when == evenIfStored || !j.findStored() {
@@ -124,8 +125,8 @@ func (j *job) failure(ctx context.Context, err error) error {
 	}
 }
 
-// Release drops one reference, and implements object.Lender. When the last reader leaves, the job is cancelled, unless
-// it will store its variant.
+// Release drops one reference to the job, and implements object.Lender. When the last reader leaves, a job that will
+// store its variant keeps running, and any other job is cancelled.
 func (j *job) Release() {
 	j.reader.mu.Lock()
 	j.refs--
@@ -155,8 +156,9 @@ func (j *job) noteQueued(waits bool) {
 	j.makeRoom()
 }
 
-// makeRoom frees workers and memory for j if a reader has requested j and j is queued. It does so by cancelling all
-// jobs that make a variant in advance and never had a reader. The caller holds Reader.mu.
+// makeRoom frees the Deriver's workers and memory for j, if j has to wait for them and a client has requested j's
+// variant. It cancels all jobs that make a variant in advance, which no client has requested yet. The caller holds
+// Reader.mu.
 func (j *job) makeRoom() {
 	if !j.isQueued || j.isAhead {
 		return

@@ -13,21 +13,23 @@ import (
 // errOutdated means that the stored variant was not made from the current version of its source.
 var errOutdated = errors.New("the variant is outdated")
 
-// ReadCurrent runs on a variant's owner, and serves a request that has no Pin. It returns the stored variant, or makes
-// the variant.
+// ReadCurrent runs on a variant's owner, and serves a request for the current version (one without req.Pin). It returns
+// the stored variant, or makes the variant.
 func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	unleased := !v.validity.IsLeased(req.Key) // the lease must be checked before the purge marks are read
 	f, ok := v.lookup(ctx, req)
 	switch {
 	case !ok:
 		return v.make(ctx, req, ifMissing)
-	case req.OnlyIfHave: // the requesting node checks the variant's age and the purges itself
+	case req.OnlyIfHave:
+		// Serve the variant unchecked, because the requesting node checks its age and the purges itself.
 		return v.serveCounted(ctx, req, f)
 	}
 	s := v.validity.CheckInfo(req.Key, f, unleased)
 	res, err := v.useStored(ctx, req, &s)
 	switch {
-	case errors.Is(err, object.ErrNotHeld): // the bytes are lost, or the client allows no request to S3
+	case errors.Is(err, object.ErrNotHeld):
+		// The stored bytes are lost, or the client allows no request to S3. v.make handles both cases.
 		return v.make(ctx, req, evenIfStored)
 	case errors.Is(err, errOutdated):
 		if res, err = v.make(ctx, req, ifMissing); err == nil {
@@ -37,8 +39,8 @@ func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*obj
 	return res, err
 }
 
-// lookup finds a stored variant that no hard purge covers. It succeeds only if the bytes that the reader needs are
-// stored too.
+// lookup finds a stored variant that no hard purge has invalidated. It succeeds only if the bytes that the reader needs
+// are stored too.
 func (v *Reader) lookup(ctx context.Context, req *object.ReadRequest) (f validity.Found, ok bool) {
 	f = validity.Found{Outcome: object.Hit, Source: object.SourceDisk, Changes: v.entries.Changes(req.Key)}
 	info, ok := v.Store.Info(req.Key)
@@ -53,16 +55,16 @@ func (v *Reader) lookup(ctx context.Context, req *object.ReadRequest) (f validit
 	return f, f.Life.Keep && v.hasBytes(req, &info)
 }
 
-// hasBytes reports whether the bytes of a variant that a reader needs are stored, and no purge covers them.
+// hasBytes reports whether the requested range of a variant is stored, and has not been invalidated by a purge.
 func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 	from, to, err := req.Range.Resolve(info.Size)
 	return req.HeadOnly || err != nil ||
 		v.entries.IsStored(req.Key, info.Pin(), from, to, v.validity.ReaderMark(req.Key, info))
 }
 
-// useStored serves a stored variant if the variant is fresh, if the source's info confirms it, or if it may be served
-// stale. To confirm the variant, useStored reads the source's info through the cache. That read decides whether a
-// request goes to S3, and whether the request runs in the background.
+// useStored serves a stored variant that is fresh or may be served stale. It also serves an older variant after
+// confirming that the source object has not changed. To confirm this, useStored reads the source's info through the
+// cache. That read decides whether a request goes to S3, and whether the request runs in the background.
 func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
 	use := s.Use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
@@ -83,8 +85,8 @@ func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *vali
 	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
 }
 
-// withoutSource handles the error err from reading the source's info. It serves the stored variant if the variant may
-// be used without confirmation, as under stale-if-error, and otherwise returns an error.
+// withoutSource is called when reading the source's info has failed with err. It serves the stored variant if the
+// variant may be used without confirmation, as under stale-if-error. Otherwise it returns an error.
 func (v *Reader) withoutSource(
 	ctx context.Context, req *object.ReadRequest, s *validity.Stored, err error,
 ) (*object.Result, error) {
@@ -104,8 +106,9 @@ func (v *Reader) withoutSource(
 	return v.serve(ctx, req, f)
 }
 
-// notHeld returns the error for a reader that accepts only a stored variant, when no variant is stored. The error is
-// S3's cached 404 or 403 for the source if there is one, and otherwise object.ErrNotHeld.
+// notHeld returns the error for a request that accepts only a stored variant, when no variant is stored. The error is
+// normally object.ErrNotHeld. If the node has cached a 404 or 403 from S3 for the source object, notHeld returns that
+// error instead.
 func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
 	source := sourceRequest(req)
 	if cached, _ := v.entries.Negative.Get(source.Key); cached != nil && !req.OnlyIfHave {
@@ -117,15 +120,16 @@ func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
 	return object.ErrNotHeld
 }
 
-// confirmed returns the lookup's result for a stored variant that a read of its source has confirmed.
+// confirmed builds the lookup result for a stored variant, after a read of the source object has shown that the variant
+// is still current. source is the result of that read.
 func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Result) validity.Found {
 	f := validity.Found{
 		Info: info, Life: v.validity.Lifetime(key, info), Outcome: source.Outcome, Source: object.SourceDisk,
 		Status: source.ForwardStatus, Requested: source.Requested, Collapsed: source.Collapsed,
 	}
 	if f.Outcome == object.Miss || f.Outcome == object.Bypass {
-		// The outcome was copied from the read of the source. For a variant, Miss and Bypass would wrongly mean that a
-		// job has just made the variant.
+		// Report Revalidated instead of the source's Miss or Bypass. For a variant, these two outcomes would wrongly
+		// mean that a job has just made the variant.
 		f.Outcome = object.Revalidated
 	}
 	return f
@@ -161,7 +165,7 @@ func (v *Reader) serve(ctx context.Context, req *object.ReadRequest, f validity.
 	return res, nil
 }
 
-// result returns a reader's result without its body.
+// result builds the Result for a request from the variant f. It sets the offset and the length, but not the body.
 func (v *Reader) result(req *object.ReadRequest, f *validity.Found) (*object.Result, error) {
 	res := v.validity.Result(f)
 	if req.HeadOnly || f.Info.Unchanged {

@@ -17,9 +17,11 @@ const (
 	// ifMissing means that the reader has found no stored variant. If a variant has been stored since the reader's
 	// lookup, the job uses it.
 	ifMissing occasion = iota
-	// evenIfStored means that the reader could not read the stored bytes, so it gets the job's bytes from memory.
+	// evenIfStored means that the reader could not read the stored bytes. The job therefore makes the variant again,
+	// and the reader gets the bytes from the job's memory.
 	evenIfStored
-	// withoutReader is like ifMissing, but no client has requested the variant yet.
+	// withoutReader means that the variant is made in advance, before any client has requested it. As with ifMissing,
+	// the job uses a stored variant if there is one.
 	withoutReader
 )
 
@@ -77,10 +79,11 @@ func (v *Reader) serveDerived(
 	return res, nil
 }
 
-// errNotAhead means that no job was started for a peerop.MakeAhead, because the job would be useless.
+// errNotAhead means that a request to make a variant in advance (peerop.MakeAhead) has started no job, because the job
+// would be useless.
 var errNotAhead = errors.New("the variant is being made, or cannot be stored")
 
-// share joins or starts the job for the reader's version of the source, and waits for the job to finish. It takes
+// share joins or starts the job that makes the variant from the source s, and waits for the job to finish. It takes
 // ownership of s. If share starts a job, it calls the function run in a new goroutine. The caller releases the job.
 func (v *Reader) share(
 	ctx context.Context, req *object.ReadRequest, s *source, when occasion, run func(context.Context, *job),
@@ -99,7 +102,7 @@ func (v *Reader) share(
 		cancel()
 		s.close()
 	} else if own := j; !v.Tasks.Start(func() { run(jobCtx, own) }) {
-		run(jobCtx, j) // ends at once, since the node is closed
+		run(jobCtx, j) // the node is closed, so the job ends at once
 	}
 	if j == nil {
 		return nil, false, errNotAhead
@@ -111,9 +114,12 @@ func (v *Reader) share(
 	return j, joined, nil
 }
 
-// enter joins the job for the reader's version of the source, or returns a new job that the caller must run. It does
-// not join a job whose source was purged after the job read it, because S3 may now have other bytes under the same
-// ETag. If when is withoutReader, enter returns nil unless it creates a job that will store its variant.
+// enter joins the running job for the reader's version of the source, or returns a new job that the caller must run. It
+// does not join a job whose source was purged after the job read it, because S3 may now have other bytes under the same
+// ETag.
+//
+// For a variant that is made in advance (withoutReader), enter returns nil if it would join a job, or if the variant
+// may not be stored.
 func (v *Reader) enter(req *object.ReadRequest, s *source, when occasion, cancel func()) (j *job, joined bool) {
 	info := &s.res.Info
 	id := jobID{
@@ -152,7 +158,7 @@ func (v *Reader) Readers() (readers int) {
 	return readers
 }
 
-// allowsStoring reports whether a reader's variant may be stored.
+// allowsStoring reports whether the request allows its variant to be stored.
 func allowsStoring(req *object.ReadRequest) bool {
 	return !req.Transient && (req.Wish == nil || !req.Wish.NoStore)
 }

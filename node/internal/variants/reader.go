@@ -45,13 +45,14 @@ type Reader struct {
 	read     Read
 	deriver  atomic.Pointer[Deriver]
 
-	// Asking holds the peerop.MakeAhead operations that this node is sending to owners. Making holds the operations
-	// that this node has received as an owner. AheadSlots limits how many jobs for received operations run at once.
+	// A peerop.MakeAhead operation asks a variant's owner to make the variant in advance. Asking holds the operations
+	// that this node is sending to owners. Making holds the operations that this node has received as an owner.
+	// AheadSlots limits how many jobs for received operations run at once.
 	Asking, Making host.Backlog
 	AheadSlots     chan struct{}
 
 	copying singleflight.Group // merges concurrent copies of a key from its former owners
-	storing [64]sync.Mutex     // sharded by key; held while the stored info is compared and replaced
+	storing [64]sync.Mutex     // locks, sharded by key, that putInfo holds to compare and replace an info
 
 	mu   sync.Mutex // guards jobs, and each job's fields refs, isAhead and isQueued
 	jobs map[jobID]*job
@@ -80,7 +81,8 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
 	}
-	if !peerop.IsRead(req) { // the only other operation of a client is peerop.MakeAhead
+	if !peerop.IsRead(req) {
+		// A client's only operation besides a read is peerop.MakeAhead, which makes the variant in advance.
 		return v.askAhead(b, req), nil
 	}
 	var suspect object.Version // a version of the source that may be outdated
@@ -136,8 +138,9 @@ func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.R
 	}
 }
 
-// readUnchanged reads the source after the read of a variant has returned a marker (see markerETag). If the marker came
-// from another node, readUnchanged keeps a copy of the marker in the hot set, so that the next read needs to request
+// readUnchanged reads the source object in place of its variant. It is called after the read of the variant has
+// returned a marker, which records that clients get the source unchanged. If the marker came from another node,
+// readUnchanged keeps a copy of the marker in the hot set (the cache in memory), so that the next read needs to request
 // only the source.
 func (v *Reader) readUnchanged(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, marker *object.Result, suspect object.Version,
@@ -145,7 +148,8 @@ func (v *Reader) readUnchanged(
 	if marker.Source == object.SourcePeer && marker.Outcome == object.Hit && marker.TTL > 0 {
 		v.Store.PutHotInfo(req.Key.Clone(), &marker.Info)
 	}
-	source, isMade := *req, marker.Made // reading the source may overwrite the marker's memory
+	// Read marker.Made now, because reading the source may overwrite the marker's memory.
+	source, isMade := *req, marker.Made
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
 	res, err := v.read(ctx, b, &source)
 	if err != nil {
@@ -158,12 +162,13 @@ func (v *Reader) readUnchanged(
 	return res, nil
 }
 
-// MaxAhead limits how many peerop.MakeAhead operations a node is sending at once. It separately limits how many
-// received operations wait at an owner. Dropping such an operation is always safe, because the variant's first reader
-// then starts the job.
+// MaxAhead limits how many requests to make a variant in advance (peerop.MakeAhead) a node is sending at once. The same
+// limit applies to the received requests that wait at an owner. Dropping such a request is always safe, because the
+// variant is then made when its first reader arrives.
 const MaxAhead = 64
 
-// askAhead answers a client's peerop.MakeAhead at once, and passes it to the variant's owner in the background.
+// askAhead handles a client's request to make a variant in advance (peerop.MakeAhead). It returns at once, and passes
+// the request to the variant's owner in the background.
 func (v *Reader) askAhead(b *buckets.Bucket, req *object.ReadRequest) *object.Result {
 	if allowsStoring(req) && !req.OnlyStored() {
 		key := req.Key.Clone()
@@ -172,7 +177,8 @@ func (v *Reader) askAhead(b *buckets.Bucket, req *object.ReadRequest) *object.Re
 	return new(object.Result)
 }
 
-// sendAhead calls MakeAhead on the node that a reader would get the variant from.
+// sendAhead asks for a variant to be made in advance. It calls MakeAhead on the node from which a reader would get the
+// variant.
 func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AheadTimeout)
 	defer cancel()
@@ -186,10 +192,12 @@ func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 			return
 		}
 	}
-	_ = v.remote.MakeAhead(ctx, v.Name, key) // an error is ignored, because the variant's first reader will get it too
+	// Ignore any error, because the variant's first reader will get the same error.
+	_ = v.remote.MakeAhead(ctx, v.Name, key)
 }
 
-// MakeAhead executes a peerop.MakeAhead as the variant's owner. It does not wait for the job.
+// MakeAhead runs on a variant's owner, and starts to make the variant before any client reads it (peerop.MakeAhead). It
+// does not wait for the job.
 func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 	if *v.deriver.Load() == nil {
 		return object.ErrCannotDerive
@@ -197,8 +205,8 @@ func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 	ctx = v.validity.BucketOfRead(ctx, key).Within(v.Tasks.Context)
 	whole := &object.ReadRequest{Key: key}
 	v.Making.Start(v.Tasks, key, object.Version{}, func() {
-		// The variant's size is not known yet, so the job is started only if the store accepts objects of any size.
-		// That requires a usable disk.
+		// Skip the job if the variant is already stored, or might not be storable. The variant's size is not known yet,
+		// so the store must accept objects of any size, which requires a usable disk.
 		if _, isStored := v.lookup(ctx, whole); isStored || !v.Store.Accepts(key, math.MaxInt64) {
 			return
 		}

@@ -15,9 +15,9 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives. If
-// the variant is made from only some ranges of its source (see object.SpreadVariant), the request is for only the
-// source's info.
+// sourceRequest takes the request for a variant, and returns the request for the whole source object, with the same
+// cache directives. Some variants are made from only a few ranges of their source (see object.SpreadVariant). For such
+// a variant, the returned request asks only for the source's info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
@@ -29,14 +29,16 @@ func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	return source
 }
 
-// source is one reader's read of a whole source object. A single GET returns both the info and the bytes. For a variant
-// that is made from only some ranges (see object.SpreadVariant), only the info is read at first. If the reader starts a
-// job, the job takes over the source.
+// source is a read of the whole object from which a variant is made. Each reader that needs the variant to be made
+// opens its own source. If the reader starts a job, the job takes over the source.
+//
+// Normally a single GET returns both the info and the bytes. For a variant that is made from only some ranges (see
+// object.SpreadVariant), only the info is read at first.
 type source struct {
 	reader *Reader
 	bucket *buckets.Bucket
 	req    *object.ReadRequest
-	res    *object.Result // use res.Body only through the field first
+	res    *object.Result // the result of the read; access its Body only through s.first
 	// detach disconnects the read from the reader's context. It returns false if that context has already ended the
 	// read.
 	detach func() bool
@@ -45,8 +47,8 @@ type source struct {
 	isLent atomic.Bool // true once takeFirst has been called
 }
 
-// openSource starts to read the source of a reader's variant. The read ends with ctx or, after source.detach is called,
-// when the node closes. The caller closes the source.
+// openSource starts to read the source object of the variant that req asks for. At first the read ends when ctx ends.
+// After source.detach is called, the read outlives ctx, and ends when the node closes. The caller closes the source.
 func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
 	s := &source{reader: v, bucket: v.validity.BucketOfRead(ctx, req.Key), req: sourceRequest(req)}
 	own, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
@@ -78,9 +80,9 @@ func (s *source) takeFirst() *firstBody {
 	return s.first
 }
 
-// open implements object.Original.Open. If the source is being stored, the body of its initial read stays open until
-// the job ends, even if the Deriver has closed that body. Otherwise the fetch from S3 would stop, and a later call of
-// open would need another GET.
+// open implements object.Original.Open. If the node is storing the source object in its cache, the body of the initial
+// read stays open until the job ends, even if the Deriver has closed that body. Otherwise the fetch from S3 would stop,
+// and a later call of open would need another GET.
 func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	if r.Kind != object.Whole && s.res.Stored {
 		return s.openAgain(ctx, r)
@@ -93,7 +95,8 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 	return &lentBody{firstBody: first, staysOpen: s.res.Stored, stop: context.AfterFunc(ctx, s.cancel)}, nil
 }
 
-// openAgain opens a range of the same version of the source with a new read. It accepts a cached version of any age.
+// openAgain starts a new read for a range of the source object. The read must find the same version as the initial
+// read, and accepts a cached copy of any age.
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
@@ -151,7 +154,8 @@ func (b *firstBody) close() {
 type lentBody struct {
 	*firstBody
 	staysOpen bool
-	stop      func() bool // after this call, the end of the Deriver's context no longer cancels the read
+	// stop disconnects the read from the Deriver's context, so that the end of that context no longer cancels the read.
+	stop func() bool
 }
 
 // Close implements io.Closer.
@@ -163,7 +167,8 @@ func (b *lentBody) Close() error {
 	return nil
 }
 
-// confirmationRequest returns the request for the source's info, to confirm a stored variant.
+// confirmationRequest returns a request for the source object's info. The response shows whether a stored variant was
+// made from the source's current version.
 func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.ReadRequest {
 	source := sourceRequest(req)
 	source.HeadOnly = true
@@ -171,8 +176,9 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 		source.Purpose = object.ToOpen
 	}
 	if source.Wish == nil && validity.MayMixVersions(req, variant.Size) {
-		// A stale info must not be served while it is revalidated. Any max-age in the request rules that out, so a very
-		// high one is set.
+		// The client reads a range without naming a version, so it would not notice if its ranges came from different
+		// versions. It must therefore not get a stale info while the info is revalidated. Any max-age in the request
+		// rules that out, so set a very high one.
 		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
 	}
 	return source
@@ -184,7 +190,8 @@ func (v *Reader) readSource(ctx context.Context, b *buckets.Bucket, req *object.
 	asked := v.Now()
 	res, err := v.read(ctx, b, req)
 	if err == nil && res.Source == object.SourcePeer && (res.Outcome == object.Stale || res.Outcome == object.Bypass) {
-		// remote.Nodes.setValidated converts the time for all other outcomes.
+		// Convert the other node's validation time to this node's clock. For outcomes other than Stale and Bypass,
+		// remote.Nodes.setValidated has already done so.
 		res.Info.Validated = asked.Add(res.TTL - v.validity.Lifetime(req.Key, &res.Info).Fresh)
 	}
 	return res, err

@@ -12,8 +12,8 @@ import (
 	"rookery/store"
 )
 
-// renew renews the stored variant if it is completely stored and was made from this source. It returns the renewed
-// info, or nil.
+// renew updates a stored variant's info from source, the current info of the source object, and returns the new info.
+// It returns nil if the variant is not completely stored, or was made from another version of the source.
 func (v *Reader) renew(key object.Key, source *object.Info) *object.Info {
 	stored, ok := v.Store.Info(key)
 	if !ok || v.validity.CheckPurges(key, &stored) == purge.Dead {
@@ -36,7 +36,8 @@ func (v *Reader) put(key object.Key, info *object.Info, body []byte) bool {
 			isStored = false
 		}
 	}
-	// The hot set also works without a disk.
+	// Put a small variant in the hot set (the cache in memory) even if storing it has failed, because the hot set also
+	// works without a disk.
 	if info.Size <= store.HotMax && v.validity.Lifetime(key, info).Keep && v.Rings.Owns(key, 0, 0) {
 		v.entries.PutHot(key, info, bytes.Clone(body), 0)
 	}
@@ -44,7 +45,7 @@ func (v *Reader) put(key object.Key, info *object.Info, body []byte) bool {
 }
 
 // putInfo stores or renews a variant's info, and reports whether this version is now stored. Jobs finish in any order,
-// so putInfo keeps an existing info whose source was validated later.
+// so the store may already have a newer info, whose source was validated later. putInfo keeps such an info.
 func (v *Reader) putInfo(key object.Key, info *object.Info) bool {
 	mu := &v.storing[int(key.Hash()[0])%len(v.storing)]
 	mu.Lock()
@@ -76,8 +77,8 @@ func (v *Reader) putChunks(
 	return nil
 }
 
-// copyFromFormerOwner copies a variant from a node that owned it before, and reports whether its info is stored now.
-// Concurrent readers share one transfer.
+// copyFromFormerOwner copies a variant from a node that used to be the variant's owner, and reports whether the
+// variant's info is stored now. Concurrent readers share one transfer.
 func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	hash := key.Hash()
 	if v.remote.IsAlone() || !v.Store.Accepts(key, 0) {
@@ -93,8 +94,9 @@ func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	return isCopied.(bool)
 }
 
-// copyVersion copies a variant from a former owner, if that node has all of its bytes. As in package copies, the purge
-// mark in the request becomes the purge index of the bytes.
+// copyVersion copies a variant from a former owner, if that node has all of the variant's bytes. The request carries a
+// purge mark, and the former owner must not send bytes from before that purge. As in package copies, the bytes are
+// therefore stored with the mark as their purge index.
 func (v *Reader) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
 	if info.Size > 0 {
 		mark := v.validity.ReaderMark(key, info)
