@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// limitAcks does nothing: only Linux has this limit.
+// limitAcks does nothing on this system. Only Linux can limit how long sent bytes may stay unacknowledged.
 func limitAcks(syscall.RawConn, time.Duration) error { return nil }

@@ -16,12 +16,13 @@ import (
 	"rookery/internal/object"
 )
 
-// endpointOfAWS matches the host names of AWS's S3 endpoints, without a bucket. AWS treats anything in front of such a
-// name as the bucket.
+// endpointOfAWS matches the host names of AWS's S3 endpoints, without a bucket name in front. If a host name has
+// anything in front of the endpoint's name, AWS treats that part as the bucket.
 var endpointOfAWS = regexp.MustCompile(
 	`^s3(-fips|-accelerate)?(\.dualstack)?([.-][a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com(\.cn)?$`)
 
-// KnowsAddress reports whether S3 is known to resolve an address to the address's bucket, so that no probe is needed.
+// KnowsAddress reports whether S3 is known to route a request with this address (host name and addressing style) to
+// a.Bucket. If so, the caller need not test the address with ProbeAddress.
 func (c *Client) KnowsAddress(a object.Address) bool {
 	name := hostName(a)
 	if a.IsVirtual {
@@ -37,9 +38,9 @@ func (c *Client) KnowsAddress(a object.Address) bool {
 
 func hostName(a object.Address) string { return (&url.URL{Host: a.Host}).Hostname() }
 
-// ProbeAddress finds out to which bucket S3 resolves an address, by sending list requests with the node's credentials
-// and the address's host. It returns nil if S3's response names the expected bucket. Otherwise it returns an
-// *object.AddressError, or an error as Head does.
+// ProbeAddress checks that S3 routes requests with this address to a.Bucket. It sends list requests that have the
+// node's credentials and the address's host name. It returns nil if S3's response names the expected bucket. Otherwise
+// it returns an *object.AddressError, or one of the errors that Head returns.
 func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	one, err := c.forWrite(ctx, &object.Write{
 		Key: object.Key{Bucket: a.Bucket}, Signed: &object.Signed{AnyBucket: a.AnyBucket},
@@ -54,9 +55,9 @@ func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	if unproved, ok := errors.AsType[*object.AddressError](err); !ok || unproved.IsRefuted || !one.isOther {
 		return err
 	}
-	// The node may lack permission to list a bucket for which it only relays requests, so probe with one of the node's
-	// own buckets.
-	names, _ := c.Buckets(ctx) // if this fails, return the first result
+	// The probe was inconclusive, and the bucket is not one of the node's own. The node only relays requests for this
+	// bucket, and may lack permission to list it. So probe again with one of the node's own buckets.
+	names, _ := c.Buckets(ctx) // if Buckets fails, the first probe's error is returned
 	if len(names) == 0 {
 		return err
 	}
@@ -86,9 +87,9 @@ func (c *Client) probeVirtualHost(ctx context.Context, a object.Address) error {
 	}
 }
 
-// probePath probes a path-style address. The risk is that the store treats the host as a bucket, and the whole path as
-// a key. The probe can rule that out even if the credentials may not list the bucket: either the refusal names the
-// bucket, or a request for "/" lists all buckets.
+// probePath probes a path-style address. The risk is that the store treats the host name as a bucket, and the whole
+// path as a key. The probe can rule out this risk even if the credentials may not list the bucket. It is enough that
+// S3's error response names the expected bucket, or that a request for "/" returns the list of all buckets.
 func (c *Client) probePath(ctx context.Context, a object.Address) error {
 	if a.Bucket != object.Every {
 		got, err := c.listAt(ctx, a.Host, "/"+a.Bucket)
@@ -116,9 +117,9 @@ func (c *Client) probePath(ctx context.Context, a object.Address) error {
 
 // probed is S3's response to a probe of an address.
 type probed struct {
-	refused *object.OriginError // nil for a 200
-	root    string              // the root element of a 200
-	// bucket is the bucket that the list or the refusal names. key is the object that the refusal names.
+	refused *object.OriginError // S3's error response; nil if the status is 200
+	root    string              // the name of the XML root element, if the status is 200
+	// bucket is the bucket name in S3's list or error response. key is the object key in the error response.
 	bucket, key string
 }
 
@@ -128,15 +129,16 @@ func (p *probed) refuses(bucket string) bool {
 	return p.refused != nil && p.bucket == bucket && p.key == ""
 }
 
-// passingCodes are the codes of transient errors, which say nothing about an address or the node's permissions. A
-// client may retry after them.
+// passingCodes are S3's codes for transient errors. These errors say nothing about an address or about the node's
+// permissions, and a client may retry the request.
 var passingCodes = map[string]bool{
 	"RequestTimeout": true, "ExpiredToken": true, "TokenRefreshRequired": true, "RequestTimeTooSkewed": true,
 	"OperationAborted": true,
 }
 
-// listAt sends ListObjects with a random prefix to the endpoint, with the given Host header. The prefix keeps the list
-// empty, and distinguishes a real list from an object that somebody has stored at that path.
+// listAt sends ListObjects to the endpoint, with the given Host header and a random prefix. No object has that prefix,
+// so the list is empty. A real list also repeats the prefix, which distinguishes the list from an object that somebody
+// has stored at the same path.
 func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error) {
 	d, ok := c.objects.(*direct)
 	if !ok {
@@ -176,7 +178,8 @@ func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error)
 	return &probed{refused: refused, bucket: document.text("BucketName"), key: document.text("Key")}, nil
 }
 
-// sendWithOwnKeys sends a request as if a client with the node's credentials had signed it.
+// sendWithOwnKeys builds the request in the same way as a request that a client has signed, but signs it with the
+// node's own credentials, and sends it.
 func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Response, error) {
 	at := d.at.Load()
 	q, err := signedRequest(ctx, w, at, http.NoBody)

@@ -18,28 +18,30 @@ import (
 )
 
 const (
-	// bucketsFor is how long the list of buckets is cached. If a requested bucket is not in the list, the list is
-	// renewed once it is older than bucketsAgain.
+	// bucketsFor is how long the list of buckets is cached. A request for a bucket that is missing from the list
+	// refreshes the list sooner: as soon as the list is older than bucketsAgain.
 	bucketsFor   = 5 * time.Minute
 	bucketsAgain = 5 * time.Second
-	// maxNamed limits how many per-bucket Clients the Client for object.Every keeps.
+	// maxNamed limits how many per-bucket Clients are kept by the wildcard Client, which serves all buckets
+	// (object.Every).
 	maxNamed = 1000
 	// bucketsPerPage is the page size for ListBuckets. AWS only paginates if the request gives a size, and requires
 	// pagination for accounts that may have more than 10,000 buckets.
 	bucketsPerPage = 1000
 )
 
-// every is the state of the Client that serves all buckets (object.Every). It creates a Client for each single bucket,
-// and all these Clients share the connections, credentials and counters. Only buckets that S3 lists for the credentials
-// get a Client. Otherwise users could read every public bucket of AWS through the node.
+// every is the state of the wildcard Client, which serves all buckets (object.Every). The wildcard Client creates a
+// Client for each single bucket, and all these Clients share the connections, credentials and counters. A bucket gets a
+// Client only if ListBuckets returns the bucket for the node's credentials. Without this rule, users could read every
+// public bucket of AWS through the node.
 type every struct {
 	options Options
-	lock    chan struct{} // allows one list at a time
+	lock    chan struct{} // allows one ListBuckets request at a time
 
 	mu      sync.Mutex
-	names   []string // sorted
+	names   []string // the bucket names from the last ListBuckets, sorted
 	listed  time.Time
-	failed  time.Time // when an attempt to get the first list last failed
+	failed  time.Time // when ListBuckets last failed; set only until ListBuckets first succeeds
 	clients cache.LRU[string, *Client]
 }
 
@@ -53,8 +55,8 @@ func noBucket() error {
 	}
 }
 
-// of returns the Client for a bucket. That is c itself if c serves a single bucket, or if the request concerns all
-// buckets.
+// of returns the Client that serves a bucket. It returns c itself if c serves a single bucket, or if the request
+// concerns all buckets (object.Every).
 func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
 	if c.every == nil || bucket == object.Every {
 		return c, nil
@@ -84,7 +86,8 @@ func (c *Client) forWrite(ctx context.Context, w *object.Write) (*Client, error)
 	}
 	other := *c.named(ctx, w.Key.Bucket)
 	other.isOther = true
-	other.used = func(_, _ string, u Usage) { c.used(object.Every, "", u) } // the name is untrusted
+	// The bucket name comes from the client and is untrusted, so record the usage under object.Every instead.
+	other.used = func(_, _ string, u Usage) { c.used(object.Every, "", u) }
 	return &other, nil
 }
 
@@ -96,7 +99,7 @@ func (e *every) hasJustFailed(now time.Time) bool {
 	return e.names == nil && now.Sub(e.failed) < bucketsAgain
 }
 
-// named returns the client of one bucket.
+// named returns the Client for a single bucket, and creates that Client if necessary.
 func (c *Client) named(ctx context.Context, bucket string) *Client {
 	e := c.every
 	e.mu.Lock()
@@ -128,8 +131,8 @@ func (c *Client) Buckets(ctx context.Context) ([]string, error) {
 	return c.buckets(ctx, bucketsAgain)
 }
 
-// buckets returns the bucket names, and lists them again if the cached list is older than age. If that fails, the old
-// list stays in use.
+// buckets returns the cached bucket names. If they are older than the parameter age, it first sends ListBuckets to
+// refresh them. If the refresh fails, the old names stay in use.
 func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, error) {
 	e := c.every
 	known := func() (names []string, fresh bool) {

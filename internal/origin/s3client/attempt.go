@@ -10,8 +10,8 @@ import (
 
 var errAttemptEnded = errors.New("the connection to S3 has ended")
 
-// The states of an attempt. An attempt goes from attemptUnread to attemptReading with the first Read, and from either
-// to attemptEnded.
+// These are the states of an attempt. The first Read changes attemptUnread to attemptReading. The method end changes
+// either of those states to attemptEnded.
 const (
 	attemptUnread int32 = iota
 	attemptReading
@@ -23,15 +23,15 @@ const (
 type attempt struct {
 	upload  *upload
 	silence *silence
-	cancel  context.CancelCauseFunc // ends the exchange
+	cancel  context.CancelCauseFunc // cancels the request to S3
 
 	// conn and reused are set before net/http calls Read.
-	conn   *lenientConn // nil before there is a connection
-	reused bool         // the connection had served another request
+	conn   *lenientConn // nil until there is a connection, and for an empty body
+	reused bool         // conn had already served an earlier request
 
 	state     atomic.Int32
 	ended     chan struct{}
-	given     atomic.Int64 // bytes that net/http has read
+	given     atomic.Int64 // how many bytes of the body net/http has read
 	answered  atomic.Bool  // S3 has begun a response, which may be a "100 Continue"
 	continued atomic.Bool  // S3 has sent a "100 Continue"
 }
@@ -49,13 +49,14 @@ func (a *attempt) observe(ctx context.Context) context.Context {
 	})
 }
 
-// gotConn aborts the write if it may no longer begin, and otherwise prepares the connection for the upload. It runs
-// after the waits for a slot, for the credentials and for the connection, so it is the last chance to keep the write
-// from S3. For a request with content it runs only once, because net/http cannot repeat such a request.
+// gotConn is called when net/http has a connection for the request. It aborts the write if Write.CheckBegin now forbids
+// it, and otherwise prepares the connection for the upload. All waits (for a request slot, the credentials and the
+// connection) are over at this point, so this is the last chance to stop the write before it reaches S3. For a request
+// with a body, gotConn runs only once, because net/http cannot repeat such a request.
 func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	if err := a.upload.w.CheckBegin(); err != nil {
 		a.cancel(err)
-		info.Conn.Close() // net/http would write the request before it looks at the context
+		info.Conn.Close() // otherwise net/http would write the request before it notices the cancellation
 		return
 	}
 	if a.upload.w.Length == 0 {
@@ -85,9 +86,9 @@ func (a *attempt) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// awaitEnd delays the first read until the attempt has ended, so that the body stays unread for a retry. net/http would
-// send the body even after S3 has responded to the header alone, unless S3 closes the connection. The wait is limited,
-// because S3 may need the body to finish its response.
+// awaitEnd delays the first read of the body until the attempt has ended. Read calls it if S3 has already responded to
+// the header alone. net/http would still send the body in that case, unless S3 closes the connection, and the body
+// would then be lost for a retry. The wait is limited, because S3 may need the body to finish its response.
 func (a *attempt) awaitEnd() {
 	late := time.NewTimer(earlyAnswer)
 	defer late.Stop()
@@ -111,7 +112,8 @@ func (a *attempt) end() (repeatable bool) {
 	return a.upload.failed() == nil && (before == attemptUnread || a.upload.keeps)
 }
 
-// isIncomplete reports whether S3 lacks a part of the content. The attempt must have ended.
+// isIncomplete reports whether a part of the body is certain not to have reached S3. Call it only after the attempt has
+// ended.
 func (a *attempt) isIncomplete() bool {
 	given, length := a.given.Load(), a.upload.w.Length
 	isUnreadStream := length < 0 && given == 0 && !a.upload.keeps

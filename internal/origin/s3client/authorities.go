@@ -41,7 +41,7 @@ func readAuthorities(path string, log *slog.Logger) (*authorities, error) {
 	return &authorities{path: path, log: log, text: text, pool: pool}, nil
 }
 
-// latest reads the file again and returns the authorities.
+// latest reads the CA file again, and returns the most recent valid set of CA certificates.
 func (a *authorities) latest() *x509.CertPool {
 	noted := wholefile.Note(a.path)
 	text, err := os.ReadFile(a.path)
@@ -84,8 +84,8 @@ func parseAuthorities(text []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// bundle returns the contents of the file that AWS_CA_BUNDLE names, or nil if there is no readable file. It reports no
-// errors, because the SDK reads the same file and reports them.
+// bundle returns the contents of the file that AWS_CA_BUNDLE names, or nil if there is no readable file. bundle ignores
+// errors, because the SDK reads the same file and reports any error itself.
 func bundle() []byte {
 	path := os.Getenv(bundleVariable)
 	if path == "" {

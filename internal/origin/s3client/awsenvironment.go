@@ -10,7 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// metadataWait limits the search for an instance's role. Outside of EC2 the metadata service never answers.
+// metadataWait limits the wait for the credentials of an EC2 instance role. The limit is needed because outside of EC2
+// the metadata service never answers.
 const metadataWait = 3 * time.Second
 
 // Ambient holds the settings that AWS's tools read from the environment and from the files in ~/.aws.
@@ -21,7 +22,7 @@ type Ambient struct {
 	credentials aws.CredentialsProvider
 }
 
-// ReadAmbient reads the environment and the files. It sends no request.
+// ReadAmbient reads AWS's settings from the environment and from the files in ~/.aws. It sends no request.
 func ReadAmbient(ctx context.Context) (*Ambient, error) {
 	o := new(Options)
 	o.fillDefaults()
@@ -33,15 +34,16 @@ func ReadAmbient(ctx context.Context) (*Ambient, error) {
 	return &Ambient{Region: cfg.Region, Endpoint: endpoint, credentials: found.provider}, nil
 }
 
-// HasCredentials reports whether the default chain has credentials. It returns an error if some are
-// set up but cannot be used, as after the end of an SSO session.
+// HasCredentials reports whether the default credential chain provides credentials. It returns an error if credentials
+// are set up but cannot be used, for example because an SSO session has ended.
 func (a *Ambient) HasCredentials(ctx context.Context) (bool, error) {
 	source, ok := a.credentials.(aws.CredentialProviderSource)
 	if !ok || !slices.Equal(source.ProviderSources(), []aws.CredentialSource{aws.CredentialSourceIMDS}) {
 		_, err := a.credentials.Retrieve(ctx)
 		return err == nil, err
 	}
-	// Nothing is set up, and the chain has fallen back to the instance's role.
+	// No credentials are set up, so the chain has fallen back to the EC2 instance role. Limit the wait for that role,
+	// because this machine may not be an EC2 instance.
 	limited, cancel := context.WithTimeout(ctx, metadataWait)
 	defer cancel()
 	_, err := a.credentials.Retrieve(limited)

@@ -15,7 +15,7 @@ type body struct {
 	skip     int64 // bytes to discard before the requested range
 	left     int64
 	exchange *exchange
-	conn     *lenientConn // nil if it is not known
+	conn     *lenientConn // the connection that the body arrives on; nil if unknown
 	observer httptrace.ClientTrace
 }
 
@@ -28,7 +28,8 @@ func (b *body) Unread() (bytes int64) {
 	}
 	if tcp, ok := b.conn.Conn.(syscall.Conn); ok {
 		if socket, err := tcp.SyscallConn(); err == nil {
-			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) }) // 0 if it is closed
+			// Control fails if the socket is closed, and the result then stays 0.
+			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) })
 		}
 	}
 	return bytes

@@ -25,15 +25,15 @@ type Checked struct {
 	Fault *Fault
 	// Warning is a wrong setting that the node works around; nil if there is none.
 	Warning *Fault
-	// Denied says that S3 has responded only with 403. That is not a fault, because S3 also responds with 403 if the
-	// credentials may read objects but may not list them.
+	// Denied says that S3 has responded to the check only with 403. A 403 does not prove a wrong setting, because S3
+	// also sends it to credentials that may read objects but may not list them.
 	Denied bool
 	// Unreadable says why CheckReads could not read a listed object, or is nil. Other objects may be readable.
 	Unreadable *Fault
 }
 
-// Check sends requests to S3 to find wrong settings of the bucket. The metrics count the requests as probes. If ctx has
-// ended, the result is not valid.
+// Check sends requests to S3 to detect mistakes in the bucket's settings. The metrics count these requests as probes.
+// If ctx has ended, the result is not valid.
 func (c *Client) Check(ctx context.Context) (found Checked) {
 	switch other, isDialect := c.objects.(byDialect); {
 	case isDialect:
@@ -49,8 +49,9 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 	return found
 }
 
-// checkBucket sends a HeadBucket. That request needs permission to list the whole bucket, and its errors have no body.
-// So if HeadBucket fails, checkBucket decides with a GET below the bucket's prefix.
+// checkBucket checks a single bucket, first with HeadBucket. A failed HeadBucket proves little, because the request
+// needs permission to list the whole bucket, and its error responses have no body. After a failure, checkBucket
+// therefore sends a GET for ProbeKey under the bucket's prefix, and uses that response instead.
 func (c *Client) checkBucket(ctx context.Context) Checked {
 	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
 		return c.sendHeadBucket(ctx, "")
@@ -95,10 +96,10 @@ func (c *Client) getFirstByte(ctx context.Context, key string) (checkAnswer, *Fa
 	})
 }
 
-// checkAnswer is S3's response to a request of a check.
+// checkAnswer is S3's response to one of the requests that Check sends.
 type checkAnswer struct {
 	header  http.Header
-	refused *object.OriginError // nil for a 2xx
+	refused *object.OriginError // S3's error response; nil if the status is 2xx
 }
 
 // isPage reports whether the response is a web page, such as the console of an S3 server.
@@ -108,7 +109,8 @@ func (a checkAnswer) isPage() bool {
 		a.header.Get("X-Amz-Request-Id") == ""
 }
 
-// sendCheck sends and counts one request. It returns a fault if there is no response.
+// sendCheck sends one request for a check, and counts the request as a probe in the metrics. It returns a Fault if no
+// response arrives.
 func (c *Client) sendCheck(
 	ctx context.Context, send func(context.Context) (*http.Response, error),
 ) (checkAnswer, *Fault) {
@@ -131,7 +133,7 @@ func (c *Client) sendCheck(
 	return answer, nil
 }
 
-// checkUnanswered ends the exchange of a check that got no response.
+// checkUnanswered ends a check's request that got no response, and returns the Fault that explains why.
 func (x *exchange) checkUnanswered(err error) *Fault {
 	a := x.client.standing.advisor
 	if x.silenced() {
@@ -165,7 +167,8 @@ func (c *Client) checkEvery(ctx context.Context) Checked {
 		return Checked{Fault: fault}
 	}
 	found := c.named(ctx, names[0]).checkBucket(ctx)
-	// This bucket has just been deleted or disabled, which says nothing about the others.
+	// The sampled bucket has just been deleted or disabled. That says nothing about the other buckets, so report no
+	// fault.
 	if found.Fault != nil && found.Fault.Cause == WrongBucket {
 		return Checked{}
 	}
@@ -206,7 +209,8 @@ func (c *Client) sendListBuckets(ctx context.Context) (out *s3.ListBucketsOutput
 	return c.sdk.ListBuckets(ctx, &s3.ListBucketsInput{MaxBuckets: aws.Int32(1)})
 }
 
-// Probe sends a HEAD for an object, or lists the buckets if no single one is configured.
+// Probe tests the origin's health with a HEAD of ProbeKey. A Client for all buckets (object.Every) lists the buckets
+// instead.
 func (c *Client) Probe(ctx context.Context) error {
 	if other, isDialect := c.objects.(byDialect); isDialect {
 		return other.probeError(ctx, c)

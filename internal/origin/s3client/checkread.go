@@ -13,8 +13,8 @@ import (
 const maxSampledBuckets, maxSamples = 10, 3
 
 // CheckReads runs Check, and then reads one byte of a listed object, because permission to list a bucket does not
-// include permission to read it. A running node does not need this check, because its clients' reads reveal the same
-// faults.
+// include permission to read its objects. A running node does not need this check, because its clients' reads reveal
+// the same faults.
 func (c *Client) CheckReads(ctx context.Context) Checked {
 	found := c.Check(ctx)
 	if _, isDialect := c.objects.(byDialect); isDialect || c.view.isWebServer || found.Fault != nil {
@@ -34,7 +34,7 @@ func sampledBuckets(ctx context.Context, c *Client) (buckets []*Client) {
 	if c.every == nil {
 		return []*Client{c}
 	}
-	names, _ := c.Buckets(ctx) // Check reports a failure of this list
+	names, _ := c.Buckets(ctx) // the error is ignored, because Check already reports a failed ListBuckets
 	for _, name := range names[:min(len(names), maxSampledBuckets)] {
 		buckets = append(buckets, c.named(ctx, name))
 	}
@@ -51,7 +51,7 @@ func readSample(ctx context.Context, c *Client) (isRead bool, fault *Fault) {
 		case e == nil, e.Status == http.StatusRequestedRangeNotSatisfiable: // an empty object has no first byte
 			return true, nil
 		case e.Status == http.StatusNotFound, e.Code == "InvalidObjectState":
-			continue // the object has just been deleted, or is archived although the list does not say so
+			continue // the object was just deleted, or is archived although the list shows it as readable
 		}
 		fault = c.standing.advisor.ofRead(get.refused, c.view.Bucket+"/"+key)
 		if fault.Cause == WrongCredentials {
@@ -67,7 +67,7 @@ func listSamples(ctx context.Context, c *Client) []string {
 	page, err := c.Query(ctx, object.Query{
 		Operation: object.ListObjectsV2, List: object.List{MaxKeys: object.MaxListKeys},
 	})
-	if err != nil { // reads do not need the right to list
+	if err != nil { // a failed list is no fault, because reading objects needs no permission to list them
 		return nil
 	}
 	var keys, empty []string

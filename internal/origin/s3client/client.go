@@ -19,7 +19,7 @@ import (
 // Options select an S3 bucket and how to access it.
 type Options struct {
 	Name     string // the configured bucket's name, a label of the metrics
-	Replica  string // the replica's name, also a label; "" means "primary"
+	Replica  string // the replica's name, also a label of the metrics; "" means "primary"
 	Bucket   string // the bucket's name at S3, or object.Every
 	Prefix   string // prefix of all keys at S3, as in object.View; "" shows the whole bucket
 	Region   string // "" means the region of the default chain, or else us-east-1
@@ -29,13 +29,17 @@ type Options struct {
 	// default credential chain is used.
 	AccessKey, SecretKey, SessionToken string
 	Anonymous                          bool
-	KeysFromFile                       bool // the keys come from s3.credentials_file, so faults name that setting
+	// KeysFromFile says that the credentials come from s3.credentials_file. A Fault about the credentials then tells
+	// the operator to correct that file.
+	KeysFromFile bool
 
-	PathStyle bool // bucket in the path instead of the host
+	PathStyle bool // put the bucket name in the URL's path instead of in the host name
 	WebServer bool // the origin is a plain web server without the S3 API; keys are its paths
-	// LiteralNames says that the store uses each key exactly as it is spelled. For AWS endpoints this is assumed.
+	// LiteralNames says that the store uses each key exactly as it is spelled, and does not interpret keys as paths.
+	// AWS endpoints are always treated this way.
 	LiteralNames bool
-	// Dialect reads the objects from an origin that has another API; nil for S3. It requires Anonymous to be set.
+	// Dialect reads the objects from an origin whose API is not S3's. It is nil for S3. If Dialect is set, Anonymous
+	// must be set too.
 	Dialect Dialect
 	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
 	RequesterPays bool
@@ -45,36 +49,37 @@ type Options struct {
 	// LongTimeout limits the wait for the response to a list, a copy, CompleteMultipartUpload or DeleteObjects, if it
 	// exceeds Timeout. The wait is measured from when the request has been sent.
 	LongTimeout time.Duration
-	MaxConns    int // limit of concurrent connections; 0: none
-	// BoundsOnlyIdle applies MaxConns only to idle connections. It is for callers that limit the active requests
-	// themselves, with a limit that varies.
+	MaxConns    int // the maximum number of concurrent connections; 0 means no limit
+	// BoundsOnlyIdle makes MaxConns limit only the idle connections. It is for callers that apply their own, varying
+	// limit to the active requests.
 	BoundsOnlyIdle bool
-	// AllowLinkLocal allows S3 at a link-local address, where clouds have their metadata services. The default
-	// credential chain has its own connections, and can always reach those services.
+	// AllowLinkLocal allows connections to an S3 at a link-local address. Such addresses are otherwise refused, because
+	// clouds run their metadata services there. The default credential chain has its own connections, and can always
+	// reach the metadata services.
 	AllowLinkLocal bool
 	// CAFile holds the CA certificates (PEM) for the endpoint. If it is empty, the client uses the file that
 	// AWS_CA_BUNDLE names, or else the system's certificates.
 	CAFile string
 
-	// Near and Weight are for the choice between replicas (see origin.Routing), and the Client does not use them. A
-	// Weight of 0 means 1.
+	// Near and Weight tell package origin how to choose between replicas (see origin.Routing). The Client does not use
+	// them. A Weight of 0 means 1.
 	Near   bool
 	Weight int
 
-	Log     *slog.Logger // the SDK's warnings; nil discards them
-	Metrics *metrics.Set // nil: a new Set
-	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as
-	// clients see them. Used must be safe for concurrent use and not block. nil: none.
+	Log     *slog.Logger // receives the SDK's warnings; nil discards them
+	Metrics *metrics.Set // receives the Client's metrics; nil means a new Set
+	// Used is called for every use of S3 that may cost money. It gets the names of the bucket and of the object, as
+	// clients see them. Used may be nil. It must be safe for concurrent use, and must not block.
 	Used func(bucket, name string, u Usage)
-	// Explain returns why a read or a query was sent, and how avoidable it was, from 0 to 1. The results are passed to
-	// Used. Explain must be safe for concurrent use, and must not keep the reply. If it is nil, such requests count as
-	// object.CauseUncached.
+	// Explain returns why a read or a query was sent to S3, and how avoidable the request was, on a scale from 0 to 1.
+	// Both results are passed to Used. Explain must be safe for concurrent use, and must not keep its argument. If
+	// Explain is nil, reads and queries get the cause object.CauseUncached.
 	Explain func(*object.Reply) (cause object.Cause, avoidable float64)
 	// Timed is called with each request duration that is recorded in rookery_origin_request_duration_seconds. It may be
 	// nil.
 	Timed func(took time.Duration)
-	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is
-	// no room, and must be safe for concurrent use. nil: there is never room.
+	// Reserve reserves memory to buffer the body of a write, so that the write can be repeated. It returns false if not
+	// enough memory is free, and must be safe for concurrent use. If Reserve is nil, every reservation fails.
 	Reserve func(bucket string, size int64) (free func(), ok bool)
 	Now     func() time.Time // nil means time.Now
 
@@ -91,7 +96,7 @@ type Client struct {
 	// view translates the names in all requests and responses. Exported methods take the names that clients see, and
 	// translate them into S3 keys for internal use.
 	view      view
-	sdk       *s3.Client // for queries
+	sdk       *s3.Client // sends queries, such as lists
 	objects   sender
 	standing  *standing
 	responses responseChecker
@@ -107,8 +112,12 @@ type Client struct {
 	used        func(bucket, name string, u Usage)
 	explainer   func(*object.Reply) (object.Cause, float64) // may be nil
 	reserve     func(bucket string, size int64) (free func(), ok bool)
-	isOther     bool   // the bucket is not in S3's list, so only requests that clients have signed go to it
-	every       *every // nil unless the bucket is object.Every; Client.of then returns each bucket's client
+	// isOther says that the bucket is not among those that ListBuckets returns for the node's credentials. The bucket
+	// only gets requests that clients have signed themselves.
+	isOther bool
+	// every is set only if the Client serves all buckets (object.Every). Client.of then returns a Client for each
+	// single bucket.
+	every *every
 }
 
 // New returns a client. It sends nothing to S3, but may read the files and the environment of the
@@ -155,11 +164,12 @@ func (c *Client) Close() {
 	c.http.close()
 }
 
-// Head returns a key's info. If ifNoneMatch is the current ETag, the error is an *object.NotModified.
+// Head returns an object's info (its size and headers). If ifNoneMatch is the current ETag, the error is an
+// *object.NotModified.
 //
 // The other errors are *object.OriginError (S3's own, or 502 and 504 if S3 did not respond), object.ErrBroken, and
-// ctx's error. The info's Validated is the time just before the request was sent. The caller sets the info's purge
-// index (Info.Note).
+// ctx's error. Head sets Info.Validated to the time just before the request was sent. It leaves the purge index,
+// Info.Note, for the caller to set.
 func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	return c.head(ctx, headKind, key, ifNoneMatch)
 }
@@ -214,7 +224,8 @@ func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *ob
 // Get gets an object or a range of it. To read a part of a multipart upload, use the range that Head returns for that
 // part. The caller closes the Body of the response; ctx also applies to reading it.
 //
-// Errors are those of Head, and object.ErrGone if S3 has replaced the version in f.IfMatch.
+// Get returns the same errors as Head. It also returns object.ErrGone if S3 has replaced the version that f.IfMatch
+// names.
 func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
 	c, err := c.of(ctx, f.Key.Bucket)
 	if err != nil {
@@ -227,7 +238,8 @@ func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 	ctx, x := c.begin(ctx, getKind, f.Key.Name)
 	x.reply = reply
 	b := &body{exchange: x}
-	if _, isDialect := c.objects.(byDialect); !isDialect { // a dialect may use several connections
+	// Record which connection the body arrives on. A Dialect is left out, because it may use several connections.
+	if _, isDialect := c.objects.(byDialect); !isDialect {
 		b.observer.GotConn = b.gotConn
 	}
 	res, err := c.objects.send(httptrace.WithClientTrace(ctx, &b.observer), &request{http.MethodGet, f})

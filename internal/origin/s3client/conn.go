@@ -11,18 +11,20 @@ import (
 // earlyAnswer is how long to wait for S3's response after a write to the connection has failed.
 const earlyAnswer = time.Second
 
-// lenientConn lets http.Transport read a response that S3 has sent before it stopped reading the request. Some servers
-// refuse an upload and close the connection while the body is still being sent. Transport would then report the write
-// error instead of S3's response, if it saw the error first. So a failed Write waits until Transport closes the
-// connection, which Transport does once it has read the response or has failed to read it.
+// lenientConn lets http.Transport read a response that S3 sends before it has read the whole request. Some servers
+// refuse an upload and close the connection while the body is still being sent. If Transport saw the write error first,
+// it would report that error instead of S3's response. So a failed Write delays its error until Transport closes the
+// connection. Transport closes it after reading the response, or after failing to read one.
 type lenientConn struct {
 	net.Conn
 	closing sync.Once
 	closed  chan struct{}
-	large   largeUploads // shared by the Client's connections
+	large   largeUploads // limits the large upload buffers; shared by all the Client's connections
 
-	mu      sync.Mutex
-	uploads int // may be 2, since Transport reuses a connection before the previous request has returned
+	mu sync.Mutex
+	// uploads counts the uploads in progress. It may be 2, because Transport can reuse a connection before the previous
+	// request has returned.
+	uploads int
 }
 
 type dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -52,7 +54,7 @@ func (c *lenientConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// NetConn returns the connection below.
+// NetConn returns the wrapped connection.
 func (c *lenientConn) NetConn() net.Conn { return c.Conn }
 
 func (c *lenientConn) Close() error {
@@ -60,7 +62,8 @@ func (c *lenientConn) Close() error {
 	return c.Conn.Close()
 }
 
-// lenientOf returns the lenientConn below a connection of Transport, which may wrap it in up to two layers of TLS.
+// lenientOf unwraps a connection from http.Transport, and returns the lenientConn inside it, or nil if there is none.
+// Up to two layers of TLS may wrap the lenientConn.
 func lenientOf(conn net.Conn) *lenientConn {
 	switch conn := conn.(type) {
 	case *lenientConn:
@@ -80,8 +83,9 @@ func (c *lenientConn) isClosed() bool {
 	}
 }
 
-// beginUpload suspends ackTimeout until endUpload. The kernel would otherwise end the connection even if S3 is alive
-// and has merely stopped reading for a while (tcp(7), TCP_USER_TIMEOUT). Options.Timeout limits such a pause instead.
+// beginUpload turns off the kernel's limit on unacknowledged data (ackTimeout) until endUpload is called. With the
+// limit, the kernel would end the connection even if S3 is alive and has merely stopped reading for a while (tcp(7),
+// TCP_USER_TIMEOUT). During an upload, Options.Timeout limits such a pause instead.
 func (c *lenientConn) beginUpload() { c.countUploads(1) }
 
 func (c *lenientConn) endUpload() { c.countUploads(-1) }

@@ -10,10 +10,11 @@ import (
 	"rookery/internal/object"
 )
 
-// contents holds the fields of one object in a list, as S3 wrote them.
+// contents holds the fields of one <Contents> element, which describes an object in a list, as S3 wrote them.
 type contents struct{ key, etag, size, lastModified, class []byte }
 
-// recordListField records the text of the innermost element, if scanner.entries needs that element.
+// recordListField saves the text of the XML element that is being closed, if the element is a field of a listed object
+// or the list's EncodingType. scanner.entries uses the saved text later.
 func (s *scanner) recordListField(text []byte) {
 	if len(s.open) == 2 && string(s.open[1]) == "EncodingType" {
 		s.urlEncoded = string(text) == "url"
@@ -35,8 +36,8 @@ func (s *scanner) recordListField(text []byte) {
 	}
 }
 
-// entries returns the objects of ListObjects or ListObjectsV2, and nil for other documents. It leaves out the
-// keys that no client can read.
+// entries returns the objects in a response to ListObjects or ListObjectsV2. It returns nil for other documents. It
+// leaves out the keys that no client can read.
 func (s *scanner) entries(view *object.View) []object.ListEntry {
 	if len(s.contents) == 0 || !strings.EqualFold(string(s.root), roots[object.ListObjects]) {
 		return nil
@@ -66,7 +67,7 @@ func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
 // entry converts the fields into a ListEntry. It treats a malformed field as missing.
 func (c *contents) entry(name string) object.ListEntry {
 	e := object.ListEntry{Name: name, Size: -1, ETag: unescapeETag(c.etag)}
-	if object.ClassOf(string(c.class)) != "" { // the usual class needs no copy
+	if object.ClassOf(string(c.class)) != "" { // the standard storage class is left as "", which saves an allocation
 		e.Class = string(c.class)
 	}
 	if size, err := strconv.ParseInt(string(c.size), 10, 64); err == nil && size >= 0 {

@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	// corsFor is how long S3's CORS fields for a web page are cached.
+	// corsFor is how long the node caches the CORS header fields that S3 has returned for a web page's Origin.
 	corsFor = time.Minute
-	// corsRetry is how long to wait before asking S3 about a web page again, after S3 has failed to respond.
+	// corsRetry is how long the node waits before it requests CORS header fields again, after S3 has failed to respond.
 	corsRetry = 10 * time.Second
-	// corsTimeout limits the wait for S3's CORS fields. It is short, because the web page's own request is waiting for
-	// them.
+	// corsTimeout limits the wait for S3's CORS header fields. The timeout is short, because a browser's request is
+	// blocked until the fields arrive.
 	corsTimeout = 2 * time.Second
 	maxPages    = 1000
 	// maxCORSRequests limits the concurrent CORS requests to S3, because clients may send any Origin.
 	maxCORSRequests = 8
 )
 
-// corsFields are the header fields that are passed on to a web page. Access-Control-Allow-Credentials is left out: S3
-// sends it even for patterns such as https://*, which is unsafe here because cookies can authenticate Rookery's
-// clients.
+// corsFields are the header fields that the node passes from S3 to a browser. Access-Control-Allow-Credentials is left
+// out on purpose. S3 sends that field even if the allowed origin is a pattern such as https://*. Rookery's clients can
+// authenticate with cookies, so any matching site could then read with a visitor's cookies.
 var corsFields = []string{
 	"Access-Control-Allow-Origin", "Access-Control-Allow-Methods", "Access-Control-Allow-Headers",
 	"Access-Control-Expose-Headers", "Access-Control-Max-Age",
@@ -43,8 +43,8 @@ type pages struct {
 	known cache.LRU[pageQuery, *page]
 }
 
-// pageQuery is the cache key for CORS fields. It distinguishes preflights from reads, because some S3s send different
-// fields for them.
+// pageQuery is the cache key for CORS fields. It distinguishes preflights from reads, because some S3 servers send
+// different fields for the two kinds of request.
 type pageQuery struct {
 	object.CORSQuery
 	preflight bool
@@ -52,7 +52,7 @@ type pageQuery struct {
 
 // page holds S3's latest CORS fields for one web page.
 type page struct {
-	lock   chan struct{} // allows one request at a time
+	lock   chan struct{} // allows one request to S3 at a time for this page
 	mu     sync.Mutex
 	fields []object.Field
 	until  time.Time
@@ -85,9 +85,9 @@ func (p *page) set(fields []object.Field, until time.Time) {
 	p.fields, p.until = fields, until
 }
 
-// CORS returns the CORS fields that S3 sends to a web page. It returns nil if S3 does not allow the page to read, or
-// does not respond in time. If key names an object, CORS reads the object's first byte, as the page would. Otherwise it
-// sends a preflight, which needs no permissions.
+// CORS returns the CORS header fields that S3 would send to the web page that q describes. It returns nil if S3 does
+// not allow the page to read, or does not respond in time. If key names an object, CORS gets the fields by reading the
+// object's first byte with the page's Origin. Otherwise CORS sends a preflight, which needs no permissions.
 func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field {
 	c, err := c.of(ctx, key.Bucket)
 	if err != nil {
@@ -133,9 +133,9 @@ func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) [
 	return fields
 }
 
-// fetchCORS returns S3's CORS fields and how long to cache them. That time is normally corsFor, and corsRetry if S3 has
-// failed. The time is 0 if S3 responds to a read with a 4xx that has no CORS fields, because some S3s omit those fields
-// from errors.
+// fetchCORS returns S3's CORS fields and how long to cache them. The duration is normally corsFor, and is corsRetry if
+// S3 has failed. It is 0 (do not cache) if S3 responds to a read with a 4xx that has no CORS fields. Some S3 servers
+// omit these fields from all errors, so that response says nothing about the CORS rules.
 func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
 	defer cancel()

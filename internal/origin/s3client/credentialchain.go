@@ -12,19 +12,21 @@ import (
 )
 
 const (
-	// renewEvery is the shortest interval between two renewals in the background, and between two loads of the chain.
+	// renewEvery is the shortest interval between two background renewals of the credentials. It is also the shortest
+	// interval between two reloads of the default credential chain.
 	renewEvery = time.Second
 	// Credentials are renewed renewAhead before they expire. Short-lived credentials are renewed after half of their
 	// remaining lifetime.
 	renewAhead = 10 * time.Minute
-	// renewalTimeout limits one renewal, and the pause after one that has failed.
+	// renewalTimeout limits how long a renewal of the credentials may take. It is also the longest pause between a
+	// failed renewal and the next attempt.
 	renewalTimeout = 30 * time.Second
 )
 
 // keys holds the credentials of the default chain, and renews them in the background before they expire. Only one
 // renewal runs at a time. Requests wait for a renewal only if there are no valid credentials. Safe for concurrent use.
 type keys struct {
-	find func(context.Context) (aws.CredentialsProvider, error) // loads the chain
+	find func(context.Context) (aws.CredentialsProvider, error) // loads the SDK's default credential chain
 	now  func() time.Time
 	log  *slog.Logger
 
@@ -32,14 +34,14 @@ type keys struct {
 	provider aws.CredentialsProvider
 	loaded   time.Time // when the chain was last reloaded
 	current  aws.Credentials
-	running  *renewal    // nil if there is none
-	timer    *time.Timer // for the next renewal; nil before the first one
+	running  *renewal    // the renewal in progress; nil if there is none
+	timer    *time.Timer // starts the next background renewal; nil until the first is scheduled
 	isClosed bool
 	// isRefused says that S3 has refused the current credentials, and no renewal has finished since.
 	isRefused bool
 }
 
-// renewal is one call of the provider. Its result is set before done is closed.
+// renewal is one request to the credential provider for new credentials. result and err are set before done is closed.
 type renewal struct {
 	done   chan struct{}
 	result aws.Credentials
@@ -79,7 +81,8 @@ func (k *keys) start() *renewal {
 	return k.running
 }
 
-// run calls the provider. It does not use a request's context, because all requests share the result.
+// run gets new credentials from the provider. It does not use the context of any one request, because all waiting
+// requests share the result.
 func (k *keys) run(r *renewal, provider aws.CredentialsProvider) {
 	defer close(r.done)
 	ctx, cancel := context.WithTimeout(context.Background(), renewalTimeout)
@@ -128,7 +131,8 @@ func (k *keys) renewEarly() {
 	k.start()
 }
 
-// renew is called when S3 has refused the credentials. The next request waits for new ones.
+// renew is called when S3 has refused the credentials. It reloads the credential chain, and makes the next request wait
+// for new credentials. It does nothing if the reload fails, or if the last reload was less than renewEvery ago.
 func (k *keys) renew() {
 	if k.reload() {
 		k.mu.Lock()
@@ -160,7 +164,7 @@ func (k *keys) reload() bool {
 	return true
 }
 
-// close ends the renewals in the background. Requests can still get credentials. k may be nil.
+// close stops the background renewals. Requests can still get credentials afterwards. k may be nil.
 func (k *keys) close() {
 	if k == nil {
 		return

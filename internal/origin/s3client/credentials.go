@@ -18,7 +18,7 @@ var ErrCredentials = errors.New("S3 refuses this node's credentials")
 // ownFaults are S3's codes for invalid signatures or credentials (S3 API reference, "Error responses"). The node signs
 // each request itself, so a client never causes these errors.
 var ownFaults = map[string]bool{
-	"AuthorizationHeaderMalformed": true, // usually another region
+	"AuthorizationHeaderMalformed": true, // usually means that the request was signed for the wrong region
 	"ExpiredToken":                 true,
 	"InvalidAccessKeyId":           true,
 	"InvalidSecurity":              true,
@@ -31,7 +31,7 @@ var ownFaults = map[string]bool{
 	"XAdminUserNotFound":           true, // versitygw's 404 for an unknown access key
 }
 
-// Credentials are configured keys for S3. SessionToken may be "".
+// Credentials are the access keys for S3 that the configuration provides. SessionToken may be "".
 type Credentials struct{ AccessKey, SecretKey, SessionToken string }
 
 // configured holds the credentials from Options. Renew replaces them.
@@ -54,14 +54,14 @@ func (k *configured) set(c Credentials) {
 // Retrieve returns the latest credentials.
 func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return *k.keys.Load(), nil }
 
-// Renew replaces the configured credentials. The client must have been created with an AccessKey. All later requests
-// use the new credentials, including requests for reads that are already in progress.
+// Renew replaces the configured credentials. The Client must have been created with an AccessKey. Every later request
+// to S3 uses the new credentials, even if the request continues a read that began earlier.
 func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
 
-// explain repeats a refused HEAD as a GET, because only a GET's response has an error code. The code shows whether S3
-// denies access to the object or refuses the node's credentials. explain returns the more specific error, or nil if S3
-// accepts the GET. After nil the caller should repeat the HEAD, because the node's credentials or permissions may have
-// changed.
+// explain finds out why S3 has refused a HEAD, by repeating the request as a GET. Only the response to a GET has an
+// error code, which shows whether S3 denies access to the object or refuses the node's credentials. explain returns the
+// more specific error. It returns nil if S3 accepts the GET. The caller should then repeat the HEAD, because the node's
+// credentials or permissions may have changed since the first HEAD.
 func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
 	var refused *object.OriginError
 	if !c.standing.signed || !errors.As(err, &refused) || refused.Code != "" {

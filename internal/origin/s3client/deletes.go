@@ -14,9 +14,10 @@ import (
 	"rookery/internal/s3api"
 )
 
-// deletesAtS3 re-encodes the body of DeleteObjects, with S3 keys in place of the clients' names. That guarantees that
-// S3 deletes exactly the objects that the gateway has parsed, even if S3 would parse an unusual document differently.
-// To avoid holding the body in memory, it is encoded twice: first for its length and checksums, and then for S3.
+// deletesAtS3 re-encodes the body of DeleteObjects, with S3 keys in place of the clients' names. Re-encoding guarantees
+// that S3 deletes exactly the objects that the gateway has parsed, even if S3 would have parsed the client's original
+// XML differently. To avoid holding the new body in memory, deletesAtS3 encodes it twice: once to compute its length
+// and checksums, and again while it is sent.
 func (v *view) deletesAtS3(w *object.Write) error {
 	list := object.Deletes{Objects: slices.Clone(w.Deletes.Objects), Quiet: w.Deletes.Quiet}
 	for i := range list.Objects {
@@ -40,11 +41,11 @@ func (v *view) deletesAtS3(w *object.Write) error {
 	return nil
 }
 
-// deletesBody encodes a list while it is read, one object at a time.
+// deletesBody is the XML body of a DeleteObjects request. It encodes one object at a time, as the body is read.
 type deletesBody struct {
 	left    object.Deletes
-	text    bytes.Buffer // encoded and not yet read
-	encoder *xml.Encoder // writes to text; nil after the end
+	text    bytes.Buffer // XML that has been encoded but not yet read
+	encoder *xml.Encoder // writes to text; nil once the whole body has been encoded
 }
 
 func newDeletesBody(list object.Deletes) *deletesBody {

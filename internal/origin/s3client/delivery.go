@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// expectFrom is the body length from which the node sends "Expect: 100-continue", so that S3 can refuse the body
-	// before it is sent. Shorter bodies are kept in memory for a retry instead.
+	// expectFrom is the minimum body length for which the node sends "Expect: 100-continue", which lets S3 refuse a
+	// write before the body is sent. A shorter body is sent at once, and is kept for a retry if memory allows.
 	expectFrom = 1 << 20
-	// maxAttempts limits the requests for one write. Several idle connections in a row may turn out to be closed.
+	// maxAttempts limits how often one write is sent. Several attempts may be needed, because several idle connections
+	// in a row may turn out to be closed.
 	maxAttempts = 8
 )
 
@@ -32,7 +33,7 @@ type delivery struct {
 
 	to          *target
 	wasRedirect bool
-	expects     bool // the node adds its own Expect
+	expects     bool // the node adds "Expect: 100-continue" to the request
 }
 
 func newDelivery(d *direct, w *object.Write, body *upload, x *exchange) *delivery {
@@ -99,9 +100,10 @@ func (v *delivery) dropExpect() {
 	v.refusesExpect.Store(true)
 }
 
-// follow reports whether the response is a redirect that should be followed, and sets the next target. A 302 is not
-// followed, because it may be the response to a completed write. A request that a client has signed can only move to
-// another region's address, because the signature covers the host and the path.
+// follow reports whether the response is a redirect that should be followed. If so, it points the next attempt at the
+// new target. A 302 is never followed, because S3 may send it after completing the write. If the client has signed the
+// request, only a redirect to another region's address is followed, because the client's signature covers the Host
+// header and the path.
 func (v *delivery) follow(ctx context.Context, res *http.Response) bool {
 	if v.wasRedirect || res.StatusCode == http.StatusFound {
 		return false
@@ -129,7 +131,7 @@ func (v *delivery) finish(res *http.Response, a *attempt) (*object.Written, erro
 	return written, err
 }
 
-// unanswered ends a write without a response, and returns its error.
+// unanswered ends a write that got no response from S3, and returns the error for the caller.
 func (v *delivery) unanswered(ctx context.Context, err error) error {
 	if withheld := context.Cause(ctx); errors.Is(withheld, object.ErrNotBegun) {
 		v.x.answered(&object.OriginError{Unsent: true})

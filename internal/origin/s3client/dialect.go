@@ -11,19 +11,20 @@ import (
 // Dialect reads from an origin whose API is not S3's. The Client checks and counts a Dialect's responses as if they
 // came from S3. A Dialect must be safe for concurrent use.
 type Dialect interface {
-	// Send returns the response that S3 would give to a HEAD or GET. It may send any number of requests through via.
-	// The caller closes the body. An *object.OriginError reaches the Client's caller unchanged.
+	// Send reads from the origin, and returns the response that S3 would give to the same HEAD or GET. Send may make
+	// any number of requests with the Transport via. The caller closes the body. If Send returns an
+	// *object.OriginError, the Client passes that error on unchanged.
 	Send(ctx context.Context, via Transport, method string, f object.Fetch) (*http.Response, error)
 	// Probe sends a request that shows whether the origin responds. A 401 says that the origin refuses the node's
 	// token.
 	Probe(ctx context.Context, via Transport) (*http.Response, error)
-	// Section returns the name of the configuration section that has the keys endpoint, ca_file and token. Faults use
-	// it to name the wrong key.
+	// Section returns the name of the dialect's configuration section, which has the keys endpoint, ca_file and token.
+	// A Fault uses the name to tell the operator which key to correct.
 	Section() string
 }
 
-// ErrNoAddress is wrapped in a Dialect's error if a GET could not be sent to the CDN because the origin did not give
-// the file's address. Such a failure does not count against the CDN.
+// ErrNoAddress is wrapped in a Dialect's error if the origin did not provide a file's download address, so that the GET
+// could not be sent to the origin's CDN. The error does not count as a failure of the CDN.
 var ErrNoAddress = errors.New("look up the file's address")
 
 // Transport sends one request, and follows no redirect. It uses the Client's CA certificates and proxy, and refuses the
@@ -32,7 +33,7 @@ type Transport interface {
 	Do(r *http.Request) (*http.Response, error)
 }
 
-// byDialect is the sender of a Client with a Dialect.
+// byDialect implements sender by passing each request to a Dialect.
 type byDialect struct {
 	dialect Dialect
 	via     Transport
@@ -46,7 +47,7 @@ func (b byDialect) probe(ctx context.Context) (*http.Response, error) {
 	return b.dialect.Probe(ctx, b.via)
 }
 
-// check finds out whether the origin responds, and accepts the token.
+// check tests whether the origin responds and whether it accepts the node's token. It returns nil if it finds no fault.
 func (b byDialect) check(ctx context.Context, c *Client) *Fault {
 	answer, fault := c.sendCheck(ctx, b.probe)
 	if answer.refused == nil {

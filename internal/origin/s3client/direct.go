@@ -39,7 +39,7 @@ const (
 // endpoint, the region, the addressing style and the constant headers from one sample request that the SDK has built.
 type direct struct {
 	http        wire
-	pool        *roundtrip.Pool // for GET and HEAD of objects
+	pool        *roundtrip.Pool // the connections for GETs and HEADs of objects
 	now         func() time.Time
 	credentials aws.CredentialsProvider // nil: requests are not signed
 	signer      *v4.Signer
@@ -47,14 +47,14 @@ type direct struct {
 	plainForm   *plainForm // nil if no read can use the fast path in plainread.go
 
 	at            atomic.Pointer[target]
-	service       string      // the service name in the scope of signatures
-	signed, plain http.Header // constant headers: those that are signed, and those that are not
+	service       string      // the AWS service name in the credential scope of signatures
+	signed, plain http.Header // the constant headers, split into signed and unsigned (plain) ones
 	log           *slog.Logger
-	// inRegion returns the target for the same bucket in another AWS region, or nil if there is none. The field is nil
-	// if an endpoint is configured.
+	// inRegion returns the target (URL and signing region) for the same bucket in another AWS region, or nil if there
+	// is no such target. inRegion itself is nil if an endpoint is configured.
 	inRegion func(ctx context.Context, region string) *target
-	// anyRegion says that the bucket is served through the entry for all buckets (object.Every), so the operator cannot
-	// configure its region.
+	// anyRegion says that the bucket is served through the wildcard entry of the configuration (object.Every), so the
+	// operator cannot configure a region for this bucket alone.
 	anyRegion bool
 	// refusesExpect says that S3, or a proxy in front of it, has responded to the node's Expect with a 417.
 	refusesExpect atomic.Bool
@@ -70,7 +70,7 @@ type direct struct {
 	skewless bool // the SDK's configuration disables clock skew correction
 }
 
-// newSender returns the sender for requests for the bucket's objects.
+// newSender returns the sender that handles GETs and HEADs of the bucket's objects.
 func newSender(ctx context.Context, client *s3.Client, o *Options, via connections) sender {
 	if o.Dialect != nil {
 		return byDialect{o.Dialect, wire{via.Transport}}
@@ -93,8 +93,8 @@ func newSender(ctx context.Context, client *s3.Client, o *Options, via connectio
 
 const sampleKey = "k"
 
-// sample returns the request that the SDK would send for an object; nil if it fails. Nothing is sent, and the node's
-// credentials are not used. If region is "", sample uses the client's region.
+// sample returns the request that the SDK would send to get an object, or nil if the SDK cannot build the request.
+// Nothing is sent, and the node's credentials are not used. If region is "", sample uses the client's region.
 func sample(ctx context.Context, client *s3.Client, bucket, region string) *http.Request {
 	r := &capture{}
 	_, _ = client.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: aws.String(sampleKey)}, func(o *s3.Options) {
@@ -115,8 +115,9 @@ func (r *capture) Do(q *http.Request) (*http.Response, error) {
 	return nil, errors.New("captured")
 }
 
-// newDirect builds a direct from a sample request. It returns nil if the sample's path does not end with the object's
-// name, or if there are credentials and the sample is not signed with AWS4-HMAC-SHA256.
+// newDirect builds a direct sender from a sample request of the SDK. It returns nil if it cannot imitate the sample.
+// That happens if the sample's path does not end with the object's name, or if the node has credentials but the sample
+// is not signed with AWS4-HMAC-SHA256.
 func newDirect(o s3.Options, sample *http.Request) *direct {
 	at := targetOf(sample, o.Region)
 	if at == nil {
@@ -205,7 +206,7 @@ func (d *direct) once(ctx context.Context, r *request, at *target, encodings []s
 	return res, nil
 }
 
-// sendAny sends a read through net/http and the SDK's signer.
+// sendAny sends a read with net/http and the SDK's signer. It handles the reads that the fast path, sendPlain, cannot.
 func (d *direct) sendAny(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
 	q := at.request.WithContext(ctx)
 	q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)
@@ -242,9 +243,10 @@ func (d *direct) url(r *request, at *target) *url.URL {
 	return &u
 }
 
-// header returns the signed header fields.
+// header returns the header fields of a read that the signature must cover.
 func (d *direct) header(r *request) http.Header {
-	h := make(http.Header, 14) // enough for a signed request; a map for more fields has twice the size
+	// 14 fields are enough for a signed request. A larger capacity would double the size of the map.
+	h := make(http.Header, 14)
 	for name, values := range d.signed {
 		h[name] = values
 	}
@@ -280,8 +282,9 @@ func newInvocation() string {
 // clockOfS3 returns the estimated time on S3's clock, for use in signatures.
 func (d *direct) clockOfS3() time.Time { return d.now().Add(time.Duration(d.skew.Load())) }
 
-// correct updates the estimate of S3's clock from a response, as the SDK does, because signatures are valid for only 15
-// minutes. It ignores very slow responses, and responses with an Age, which come from a cache.
+// correct updates the estimate of S3's clock from a response's Date header, as the SDK does. The node signs with this
+// estimate, because a signature is valid for only 15 minutes. correct ignores very slow responses. It also ignores
+// responses with an Age header, which come from a cache.
 func (d *direct) correct(h http.Header, sent time.Time) {
 	now := d.now()
 	if d.credentials == nil || d.skewless || h.Get("Age") != "" || now.Sub(sent) > 15*time.Minute {

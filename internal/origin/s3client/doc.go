@@ -3,12 +3,12 @@
 // The package owns the connections and the credentials, which never leave it. It checks every response: a response that
 // contradicts its request becomes object.ErrBroken or object.ErrGone, and its bytes never reach a caller.
 //
-// The SDK chooses the endpoint, manages the credentials, and signs all requests except the most common reads
-// (plainread.go). This package sends the requests for objects itself (direct). The SDK's client sends all other
-// requests, and all requests to buckets with special signing. This package parses the responses, because an Info keeps
-// every header as S3 sent it.
+// The SDK chooses the endpoint and manages the credentials. It also signs all requests except the most common reads,
+// which this package signs itself (plainread.go). Requests for objects bypass the SDK's client (direct.go). The SDK's
+// client sends all other requests, and all requests to buckets with special signing, such as directory buckets. This
+// package parses the responses itself, because an object.Info keeps every header as S3 sent it.
 //
-// For an origin with another API, a Dialect replaces the requests for objects.
+// If the origin does not have the S3 API, a Dialect sends the requests for objects.
 //
 // If a bucket cannot be read, the package also finds out which setting is wrong (check.go, fault.go).
 //

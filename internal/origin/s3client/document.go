@@ -12,8 +12,8 @@ import (
 	"rookery/internal/object"
 )
 
-// roots are the root elements of the documents (S3 API reference). At least one server, MinIO, writes
-// GetObjectAttributesResponse with a lower-case first letter.
+// roots maps each query operation to the root element of its XML response (S3 API reference). At least one server,
+// MinIO, writes GetObjectAttributesResponse with a lower-case first letter.
 var roots = [...]string{
 	object.ListObjectsV2:       "ListBucketResult",
 	object.ListObjects:         "ListBucketResult",
@@ -21,7 +21,7 @@ var roots = [...]string{
 	object.GetObjectTagging:    "Tagging",
 }
 
-// maxDepth limits the nesting of elements. No document of S3 is nested as deeply as this limit.
+// maxDepth limits the nesting of XML elements. S3's documents never reach this depth.
 const maxDepth = 16
 
 // shortObjectBytes is roughly the minimum size of an object's entry in a list.
@@ -46,8 +46,9 @@ func readDocument(text []byte, q *object.Query, view *object.View) (*object.Docu
 // wrote them. It returns an error if the document is not of the type that the query requests. It also returns an error
 // if a list has a key outside the query's prefix, because the reader is only authorised for that prefix.
 //
-// encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML 1.0 does not allow.
-// S3 clients accept them, but encoding/xml refuses them. It also would not reproduce the input exactly.
+// This code cannot use encoding/xml. S3 writes control characters in names as character references (&#x1;) that XML 1.0
+// does not allow. S3 clients accept these references, but encoding/xml refuses them. encoding/xml also would not
+// reproduce the input exactly.
 func (s *scanner) rewrite(q *object.Query, view *object.View) ([]byte, error) {
 	if root := roots[q.Operation]; !strings.EqualFold(string(s.root), root) {
 		return nil, fmt.Errorf("%w: <%s> in place of <%s>", errDocument, s.root, root)
@@ -71,13 +72,13 @@ func (s *scanner) rewrite(q *object.Query, view *object.View) ([]byte, error) {
 	return edited(s.text, edits), nil
 }
 
-// edit replaces a part of a text.
+// edit is a replacement in a text. The field by holds the new content for the bytes [from, to).
 type edit struct {
 	from, to int
 	by       []byte
 }
 
-// edited returns a copy of text with these edits, which do not overlap.
+// edited returns a copy of text with the edits applied. The edits must not overlap.
 func edited(text []byte, edits []edit) []byte {
 	slices.SortFunc(edits, func(a, b edit) int { return a.from - b.from })
 	out, from := make([]byte, 0, len(text)+64*len(edits)), 0
@@ -96,7 +97,7 @@ func (s *scanner) namesOf(view *object.View, urlEncoded bool) (edits []edit, err
 	}
 	for _, key := range s.keys {
 		text := string(s.text[key.from:key.to])
-		if text == "" { // a list's parameter that was not given
+		if text == "" { // the list has an empty element for a parameter that the request did not set
 			continue
 		}
 		rest, ok := withoutPrefix(text, view.Prefix, urlEncoded)
@@ -115,15 +116,15 @@ type scanner struct {
 	at    int
 	root  []byte   // nil before the root element
 	open  [][]byte // the names of the open elements, the root first
-	names []span   // the text of each Name below the root
-	keys  []span   // the text of each key, and of each prefix and marker
+	names []span   // the position of the text of each Name element directly below the root
+	keys  []span   // the position of the text of each key, prefix and marker
 
-	leaf       int        // where the text after the latest start tag begins
+	leaf       int        // the offset just after the latest start tag
 	contents   []contents // the objects of a list
-	urlEncoded bool       // a list says that its keys are URL-encoded
+	urlEncoded bool       // the list's EncodingType says that its keys are URL-encoded
 }
 
-// span is a part of a document.
+// span is the byte range [from, to) of a document.
 type span struct {
 	from, to int
 	isListed bool // the span is a name or a common prefix in a list
@@ -194,7 +195,7 @@ func (s *scanner) skip(end string) error {
 	return nil
 }
 
-// begin parses a start tag or an empty element.
+// begin parses a start tag, or a self-closing tag such as <a/>.
 func (s *scanner) begin(rest []byte) error {
 	name, end := startTag(rest)
 	switch {
@@ -238,8 +239,8 @@ func (s *scanner) close(rest []byte) error {
 	return nil
 }
 
-// spans returns the slice in which to record the position of the innermost element's text, or nil if that position is
-// not needed. isListed says that the text is an object's key or a common prefix in a list.
+// spans returns the slice (s.names or s.keys) that records the position of the current element's text. It returns nil
+// if the element's position is not needed. isListed says that the text is an object's key or a common prefix in a list.
 func (s *scanner) spans() (spans *[]span, isListed bool) {
 	depth := len(s.open)
 	if depth < 2 {
@@ -263,8 +264,8 @@ func (s *scanner) spans() (spans *[]span, isListed bool) {
 	return nil, false
 }
 
-// startTag parses a start tag or an empty element. It returns the element's name and the position of the closing ">",
-// or -1 if that is missing. The name is empty if it has characters that S3 does not use.
+// startTag parses a start tag or a self-closing tag. It returns the element's name and the position of the closing ">".
+// end is -1 if the ">" is missing. name is empty if the element's name has characters that S3 does not use.
 func startTag(tag []byte) (name []byte, end int) {
 	for end = 1; end < len(tag) && isInName[tag[end]]; {
 		end++
@@ -279,7 +280,8 @@ func startTag(tag []byte) (name []byte, end int) {
 	return name, tagEnd(tag)
 }
 
-// endTag returns the position of the ">" in the end tag of the innermost element; -1 for any other tag.
+// endTag checks that tag closes the innermost open element, and returns the position of the tag's ">". It returns -1
+// for any other tag.
 func (s *scanner) endTag(tag []byte) int {
 	if len(s.open) == 0 || !bytes.HasPrefix(tag[len("</"):], s.open[len(s.open)-1]) {
 		return -1
@@ -297,7 +299,8 @@ func (s *scanner) endTag(tag []byte) int {
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
-// tagEnd returns the position of a tag's ">", ignoring those in attribute values; -1 if there is none.
+// tagEnd returns the position of the ">" that ends a tag, or -1 if there is none. It skips any ">" inside an attribute
+// value.
 func tagEnd(tag []byte) int {
 	var quote byte
 	for i, c := range tag {

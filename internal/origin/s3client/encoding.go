@@ -11,21 +11,24 @@ import (
 
 const acceptEncoding = "Accept-Encoding"
 
-// Values of Accept-Encoding. They must not be modified.
+// These are the values that the node sends in Accept-Encoding. The slices must not be modified.
 var (
 	acceptGzip  = []string{"gzip"}
 	acceptPlain = []string{"identity"}
 )
 
 // front records how a front end, such as a proxy in front of S3, treats Accept-Encoding. S3 itself ignores that header,
-// and returns objects as they were stored. Proxies compress plain objects if gzip is accepted, Google decompresses
-// stored gzip unless gzip is accepted, and R2 does both. Safe for concurrent use.
+// and returns objects as they were stored. Front ends differ. Proxies compress uncompressed objects if the request
+// accepts gzip. Google decompresses objects stored as gzip if the request does not accept gzip. R2 does both. front is
+// safe for concurrent use.
 type front struct {
-	prefersPlain atomic.Bool // the last object arrived unchanged only when gzip was not accepted
-	// Some headers suggest that a proxy has changed the body. variesAnyway and isVagueAnyway record that such a hint
-	// has proved false, so that it no longer causes a request to be repeated. variesAnyway says that an unchanged
-	// object has come with Vary: Accept-Encoding. isVagueAnyway says that a response lacked a length or a strong ETag
-	// whether or not gzip was accepted.
+	// prefersPlain makes requests ask for "identity" instead of gzip. It is set if the latest comparison of both
+	// encodings (see choose) found the stored bytes in the response to "identity".
+	prefersPlain atomic.Bool
+	// Some response headers suggest that a proxy has changed the body, and the node then repeats the request with the
+	// other Accept-Encoding. These two flags record that such a hint was a false alarm, so that the node ignores the
+	// hint afterwards. variesAnyway says that an object arrived unchanged despite Vary: Accept-Encoding. isVagueAnyway
+	// says that a response lacked a length or a strong ETag with either Accept-Encoding.
 	variesAnyway, isVagueAnyway atomic.Bool
 }
 
@@ -103,8 +106,8 @@ func (d *direct) asStored(
 	return d.once(ctx, r, at, acceptPlain)
 }
 
-// choose compares two responses for the same object: plain is from a request that did not accept gzip, and packed is
-// from a request that did. choose returns the response that has the stored bytes.
+// choose compares two responses for the same object, and returns the response that has the bytes as they are stored.
+// plain answers a request that did not accept gzip, and packed answers a request that accepted gzip.
 func (f *front) choose(plain, packed *http.Response) *http.Response {
 	hasLostLength := plain.ContentLength < 0 && packed.ContentLength >= 0
 	isUnpacked := looksUnpacked(plain) && (hasLostLength || !isVague(packed))

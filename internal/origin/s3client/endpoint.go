@@ -47,9 +47,10 @@ func checkEndpointVariables() error {
 
 func isOn(variable string) bool { return strings.EqualFold(os.Getenv(variable), "true") }
 
-// chooseEndpoint sets the configured endpoint. If there is none, it applies AWS's variables for FIPS and dual-stack
-// endpoints, which the SDK itself only reads with the default credential chain. The variables must not apply to a
-// configured endpoint, because the SDK would then refuse every request.
+// chooseEndpoint points the SDK at the configured endpoint. If no endpoint is configured, it applies AWS's environment
+// variables for FIPS and dual-stack endpoints, because the SDK itself reads these variables only when it uses the
+// default credential chain. The variables must not apply to a configured endpoint, because the SDK would then refuse
+// every request.
 func chooseEndpoint(o *s3.Options, configured string) {
 	kind := &o.EndpointOptions
 	if configured != "" {

@@ -8,8 +8,9 @@ import (
 	"rookery/internal/object"
 )
 
-// ParseList returns the objects on a page of ListObjectsV2, and the token of the next page, which is "" after the last
-// page. The document must come from a Query without URLEncoded, because ParseList relies on Query's checks.
+// ParseList returns the objects on a page of ListObjectsV2, and the continuation token for the next page. The token is
+// "" after the last page. The document must come from Client.Query, because ParseList relies on the checks that Query
+// makes. The query must not have URLEncoded set.
 func ParseList(document string) (objects []object.Listed, next string, err error) {
 	rest := document
 	for {
@@ -38,7 +39,8 @@ func ParseList(document string) (objects []object.Listed, next string, err error
 	return objects, next, nil
 }
 
-// element returns the content of the next element of that name, and the text after it.
+// element finds the first XML element with the given name in text. It returns the element's content, and the text that
+// follows the element.
 func element(text, name string) (content, after string, ok bool) {
 	_, text, ok = strings.Cut(text, "<"+name+">")
 	if !ok {

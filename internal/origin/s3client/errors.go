@@ -19,9 +19,9 @@ import (
 // maxErrorBytes is how much of an error document is read.
 const maxErrorBytes = 64 << 10
 
-// refusal converts S3's error response into an error, and returns nil for a 2xx. It reads the body to its end, so that
-// the connection can be reused. The error for a redirect also wraps object.ErrBroken, because the sender has already
-// followed all permitted redirects.
+// refusal converts S3's error response into an error, and returns nil for a 2xx. It reads an error's body to the end,
+// so that the connection can be reused. The error for a redirect also wraps object.ErrBroken: the sender has already
+// followed all permitted redirects, so a redirect that gets here cannot be followed.
 func (k *responseChecker) refusal(res *http.Response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
 		k.standing.works()
@@ -44,7 +44,8 @@ func (k *responseChecker) refusal(res *http.Response) error {
 	return refused
 }
 
-// readRefusal reads an error response to its end. The document is empty if there is none.
+// readRefusal reads an error response to its end, and parses it. document is empty if the body has no XML error
+// document.
 func (k *responseChecker) readRefusal(res *http.Response) (refused *object.OriginError, document errorDocument) {
 	refused = &object.OriginError{
 		Status:     res.StatusCode,
@@ -65,7 +66,8 @@ func (k *responseChecker) readRefusal(res *http.Response) (refused *object.Origi
 	return refused, document
 }
 
-// readError reads an error document. A front end may have compressed it, since requests accept gzip.
+// readError reads the body of an error response, and decompresses it if necessary. The node's requests accept gzip, so
+// a proxy in front of S3 may have compressed the body.
 func readError(res *http.Response) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
 	if err != nil || res.Header.Get("Content-Encoding") != "gzip" || len(text) == 0 {
@@ -78,7 +80,8 @@ func readError(res *http.Response) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(plain, maxErrorBytes))
 }
 
-// elsewhereMessage tells the operator which keys to configure.
+// elsewhereMessage returns the error message for a redirect. The message tells the operator which configuration keys to
+// set.
 func elsewhereMessage(h http.Header, endpoint string) string {
 	return fmt.Sprintf("The bucket is elsewhere: region %q, endpoint %q, Location %q. Set s3.region and s3.endpoint.",
 		h.Get(bucketRegion), endpoint, h.Get("Location"))
@@ -153,9 +156,10 @@ func retryAfter(h http.Header, now time.Time) int {
 	return int((wait + time.Second - 1) / time.Second)
 }
 
-// sendError returns the error for a request that got no response. The wrapped OriginError is for clients. The cause may
-// contain addresses, so it is only for logs. The cause is included as text and not wrapped, because this package
-// implements its timeout by cancelling a context, and callers would mistake that for their own cancellation.
+// sendError returns the error for a request that got no response. The result wraps an OriginError, which clients may
+// see. The text of err is appended only for logs, because it may contain addresses. err itself is not wrapped: this
+// package implements its timeout by cancelling a context, so callers would mistake a timeout for their own
+// cancellation.
 func sendError(err error, silenced bool) error {
 	failed := &object.OriginError{Status: http.StatusBadGateway, Message: "The origin could not be reached."}
 	var netErr net.Error

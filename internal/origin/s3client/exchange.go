@@ -17,19 +17,23 @@ type exchange struct {
 	request context.Context // is canceled with the caller's context, or when S3 is silent for too long
 	cancel  context.CancelCauseFunc
 	silence silence
-	ignore  func() bool // after a call, the request goes on even if the breaker opens
-	client  *Client
-	kind    kind
-	name    string // the object's name as clients see it; "" if there is no object
-	start   time.Time
+	// ignore detaches the request from the replica's circuit breaker. After the call, the request is no longer canceled
+	// when the breaker opens.
+	ignore func() bool
+	client *Client
+	kind   kind
+	name   string // the object's name as clients see it; "" if there is no object
+	start  time.Time
 	// reply describes a read or a query for Options.Explain; nil for other requests.
-	reply        *object.Reply
-	cause        object.Cause // set by answered; a check sets it beforehand
-	unexplained  int64        // bytes that were received before cause was set
-	isAnswered   bool
-	clientName   string // as Usage.Client, set by answered
-	isOfClient   bool
-	bringsObject bool // a client's own request delivers the object, so the node sends no other
+	reply       *object.Reply
+	cause       object.Cause // why the request was sent; set by answered, or earlier by a check
+	unexplained int64        // body bytes received before cause was set; reported by answered
+	isAnswered  bool
+	clientName  string // the value for Usage.Client; set by answered
+	isOfClient  bool
+	// bringsObject says that a client has signed this request, and that the response delivers the object. The node then
+	// needs no request of its own for the object.
+	bringsObject bool
 }
 
 // begin starts an exchange. name is the S3 key that the request concerns, or "". The request must be sent with the
@@ -47,7 +51,7 @@ func (c *Client) begin(ctx context.Context, k kind, name string) (context.Contex
 // silenced reports whether the request was canceled because the origin sent nothing for too long.
 func (x *exchange) silenced() bool { return errors.Is(context.Cause(x.request), ErrSilent) }
 
-// unanswered ends an exchange without a response, and returns its error.
+// unanswered ends an exchange that got no response, and returns the error for the caller.
 func (x *exchange) unanswered(err error) error {
 	switch {
 	case x.caller.Err() != nil:
@@ -62,8 +66,8 @@ func (x *exchange) unanswered(err error) error {
 	return err
 }
 
-// answered records the exchange in the metrics and the usage, once its response header has been checked. A body may
-// follow.
+// answered records the request in the metrics and reports it to Options.Used. Call it once the response header has been
+// checked. The response body may still be unread.
 func (x *exchange) answered(err error) {
 	x.silence.leaveQueue()
 	x.silence.disarm()
@@ -75,7 +79,8 @@ func (x *exchange) answered(err error) {
 	x.countAccess(err)
 	x.client.standing.noteOutage(err)
 	name := x.name
-	if x.kind == permissionKind && err != nil { // the name is untrusted
+	// The name comes from a client whose request has failed, so the name is untrusted. Do not record it.
+	if x.kind == permissionKind && err != nil {
 		name = ""
 	}
 	u := usageOf(x.kind, err)
@@ -86,10 +91,10 @@ func (x *exchange) answered(err error) {
 	}
 }
 
-// receive counts bytes of a body.
+// receive counts n received bytes of the response body in the metrics and in the usage.
 func (x *exchange) receive(n int) {
 	x.client.count.bytes.Add(n)
-	if !x.isAnswered { // a document is read before answered is called
+	if !x.isAnswered { // an XML document is read before answered runs, so leave its bytes for answered to report
 		x.unexplained += int64(n)
 		return
 	}

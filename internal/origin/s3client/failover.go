@@ -14,12 +14,12 @@ type Breaker interface {
 	Opening() context.Context
 }
 
-// failoverKey is the context key for the Breaker of WithFailover.
+// failoverKey is the context key under which WithFailover stores the Breaker.
 type failoverKey struct{}
 
 // WithFailover returns a context for requests that can fail over to a healthy replica. Such a request waits at most
-// FailoverAfter for each further byte from S3, but its total time is not limited. When b opens, all such requests that
-// have no response yet fail as if they had timed out.
+// FailoverAfter for each further byte from S3, but its total time is not limited. When the circuit breaker b opens, the
+// requests that are still waiting for a response fail as if they had timed out.
 func WithFailover(ctx context.Context, b Breaker) context.Context {
 	return context.WithValue(ctx, failoverKey{}, b)
 }
@@ -27,8 +27,9 @@ func WithFailover(ctx context.Context, b Breaker) context.Context {
 // HasFailover reports whether ctx is from WithFailover.
 func HasFailover(ctx context.Context) bool { return ctx.Value(failoverKey{}) != nil }
 
-// silenceLimit returns how long S3 may be silent. If ctx is from WithFailover, silenceLimit also arranges for stop to
-// be called when the breaker opens. Call ignore once S3 has responded, so that stop is no longer called.
+// silenceLimit returns how long a request may wait without receiving anything from S3. If ctx is from WithFailover,
+// silenceLimit also arranges for stop to be called when the circuit breaker opens. Call the returned function, ignore,
+// once S3 has responded. It cancels that arrangement.
 func silenceLimit(ctx context.Context, timeout time.Duration, stop func()) (limit time.Duration, ignore func() bool) {
 	b, ok := ctx.Value(failoverKey{}).(Breaker)
 	if !ok {

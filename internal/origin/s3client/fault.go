@@ -27,12 +27,12 @@ const (
 	WrongClock
 )
 
-// Fault describes a wrong setting of one replica. Only Detail may contain addresses, configuration values and free text
-// from S3, so the other fields may be shown to callers without a token.
+// Fault describes a wrong setting of one replica. Addresses, configuration values and free text from S3 may appear only
+// in Detail. The other fields are therefore safe to show to callers that have no token.
 type Fault struct {
 	Cause   Cause
 	Replica string
-	Symptom string // S3's error code, or what happened in place of a response
+	Symptom string // S3's error code, or a description of the failure if S3 did not respond
 	Cure    string // advice that names the configuration key to change
 	Detail  string // S3's message, or the network's error
 }
@@ -61,7 +61,7 @@ func (a advisor) fault(cause Cause, symptom, cure, detail string) *Fault {
 	return &Fault{Cause: cause, Replica: a.o.Replica, Symptom: symptom, Cure: cure, Detail: detail}
 }
 
-// ofSilence returns the fault of a request that got no response.
+// ofSilence returns the Fault that explains why a request got no response.
 func (a advisor) ofSilence(err error) *Fault {
 	symptom, cure := "no answer", "check "+a.key("endpoint")+", and that this machine can reach it"
 	if a.o.Endpoint == "" {
@@ -118,7 +118,8 @@ func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	return a.notS3(symptom, e.Message)
 }
 
-// ofRefusal returns the fault for a refused signature, or for missing credentials.
+// ofRefusal returns the Fault that explains why S3 has refused the node's signature, or why the node has no
+// credentials.
 func (a advisor) ofRefusal(e *object.OriginError, h http.Header) *Fault {
 	code, region := cmp.Or(e.Code, noCredentials), expectedRegion(e, h)
 	isMalformed := code == "AuthorizationHeaderMalformed"
@@ -159,7 +160,8 @@ func (a advisor) credentialsCure() string {
 		"; for a public bucket, set " + a.key("anonymous") + " to true"
 }
 
-// notableSkew is the least difference between the clocks that is reported. S3 accepts 15 minutes.
+// notableSkew is the smallest difference between the node's clock and S3's clock that is reported. S3 itself accepts a
+// difference of up to 15 minutes.
 const notableSkew = 5 * time.Minute
 
 // skew returns how far this machine's clock is ahead of S3's; 0 if the response does not show it.
@@ -188,21 +190,24 @@ var (
 	expecting = regexp.MustCompile(`expecting ['"]([\w.-]{1,64})['"]`)
 	// expectedScope matches the message with which newer versions of Garage refuse a signature for another region.
 	expectedScope = regexp.MustCompile(`, expected: '\d{8}/([\w.-]{1,64})/`)
-	// garageRefusal matches Garage's messages about wrong credentials. Their code is a plain AccessDenied.
+	// garageRefusal matches the messages with which Garage refuses wrong credentials. The message is needed because
+	// Garage's error code for this case is only the generic AccessDenied.
 	garageRefusal = regexp.MustCompile(
 		`^Forbidden: (Invalid signature|No such key|Access key \S+ has expired|Garage does not support anonymous)`)
 )
 
-// refusesSignature reports whether an error response is about the node's signature, and not about its rights.
+// refusesSignature reports whether an error response says that the node's signature is invalid, as opposed to the node
+// lacking a permission.
 func refusesSignature(e *object.OriginError) bool {
 	return ownFaults[e.Code] || garageRefusal.MatchString(e.Message)
 }
 
-// isWrongScope reports whether Garage has refused a signature for another region. Garage's message says "unexpected
-// scope", or "expected scope" in version 0.8.0. Both messages quote the request's scope.
+// isWrongScope reports whether Garage has refused a request because it was signed for the wrong region. The region is a
+// part of the signature's credential scope. Garage's message says "unexpected scope", or "expected scope" in version
+// 0.8.0. Both messages quote the scope that the request had.
 func isWrongScope(e *object.OriginError) bool { return strings.Contains(e.Message, "expected scope: ") }
 
-// region returns the document's element Region; "" if it has none.
+// region returns the content of the document's Region element, or "" if the element is missing.
 func (d *errorDocument) region() string { return d.text("Region") }
 
 // text returns the content of an element in d.Others, or "" if the element is missing.
@@ -215,7 +220,7 @@ func (d *errorDocument) text(element string) string {
 	return ""
 }
 
-// expectedRegion returns the region that a response names; "" for none.
+// expectedRegion returns the bucket's region according to an error response, or "" if the response names no region.
 func expectedRegion(e *object.OriginError, h http.Header) string {
 	if found := expecting.FindStringSubmatch(e.Message); found != nil && strings.Contains(e.Message, "region") {
 		return found[1]

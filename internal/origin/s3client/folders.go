@@ -2,7 +2,8 @@ package s3client
 
 import "fmt"
 
-// ParseFolders returns the common prefixes on a page of a list. The document must meet the requirements of ParseList.
+// ParseFolders returns the common prefixes on a page of a list. As for ParseList, the document must come from
+// Client.Query, and the query must not have URLEncoded set.
 func ParseFolders(document string) (folders []string, err error) {
 	for {
 		entry, after, ok := element(document, "CommonPrefixes")

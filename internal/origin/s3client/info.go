@@ -22,8 +22,8 @@ var ours = map[string]bool{
 	"Proxy-Authentication-Info": true, "Te": true, "Trailer": true, "Transfer-Encoding": true, "Upgrade": true,
 }
 
-// newInfo creates the info from a 200. Its headers are sorted by name, since net/http does not
-// preserve the origin's order of different fields.
+// newInfo creates an object's info (its size and headers) from a 200 response. It sorts the headers by name, because
+// net/http does not preserve the order in which the origin sent different fields.
 func newInfo(res *http.Response, sent time.Time) *object.Info {
 	info := &object.Info{
 		Size:         res.ContentLength,
@@ -62,9 +62,9 @@ func checkInfoSize(info *object.Info) error {
 	return nil
 }
 
-// aged handles a response that has come from another cache. It appends the Age to fields, and returns the time from
-// which freshness counts, which is the time of the request minus the Age (RFC 9111 §4.2.3). It uses only the first
-// value of Age, and ignores an invalid one (§5.1).
+// aged accounts for the Age header of a response that has come from another cache. It appends the Age to fields. It
+// also returns the time from which freshness is measured: the time of the request minus the Age (RFC 9111 §4.2.3). aged
+// uses only the first value of Age, and ignores an invalid value (§5.1).
 func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field, time.Time) {
 	age, ok := object.DeltaSeconds(strings.TrimSpace(strings.SplitN(h.Get("Age"), ",", 2)[0]))
 	if !ok || age == 0 {
@@ -81,7 +81,8 @@ var renewedFields = []string{
 	"X-Amz-Object-Lock-Legal-Hold", "X-Amz-Restore", "X-Amz-Expiration", "X-Amz-Storage-Class",
 }
 
-// notModified returns the error for a 304.
+// notModified converts a 304 response into an *object.NotModified, which carries the header fields that the 304
+// updates.
 func notModified(h http.Header, sent time.Time) error {
 	e := &object.NotModified{ETag: h.Get("ETag"), LastModified: lastModified(h)}
 	for _, name := range renewedFields {
@@ -105,8 +106,8 @@ func valueOf(name, v string) (string, bool) {
 	return v, !hasControl(v)
 }
 
-// withoutCORS removes the CORS request headers from a Vary value. Requests to S3 have no Origin, and the gateway
-// applies its own CORS rules to clients.
+// withoutCORS removes the CORS request headers from a Vary value. These headers cannot affect a cached object: the
+// node's requests to S3 have no Origin, and the gateway applies its own CORS rules to clients.
 func withoutCORS(vary string) string {
 	var kept []string
 	for name := range strings.SplitSeq(vary, ",") {
@@ -119,7 +120,7 @@ func withoutCORS(vary string) string {
 	return strings.Join(kept, ", ")
 }
 
-// connectionNames returns the fields that Connection declares hop-by-hop.
+// connectionNames returns the field names that the Connection header lists. These fields are hop-by-hop.
 func connectionNames(h http.Header) []string {
 	var names []string
 	for _, v := range h.Values("Connection") {
@@ -147,7 +148,7 @@ func parseDate(text string) (time.Time, error) {
 	return http.ParseTime(text)
 }
 
-// lastModified returns the zero time if the date is missing or invalid.
+// lastModified returns the time in the Last-Modified header, or the zero time if the header is missing or invalid.
 func lastModified(h http.Header) time.Time {
 	t, err := parseDate(h.Get("Last-Modified"))
 	if err != nil {

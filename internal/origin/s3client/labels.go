@@ -20,10 +20,11 @@ func NewLabels(o Options) Labels {
 	return Labels{o.Metrics, fmt.Sprintf(`bucket=%q,replica=%q`, o.Name, o.Replica)}
 }
 
-// Name returns a metric's name with its labels. further has additional labels, and must be empty or begin with a comma.
+// Name returns a metric's name followed by its labels. The parameter further holds additional labels, and must be empty
+// or begin with a comma.
 func (l Labels) Name(metric, further string) string { return metric + "{" + l.both + further + "}" }
 
-// Counter returns the counter with that Name, and creates it if necessary.
+// Counter returns the counter whose name is l.Name(metric, further), and creates the counter if necessary.
 func (l Labels) Counter(metric, further string) *metrics.Counter {
 	return l.Set.GetOrCreateCounter(l.Name(metric, further))
 }

@@ -10,18 +10,22 @@ import (
 	"rookery/internal/object"
 )
 
-// isUnder reports whether a name in a list begins with the list's prefix. It calls beginsWith only if necessary, which
-// avoids converting the name to a string in the usual case of a name without XML references.
+// isUnder reports whether a name in a list begins with the list's prefix. The usual name has no XML references, and is
+// compared directly without being converted to a string. isUnder calls the slower beginsWith only if this fast
+// comparison does not succeed.
 func isUnder(text []byte, l *object.List) bool {
 	begins := len(text) >= len(l.Prefix) && string(text[:len(l.Prefix)]) == l.Prefix
 	beginsLiterally := begins && bytes.IndexByte(text, '&') < 0
 	return beginsLiterally || beginsWith(string(text), l)
 }
 
-// beginsWith reports whether a name in the XML of a list begins with the list's prefix. With encoding-type=url it
-// accepts three forms, because servers write a space as "+" or as %20, and versitygw ignores encoding-type. Without URL
-// encoding it does not check a prefix that has control characters: XML cannot represent those characters, and servers
-// write them in different ways.
+// beginsWith reports whether a name in the XML of a list begins with the list's prefix.
+//
+// With encoding-type=url it accepts three forms of the name: encoded with "+" for a space, encoded with %20 for a
+// space, and not encoded at all, because versitygw ignores encoding-type.
+//
+// Without URL encoding, a prefix that has control characters matches every name. XML cannot represent control
+// characters, and servers write them in different ways.
 func beginsWith(text string, l *object.List) bool {
 	name, ok := unescape(text)
 	switch {

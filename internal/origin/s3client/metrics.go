@@ -34,9 +34,9 @@ var kinds = [...]kind{getKind, headKind, listKind, attributesKind, taggingKind, 
 
 var outcomes = [...]string{"ok", "not_modified", "client_error", "error", "canceled"}
 
-// counters are the metrics of one replica. The counters exist from the start, so that rates begin
-// at zero. A histogram needs as much memory as all counters together, so it is created with the
-// first request of its kind: a node may have thousands of buckets that nobody reads.
+// counters are the metrics of one replica. The counters exist from the start, so that rates begin at zero. Each
+// histogram is created only with the first request of its kind. A histogram needs as much memory as all the counters
+// together, and a node may have thousands of buckets that nobody reads.
 type counters struct {
 	requests map[kind]map[string]*metrics.Counter
 	seconds  map[kind]func() *metrics.PrometheusHistogram
@@ -81,8 +81,9 @@ func (c *counters) request(k kind, err error, took time.Duration) {
 	}
 }
 
-// countAccess counts whether S3 has authorized the node's own request. Only reads and lists count as allowed or denied,
-// because a minimal IAM policy denies probes and checks, and a write may carry a client's signature.
+// countAccess counts whether S3 has authorized the node's own request. Only reads and lists count as allowed or denied.
+// Probes and checks are left out, because a correct but minimal IAM policy denies them. Writes are left out, because
+// they may carry a client's signature instead of the node's.
 func (x *exchange) countAccess(err error) {
 	var refused object.OriginError
 	if e, ok := errors.AsType[*object.OriginError](err); ok {

@@ -23,7 +23,7 @@ type view struct {
 	isWebServer bool
 	isLiteral   bool // the store does not interpret keys as paths
 	isAWS       bool
-	// pathHost is the endpoint's name if the node's own requests have the bucket in the path, and otherwise "".
+	// pathHost is the endpoint's host name if the node's own requests use path-style addressing. Otherwise it is "".
 	pathHost string
 }
 
@@ -70,8 +70,8 @@ func (v *view) toS3(q *object.Query) (err error) {
 }
 
 // listAtS3 translates a list's prefix and start key into S3 keys. Many tools create an empty object such as "team-a/"
-// for a folder. If that key is the view's own prefix, clients have no name for it, so a list of the whole view starts
-// after that key.
+// to represent a folder. If the view's prefix is "team-a/", that object's name would be empty for clients. To skip the
+// object, a list of the whole view starts after the key that equals the view's prefix.
 func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
 	if !v.isLiteral && !object.StaysInside(prefix) {
 		return "", "", outside()

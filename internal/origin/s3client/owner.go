@@ -21,13 +21,14 @@ const (
 // ErrOwnerUnknown says that S3 does not reveal the account that owns the bucket.
 var ErrOwnerUnknown = errors.New("S3 does not reveal the bucket's owner")
 
-// owners caches, for each account, whether it owns the bucket. Each bucket has such a cache, and most stay empty, so it
-// uses an LRU, which allocates nothing until its first entry.
+// owners caches, for each AWS account, whether the account owns the bucket. Each bucket has such a cache, and most of
+// the caches stay empty. They cost little, because the LRU allocates nothing until its first entry.
 type owners struct {
-	lock chan struct{} // allows one request at a time, since clients may name any account
+	// lock allows one request to S3 at a time. The limit is needed because clients may name any number of accounts.
+	lock chan struct{}
 
 	mu    sync.Mutex
-	known cache.LRU[string, owner] // by account
+	known cache.LRU[string, owner] // keyed by AWS account ID
 }
 
 type owner struct {
@@ -52,8 +53,8 @@ func (o *owners) put(account string, is bool, until time.Time) {
 	o.known.Add(account, owner{is, until})
 }
 
-// OwnedBy reports whether an AWS account owns a bucket, for clients that send
-// x-amz-expected-bucket-owner. Errors are ErrOwnerUnknown and those of Head.
+// OwnedBy reports whether an AWS account owns a bucket. It is needed for clients that send x-amz-expected-bucket-owner.
+// It returns ErrOwnerUnknown, or the same errors as Head.
 func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, error) {
 	c, err := c.of(ctx, bucket)
 	if err != nil {
@@ -72,7 +73,9 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 		return is, nil
 	}
 	status, err := c.headBucket(ctx, account)
-	if err == nil && status == http.StatusForbidden { // wrong account, if S3 accepts a request that names none
+	// A 403 may mean that another account owns the bucket, or that the node lacks permission. Ask again without naming
+	// an account. If S3 accepts that request, the account was wrong.
+	if err == nil && status == http.StatusForbidden {
 		status, err = c.headBucket(ctx, "")
 		if err == nil && status == http.StatusOK {
 			c.owners.put(account, false, c.now().Add(ownerFor))

@@ -11,9 +11,10 @@ import (
 	"rookery/internal/object"
 )
 
-// partHead turns the response to a HEAD of one part of a multipart upload into the part's own info. The size is the
-// part's, and the header keeps Content-Range, which gives the part's offset in the object. Checksums are dropped, since
-// they cover only the part. An S3 without support for parts answers 200, which is correct for part 1.
+// partHead converts the response to a HEAD with a part number into an info that describes only that part of a multipart
+// upload. The info's size is the size of the part. Its header keeps Content-Range, which gives the part's offset in the
+// object. Checksums are dropped, since they cover only the part. An S3 without support for parts responds with a 200
+// for the whole object, which is a correct response for part 1.
 func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time) (*object.Info, error) {
 	if err := k.refusal(res); err != nil {
 		if refused, ok := errors.AsType[*object.OriginError](err); ok &&

@@ -16,8 +16,9 @@ var errNotPassedOn = &object.OriginError{
 	Message: "Buckets with special signing cannot be read with credentials of S3.",
 }
 
-// Permit sends a client's own GET or HEAD of an object to S3, which verifies its signature and checks the client's
-// rights. Errors are S3's refusals (*object.OriginError), 412 and 416 included, and those of Head.
+// Permit forwards a client's own signed GET or HEAD to S3, so that S3 verifies the signature and checks the client's
+// permissions. If S3 refuses the request, even with a 412 or 416, the error is an *object.OriginError. The other errors
+// are the same as for Head.
 func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	c, err := c.forWrite(ctx, w)
 	if err != nil {
@@ -44,8 +45,8 @@ func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	return x.permission(res, w)
 }
 
-// permission checks S3's response to a request that a client has signed. It closes the response, unless it returns the
-// body in the result's Object.
+// permission converts S3's response to a request that a client has signed into an object.Permission. If the result has
+// an Object, the caller must close that Object's body. Otherwise permission closes the response itself.
 func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Permission, err error) {
 	c := x.client
 	if res.StatusCode != http.StatusNotModified {
@@ -73,11 +74,12 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 	return p, nil
 }
 
-// objectIn returns the object in the response to a request that a client has signed, or nil if its size or offset is
-// unknown.
+// objectIn returns the object's bytes and info from S3's response to a request that a client has signed. It returns nil
+// if the response does not give the object's size or the offset of the bytes.
 func (x *exchange) objectIn(res *http.Response) *object.Fetched {
 	const appended = "X-Amz-Transfer-Encoding"
-	if res.Header.Get(appended) == "append-md5" { // the SDK for Java asks for an MD5 after the body
+	// The SDK for Java asks S3 to append an MD5 to the body. Leave out these bytes, which are not part of the object.
+	if res.Header.Get(appended) == "append-md5" {
 		res.ContentLength -= md5.Size
 		res.Header.Del(appended)
 	}
@@ -117,7 +119,8 @@ func (k *responseChecker) refusalOfClient(res *http.Response) error {
 		refused.Message = elsewhereMessage(res.Header, document.Endpoint)
 		return fmt.Errorf("%w: %w", refused, object.ErrBroken)
 	}
-	ids := []string{"Resource", "RequestId", "HostId"} // the gateway adds its own values for these
+	// Drop these elements, because the gateway adds its own values for them.
+	ids := []string{"Resource", "RequestId", "HostId"}
 	refused.Details = document.details(func(element string) bool { return !slices.Contains(ids, element) })
 	return refused
 }

@@ -13,14 +13,15 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Most reads are plain: they name neither a version nor a part, and all their header fields are in canonical form. This
-// file writes the request head for such reads directly. That avoids building a URL and a header map, which net/http
-// would check and sort. All other requests are left to net/http and the SDK's signer.
+// This file is the fast path for plain reads. A read is plain if it names neither a version nor a part, and all its
+// header fields are already in the canonical form for signing. Most reads are plain. The fast path writes the request
+// line and the header fields directly as bytes. That avoids building a URL and a header map, which net/http would check
+// and sort. All other requests are left to net/http and the SDK's signer.
 
 // plainRead holds the parts of a read that its signature covers.
 type plainRead struct {
 	method, payloadHash string
-	path                []byte // escaped
+	path                []byte // the URL's path, percent-encoded
 	fields              []signedField
 }
 
@@ -28,7 +29,7 @@ type plainRead struct {
 type plainForm struct {
 	fields      []signedField
 	payloadHash string
-	lines       string // the fields that are not signed
+	lines       string // the unsigned fields, already encoded as header lines
 }
 
 // newPlainForm prepares a bucket's constant header fields for sendPlain. It returns nil if the signed fields are not
@@ -58,16 +59,16 @@ func isVisible(text string) bool {
 	return true
 }
 
-// hostOf returns the value of Host for a target. isPlain is false if net/http or the SDK's signer would change that
-// value.
+// hostOf returns the value of the Host header for requests to a target. isPlain is false if net/http or the SDK's
+// signer would rewrite the value, for example to remove a default port.
 func hostOf(at *target) (host string, isPlain bool) {
 	host = cmp.Or(at.request.Host, at.request.URL.Host)
 	hasDefaultPort := strings.HasSuffix(host, ":80") || strings.HasSuffix(host, ":443") || strings.HasSuffix(host, ":")
 	return host, isVisible(host) && !strings.Contains(host, "%") && !hasDefaultPort
 }
 
-// isPlain reports whether sendPlain can encode a read itself, without net/http and the SDK's signer. The node's
-// credentials must also be suitable, but appendPlain checks those.
+// isPlain reports whether sendPlain can encode a read itself, without net/http and the SDK's signer. isPlain does not
+// look at the node's credentials; appendPlain checks later that they are suitable too.
 func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 	_, isPlainHost := hostOf(at)
 	return d.plainForm != nil && isPlainHost && !at.exact &&
@@ -75,7 +76,8 @@ func (d *direct) isPlain(ctx context.Context, r *request, at *target) bool {
 		!trace.IsTraced(ctx) && d.pool.IsDirect(at.request)
 }
 
-// headBytes is large enough for the head of a read with a long name and a session token.
+// headBytes is the size of the buffer for a read's request line and header fields. It is large enough for a long object
+// name and a session token.
 const headBytes = 8 << 10
 
 var headBuffers = sync.Pool{New: func() any { return new([headBytes]byte) }}
@@ -100,14 +102,14 @@ func (d *direct) sendPlain(ctx context.Context, r *request, at *target, encoding
 	if err != nil {
 		return nil, fmt.Errorf("%s object: %w", r.method, err)
 	}
-	if isRedirect(res.StatusCode) { // its Location is relative to the object's URL
+	if isRedirect(res.StatusCode) { // a redirect's Location is relative to the object's URL, so fill in that URL
 		q.URL = d.url(r, at)
 	}
 	return res, nil
 }
 
-// appendPlain appends the request line, the signed fields and the signature of a plain read. It returns nil if the
-// credentials are not in canonical form, or after an error.
+// appendPlain appends the request line, the signed header fields and the signature of a read to head. It returns nil
+// after an error. It also returns nil, without an error, if the credentials are not in the canonical form for signing.
 func (d *direct) appendPlain(ctx context.Context, head []byte, r *request, at *target) ([]byte, error) {
 	read := plainRead{method: r.method, payloadHash: d.plainForm.payloadHash}
 	head = appendAll(head, r.method, " ")
@@ -138,7 +140,7 @@ func (d *direct) appendPlain(ctx context.Context, head []byte, r *request, at *t
 	return d.readSigner.appendSigned(head, &read, &keys, scope, d.clockOfS3()), nil
 }
 
-// appendFields appends the lines of fields. Their names get the case that net/http would give them.
+// appendFields appends one header line for each field. It capitalizes the field names as net/http would.
 func appendFields(head []byte, fields []signedField) []byte {
 	for _, f := range fields {
 		start := len(head)
@@ -154,7 +156,8 @@ func appendFields(head []byte, fields []signedField) []byte {
 	return head
 }
 
-// appendEscaped appends a name as a part of a path: all bytes but "/" and the unreserved ones of RFC 3986 are escaped.
+// appendEscaped appends an object's name to a URL path. It percent-encodes every byte except "/" and the unreserved
+// characters of RFC 3986.
 func appendEscaped(path []byte, name string) []byte {
 	const digits = "0123456789ABCDEF"
 	for i := range len(name) {

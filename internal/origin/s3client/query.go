@@ -117,7 +117,8 @@ func (c *Client) sendQuery(ctx context.Context, q *object.Query) (middleware.Met
 	return middleware.Metadata{}, fmt.Errorf("operation %d is not implemented", q.Operation)
 }
 
-// inRegion directs a query to the region in which the bucket was found.
+// inRegion is an option for the SDK's requests. It sends the request to the region in which the bucket was found, which
+// may differ from the configured region.
 func (c *Client) inRegion(o *s3.Options) {
 	if d, ok := c.objects.(*direct); ok && d.inRegion != nil {
 		o.Region = d.at.Load().region
@@ -182,7 +183,8 @@ func (v *view) attributes(q *object.Query) *s3.GetObjectAttributesInput {
 // passedOn lists the header fields of a query's response that clients may see.
 var passedOn = []string{"Last-Modified", "X-Amz-Delete-Marker", "X-Amz-Version-Id"}
 
-// checkQuery reads the document and replaces S3's names by those that clients see.
+// checkQuery checks S3's response to a query, and reads its XML document. In the document, it replaces S3's names with
+// the names that clients see.
 func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*object.Document, error) {
 	if err := c.responses.refusal(res); err != nil {
 		return nil, err

@@ -10,7 +10,8 @@ import (
 	"rookery/internal/object"
 )
 
-// fetchedRange checks and describes the response to a GET with Fetch.Range. The response must give the object's size.
+// fetchedRange checks the response to a GET for which Fetch.Range was set, and converts the response into a Fetched. It
+// returns an error if the response does not give the object's size.
 func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.Fetched, error) {
 	size := res.ContentLength
 	if res.StatusCode != http.StatusOK {
@@ -18,7 +19,8 @@ func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.F
 	}
 	from, to, err := r.Resolve(size)
 	if err != nil {
-		from, to = 0, 0 // an S3 that ignores Range also responds with a 200 to an unsatisfiable range
+		// The range is unsatisfiable, but an S3 that ignores Range still responds with a 200. Use none of the body.
+		from, to = 0, 0
 	}
 	f := &object.Fetched{ETag: res.Header.Get("ETag"), Offset: from, Length: to - from, Size: size}
 	isUsableWhole := res.StatusCode == http.StatusOK && from <= maxSkipped

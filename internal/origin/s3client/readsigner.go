@@ -25,15 +25,15 @@ type signingScope struct{ secret, date, region, service string }
 
 type signingKey struct {
 	of   signingScope
-	text string    // the scope in a signature
+	text string    // the credential scope, as it appears in the Authorization header
 	macs sync.Pool // HMACs (hash.Hash) that are initialized with the key
 }
 
 // signedField is a header field with its name in lower case, and without blanks in its value.
 type signedField struct{ name, value string }
 
-// appendSigned signs a read, and appends the signed header fields and the Authorization field to head, the encoded
-// request.
+// appendSigned signs a read. It appends the signed header fields and the Authorization field to head, which holds the
+// request as encoded so far.
 func (s *readSigner) appendSigned(
 	head []byte, r *plainRead, keys *aws.Credentials, scope signingScope, now time.Time,
 ) []byte {
@@ -46,7 +46,7 @@ func (s *readSigner) appendSigned(
 	head = appendFields(head, fields)
 
 	text, names := make([]byte, 0, 1024), make([]byte, 0, 160)
-	text = appendAll(append(appendAll(text, r.method, "\n"), r.path...), "\n\n") // no query
+	text = appendAll(append(appendAll(text, r.method, "\n"), r.path...), "\n\n") // the query string is empty
 	for _, f := range fields {
 		text, names = appendAll(text, f.name, ":", f.value, "\n"), appendAll(names, ";", f.name)
 	}

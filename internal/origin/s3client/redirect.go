@@ -23,9 +23,9 @@ type target struct {
 }
 
 // redirected returns the target of a redirect, or nil if the response is not a redirect that may be followed. S3
-// redirects requests for buckets in another region and for new buckets. Only S3 may receive the signature, so a
-// redirect must lead to the same object, either on the same host or in another AWS region. name is the object's key, or
-// "" for the bucket itself.
+// redirects requests for new buckets and for buckets in another region. The node's signature must not reach anyone but
+// S3. A redirect is therefore followed only if it leads to the same object, either on the same host or in another AWS
+// region. name is the object's key, or "" for a request to the bucket itself.
 func (d *direct) redirected(ctx context.Context, res *http.Response, name string, at *target) *target {
 	if to := d.moved(ctx, res, at); to != nil || !isRedirect(res.StatusCode) {
 		return to
@@ -59,8 +59,8 @@ func isRedirect(status int) bool {
 }
 
 // moved handles a response in which AWS says that the bucket is in another region. It returns the target in that
-// region, and directs later requests there. For any other response it returns nil. AWS names the region in a 400
-// instead of a redirect if the request has reached the bucket with a signature for the wrong region.
+// region, and directs later requests there. For any other response it returns nil. AWS usually names the region in a
+// redirect. It sends a 400 instead if the request has reached the bucket but was signed for the wrong region.
 func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *target {
 	mayNameRegion := isRedirect(res.StatusCode) || res.StatusCode == http.StatusBadRequest
 	if d.inRegion == nil || !mayNameRegion {

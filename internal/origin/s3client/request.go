@@ -18,7 +18,7 @@ type request struct {
 	object.Fetch
 }
 
-// part is the number of the part that a HEAD requests; 0 for none.
+// part returns the part number that a HEAD asks for, or 0 if the request is not a HEAD of a part.
 func (r *request) part() int {
 	if r.method == http.MethodHead {
 		return r.Key.Part
@@ -26,7 +26,7 @@ func (r *request) part() int {
 	return 0
 }
 
-// ranged returns the Range header, "" for the whole object.
+// ranged returns the value of the Range header, or "" if the request is for the whole object.
 func (r *request) ranged() string {
 	switch {
 	case r.Range.Kind != object.Whole:
@@ -42,8 +42,8 @@ type sender interface {
 	send(ctx context.Context, r *request) (*http.Response, error)
 }
 
-// bySDK signs and sends through the SDK's client. It is used for buckets with special signing:
-// directory buckets with their sessions, and ARNs.
+// bySDK signs and sends requests through the SDK's client. It is used for buckets that only the SDK can sign for:
+// directory buckets, which need sessions, and buckets that are named by an ARN.
 type bySDK struct {
 	client *s3.Client
 	bucket string
@@ -51,7 +51,8 @@ type bySDK struct {
 
 func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err error) {
 	defer noPanic(&err)
-	// The header is set directly, because the input's ChecksumMode would make the SDK verify the body.
+	// Set the checksum mode as a raw header. Setting ChecksumMode in the SDK's input would make the SDK verify the
+	// body.
 	var with []func(*s3.Options)
 	if r.IsWhole() {
 		with = append(with, s3.WithAPIOptions(smithyhttp.SetHeaderValue(checksumMode, enabled)))

@@ -10,14 +10,16 @@ import (
 	"rookery/internal/object"
 )
 
-// responseChecker turns S3's responses into results or errors. It updates standing with what each response shows about
-// the node's credentials and the bucket. It sends nothing, and is safe for concurrent use.
+// responseChecker turns S3's responses into results or errors. It also records in the field standing whether each
+// response shows a problem with the node's credentials or with the bucket. It sends nothing, and is safe for concurrent
+// use.
 type responseChecker struct {
 	standing *standing
 	now      func() time.Time
 }
 
-// head turns the response to a HEAD into an info. Its size is -1 if the response does not contain it.
+// head converts the response to a HEAD into an info. The info's Size is -1 if the response does not give the object's
+// size.
 func (k *responseChecker) head(res *http.Response, ifNoneMatch string, sent time.Time) (*object.Info, error) {
 	if res.StatusCode == http.StatusNotModified && ifNoneMatch != "" {
 		return nil, notModified(res.Header, sent)
@@ -31,9 +33,9 @@ func (k *responseChecker) head(res *http.Response, ifNoneMatch string, sent time
 	return newInfo(res, sent), nil
 }
 
-// get turns the response to a GET into a Fetched without its Body. If the response does not give the object's size,
-// Size is -1, and so is the Length of a whole object. get checks the version first, and returns ErrGone for a mismatch
-// even if the response has other faults.
+// get converts the response to a GET into a Fetched, and leaves Body for the caller to set. If the response does not
+// give the object's size, Size is -1. For a GET of the whole object, Length is then -1 too. get checks the object's
+// version first, so a wrong version gives ErrGone even if the response has other faults.
 func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	switch {
 	case res.StatusCode == http.StatusNotModified && f.IfNoneMatch != "":
@@ -54,7 +56,8 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 	return fetched(res, f, sent)
 }
 
-// fetched checks the status and the range of a response whose ETag has been checked, and describes its body.
+// fetched checks the status and the range of the response to a GET, and returns a Fetched that says which bytes the
+// body has. The caller has already checked the ETag.
 func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	etag := res.Header.Get("ETag")
 	switch {
@@ -84,8 +87,8 @@ func checkETag(etag, ifMatch string) error {
 	return fmt.Errorf("%w: ETag %s to If-Match %s", object.ErrGone, etag, ifMatch)
 }
 
-// maxSkipped is how many bytes before a range are read and discarded if an S3 ignores Range, which
-// RFC 9110 §14.2 allows.
+// maxSkipped limits how many bytes the node reads and discards to reach the start of a range. Skipping is needed if an
+// S3 ignores Range and sends the whole object, which RFC 9110 §14.2 allows.
 const maxSkipped = 1 << 30
 
 // checkPart checks that a 206 contains exactly the requested range.

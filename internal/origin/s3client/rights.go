@@ -14,8 +14,8 @@ import (
 )
 
 // RightsOf returns the IAM actions that AWS requires for a write, as text such as "s3:PutObject and s3:PutObjectAcl"
-// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for operations that the node does
-// not forward even if the bucket has writes enabled.
+// (S3 User Guide, "Required permissions for Amazon S3 API operations"). It returns "" for the operations that the node
+// refuses to forward even when the bucket has writes enabled.
 func RightsOf(w *object.Write) string {
 	query, _ := url.ParseQuery(w.Query) // ParseQuery returns the valid parameters despite an error
 	right := rightOfOperation(w, query)
@@ -37,7 +37,8 @@ func RightsOf(w *object.Write) string {
 
 func hasVersion(o object.Deleted) bool { return o.VersionID != "" }
 
-// rightsWithVersions lists the IAM actions that have an ObjectVersion form for requests that name a version.
+// rightsWithVersions lists the IAM actions whose name changes if the request names a version. For example, DeleteObject
+// becomes DeleteObjectVersion.
 var rightsWithVersions = []string{
 	"DeleteObject", "GetObjectAcl", "PutObjectAcl", "PutObjectTagging", "DeleteObjectTagging",
 }
@@ -107,8 +108,8 @@ func IsDenied(err error) bool {
 	return ok && refused.Status == http.StatusForbidden && (refused.Code == "AccessDenied" || refused.Code == "")
 }
 
-// deniedRights records, for each set of IAM actions, when a denial was last logged. There are only a few such sets. It
-// is safe for concurrent use.
+// deniedRights limits how often denied writes are logged. For each set of IAM actions, it records when a denial was
+// last logged. The map stays small, because there are only a few such sets. It is safe for concurrent use.
 type deniedRights struct {
 	mu   sync.Mutex
 	told map[string]time.Time
@@ -128,8 +129,9 @@ func (d *deniedRights) isDue(rights string, now time.Time) bool {
 	return true
 }
 
-// logDenial logs which IAM actions a write needs, if S3 has denied the write to the node. The client only gets a 403,
-// and cannot tell whether S3 or the node has denied the write. DeleteObjects reports its denials in the body of a 200.
+// logDenial logs which IAM actions a write needs, if S3 has denied the write to the node. The operator needs this log,
+// because the client only gets a 403 and cannot tell whether S3 or the node has denied the write. logDenial also checks
+// the body of a successful DeleteObjects, which reports its denials in a 200.
 func (s *standing) logDenial(w *object.Write, written *object.Written, err error) {
 	if w.Signed != nil {
 		return

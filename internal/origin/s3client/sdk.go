@@ -37,8 +37,8 @@ func (o *Options) Complete() error {
 	return nil
 }
 
-// prepare completes the options, and returns the SDK's configuration, the credentials of the default chain and the
-// transport. found is nil if the credentials are configured.
+// prepare checks the options and fills in the defaults. It returns the SDK's configuration, the credentials from the
+// default chain (found), and the transport. found is nil if the options do not use the default chain.
 func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, t *roundtrip.Transport, err error) {
 	if err := o.Complete(); err != nil {
 		return cfg, nil, nil, err
@@ -120,14 +120,16 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 		}, nil, nil
 	}
 	with := []func(*config.LoadOptions) error{
-		config.WithLogger(sdkLog{o.Log}), // the SDK logs to stderr, which may block
-		// The keys type schedules the renewals, so it needs the real expiry time.
+		config.WithLogger(sdkLog{o.Log}), // by default the SDK logs to stderr, where a write may block
+		// Make the SDK's cache report the real expiry time, which keys.finish needs to schedule the next renewal.
 		config.WithCredentialsCacheOptions(func(cache *aws.CredentialsCacheOptions) { cache.ExpiryWindow = 0 }),
 	}
 	if o.Region != "" {
 		with = append(with, config.WithRegion(o.Region))
 	}
-	if text := bundle(); text != nil { // unlike the SDK, bundle accepts the encodings in which editors save text
+	// Give the SDK the decoded contents of the CA file. If the SDK read the file itself, it would not accept all the
+	// text encodings in which editors save files.
+	if text := bundle(); text != nil {
 		with = append(with, func(l *config.LoadOptions) error { l.CustomCABundle = bytes.NewReader(text); return nil })
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, with...)
@@ -146,10 +148,10 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 	return cfg, found, nil
 }
 
-// leaveAnswer disables the SDK's response parser for the operations that this package uses. That parser fails on
-// malformed headers, and reads error documents of any length. For the same reasons, leaveAnswer removes the SDK's check
-// for an error in a 200, which checkQuery does instead. Requests that the SDK makes for itself, such as for the session
-// of a directory bucket, keep the SDK's parser.
+// leaveAnswer disables the SDK's response parser for the operations whose responses this package parses itself. The
+// SDK's parser fails on malformed headers, and reads error documents of any length. For the same reasons, leaveAnswer
+// removes the SDK's check for an error document in a 200; checkQuery makes that check instead. The SDK's internal
+// requests, such as creating a session for a directory bucket, keep the SDK's parser.
 func leaveAnswer(stack *middleware.Stack) error {
 	result := emptyResult(stack.ID())
 	if result == nil {
@@ -175,8 +177,8 @@ func encodingAfterSigning(stack *middleware.Stack) error {
 	return stack.Finalize.Insert(setter, "Signing", middleware.After)
 }
 
-// omitOperationName removes the parameter x-id, in which the SDK names the operation, before the request is signed. No
-// store needs it, and some refuse it.
+// omitOperationName removes the query parameter x-id before the request is signed. The SDK puts the operation's name in
+// that parameter. No store needs the parameter, and some stores refuse it.
 func omitOperationName(stack *middleware.Stack) error {
 	return stack.Build.Add(middleware.BuildMiddlewareFunc("OmitOperationName", func(
 		ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler,
@@ -211,8 +213,8 @@ func (s standIn) HandleDeserialize(
 	return out, metadata, err
 }
 
-// emptyResult returns an empty result of the type that the SDK expects; nil for operations that
-// this package does not use.
+// emptyResult returns an empty value of the type that the SDK expects as an operation's result. It returns nil if this
+// package does not parse the operation's response itself.
 func emptyResult(operation string) any {
 	switch operation {
 	case "GetObject":

@@ -37,8 +37,8 @@ func NewAccess(ctx context.Context, o Options) (*Access, error) {
 	}, nil
 }
 
-// Refused reloads the credentials of the default chain. Call it when the service has refused them, since a file or a
-// token may have been replaced.
+// Refused reloads the credentials of the default chain. Call it when the AWS service has refused the credentials,
+// because a credentials file or a token may have been replaced since they were loaded.
 func (a *Access) Refused() {
 	if a.found != nil {
 		a.found.renew()

@@ -62,9 +62,10 @@ func signedRequest(ctx context.Context, w *object.Write, at *target, content io.
 	case w.Method != http.MethodPut && w.Method != http.MethodPost && w.Method != http.MethodPatch:
 		sendVerbatim(q.Header, "Content-Length")
 	}
-	// If net/http saw either idempotency key, it would repeat a write whose response is lost.
+	// Hide these fields from net/http, so that they are sent unchanged. In particular, if net/http saw either
+	// idempotency key, it would repeat a write whose response is lost.
 	sendVerbatim(q.Header, "Trailer", "User-Agent", "Idempotency-Key", "X-Idempotency-Key")
-	q.Header["User-Agent"] = []string{""} // net/http would add its own
+	q.Header["User-Agent"] = []string{""} // an empty value stops net/http from adding its own User-Agent
 	return q, nil
 }
 
@@ -79,8 +80,8 @@ func sendVerbatim(h http.Header, names ...string) {
 	}
 }
 
-// withoutUpgrade closes the connection after a 101 response, which a signed Upgrade header can cause. No timeout would
-// apply to reads from that connection.
+// withoutUpgrade closes the connection if the response is a 101 (Switching Protocols). A client can cause a 101 by
+// signing an Upgrade header. The connection must not be used, because no timeout would apply to reads from it.
 func withoutUpgrade(res *http.Response, err error) (*http.Response, error) {
 	if err == nil && res.StatusCode == http.StatusSwitchingProtocols {
 		res.Body.Close()

@@ -11,16 +11,17 @@ import (
 	"rookery/internal/object"
 )
 
-// silence is a timer that runs only while the Client waits for the origin. Time spent waiting for a slow reader does
-// not count.
+// silence is the timeout for an origin that sends nothing. Its timer runs only while the Client waits for the origin.
+// Time spent waiting for a slow reader does not count.
 type silence struct {
 	limit time.Duration
 	timer *time.Timer
-	// long replaces limit while S3 works on a request that may take long. At other times it is 0.
+	// long is a longer timeout that replaces limit while S3 works on a slow operation, such as a list or a copy. At
+	// other times long is 0.
 	long atomic.Int64
 
-	mu       sync.Mutex  // keeps the timer from being armed again after the response
-	isQueued func() bool // nil if the timeout cannot be extended
+	mu       sync.Mutex  // keeps an extension from restarting the timer after the response has begun
+	isQueued func() bool // the callback from WithQueue; nil if the timeout cannot be extended
 }
 
 const (
@@ -33,8 +34,8 @@ const (
 type queueKey struct{}
 
 // WithQueue returns a context that extends a request's timeout while isQueued reports that S3 is still working through
-// earlier requests. S3 would carry out the request anyway, and a retry would go to the end of the queue. The extended
-// timeout never exceeds LongTimeout.
+// earlier requests. Timing out would not help: S3 would carry out the request anyway, and a retry would go to the end
+// of S3's queue. The extended timeout never exceeds LongTimeout.
 func WithQueue(ctx context.Context, isQueued func() bool) context.Context {
 	return context.WithValue(ctx, queueKey{}, isQueued)
 }
@@ -58,7 +59,7 @@ func (s *silence) start(ctx context.Context, long time.Duration, giveUp func()) 
 	})
 }
 
-// leaveQueue ends the extensions of the timeout. It is called when the response has begun.
+// leaveQueue stops any further extension of the timeout (see WithQueue). It is called when the response has begun.
 func (s *silence) leaveQueue() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,8 +69,8 @@ func (s *silence) leaveQueue() {
 func (s *silence) arm()    { s.timer.Reset(max(s.limit, time.Duration(s.long.Load()))) }
 func (s *silence) disarm() { s.timer.Stop() }
 
-// allowLong returns a context that raises the timeout to the duration long once the request has been sent. Until then
-// the normal timeout applies, so an unreachable S3 is detected as quickly as for other requests.
+// allowLong returns a context that raises the timeout to the parameter long, but only once the request has been sent.
+// Until then the normal timeout applies, so an unreachable S3 is detected as quickly as for other requests.
 func (s *silence) allowLong(ctx context.Context, long time.Duration) context.Context {
 	if long <= s.limit || HasFailover(ctx) {
 		return ctx

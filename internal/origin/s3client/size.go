@@ -11,10 +11,11 @@ import (
 	"rookery/internal/object"
 )
 
-// maxBuffered is how much of a body without a length is read in order to find its end.
+// maxBuffered is the most bytes that the node buffers to measure a body that has no Content-Length.
 const maxBuffered = 256 << 10
 
-// sized adds the object's size to the info of a HEAD whose response did not give it.
+// sized gets an object's size with a further request, and sets the size in info. It is needed if the response to a HEAD
+// did not give the size.
 func (c *Client) sized(ctx context.Context, key object.Key, info *object.Info) (*object.Info, error) {
 	size, err := c.size(ctx, key, info.ETag, http.MethodGet)
 	if err != nil {
@@ -35,7 +36,7 @@ func setSize(info *object.Info, size int64) {
 // of it to find its length. For a longer body it requests the size separately, and checks that the version is the same.
 func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
 	whole := f.Info != nil
-	// Without chunked encoding, a truncated body would look complete.
+	// Measure the body only if it has chunked encoding. Without that encoding, a truncated body would look complete.
 	if whole && slices.Contains(res.TransferEncoding, "chunked") {
 		text, err := x.readUpTo(res.Body, maxBuffered+1)
 		if err != nil {
@@ -66,7 +67,8 @@ func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *obj
 	return nil
 }
 
-// rest is a body whose first bytes were already read.
+// rest is a response body whose first bytes were already read into memory. Its Reader returns those bytes first, and
+// then the rest of the body.
 type rest struct {
 	io.Reader
 	io.Closer

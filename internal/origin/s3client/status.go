@@ -14,21 +14,23 @@ import (
 
 // standing records whether S3 accepts the node's credentials, and the fault that the last check has found.
 type standing struct {
-	log     *slog.Logger // with the bucket's name
+	log     *slog.Logger // adds the names of the bucket and the replica to each line
 	now     func() time.Time
 	advisor advisor
 	signed  bool
 	keys    *keys // nil if the credentials are configured
 
 	refused atomic.Pointer[Fault] // nil while S3 accepts the node's signature
-	told    atomic.Int64          // when a refusal was last logged
-	open    atomic.Bool           // a refusal has been logged, but the recovery has not
+	told    atomic.Int64          // when a refusal was last logged, in Unix nanoseconds
+	open    atomic.Bool           // a refusal has been logged, and no recovery has been logged since
 	denied  deniedRights
 	outage  atomic.Bool // see Client.ReportsOutage
 
-	found  atomic.Pointer[Fault] // from the last check; nil if it found none, or a request has succeeded since
-	warned atomic.Bool           // the warning of a check was logged
-	doubts chan struct{}         // signals that a check is needed; capacity 1
+	// found is the fault that the last check found. It is nil if the check found no fault, or if a request has
+	// succeeded since the check.
+	found  atomic.Pointer[Fault]
+	warned atomic.Bool   // a check's warning has been logged, and no further warning will be
+	doubts chan struct{} // tells Watch that a check is needed; its capacity is 1
 }
 
 // newStanding returns the initial standing of a client. region is the region for which the client signs its requests.
@@ -41,14 +43,16 @@ func newStanding(o Options, region string, found *keys) *standing {
 	}
 }
 
-// tellEvery is how often a continuing refusal is logged.
+// tellEvery is the shortest interval between two log lines about the same continuing refusal by S3.
 const tellEvery = time.Minute
 
-// refuse turns S3's refusal of the credentials into a 502, since the node and not the client has failed. h is the
-// header of the response, if there is one.
+// refuse records that S3 has refused the node's credentials, and returns a 502. The status is 502 because the failure
+// is the node's and not the client's. h is the header of S3's response, or nil if there was no response.
 func (s *standing) refuse(e *object.OriginError, h http.Header) error {
 	s.recordRefusal(s.advisor.ofRefusal(e, h))
-	s.requestCheck() // a probe may miss the recovery, because a 404 to a HEAD has no error code
+	// Request a check, which will detect when S3 accepts the credentials again. A health probe may not detect that: the
+	// probe is a HEAD, and a 404 to a HEAD has no error code to prove that the signature was accepted.
+	s.requestCheck()
 	return fmt.Errorf("%w: %w: %s", &object.OriginError{
 		Status: http.StatusBadGateway, Code: e.Code, Message: "The origin refuses the credentials of this node.",
 	}, ErrCredentials, e.Message)
@@ -70,14 +74,14 @@ func (s *standing) recordRefusal(f *Fault) {
 	}
 }
 
-// accept records that S3 accepts the credentials. Call it for responses that prove this.
+// accept records that S3 accepts the node's credentials. Call it only after a response that proves they are valid.
 func (s *standing) accept() {
 	if s.refused.Load() != nil && s.refused.Swap(nil) != nil && s.open.Swap(false) {
 		s.log.Info("S3 accepts this node's credentials again")
 	}
 }
 
-// works records that all settings are right. Call it for responses that prove this.
+// works records that all settings of the replica are right. Call it only after a response that proves they are.
 func (s *standing) works() {
 	s.accept()
 	if s.found.Load() != nil && s.found.Swap(nil) != nil {
@@ -85,8 +89,8 @@ func (s *standing) works() {
 	}
 }
 
-// doubtBucket requests a check after S3 has responded that the bucket is missing or elsewhere. Such a response alone
-// does not prove a fault, because it may concern the source of a copy.
+// doubtBucket requests a check of the settings after S3 has responded that a bucket is missing or is at another
+// endpoint. The response alone does not prove a wrong setting, because it may be about the source bucket of a copy.
 func (s *standing) doubtBucket() {
 	if s.advisor.o.Bucket != object.Every { // with object.Every, a missing bucket is normal
 		s.requestCheck()
@@ -131,12 +135,13 @@ func (c *Client) Refused() string {
 	return ""
 }
 
-// ReportsOutage reports whether S3's latest response said that S3 itself is failing or overloaded. Other nodes would
-// then get the same response, whereas a failure of the network or of a proxy may affect only this node.
+// ReportsOutage reports whether S3's latest response said that S3 itself is failing or overloaded. During such an
+// outage, other nodes would get the same response. In contrast, a failure of the network or of a proxy may affect only
+// this node.
 func (c *Client) ReportsOutage() bool { return c.standing.outage.Load() }
 
-// noteOutage updates the result of ReportsOutage. It ignores an error without a code, because errors for a HEAD never
-// have one.
+// noteOutage updates the result of ReportsOutage after a request. It ignores an error response that has no error code.
+// The missing code says nothing about who sent the error, because even S3's own errors for a HEAD have no code.
 func (s *standing) noteOutage(err error) {
 	failure, isFailure := errors.AsType[*object.OriginError](err)
 	if err != nil && !isFailure {

@@ -24,14 +24,14 @@ type Store struct {
 	timeout time.Duration
 }
 
-// NewStore returns a store. Like New it sends nothing to S3.
+// NewStore returns a Store for the bucket in o. It sends nothing to S3.
 func NewStore(ctx context.Context, o Options) (*Store, error) {
 	cfg, found, transport, err := o.prepare(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// Some S3s refuse the SDK's checksums. Buckets with Object Lock require a checksum, but they accept the Content-MD5
-	// that Put sends.
+	// Turn off the SDK's default checksums, which some S3 servers refuse. Buckets with Object Lock require a checksum,
+	// but they accept the Content-MD5 that Put sends.
 	cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 	return &Store{
 		client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout,

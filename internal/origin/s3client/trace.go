@@ -13,7 +13,8 @@ import (
 func (w wire) traced(r *http.Request, span *trace.Span) (*http.Response, error) {
 	span.Text("http.request.method", r.Method)
 	span.Text("server.address", r.URL.Hostname())
-	span.Text("url.full", r.URL.Scheme+"://"+r.URL.Host+r.URL.EscapedPath()) // the query may have a signature
+	// Leave out the URL's query, which may contain a signature.
+	span.Text("url.full", r.URL.Scheme+"://"+r.URL.Host+r.URL.EscapedPath())
 	span.Text("http.request.header.range", r.Header.Get("Range"))
 	res, err := w.send(r)
 	if err != nil {

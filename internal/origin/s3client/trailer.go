@@ -10,8 +10,8 @@ import (
 	"rookery/internal/object"
 )
 
-// uploadChunk is the size of the chunks of an upload with a trailer. AWS refuses chunks below 8 KiB, except the last,
-// and MinIO those above 16 MiB.
+// uploadChunk is the chunk size for an upload in the aws-chunked encoding, which has a trailing checksum. AWS refuses
+// chunks below 8 KiB, except for the last chunk. MinIO refuses chunks above 16 MiB.
 const uploadChunk = 256 << 10
 
 var errTrailer = &object.OriginError{
@@ -19,7 +19,7 @@ var errTrailer = &object.OriginError{
 	Message: "The value specified in the x-amz-trailer header is not supported",
 }
 
-// checksumBytes are the sizes of the checksums that S3 knows.
+// checksumBytes maps each checksum header that S3 supports to the size of the checksum in bytes.
 var checksumBytes = map[string]int{
 	"x-amz-checksum-crc32": 4, "x-amz-checksum-crc32c": 4, "x-amz-checksum-crc64nvme": 8,
 	"x-amz-checksum-md5": 16, "x-amz-checksum-sha1": 20, "x-amz-checksum-sha256": 32, "x-amz-checksum-sha512": 64,
@@ -56,16 +56,17 @@ func chunkStart(size int64) string { return strconv.FormatInt(size, 16) + "\r\n"
 
 func lastChunk(name, checksum string) string { return "0\r\n" + name + ":" + checksum + "\r\n\r\n" }
 
-// chunked encodes content as it is read. content must return an error instead of ending early.
+// chunked is a reader that applies the aws-chunked encoding to the field content. If content has fewer bytes than
+// announced, it must return an error other than io.EOF.
 type chunked struct {
 	content  io.Reader
-	left     int64 // bytes of the content that were not read
+	left     int64 // how many bytes of content are still unread
 	name     string
 	checksum func() string
 
-	framing string // encoded bytes to send before more content
+	framing string // chunk delimiters or the trailer, to be sent before any more content
 	inChunk int64  // content bytes left in the current chunk
-	ended   bool   // framing holds the last chunk and the trailer
+	ended   bool   // the last chunk and the trailer have been added to framing
 }
 
 func (c *chunked) Read(p []byte) (int, error) {

@@ -52,7 +52,7 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 		IdleConnTimeout:        90 * time.Second,
 		MaxResponseHeaderBytes: 2 * object.MaxInfoBytes,
 		ExpectContinueTimeout:  time.Second,
-		DisableCompression:     true, // Content-Encoding belongs to the object
+		DisableCompression:     true, // keep an object's Content-Encoding instead of decompressing the body
 	}
 	if o.BoundsOnlyIdle {
 		t.MaxConnsPerHost = 0
@@ -66,14 +66,15 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 		if trusted, err = readAuthorities(o.CAFile, o.Log); err != nil {
 			return nil, err
 		}
-		t.TLSClientConfig.RootCAs = trusted.latest() // for connections through a proxy
+		// TLS connections through an HTTP proxy are not set up by dialTLS, so they need the CA certificates here.
+		t.TLSClientConfig.RootCAs = trusted.latest()
 	}
 	t.DialTLSContext = dialTLS(t, trusted)
 	return &roundtrip.Transport{Transport: t}, nil
 }
 
-// dialTLS returns a dial function for TLS connections with the settings of t. If trusted is not nil, it provides the
-// CAs.
+// dialTLS returns a function that dials TLS connections with the settings of t. If trusted is not nil, each new
+// connection uses the latest CA certificates from trusted.
 func dialTLS(t *http.Transport, trusted *authorities) dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)
@@ -130,8 +131,9 @@ func (w wire) send(r *http.Request) (*http.Response, error) {
 	return resend(r, func() (*http.Response, error) { return w.RoundTrip(r) })
 }
 
-// resend calls send, and repeats a request without a body on another connection whenever TCP times out. In that case
-// either the request or its response has been lost in the network. The request's context limits the attempts.
+// resend calls send. If TCP times out and the request has no body, resend calls send again, which uses another
+// connection. A TCP timeout means that the request or its response was lost in the network. Only the request's context
+// limits the number of attempts.
 func resend(r *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 	for {
 		res, err := send()

@@ -31,21 +31,23 @@ var (
 // body.
 type upload struct {
 	w     *object.Write
-	keeps bool // every attempt can read the body from its start
-	// failure wraps object.ErrUpload. It is atomic because RoundTrip may return while another goroutine still reads.
+	keeps bool // the body is kept in memory, so every attempt can read it from its start
+	// failure is the error from reading the client's body, and wraps object.ErrUpload. It is atomic because RoundTrip
+	// may return while another goroutine is still reading the body.
 	failure atomic.Pointer[error]
 
 	// lock guards the fields below. An attempt that has ended may still hold the lock while waiting for the client's
 	// next bytes.
 	lock  chan struct{}
 	from  io.Reader
-	left  int64 // -1 if unknown
+	left  int64 // how many bytes the client has yet to send; -1 if unknown
 	kept  []byte
-	end   error  // io.EOF or the failure; nil until the body has ended
-	trail string // the checksum after the body
+	end   error  // how the body ended: io.EOF or an error; nil until the body has ended
+	trail string // the trailing checksum that the client sent after the body
 }
 
-// openUpload returns the body of a write. The caller calls free when S3 has answered.
+// openUpload returns the body of a write. The caller must call free once S3 has responded, to release the memory that
+// buffers the body.
 func (c *Client) openUpload(w *object.Write) (u *upload, free func(), err error) {
 	u = &upload{w: w, lock: make(chan struct{}, 1), from: cmp.Or[io.Reader](w.Body, http.NoBody), left: w.Length}
 	if w.Length == 0 || ignoresBody(w) {
@@ -60,8 +62,8 @@ func (c *Client) openUpload(w *object.Write) (u *upload, free func(), err error)
 	return u, func() {}, nil
 }
 
-// ignoresBody reports whether S3 may carry out a write as soon as it has the header: a deletion, a copy, or the start
-// of an upload in parts.
+// ignoresBody reports whether S3 may carry out a write as soon as it has the request's header, without reading the
+// body. That applies to a deletion, a copy, and the start of a multipart upload.
 func ignoresBody(w *object.Write) bool {
 	takesBody := w.Method == http.MethodPut || w.Method == http.MethodPost
 	if !takesBody || w.Source != nil {
@@ -83,7 +85,8 @@ func (u *upload) readAhead() error {
 	u.keeps = true
 	var piece [512]byte
 	for u.end == nil {
-		if _, _ = u.readAt(piece[:], int64(len(u.kept))); len(u.kept) > maxIgnoredBody { // u.end has the error
+		// readAt also stores its error in u.end, so its results can be ignored here.
+		if _, _ = u.readAt(piece[:], int64(len(u.kept))); len(u.kept) > maxIgnoredBody {
 			return errIgnoredBody
 		}
 	}
@@ -101,8 +104,8 @@ func (u *upload) failed() error {
 // checksum returns the value of the trailer. It may be called only after the last byte has been read.
 func (u *upload) checksum() string { return u.trail }
 
-// readAt reads the body from offset, which is how much the calling attempt has read so far. Unless the body is kept in
-// memory, only one attempt may read.
+// readAt reads the body from offset, which is how many bytes the calling attempt has read so far. Several attempts may
+// read only if the body is kept in memory.
 func (u *upload) readAt(p []byte, offset int64) (int, error) {
 	u.lock <- struct{}{}
 	defer func() { <-u.lock }()
@@ -113,7 +116,8 @@ func (u *upload) readAt(p []byte, offset int64) (int, error) {
 		return 0, u.end
 	}
 	n, err := u.readChecked(p)
-	if errors.Is(err, io.EOF) && u.w.ClientLeft != nil && u.w.ClientLeft() { // the close arrives after the last byte
+	// A client's close arrives after its last byte. So check at the end of the body whether the client has left.
+	if errors.Is(err, io.EOF) && u.w.ClientLeft != nil && u.w.ClientLeft() {
 		err = errClientLeft
 	}
 	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is a failure, not the end
@@ -127,7 +131,8 @@ func (u *upload) readAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// readChecked reads from the client. It returns the last bytes together with io.EOF or with another error.
+// readChecked reads from the client, and checks the lengths of the body and of its trailing checksum. The call that
+// returns the last bytes also returns the result of these checks: io.EOF or another error.
 func (u *upload) readChecked(p []byte) (n int, err error) {
 	if u.left < 0 {
 		return u.from.Read(p)

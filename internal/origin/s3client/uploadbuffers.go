@@ -15,10 +15,11 @@ import (
 const (
 	smallPiece = 32 << 10
 	largePiece = 256 << 10
-	// largePieceRecords is the size of a large piece plus the headers and tags of its TLS records.
+	// largePieceRecords is a buffer size that holds largePiece bytes after TLS encryption, which adds a header and an
+	// authentication tag to each record.
 	largePieceRecords = largePiece + 4<<10
-	// maxLargeUploads limits how many uploads of one Client use large buffers, which keeps their total at about 8 MiB
-	// with TLS. Further uploads use small buffers.
+	// maxLargeUploads limits how many uploads of one Client use large buffers at once. With TLS, the limit keeps the
+	// large buffers at about 8 MiB in total. Further uploads use small buffers.
 	maxLargeUploads = 16
 )
 
@@ -67,7 +68,7 @@ func (l largeUploads) copyFast(write func([]byte) error, from io.Reader) (writte
 	return written, err
 }
 
-// copyPiece writes the bytes of one read, and returns their number.
+// copyPiece reads once into buf, writes the bytes that it has read, and returns their number.
 func copyPiece(write func([]byte) error, from io.Reader, buf []byte) (int, error) {
 	n, err := from.Read(buf)
 	if n > 0 {
@@ -86,7 +87,8 @@ func (c *lenientConn) ReadFrom(r io.Reader) (int64, error) {
 	}, r)
 }
 
-// secureConn is a TLS connection that writes all records of a large piece with one system call.
+// secureConn is a TLS connection that speeds up uploads. It collects all the TLS records for one large buffer, and
+// writes them with a single system call.
 type secureConn struct {
 	*tls.Conn
 	below *sockets.Gatherer

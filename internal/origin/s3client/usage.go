@@ -8,7 +8,7 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// Usage counts requests to S3 and their bytes, for the bill.
+// Usage counts requests to S3 and their bytes, so that their cost can be estimated.
 type Usage struct {
 	// Requests is 1 if the Usage reports a request of any kind, and 0 if it reports bytes of a response body.
 	Requests int
@@ -16,7 +16,7 @@ type Usage struct {
 	// Avoidable says how avoidable the request was, from 0 to 1, as reported by Options.Explain.
 	Avoidable   float64
 	Gets, Heads int
-	Documents   int // lists, attributes and tags
+	Documents   int // requests for lists, object attributes and tags
 	// Errors counts requests that failed with a 5xx or got no response. These requests also count in Gets, Heads or
 	// Documents, unless they are writes.
 	Errors int
@@ -24,7 +24,8 @@ type Usage struct {
 	// bucket's owner, so they count in Requests but not in Gets.
 	RefusedClients int
 	Bytes          int64
-	// IsOfClient says that a client's read has caused the request. Client is then the name of that trace.Client.
+	// IsOfClient says that a client's read has caused the request. The field Client then holds that client's name (see
+	// trace.Client).
 	IsOfClient bool
 	Client     string
 }
@@ -73,7 +74,7 @@ func (x *exchange) explain(u *Usage, err error) {
 		u.Cause = object.CauseFailed
 	case x.kind == permissionKind:
 		x.explainPermission(u)
-	case x.cause == object.CauseCheck: // listAt has set the cause
+	case x.cause == object.CauseCheck: // listAt has already marked its request as a check
 		u.Cause = x.cause
 	case isDocument && x.reply == nil:
 		u.Cause = object.CauseList
@@ -87,7 +88,7 @@ func (x *exchange) explain(u *Usage, err error) {
 		r.IsBackground = object.PriorityOf(x.caller).Kind() == object.KindBackground
 		u.Cause, u.Avoidable = x.client.explainer(r)
 	}
-	if x.kind != permissionKind { // for a permission request, the client is unknown until S3 responds
+	if x.kind != permissionKind { // if a client signed the request, the client's identity is unknown until S3 responds
 		u.Client, u.IsOfClient = trace.ClientOf(x.caller)
 	}
 	x.cause, x.clientName, x.isOfClient = u.Cause, u.Client, u.IsOfClient
@@ -98,9 +99,9 @@ func (x *exchange) bytesUsage(n int64) Usage {
 	return Usage{Cause: x.cause, Bytes: n, IsOfClient: x.isOfClient, Client: x.clientName}
 }
 
-// explainPermission sets the cause of a request that a client has signed. If S3's response also delivers the object,
-// the request does not count as avoidable, because the node would otherwise have had to fetch the object with its own
-// credentials.
+// explainPermission sets the cause for a request that a client has signed, and that the node forwards to check the
+// client's permission. Such a request normally counts as avoidable. It does not if S3's response also delivers the
+// object, because the node would otherwise have had to fetch the object with its own credentials.
 func (x *exchange) explainPermission(u *Usage) {
 	if !x.bringsObject {
 		u.Cause, u.Avoidable = object.CausePermission, 1

@@ -8,9 +8,9 @@ import (
 // maxCheckDelay is the longest time between two checks of a replica with a fault, as a multiple of the probe interval.
 const maxCheckDelay = 5
 
-// Watch checks the bucket until ctx ends, and reports the results through Fault and the log. It checks at once,
-// whenever a response suggests a fault, and repeatedly while a fault lasts. The parameter every is the shortest time
-// between two checks. slots is a semaphore that limits concurrent checks.
+// Watch checks the bucket's settings until ctx ends, and reports the results through Client.Fault and the log. It runs
+// one check at the start, another whenever a response suggests a fault, and repeated checks while a fault lasts. The
+// parameter every is the shortest time between two checks. slots is a semaphore that limits concurrent checks.
 func (c *Client) Watch(ctx context.Context, slots chan struct{}, every time.Duration) {
 	for delay := every; ; {
 		select {
@@ -44,6 +44,6 @@ func (c *Client) Watch(ctx context.Context, slots chan struct{}, every time.Dura
 	}
 }
 
-// Fault returns the current fault, or nil. Unless Watch is running, the only fault that is detected is that S3 refuses
-// the node's signature.
+// Fault returns the replica's current fault, or nil. Most faults are detected only while Watch is running. Without
+// Watch, the Client detects only that S3 refuses the node's signature.
 func (c *Client) Fault() *Fault { return c.standing.current() }

@@ -32,8 +32,9 @@ var (
 // Write sends a request that changes the bucket. It repeats the request only if S3 cannot have carried it out. The
 // timeout limits each wait for S3, not the total time.
 //
-// The bucket is unchanged after object.ErrUpload or object.ErrNotBegun, or after an *object.OriginError that is Unsent
-// or has a status below 500. After any other error S3 may have carried out the write.
+// The error tells whether the bucket may have changed. The bucket is unchanged after object.ErrUpload and
+// object.ErrNotBegun. It is also unchanged after an *object.OriginError that has Unsent set or a status below 500.
+// After any other error, S3 may have carried out the write.
 func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	c, err := c.forWrite(ctx, w)
 	if err != nil {
@@ -80,21 +81,23 @@ func checkWrite(w *object.Write) error {
 	return nil
 }
 
-// isSignable reports whether a signature covers all of a query. The SDK's signer leaves out the parameters that
-// url.ParseQuery refuses. A "#" or a byte that needs escaping could end the query early at S3.
+// isSignable reports whether the node's signature would cover the whole query string as S3 sees it. Two things prevent
+// that. The SDK's signer leaves out the parameters that url.ParseQuery refuses. And a "#", or a byte that needs
+// escaping, could make S3 end the query string early.
 func isSignable(query string) bool {
 	_, err := url.ParseQuery(query)
 	return err == nil && !strings.ContainsFunc(query, func(r rune) bool { return r <= ' ' || r > '~' || r == '#' })
 }
 
-// ownRequest returns a request with the node's signature. content is the body without any encoding.
+// ownRequest builds the request for a write, and signs it with the node's own credentials. content supplies the body,
+// before any aws-chunked encoding.
 func (d *direct) ownRequest(ctx context.Context, w *object.Write, at *target, content *attempt) (*http.Request, error) {
 	q := at.request.WithContext(ctx)
 	q.Method, q.URL, q.Header = w.Method, writeURL(at, w), headerOf(w)
 	if w.Source != nil {
 		q.Header["X-Amz-Copy-Source"] = []string{copySource(w.Source)}
 	}
-	delete(q.Header, requestPayer) // the operator decides who pays
+	delete(q.Header, requestPayer) // the node's configuration, and not the client, decides who pays
 	if payer := d.signed[requestPayer]; payer != nil {
 		q.Header[requestPayer] = payer
 	}

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/s3api"
 )
 
-// writeAtS3 returns the request with keys at S3 in place of the names that clients use.
+// writeAtS3 returns the write with its object names translated from the names that clients use into S3 keys.
 func (v *view) writeAtS3(w *object.Write) (*object.Write, error) {
 	if w.Signed != nil { // a request that a client has signed already uses S3's keys
 		return w, nil
@@ -26,16 +26,18 @@ func (v *view) writeAtS3(w *object.Write) (*object.Write, error) {
 		err = outside()
 	case w.Method == http.MethodGet && (query.Has("uploads") || query.Has("versions")):
 		atS3.Query, err = v.listQueryAtS3(query)
-	case w.Method == http.MethodGet && w.Query == "versioning=": // the setting applies below the prefix too
+	// The bucket's versioning setting also applies to the keys under the prefix, so a client may read it.
+	case w.Method == http.MethodGet && w.Query == "versioning=":
 		return &atS3, nil
-	default: // the request would affect the whole bucket at S3
+	default: // refuse the request, because it would affect the whole bucket and not only the prefix
 		err = &object.OriginError{Status: http.StatusNotImplemented, Code: "NotImplemented"}
 	}
 	return &atS3, err
 }
 
-// listQueryAtS3 translates the query of ListObjectVersions or ListMultipartUploads into S3 keys. It keeps only one
-// value for each parameter, so that S3 cannot use a prefix other than the one that the client may list.
+// listQueryAtS3 translates the prefix and the key marker of ListObjectVersions or ListMultipartUploads into S3 keys. It
+// keeps only the first value of each parameter. Otherwise a client could send two prefixes, and S3 might use the prefix
+// that the client is not allowed to list.
 func (v *view) listQueryAtS3(query url.Values) (string, error) {
 	prefix, after, err := v.listAtS3(query.Get("prefix"), query.Get("key-marker"))
 	if err != nil {

@@ -72,15 +72,16 @@ func newWritten(res *http.Response) *object.Written {
 	return w
 }
 
-// mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen, instead of a document of
-// S3. A GET of an object's sub-resource can return an annotation of the object, or the object itself if the store does
-// not support the sub-resource.
+// mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen, instead of XML that S3
+// has written. That is possible for a GET of an object's sub-resource. Such a GET can return an annotation of the
+// object, or the object itself if the store does not support the sub-resource.
 func mayBeContent(write *object.Write) bool {
 	query, _ := url.ParseQuery(write.Query) // ParseQuery returns the valid parameters despite an error
 	return write.Method == http.MethodGet && write.Key.Name != "" && !query.Has("uploadId")
 }
 
-// readContent reads a body into w as it is, even if it begins with blanks or looks like an error.
+// readContent reads a response body into w.Document unchanged, even if the body begins with whitespace or looks like an
+// error document.
 func (x *exchange) readContent(from io.Reader, w *object.Written) (_ *object.Written, err error) {
 	switch w.Document, err = io.ReadAll(io.LimitReader(from, maxWriteAnswer+1)); {
 	case err != nil:
@@ -95,20 +96,21 @@ func (x *exchange) readContent(from io.Reader, w *object.Written) (_ *object.Wri
 // error.
 func (k *responseChecker) refusalOfWrite(res *http.Response, write *object.Write) error {
 	switch status := res.StatusCode; {
-	case status == http.StatusNotModified: // for a copy with an unmet condition, some stores send this instead of a 412
+	// Some stores send a 304 instead of a 412 if the condition of a copy is not met. Pass the 304 on.
+	case status == http.StatusNotModified:
 		return nil
 	case write.Signed != nil:
 		return k.refusalOfClient(res)
 	case status == http.StatusFound, status == http.StatusSeeOther:
-		// S3 may send these after it has carried out the write.
+		// S3 may send these redirects after it has carried out the write, so do not report them as a refusal.
 		return fmt.Errorf("%w: status %d. %s", object.ErrBroken, status, elsewhereMessage(res.Header, ""))
 	}
 	return k.refusal(res)
 }
 
-// readResult reads a document, and skips the whitespace that S3 sends as a keep-alive while it works. It calls working,
-// which may be nil, whenever such whitespace arrives. If working is not nil, a response that ends without a document
-// after that whitespace is an error.
+// readResult reads the XML document of a response. While S3 works on a slow write, it sends whitespace to keep the
+// connection alive. readResult skips this whitespace, and calls the callback working whenever some arrives. working may
+// be nil. If working is set, a response that has only the whitespace and no document is an error.
 func (x *exchange) readResult(from io.Reader, working func()) ([]byte, error) {
 	var text []byte
 	for received := 0; ; {
@@ -154,13 +156,13 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 
 // streamedBody is the body of a response that the node passes on as it arrives. Close ends the exchange.
 type streamedBody struct {
-	from     io.ReadCloser // a watchedBody
+	from     io.ReadCloser // the response body, wrapped in a watchedBody
 	exchange *exchange
 }
 
 func (b *streamedBody) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p)
-	b.exchange.silence.disarm()      // waiting for a slow client must not time S3 out
+	b.exchange.silence.disarm()      // time spent waiting for a slow client must not count against S3's timeout
 	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is no regular end
 		err = sendError(err, b.exchange.silenced())
 	}

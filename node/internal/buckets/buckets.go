@@ -12,21 +12,22 @@ import (
 	"rookery/node/internal/host"
 )
 
-// Origin is a bucket's S3. node.Origin documents the methods.
+// Origin sends requests to the S3 behind a bucket. node.Origin documents the methods.
 type Origin interface {
 	flight.Getter
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
 }
 
-// Tier is the external store for a bucket's records. node.Tier documents the methods.
+// Tier is an external cache, such as Redis, that stores a bucket's objects as records. node.Tier documents the methods.
 type Tier interface {
 	Get(ctx context.Context, key object.Key) (record []byte, err error)
 	Put(ctx context.Context, key object.Key, record []byte) error
 	MaxSize() int64
 }
 
-// Bucket is the internal form of a node.Bucket, where the settings are documented. Immutable except for its counters.
+// Bucket is the internal form of a node.Bucket; see that type for the meaning of the settings. A Bucket is immutable,
+// except for its counters.
 type Bucket struct {
 	Name              string
 	Origin            Origin
@@ -50,24 +51,27 @@ type Bucket struct {
 	TierCount *TierCounters // nil without a Tier
 	// IsRemoved is true if the bucket is no longer configured. Reads that began before the removal may continue.
 	IsRemoved bool
-	// IsUpload is true if Origin serves the bytes of an object that a client has just written.
+	// IsUpload is true if Origin is a wrapper that serves an object from the bytes that a client has just uploaded.
 	IsUpload bool
-	// WarnOriginID ensures that the warning about a peer with a different origin ID is logged only once.
+	// WarnOriginID ensures that the node warns only once about a peer that maps this bucket's name to another S3
+	// bucket.
 	WarnOriginID *sync.Once
 }
 
-// HasTier reports whether the bucket has an external tier that may hold the key. b may be nil. A tier holds no
-// variants: after a change of the council each record must be revalidated at S3, which has no variants, so a variant is
-// made again from its source instead. A tier holds no keys with a part number either, because no bytes are cached under
-// such keys.
+// HasTier reports whether the bucket has an external cache tier that may hold the key. b may be nil.
+//
+// A tier holds no variants (objects that the node derives from a source object). After the council has changed, each
+// record in the tier must be revalidated at S3. S3 has no variants, so a variant is derived from its source again
+// instead. A tier also holds no keys with a part number, because no bytes are cached under such keys.
 func (b *Bucket) HasTier(key object.Key) bool {
 	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
 }
 
-// fromKey is the context key for the bucket that a read began with.
+// fromKey is the context key under which Within stores a read's Bucket.
 type fromKey struct{}
 
-// Within returns a context that carries b, so that a read keeps using the bucket that it began with.
+// Within returns a context that carries b. A read with this context keeps using b, even if the configuration is
+// reloaded during the read.
 func (b *Bucket) Within(ctx context.Context) context.Context {
 	if Of(ctx) == b {
 		return ctx
@@ -75,7 +79,7 @@ func (b *Bucket) Within(ctx context.Context) context.Context {
 	return context.WithValue(ctx, fromKey{}, b)
 }
 
-// Of returns the bucket that a read began with, or nil.
+// Of returns the Bucket that Within has stored in ctx, or nil.
 func Of(ctx context.Context) *Bucket {
 	b, _ := ctx.Value(fromKey{}).(*Bucket)
 	return b
@@ -113,8 +117,9 @@ func (s Set) TiersForStore() func(object.Key) object.Tiers {
 	return nil
 }
 
-// tiers returns whether a key may be cached in memory and on disk. A read that began before its bucket was removed
-// keeps the removed bucket's setting, even if the bucket's name now falls under the wildcard bucket.
+// tiers returns whether a key may be cached in memory and on disk. If a reload has removed the key's bucket, reads that
+// began before the reload keep the removed bucket's setting. This holds even if the wildcard bucket now serves the same
+// bucket name.
 func (s Set) tiers(key object.Key) object.Tiers {
 	b := s[key.Bucket]
 	if b == nil || b.Place != key.Place {

@@ -13,10 +13,13 @@ import (
 type Counters struct {
 	Hot, Disk, Redis, Misses, Bypassed, Collapsed         *metrics.Counter
 	former, documentHits, documentMisses, documentsShared *metrics.Counter
-	FormerBytes                                           *metrics.Counter // copied from former owners
-	Replaced                                              *metrics.Counter // purges of replaced versions
-	ListedSuspect, ListedRenewed                          *metrics.Counter
-	// PeerHits and PeerMisses count the results from other nodes, by whether the other node had the object.
+	// FormerBytes counts the bytes that were copied from nodes that owned them before.
+	FormerBytes *metrics.Counter
+	// Replaced counts the purges that this node has requested because S3 had replaced a cached version.
+	Replaced                     *metrics.Counter
+	ListedSuspect, ListedRenewed *metrics.Counter
+	// PeerHits counts the reads that another node answered from its cache. PeerMisses counts the reads for which the
+	// other node did not have the object cached.
 	PeerHits, PeerMisses *metrics.Counter
 }
 
@@ -50,12 +53,13 @@ func NewCounters(set *metrics.Set, name string) *Counters {
 // Result counts a result from this node's memory or disk, or from S3.
 func (b *Counters) Result(res *object.Result) {
 	switch {
-	// The variant equals its source object. The source is read next, and that read is counted instead.
+	// The requested variant is identical to its source object. Count nothing here, because the source object is read
+	// next, and that read is counted.
 	case res.Info.Unchanged:
 		return
 	case res.Outcome == object.Bypass:
 		b.Bypassed.Inc()
-	case res.Outcome == object.Miss: // even if the object's first bytes were cached
+	case res.Outcome == object.Miss: // count a miss even if the object's first bytes were cached
 		b.Misses.Inc()
 	case res.Source == object.SourceHot:
 		b.Hot.Inc()
@@ -85,9 +89,10 @@ func (b *Counters) Document(res *object.Result) {
 	}
 }
 
-// PeerResult counts another node's result.
+// PeerResult counts a result that this node has received from another node.
 func (b *Counters) PeerResult(res *object.Result) {
-	// The variant equals its source object. The source is read next, and that read is counted instead.
+	// The requested variant is identical to its source object. Count nothing here, because the source object is read
+	// next, and that read is counted.
 	if res.Info.Unchanged {
 		return
 	}

@@ -1,5 +1,6 @@
-// Package entries reads and changes a node's local cache: the infos and bytes in the store, the hot set, and the
-// negative cache of 404s and 403s. It sends no requests to S3 or to other nodes.
+// Package entries reads and changes a node's local cache. The cache consists of the infos (sizes and headers) and bytes
+// of objects in the store, the hot set in memory, and the negative cache of 404s and 403s. The package sends no
+// requests to S3 or to other nodes.
 package entries
 
 import (
@@ -19,7 +20,8 @@ import (
 // maxNewer limits the number of keys in Cache.newer. Each key needs about 100 bytes.
 const maxNewer = 10_000
 
-// Cache keeps the hot set consistent with the stored infos. Safe for concurrent use.
+// Cache is a node's local cache. It keeps the hot set (the objects in memory) consistent with the infos in the store.
+// It is safe for concurrent use.
 type Cache struct {
 	host.Host
 	validity *validity.Rules
@@ -31,12 +33,12 @@ type Cache struct {
 	// Unstorable holds the keys whose latest info forbade storing the object. A range read of such a key fetches only
 	// the requested bytes, instead of the whole blocks that storing would need.
 	Unstorable    host.KeySet
-	changes       [4096]atomic.Uint64 // the change counts, each shared by many keys; see Changes
-	readingForHot sync.Map            // has the object.Hash of each large object that is being read into the hot set
+	changes       [4096]atomic.Uint64 // counts changes of stored infos; many keys share a counter (see Changes)
+	readingForHot sync.Map            // the object.Hash of each large object that is being read into the hot set
 
 	mu sync.Mutex
-	// newer records when S3 last responded about each key. If a former owner sends an info that was validated before
-	// that time, the info is outdated.
+	// newer records when S3 last responded about each key. The time is used to detect an outdated info from a node that
+	// owned the key before: the info is outdated if it was validated before the recorded time.
 	newer cache.LRU[object.Hash, time.Time]
 }
 
@@ -50,8 +52,9 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
 	}
 }
 
-// CurrentInfo returns the key's stored info. If the caller has already found no info, it passes the change count from
-// just before that lookup as absentAt, and otherwise 0. While the count is unchanged, CurrentInfo skips the lookup.
+// CurrentInfo returns the key's stored info. absentAt lets it skip a repeated lookup. A caller that has already looked
+// and found no info passes the value that Changes returned just before that lookup. If Changes still returns the same
+// value, CurrentInfo reports no info without reading the store. Other callers pass 0.
 func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool) {
 	if absentAt != 0 && absentAt == e.Changes(key) {
 		return object.Info{}, false
@@ -59,8 +62,8 @@ func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool)
 	return e.Store.Info(key)
 }
 
-// PutInfo replaces the key's stored info, and reports whether it did. If info describes a new version that must not or
-// cannot be stored, PutInfo still drops the old version's info.
+// PutInfo replaces the key's stored info, and reports whether it stored the new info. If the new info describes another
+// version, the old version's info is dropped even if storing the new info is forbidden or fails.
 func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
 	if e.AdmitInfo(key, info) {
 		_, isStored = e.ReplaceInfo(key, info, 0)
@@ -80,20 +83,24 @@ func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
 }
 
 // ReplaceInfo is the second step of PutInfo, and writes the info to the store. If the object is unchanged, it updates
-// only the time of validation and the purge index. absentAt is 0, or the key's change count at which the caller found
-// no stored info (see CurrentInfo). known is the key's change count after this write, to be passed to PutHot. known is
-// 0 if PutHot must check the stored info itself.
+// only the time of validation and the purge index.
+//
+// absentAt is the key's change count (see Changes) at which the caller found no stored info, or 0. The result known is
+// the key's change count after this write. Pass it to PutHot, which can then skip reading the stored info. known is 0
+// if PutHot must read the stored info.
 func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) (known uint64, isStored bool) {
 	old, ok := e.CurrentInfo(key, absentAt)
 	changes := e.Changes(key)
 	var err error
-	// Two weak ETags may be equal for different bytes (RFC 9110 §8.8.1).
+	// Treat the object as unchanged only if its ETag is strong. Two weak ETags may be equal for different bytes (RFC
+	// 9110 §8.8.1).
 	if ok && old.Strong() && IsSameObject(&old, info) {
 		err = e.Store.Renew(key, info.Version, info.Validated, info.Note)
 	} else {
 		err = e.Store.PutInfo(key, info)
 	}
-	// If the change count rose by more than 1, another goroutine may have stored another info after this one.
+	// Set known only if the change count rose by exactly 1. If it rose by more, another goroutine may have overwritten
+	// this info already.
 	if e.countChange(key) == changes+1 && err == nil && !validity.IsSuspect(info) {
 		known = changes + 1
 	}
@@ -104,7 +111,7 @@ func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) 
 		}
 	}
 	if hot, ok := e.Store.Hot(key); ok && !IsSameObject(&hot.Info, info) {
-		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
+		e.Store.DropHot(key) // the stored info must change first, and the hot set second; see PutHot
 	}
 	return known, err == nil
 }
@@ -115,7 +122,8 @@ func IsSameObject(a, b *object.Info) bool {
 		a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
 }
 
-// DropInfo drops the info of a version that S3 has replaced or deleted. The zero version matches any stored version.
+// DropInfo drops the stored info of version v, which S3 has replaced or deleted. If v is the zero Version, it drops the
+// info of whichever version is stored.
 func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	e.SetNewer(key)
 	isAny := v == object.Version{}
@@ -124,19 +132,19 @@ func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	}
 	e.countChange(key)
 	if hot, ok := e.Store.Hot(key); ok && (isAny || hot.Info.Version == v) {
-		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
+		e.Store.DropHot(key) // the stored info must change first, and the hot set second; see PutHot
 	}
 }
 
-// MarkSuspect forces the next read of a stored version to revalidate it. The mark consists of erasing the stored info's
-// time of validation, so it survives a restart, and older releases treat the info as stale.
+// MarkSuspect forces the next read of the stored version v to revalidate it with S3. It does so by erasing the time of
+// validation in the stored info. The effect therefore survives a restart, and older releases treat the info as stale.
 func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
 	if err := e.Store.Suspect(key, v); err != nil {
 		e.DropInfo(key, v)
 	}
 	e.countChange(key)
 	if hot, ok := e.Store.Hot(key); ok && hot.Info.Version == v {
-		e.Store.DropHot(key) // must follow the change of the stored info; see PutHot
+		e.Store.DropHot(key) // the stored info must change first, and the hot set second; see PutHot
 	}
 }
 
@@ -160,7 +168,8 @@ func (e *Cache) NewerSince(key object.Key) time.Time {
 // caller that found no info in the store need not look again while the count stays the same.
 func (e *Cache) Changes(key object.Key) uint64 { return e.changesOf(key).Load() + 1 }
 
-// countChange raises the key's change count and returns it. Call it after the change of the store.
+// countChange increments the key's change count, and returns the new count. Call it after changing the key's info in
+// the store.
 func (e *Cache) countChange(key object.Key) uint64 { return e.changesOf(key).Add(1) + 1 }
 
 func (e *Cache) changesOf(key object.Key) *atomic.Uint64 {
@@ -187,8 +196,8 @@ type cachedError struct {
 	until      time.Time
 }
 
-// Get returns the key's cached error, or nil. The error's field Remembered has its remaining lifetime. Get also returns
-// the purge index from before S3 was asked.
+// Get returns the key's cached error, or nil. It sets the error's field Remembered to how much longer the error stays
+// cached. Get also returns the purge index that was read before the failed request was sent to S3.
 func (c *Negative) Get(key object.Key) (*object.OriginError, object.PurgeIndex) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"rookery/store"
 )
 
-// Resumer supplies the rest of a body after reading its file on the disk has failed. Resume opens the bytes of the
-// info's version, starting at the offset from, at any source that has them.
+// Resumer supplies the rest of a response body after reading the cached file from the disk has failed. Resume returns
+// the bytes of the version that info describes, starting at the offset given by the parameter from. It may use any
+// source that has the bytes.
 type Resumer interface {
 	Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error)
 }
@@ -21,8 +22,8 @@ type fileBody struct {
 	hit  *store.Hit // nil after Close
 	rest Resumer
 	pos  int64
-	from io.ReadCloser // the bytes from pos on; nil before the first Read
-	err  error         // the error of openRest
+	from io.ReadCloser // reads the bytes from pos to the end; nil before the first Read
+	err  error         // the error that openRest has returned
 }
 
 func (b *fileBody) Span(most int64) object.Span {
@@ -34,9 +35,9 @@ func (b *fileBody) Span(most int64) object.Span {
 
 func (b *fileBody) Skip(n int64) { b.pos += n }
 
-// Read returns the bytes that the kernel has not sent from the file. If they can no longer be loaded from the file,
-// Read gets them from the Resumer. That happens if the file has changed, or if its segment was evicted while the client
-// paused.
+// Read returns the bytes that the kernel has not already sent from the file. It loads them from the file if it can, and
+// otherwise gets them from the Resumer. Loading fails if the file has changed, or if the store evicted the file's
+// segment while the client paused.
 func (b *fileBody) Read(p []byte) (int, error) {
 	if b.from == nil && b.err == nil {
 		b.from, b.err = b.openRest()

@@ -9,8 +9,8 @@ import (
 	"rookery/store"
 )
 
-// ReadHot answers from the hot set, with this node's own object or a copy of another node's. It
-// returns (nil, nil) if the object is not there, is not fresh, or may have been purged.
+// ReadHot answers a read from the hot set in memory, which holds both objects that this node owns and copies of other
+// nodes' objects. It returns (nil, nil) if the object is not in the hot set, is not fresh, or may have been purged.
 func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 	hot, ok := e.Store.Hot(req.Key)
 	if !ok {
@@ -47,12 +47,14 @@ func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 	return res, nil
 }
 
-// PutHot offers a complete object to the hot set, which then owns body. known is the key's change count at the time
-// when the info was read or stored, or 0 if the caller does not have it.
+// PutHot passes a complete object to the hot set, which decides whether to keep it and takes ownership of body. known
+// is the value that Changes returned for the key when info was read or stored, or 0 if the caller does not have that
+// value.
 //
-// If another version is stored meanwhile, this object must not stay in the hot set. A goroutine that stores another
-// version changes the stored info first and checks the hot set second. PutHot changes the hot set first and checks the
-// stored info second. So at least one of the two sees the other's change, and drops the object from the hot set.
+// If another goroutine stores a new version at the same time, the old object must not stay in the hot set. That
+// goroutine changes the stored info first and checks the hot set second. PutHot changes the hot set first and checks
+// the stored info second. So at least one of the two sees the other's change, and drops the old object from the hot
+// set.
 func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uint64) {
 	isKnown := func() bool { return known != 0 && known == e.Changes(key) }
 	if !isKnown() && e.hasChanged(key, info) {
@@ -64,8 +66,8 @@ func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uin
 	}
 }
 
-// PutHotInfo offers an info without its bytes to the hot set. Such an entry can answer a HEAD, or a conditional request
-// from a client that already has the object.
+// PutHotInfo passes an object's info without the bytes to the hot set, which decides whether to keep it. Such an entry
+// can answer a HEAD, or a conditional request from a client that already has the object.
 func (e *Cache) PutHotInfo(key object.Key, info *object.Info) {
 	if _, ok := e.Store.Hot(key); ok || !e.Rings.Owns(key, 0, info.Size) {
 		return
@@ -81,8 +83,9 @@ func (e *Cache) recheckHot(key object.Key, info *object.Info) {
 	}
 }
 
-// hasChanged reports whether the stored info differs from info, or is marked as suspect. A missing info counts as a
-// change, unless the store currently accepts no writes and so could not have stored the info.
+// hasChanged reports whether the key's stored info differs from the parameter info, or is marked as suspect. A missing
+// stored info normally counts as a change. The exception is a store that currently accepts no writes, because that
+// store could not have saved the info.
 func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
 	now, ok := e.Store.Info(key)
 	if !ok {
@@ -91,9 +94,9 @@ func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
 	return !IsSameObject(&now, info) || validity.IsSuspect(&now)
 }
 
-// KeepLargeHot offers an object of more than store.HotMax bytes to the hot set, if this node owns it and the result is
-// a hit with all of its bytes. The store keeps such an object in several pieces, so KeepLargeHot reads the result's
-// body into one buffer. On an error it closes the body.
+// KeepLargeHot tries to add an object of more than store.HotMax bytes to the hot set. It does so only if this node owns
+// the object, and res is a cache hit for the whole object. The store keeps a large object in several pieces, so
+// KeepLargeHot reads the body of res into one buffer. On an error it closes the body.
 func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error {
 	key, size := req.Key, res.Info.Size
 	if size <= store.HotMax || res.Length != size || !e.Store.FitsHot(key, size) {
@@ -106,9 +109,9 @@ func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error 
 	return e.ReadForHot(key, res, func(body []byte) { e.PutHot(key, &res.Info, body, 0) })
 }
 
-// ReadForHot reads a result's body into memory, passes the bytes to put, and makes them the result's new body. For a
-// body of more than store.HotMax bytes, it does nothing if another call is already reading the same key, or if the
-// memory budget for fetches has no room. On an error it closes the body.
+// ReadForHot reads the body of res into memory, calls put with the bytes, and makes the bytes the new body of res. On
+// an error it closes the body. A body of more than store.HotMax bytes is left unread in two cases: if another call is
+// already reading the same key, or if the memory budget for fetches has no room.
 func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []byte)) error {
 	var reserved reservation
 	if res.Length > store.HotMax {
@@ -133,9 +136,9 @@ func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []b
 	return nil
 }
 
-// lenderOf returns the object.Lender that keeps a body's memory charged to a budget while a client reads the body. The
-// lender comes from the hot set if the hot set has kept the body, and is otherwise the reservation. lenderOf returns
-// nil for a small body, for which nothing was reserved.
+// lenderOf returns an object.Lender, which keeps the memory of body charged to a budget until the client has read the
+// body. If the hot set has kept the body, the memory is charged to the hot set, and lenderOf releases reserved.
+// Otherwise lenderOf returns reserved itself. It returns nil for a small body, for which nothing was reserved.
 func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) object.Lender {
 	if reserved == nil {
 		return nil

@@ -11,31 +11,33 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// listedSlots is the number of slots in Listed. Each slot takes 24 bytes.
+// listedSlots is the number of slots in the hash table Listed. Each slot takes 24 bytes.
 const listedSlots = 1 << 14
 
-// Listed is a hash table of the entries of recent lists. Another node that has not yet applied a list may return an
-// older version than the list shows, and this node must not cache that result. The table must never lose an entry
-// early, so colliding keys share a slot instead of evicting each other. A collision only stops this node from copying
-// some objects for a moment. Safe for concurrent use.
+// Listed is a hash table that remembers which object versions recent lists have shown. Another node that has not yet
+// compared its cache with a list may return an older version than the list shows. This node uses the table to avoid
+// caching such a result.
+//
+// The table must never lose an entry early, so colliding keys share a slot instead of evicting each other. A collision
+// only stops this node from caching copies of some objects for a moment. Listed is safe for concurrent use.
 type Listed struct {
 	Began time.Time // when the table began to record lists
 	now   func() time.Time
 	seed  maphash.Seed
 
 	mu    sync.Mutex
-	slots []listedSlot // nil until the first list
+	slots []listedSlot // allocated when the first list is added
 }
 
 // listedSlot summarises the list entries of all keys that hash to one slot. Its times are offsets from Listed.Began. A
 // time of zero means that no such entry was recorded.
 type listedSlot struct {
-	entry      uint64        // a hash of the newest entry
-	until      time.Duration // timing.ListSpread after the newest entry
-	otherUntil time.Duration // timing.ListSpread after the newest entry with another hash
+	entry      uint64        // a hash of the slot's newest list entry
+	until      time.Duration // when the newest entry expires: timing.ListSpread after it was added
+	otherUntil time.Duration // like until, but for the newest list entry with a different hash
 }
 
-// slot returns a key's slot, and the hash of an entry for the key. The caller holds mu.
+// slot returns the table slot for key, and a hash of the key together with the list entry e. The caller holds mu.
 func (l *Listed) slot(key object.Key, e *object.ListEntry) (slot *listedSlot, entry uint64) {
 	type version struct {
 		key           object.Hash
@@ -66,7 +68,7 @@ func (l *Listed) Add(list *object.Listing) {
 }
 
 // MayContradict reports whether an info from another node may describe an older version than a recent list has shown.
-// asked is when that node was asked.
+// The parameter asked is the time when the request was sent to the other node.
 func (l *Listed) MayContradict(key object.Key, info *object.Info, asked time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,8 +83,8 @@ func (l *Listed) MayContradict(key object.Key, info *object.Info, asked time.Tim
 	return until != 0 && asked.Sub(l.Began) < until
 }
 
-// MayHave reports whether a 404 from another node may be older than a list that has the key. asked is when that node
-// was asked.
+// MayHave reports whether a 404 from another node may be outdated, because a recent list may have included the key. The
+// parameter asked is the time when the request was sent to the other node.
 func (l *Listed) MayHave(key object.Key, asked time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

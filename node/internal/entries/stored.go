@@ -10,16 +10,17 @@ import (
 	"rookery/store"
 )
 
-// ReadDiskHit answers a read of a small object, or of a short range, with one read from the disk. It returns
-// nil unless the result is a plain hit: the bytes are stored, the info is fresh, and no purge may cover
-// either. All other cases are left to owner.findAndRead.
+// ReadDiskHit answers a read of a small object, or of a short range, with one read from the disk. It handles only
+// simple hits: the bytes are stored, the info is fresh, and no purge may cover the bytes or the info. In all other
+// cases it returns nil, and leaves the read to owner.findAndRead.
 func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result { return e.OpenDiskHit(req, nil) }
 
 // OpenDiskHit is like ReadDiskHit, but may leave the bytes in their file for the kernel to send. It does so only for a
 // whole object of at least one block, and only if the server that handles the request can send from files. If reading
-// the file fails, rest supplies the remaining bytes. If rest is nil, the bytes are always read into memory.
+// the file fails, the Resumer rest supplies the remaining bytes. With a nil Resumer, the bytes are always read into
+// memory.
 func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Result {
-	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // the lease is checked before the purge marks
+	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // check the lease before any purges; see IsLeased
 		return nil
 	}
 	var ttl time.Duration
@@ -51,8 +52,9 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	return res
 }
 
-// readSmall reads a small object from the disk if accept returns true for it. If mayOpen is set, the bytes may stay in
-// their file instead. readSmall also offers a copy to the hot set if the object is likely to be read again.
+// readSmall reads a small object from the disk, if the callback accept returns true for the object. If mayOpen is set,
+// readSmall may only open the file, and leave the bytes unread. If the object is likely to be read again, readSmall
+// also passes a copy to the hot set.
 func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) bool) (o *store.Hit) {
 	changes := e.Changes(key)
 	if mayOpen {
@@ -76,8 +78,8 @@ func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) 
 	return o
 }
 
-// SetSmallBody reads a small object from disk, sets the requested range as the body of res, and offers the object to
-// the hot set. It returns false if the object is not small or not stored.
+// SetSmallBody reads a small object from disk, and sets the requested range as the body of res. It may also add the
+// object to the hot set. It returns false if the object is not small or not stored.
 func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Result) bool {
 	info := f.Info
 	if info.Size > store.HotMax {
@@ -111,27 +113,28 @@ func (e *Cache) SmallBody(key object.Key, info *object.Info) ([]byte, error) {
 	return body, err
 }
 
-// NameSource corrects a result's Source from the disk to the hot set if the bucket is configured not to use the disk.
-// The store keeps the records of such a bucket in memory.
+// NameSource changes a result's Source from SourceDisk to SourceHot if the bucket is configured not to use the disk.
+// The store keeps such a bucket's data in memory, so SourceDisk would be misleading.
 func (e *Cache) NameSource(key object.Key, res *object.Result) {
 	if res.Source == object.SourceDisk && e.validity.Bucket(key).Tiers.NoDisk {
 		res.Source = object.SourceHot
 	}
 }
 
-// IsStored reports whether all bytes of [from, to) are stored, and the purge at mark has not invalidated them.
+// IsStored reports whether the bytes [from, to) of the version that pin names are all stored and still valid. mark is
+// the position of the newest purge that covers the object; bytes that were fetched before that purge are invalid.
 func (e *Cache) IsStored(key object.Key, pin object.Pin, from, to int64, mark object.PurgeIndex) bool {
 	return e.flights.StoredEnd(key, pin, mark, from, to) == to
 }
 
-// HasBytes reports whether all bytes of [from, to) of the info's version are stored, and no purge that this node has
-// applied has invalidated them.
+// HasBytes reports whether the bytes [from, to) of the version that info describes are all stored and still valid.
+// Bytes are invalid if this node has applied a purge that covers them.
 func (e *Cache) HasBytes(key object.Key, info *object.Info, from, to int64) bool {
 	return e.IsStored(key, info.Pin(), from, to, e.validity.PurgeMark(key, info))
 }
 
-// IsWhollyStored reports whether this node has all bytes of an object. It always returns false for an object of several
-// extents, because other nodes may own those.
+// IsWhollyStored reports whether this node has all bytes of an object. It always returns false for an object that is
+// larger than one extent (object.ExtentBytes), because other nodes may own the further extents.
 func (e *Cache) IsWhollyStored(key object.Key, info *object.Info) bool {
 	return info.Size <= object.ExtentBytes && e.HasBytes(key, info, 0, info.Size)
 }
@@ -148,8 +151,9 @@ func (e *Cache) HasSomeChunk(key object.Key, info *object.Info) bool {
 }
 
 // IsUsable reports whether a reader can use a stored info. The info is unusable if the current configuration forbids
-// storing the object. If the reader needs the body (needsBytes) and the object has no strong ETag, all bytes must be
-// stored, because missing bytes cannot be fetched.
+// storing the object. An info without a strong ETag has a further condition if the reader needs the body (needsBytes):
+// all bytes must be stored. Without a strong ETag, missing bytes cannot be fetched, because they might belong to
+// another version.
 func (e *Cache) IsUsable(key object.Key, info *object.Info, needsBytes bool) bool {
 	if !e.validity.Lifetime(key, info).Keep {
 		return false

@@ -18,16 +18,16 @@ import (
 
 // This file compares the lists that S3 returns with the objects that this node has cached or is fetching. Comparing a
 // thousand entries would delay the response to the listing client too long, so the comparison runs in the background.
-// Until it is done, each read first compares its own key with the list.
+// Until the comparison is done, each read first compares the list's entry for the key that it reads.
 
-// maxPending limits the lists that wait for a background comparison. Any further list is compared before its client
-// gets it.
+// maxPending limits how many lists may wait for a background comparison with the cache. If the queue is full, a new
+// list is compared at once, before its client gets the response.
 const maxPending = 16
 
-// pendingList is a listing whose entries are sorted by name.
+// pendingList is a list that waits to be compared with the cache. Its entries are sorted by name.
 type pendingList struct {
 	object.Listing
-	compared []sync.Once // one for each entry
+	compared []sync.Once // ensures for each entry that it is compared only once
 }
 
 // Announce implements node.Node.Announce.
@@ -44,8 +44,8 @@ func (l *Cache) Announce(list *object.Listing) {
 }
 
 // Apply implements node.Node.ApplyListing: it compares a list with this node's cache, usually in the background. When
-// the node closes, pending lists are compared at once, so that the objects that contradict a list are marked as suspect
-// on the disk and are revalidated after a restart.
+// the node closes, the lists that are still waiting are compared at once. Cached objects that contradict a list are
+// thus marked as suspect on the disk, and are revalidated after a restart.
 func (l *Cache) Apply(list *object.Listing) {
 	if l.o.Validity.Buckets.Load().Configured(list.Bucket) == nil {
 		return
@@ -94,7 +94,8 @@ func (l *Cache) compareAll(p *pendingList) {
 	}
 }
 
-// CompareKey compares a key with its entries in the pending lists. Every read calls it before it checks the cache.
+// CompareKey compares a key's cached data with the lists that still wait for their background comparison. Every read
+// calls CompareKey before it looks in the cache.
 func (l *Cache) CompareKey(key *object.Key) {
 	if l.complete.isInUse.Load() {
 		l.endUnlisted(*key)
@@ -114,18 +115,21 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 	p.compared[i].Do(func() {
 		e := &p.Entries[i]
 		key := p.Key(e)
-		// The key's info fetches must be marked before the stored info is compared. Each fetch has then either already
-		// stored its info, or will itself compare its info with the list entry.
+		// Attach the list entry to the running fetches of the key's info first, and compare the stored info second. In
+		// this order no fetch is missed: a fetch has either already stored its info, which is compared below, or will
+		// compare its info with the attached entry itself.
 		l.o.MarkFetches(key, e)
-		// A 404 that was copied from the key's owner is dropped without a call to Changed, which the owner makes.
+		// Drop any 404 that this node has copied from the key's owner. Do not call Changed for it, because the owner
+		// makes that call.
 		l.o.Copies.DropAbsence(key)
 		l.compareStored(key, e, &p.Listing)
 		l.compareCopies(key, e)
 	})
 }
 
-// compareStored marks the stored info as suspect if it differs from a list entry. If the info matches and a client
-// requested the list, the info is renewed.
+// compareStored compares an object's stored info with its list entry. If they differ, it marks the info as suspect,
+// which forces a revalidation. If they match and a client requested the list, the match counts as a revalidation and
+// extends the info's freshness.
 func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
 	if l.Store.LacksInfo(key) { // true for most names in a list
 		l.endNotFound(key)
@@ -133,7 +137,8 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 	}
 	info, ok := l.Store.Info(key)
 	switch {
-	case !ok && l.Store.HasInfo(key): // the info cannot be read now, but might become readable and be served
+	// The info exists but cannot be read now. Drop it, because it might later be read and served without a comparison.
+	case !ok && l.Store.HasInfo(key):
 		l.o.Entries.DropInfo(key, object.Version{})
 	case !ok:
 		l.endNotFound(key)
@@ -164,8 +169,9 @@ func (l *Cache) endNotFound(key object.Key) {
 	}
 }
 
-// reportChange calls Options.Changed if a list that is newer than an info shows a different ETag or size, and no purge
-// covers the info. A different date proves nothing, because stores round dates in different ways.
+// reportChange calls Options.Changed if a list shows that a cached object was replaced without a purge. The list must
+// be newer than the info, and must show a different ETag or size. A different date alone proves nothing, because stores
+// round dates in different ways.
 func (l *Cache) reportChange(key object.Key, info *object.Info, e *object.ListEntry, list *object.Listing) {
 	hasOtherBytes := entries.Differs(info, &object.ListEntry{ETag: e.ETag, Size: e.Size})
 	if hasOtherBytes && !list.Replica && !info.Replica && list.Sent.After(info.Validated) &&
@@ -174,7 +180,8 @@ func (l *Cache) reportChange(key object.Key, info *object.Info, e *object.ListEn
 	}
 }
 
-// compareCopies drops copies that differ from an entry.
+// compareCopies drops two kinds of cached data if they differ from the list entry: the key's object in the hot set, and
+// the copy that this node has made from the key's owner.
 func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	if hot, ok := l.Store.Hot(key); ok && entries.Differs(&hot.Info, e) {
 		l.Store.DropHot(key)
@@ -184,13 +191,14 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// mayRenew reports whether a list may renew an info. A client must have requested the list, the list must come from the
-// bucket's first replica, and it must be at least timing.MinRenewal newer than the info.
+// mayRenew reports whether a list may extend the freshness of an info. A client must have requested the list, the list
+// must come from the bucket's first replica, and the list must be at least timing.MinRenewal newer than the info.
 func mayRenew(list *object.Listing, info *object.Info) bool {
 	return !list.IsOwn && !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal
 }
 
-// isRenewable reports whether a matching list entry is detailed enough to renew an info.
+// isRenewable reports whether a list entry that matches an info has enough detail to count as a revalidation of the
+// info.
 func isRenewable(info *object.Info, e *object.ListEntry, at time.Time) bool {
 	isFull := e.ETag != "" && e.Size >= 0 && !e.LastModified.IsZero() && info.Strong() && !info.LastModified.IsZero()
 	return isFull && !info.Replica && e.Class == info.Class() && info.IsRenewableAt(at)

@@ -14,18 +14,18 @@ import (
 )
 
 // This file invalidates cached objects that are missing from a complete list, which is a list that fits in one page.
-// The store cannot be searched by prefix to find these objects. The node therefore keeps the names in complete lists,
-// and each read checks whether a list should have included the name that it reads.
+// The store cannot be searched by prefix to find these objects. The node therefore remembers the names in each complete
+// list. Each read then checks whether its object's name is missing from a list that should have included the name.
 
 const (
 	// maxCompleteBytes limits the memory of the complete lists. If a list is evicted, the objects that were missing
 	// from it stay cached until they expire.
 	maxCompleteBytes = 4 << 20
-	// completeOverhead is the memory of a complete list besides its prefix and its names.
+	// completeOverhead is the memory, in bytes, that a recorded list needs in addition to its prefix and its names.
 	completeOverhead = 256
 )
 
-// completeKey identifies a complete list. A later list with the same key replaces it.
+// completeKey identifies a complete (single-page) list. A later list with the same key replaces the earlier list.
 type completeKey struct {
 	bucket      string
 	place       uint64
@@ -39,17 +39,19 @@ type completeList struct {
 	names     []uint64 // the hashes of the names, sorted
 }
 
-// completeLists has the latest complete lists. Safe for concurrent use.
+// completeLists remembers the names in the latest complete lists, which are lists that fit in one page. It is safe for
+// concurrent use.
 type completeLists struct {
 	seed    maphash.Seed
 	isInUse atomic.Bool
 
 	mu    sync.RWMutex
 	byKey map[completeKey]*completeList
-	// order tracks the keys of byKey for eviction. Lookups do not update it, so that they need only a read lock.
+	// order holds the same keys as byKey, in the order of eviction. Lookups do not update the order, so that they need
+	// only a read lock.
 	order   cache.LRU[completeKey, *completeList]
 	bytes   int
-	lengths [object.MaxNameBytes + 1]uint32 // how many lists have a prefix of each length
+	lengths [object.MaxNameBytes + 1]uint32 // lengths[n] counts the lists whose prefix has n bytes
 }
 
 func newCompleteLists() *completeLists {
@@ -66,7 +68,8 @@ func (l *completeList) size(key completeKey) int {
 	return completeOverhead + len(key.prefix) + len(l.delimiter) + 8*len(l.names)
 }
 
-// add records the names of a list that has a Scope, unless a later list with the same key is recorded already.
+// add records the names in a complete list; list.Scope must be set. It does nothing if a newer list with the same
+// completeKey is already recorded.
 func (c *completeLists) add(list *object.Listing) {
 	scope := list.Scope
 	if len(scope.Prefix) > object.MaxNameBytes {
@@ -93,8 +96,8 @@ func (c *completeLists) add(list *object.Listing) {
 	c.isInUse.Store(true)
 }
 
-// lastMissed returns the send time of the latest list that covers the key's name but does not include it. It returns
-// the zero time if there is no such list.
+// lastMissed looks for the latest list that would include the key's name if the object existed, but does not include
+// it. It returns the time when that list was requested, or the zero time if there is no such list.
 func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 	name := maphash.String(c.seed, key.Name)
 	c.mu.RLock()
@@ -120,8 +123,9 @@ func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 	return sent
 }
 
-// endUnlisted forces a revalidation of a cached object if a complete list that is newer than the object's last
-// validation lacks its name. This also applies to the object's variants and parts.
+// endUnlisted forces a revalidation of a cached object that seems to have been deleted. An object seems deleted if its
+// name is missing from a complete list, and that list is newer than the object's last validation. The object's variants
+// and parts are treated in the same way.
 func (l *Cache) endUnlisted(key object.Key) {
 	if b := l.o.Validity.Bucket(key); key.Version != "" || b == nil || !b.Writes.IsExclusive {
 		return
@@ -131,8 +135,8 @@ func (l *Cache) endUnlisted(key object.Key) {
 		return
 	}
 	if hot, ok := l.Store.Hot(key); ok && hot.Info.Validated.After(missed) {
-		// The object was validated after the list, so it was written since. Returning here saves a disk lookup on each
-		// hit.
+		// S3 confirmed the object after the list was requested, so the object was written after the list and is valid.
+		// Returning here saves a disk lookup on each hit.
 		return
 	}
 	if info, ok := l.Store.Info(key); ok && !info.Validated.IsZero() && !info.Validated.After(missed) {

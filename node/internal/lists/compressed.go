@@ -65,8 +65,8 @@ func (c *compressedPages) dropExpired(now time.Time) {
 	}
 }
 
-// dropOlder drops the compressed page of a query if the page is older than d. It reports whether the query now has no
-// compressed page.
+// dropOlder drops the query's compressed page if that page is older than the document d. It returns false if a page
+// that is at least as new as d stays cached, and true otherwise.
 func (c *compressedPages) dropOlder(q object.Query, d *document) bool {
 	if p, ok := c.pages.Get(q); ok && !p.Validated.Before(d.Validated) {
 		return false
@@ -75,7 +75,8 @@ func (c *compressedPages) dropOlder(q object.Query, d *document) bool {
 	return true
 }
 
-// compress caches a compressed copy of a large list for its lifetime, if there is memory for it.
+// compress caches a compressed copy of a large list page, if there is memory for the copy. The copy expires when the
+// page is older than the parameter lifetime.
 func (s *documents) compress(q object.Query, d *document, lifetime time.Duration) {
 	if len(d.Text) < compressFrom {
 		return
@@ -86,7 +87,7 @@ func (s *documents) compress(q object.Query, d *document, lifetime time.Duration
 		return
 	}
 	small := *d.Document
-	small.Text = append([]byte(nil), encoder.EncodeAll(d.Text, nil)...) // without spare capacity
+	small.Text = append([]byte(nil), encoder.EncodeAll(d.Text, nil)...) // copied to drop the buffer's spare capacity
 	size, limit := int64(len(small.Text))+documentOverhead, object.CompressedListBytes(2*s.maxCache)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,8 +106,8 @@ func (s *documents) compress(q object.Query, d *document, lifetime time.Duration
 }
 
 // findCompressed returns the compressed copy of a list page. If a name under the list's prefix was purged after the
-// page was fetched, findCompressed drops the page instead. It then also drops the list's other outdated pages, because
-// no client will send the continuation tokens of these pages again.
+// page was fetched, the page is outdated, and findCompressed drops it and returns false. It also drops the other
+// outdated pages of the same list, because no client will send their continuation tokens again.
 func (s *documents) findCompressed(q object.Query, purges *purge.State) (p compressedPage, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,8 +127,8 @@ func (s *documents) findCompressed(q object.Query, purges *purge.State) (p compr
 	return compressedPage{}, false
 }
 
-// decompress returns the uncompressed document of a page, and caches it. The caller releases the document. It returns
-// nil if there is not enough memory.
+// decompress decompresses a page, adds the result to the cache of uncompressed lists, and returns it. The caller
+// releases the document. decompress returns nil if there is not enough memory.
 func (s *documents) decompress(ctx context.Context, q object.Query, p compressedPage) *document {
 	decoder, err := s.compressed.decoder()
 	if err != nil {

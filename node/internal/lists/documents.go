@@ -25,20 +25,21 @@ const (
 	documentOverhead = 512
 )
 
-// documents caches lists, and limits the memory of all documents, including those that are being sent to clients.
-// Cached lists may use up to half of that memory. Safe for concurrent use.
+// documents caches lists. It also limits the memory of all documents (S3's XML responses to queries), including
+// documents that are only being sent to clients. Cached lists may use up to half of that memory. It is safe for
+// concurrent use.
 type documents struct {
 	budget   *flight.Budget
-	maxCache int64 // bytes
+	maxCache int64 // the most bytes that cached lists may use, compressed or not
 
 	mu         sync.Mutex
-	cached     cache.LRU[object.Query, *document] // maxCache limits cached and compressed together
+	cached     cache.LRU[object.Query, *document] // the uncompressed lists
 	cacheBytes int64
 	compressed *compressedPages
 }
 
-// newDocuments returns a documents that is limited to maxBytes. If maxBytes is 0, memory is unlimited and no lists are
-// cached.
+// newDocuments returns an empty cache that limits the memory of all documents to maxBytes. If maxBytes is 0, memory is
+// unlimited and no lists are cached.
 func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 	const noLimit = 1 << 60
 	limit := max(cmp.Or(maxBytes, noLimit), listBytes)
@@ -55,7 +56,7 @@ func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 // document is S3's response to a query, held in memory. It is reference-counted, and the last release frees its memory.
 type document struct {
 	*object.Document
-	purgeIndex object.PurgeIndex // read before the request to S3
+	purgeIndex object.PurgeIndex // the position in the purge log just before the request to S3
 	refs       atomic.Int32
 	budget     *flight.Budget
 	bucket     string // the bucket that is charged for the memory; "" if the document is cached
@@ -91,7 +92,8 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 	return bytes, nil
 }
 
-// add wraps from in a document with one reference. It adjusts the reserved memory to the document's actual size.
+// add wraps the parameter from in a reference-counted document with one reference. reserved is the number of bytes that
+// the caller has reserved, and add adjusts that reservation to the document's actual size.
 func (s *documents) add(
 	bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64,
 ) (*document, error) {
@@ -121,7 +123,7 @@ func (s *documents) get(q object.Query, purges *purge.State) *document {
 	return d.hold()
 }
 
-// cache caches a list, unless a newer one is cached.
+// cache adds a list to the cache. It does nothing if a newer list is already cached for the same query.
 func (s *documents) cache(q object.Query, d *document) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,8 +145,8 @@ func (s *documents) cache(q object.Query, d *document) {
 	s.cached.Add(q.Clone(), d.hold())
 }
 
-// makeRoom evicts lists until size more bytes fit, uncompressed lists first. size must not exceed maxCache. The caller
-// holds mu.
+// makeRoom evicts lists until the cache has room for the given number of bytes. It evicts uncompressed lists first.
+// size must not exceed maxCache. The caller holds mu.
 func (s *documents) makeRoom(size int64) {
 	for s.cacheBytes+s.compressed.bytes+size > s.maxCache {
 		if s.cached.Len() > 0 {

@@ -1,9 +1,10 @@
-// Package lists answers queries to S3: lists of names, and documents about one object. Clients with the same query
-// share one request (queryfetch.go). If a bucket caches lists (documents.go), each list has an owner node, which
-// fetches the list for all nodes (owner.go).
+// Package lists answers queries to S3, which ask for a list of names or for an XML document about one object. Clients
+// with the same query share one request (queryfetch.go). If a bucket caches lists (documents.go), each list has an
+// owner node, which fetches the list for all nodes (owner.go).
 //
-// No read may return an older version than a list has shown (compare.go). In some buckets, no read may return an object
-// that is missing from a list (completelists.go). Lists also reveal writes that bypass the cluster (newnames.go).
+// The package also keeps reads consistent with lists. Once a list has shown a version of an object, no read may return
+// an older version (compare.go). In some buckets, no read may return an object that is missing from a list
+// (completelists.go). Lists also reveal writes that bypass the cluster (newnames.go).
 package lists
 
 import (
@@ -34,20 +35,21 @@ type Options struct {
 	Entries  *entries.Cache
 	Remote   *remote.Nodes
 	Copies   *copies.Set
-	// MarkFetches attaches a list entry to the key's info fetches that are in progress, because S3's responses to these
-	// fetches may be older than the list.
+	// MarkFetches attaches a list entry to the running fetches of the key's info. S3's response to such a fetch may be
+	// older than the list, so the fetch must compare its result with the entry.
 	MarkFetches func(key object.Key, e *object.ListEntry)
 	// Changed is the callback node.Options.Changed. It must not be nil.
 	Changed   func(key object.Key, old object.Version)
-	Announcer Announcer // nil for a single node
-	Owners    Owners    // nil: this node fetches all its lists itself
+	Announcer Announcer // sends lists to the other nodes; nil if there is only one node
+	Owners    Owners    // reads lists from their owners; if nil, this node fetches all lists itself
 	// Bytes limits the memory of documents. Cached lists may use half of it. 0 means that the memory is unlimited and
 	// that no lists are cached.
 	Bytes int64
 }
 
-// Cache answers queries. A list of names may be cached, or be read from the node that owns the list. Other documents
-// are never cached, and are only shared between concurrent clients. Safe for concurrent use.
+// Cache answers queries to S3. A list of names may be cached, or be read from the node that owns the list. Other
+// responses, such as an object's tags, are never cached; they are only shared between concurrent clients. Cache is safe
+// for concurrent use.
 type Cache struct {
 	host.Host
 	o         Options
@@ -56,13 +58,15 @@ type Cache struct {
 	complete  *completeLists
 	former    *formerPages
 
-	// ownerFetches are the requests to the owners of lists: object.Query → *ownerFetch.
+	// ownerFetches holds the running requests to the nodes that own lists. It maps an object.Query to an *ownerFetch.
 	ownerFetches sync.Map
-	// pending holds the lists that wait for their comparison. Writers replace the slice while they hold mu.
+	// pending holds the lists that wait to be compared with the cache. To change it, hold mu and replace the whole
+	// slice.
 	pending atomic.Pointer[[]*pendingList]
 
 	mu sync.Mutex // also guards the fields of queryFetch that are listed under "Guarded by Cache.mu"
-	// fetches are the queries to S3 that a client may join or must wait for.
+	// fetches holds the latest running fetch from S3 for each query. A new client either joins that fetch, or starts
+	// another fetch that waits for it.
 	fetches map[object.Query]*queryFetch
 }
 
@@ -108,7 +112,7 @@ type queryPath struct {
 	owner string // "" if no other node is asked
 }
 
-// query tries this node's cache, then the owner if the path has one, and then S3.
+// query answers a query from the first source that can: this node's cache, the node in path.owner (if set), or S3.
 func (l *Cache) query(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, path queryPath,
 ) (*object.Result, error) {
@@ -143,7 +147,8 @@ func (l *Cache) query(
 	return documentResult(d, res), nil
 }
 
-// cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
+// cachedList returns a fresh list from this node's memory, or nil. The caller must have checked that this node may
+// serve cached data (validity.Rules.IsLeased).
 func (l *Cache) cachedList(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) *object.Result {
@@ -167,8 +172,8 @@ func (l *Cache) cachedList(
 	return documentResult(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: ttl})
 }
 
-// isPending reports whether a query's result may be affected by a write that went through this node, and for which the
-// purge is not complete yet.
+// isPending reports whether an unfinished write may affect a query's result. A write is unfinished if it went through
+// this node and its purge is not complete yet.
 func (l *Cache) isPending(q *object.Query) bool {
 	if q.IsList() {
 		return l.purges.IsListPending(q.Key.Bucket, q.List.Prefix)
@@ -209,10 +214,10 @@ func (b *documentBody) Close() error {
 	return nil
 }
 
-// queryNeed is what a client needs from a queryFetch.
+// queryNeed holds a client's requirements for the shared request to S3 (a queryFetch) that answers its query.
 type queryNeed struct {
-	// maxAge is how long ago a request to S3 may have been sent for the client to still share its response. maxAge is
-	// set only if the node has a lease. 0 means that the request must be sent after the client arrived.
+	// maxAge lets the client share a request that was sent to S3 up to maxAge ago. It is set only if the node has a
+	// lease. 0 means that the client may share only a request that is sent after the client has arrived.
 	maxAge time.Duration
 	cache  bool // S3's response may be cached
 	isOwn  bool // the client is this node itself

@@ -13,10 +13,10 @@ import (
 	"rookery/internal/purge"
 )
 
-// This file detects objects that were written to S3 without going through the cluster. The name of such an object
-// appears in a list page, was missing from an earlier page over the same range of names, and was not purged in between.
-// Pages are matched by their ranges of names instead of by their continuation tokens, because AWS never repeats a
-// token.
+// This file detects objects that were written to S3 without going through the cluster. It looks for a name that appears
+// in a list page, although an earlier page over the same range of names lacked the name and no purge covered the name
+// in between. Pages are matched by their ranges of names instead of by their continuation tokens, because AWS never
+// repeats a token.
 
 const (
 	// maxFormerBytes limits the memory of all pages that formerPages records. maxFormerPages limits the number of
@@ -32,7 +32,8 @@ type listKey struct {
 	prefix, delimiter string
 }
 
-// formerPage records the names that an earlier page had in the range [first, last], as sorted hashes. Immutable.
+// formerPage records which names an earlier list page had in the range [first, last]. The names are kept as sorted
+// hashes. A formerPage is immutable.
 type formerPage struct {
 	first, last string
 	names       []uint64
@@ -68,8 +69,8 @@ func sizeOfPages(key listKey, pages []*formerPage) int {
 	return size
 }
 
-// pageOf builds the formerPage for a document. It returns nil if the page's range of names is unknown, as for one of
-// several pages of an unsorted list.
+// pageOf builds the formerPage that records a list page's names. It returns nil if the range of names that the page
+// covers is unknown, for example if the list is unsorted and has several pages.
 func (f *formerPages) pageOf(q *object.Query, d *document, received time.Time) *formerPage {
 	p := &formerPage{last: afterAll, purgeIndex: d.purgeIndex, received: received}
 	if scopeOf(q, d.Document) == nil {
@@ -91,8 +92,9 @@ func (f *formerPages) pageOf(q *object.Query, d *document, received time.Time) *
 	return p
 }
 
-// add records a page, and returns the earlier pages whose ranges of names overlap it. Of each such page, add keeps only
-// the range after the new page, because the list's next page will be compared with that range.
+// add records a new page, and returns the earlier pages whose ranges of names overlap the new page's range. The new
+// page replaces these pages. If an earlier page extends beyond the end of the new page, add keeps that remainder,
+// because the list's next page will be compared with it.
 func (f *formerPages) add(q object.Query, page *formerPage) (overlapping []*formerPage) {
 	key := listKey{q.Key, q.List.Prefix, q.List.Delimiter}
 	f.mu.Lock()
@@ -120,7 +122,7 @@ func (f *formerPages) add(q object.Query, page *formerPage) (overlapping []*form
 	return overlapping
 }
 
-// reportNewNames calls Options.Changed for the names in a page that have appeared without a purge.
+// reportNewNames calls Options.Changed for each name that is new in a list page, if no purge explains the new name.
 func (l *Cache) reportNewNames(q *object.Query, d *document, list *object.Listing) {
 	if !q.IsList() || d.Replica {
 		return
@@ -129,10 +131,12 @@ func (l *Cache) reportNewNames(q *object.Query, d *document, list *object.Listin
 	if page == nil {
 		return
 	}
-	isSorted := slices.IsSortedFunc(list.Entries, byName) // a short page of an unsorted list may look sorted
+	// Ranges of names can only be compared in a sorted list. Check this page's order too, because an earlier, short
+	// page of an unsorted list may have looked sorted by chance.
+	isSorted := slices.IsSortedFunc(list.Entries, byName)
 	for _, former := range l.former.add(q.Clone(), page) {
 		hasRange := isSorted || (former.first == "" && former.last == afterAll)
-		if !hasRange || former.received.After(list.Sent) { // the former page may be the newer one
+		if !hasRange || former.received.After(list.Sent) { // skip a former page that may in fact be the newer one
 			continue
 		}
 		for i := range list.Entries {

@@ -14,9 +14,9 @@ type Owners interface {
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// owner returns the node that fetches a list for the cluster or for this zone. It returns "" if this node fetches the
-// list itself. That is always so for a query whose key has a Variant, because the protocol between nodes cannot express
-// such a query.
+// owner returns the node that fetches a list on behalf of the cluster, or of this zone. It returns "" if this node
+// fetches the list itself. This node always fetches the list itself if the query's key has a Variant, because the
+// protocol between nodes cannot express such a query.
 func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 	if l.o.Owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
 		return ""
@@ -29,12 +29,12 @@ func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
 	return ""
 }
 
-// ownerFetch is a request to a list's owner. Later clients of this node wait for the request, and then use the cached
-// copy. cache.Loading cannot be used to share the request, because the first client gets a counted reference to the
-// document and must release that reference.
+// ownerFetch is a running request to the node that owns a list. Later clients with the same query wait for the request
+// to finish, and then read the list from this node's cache. cache.Loading cannot be used to share the request, because
+// the document is reference-counted: the first client gets a reference, and must release it.
 type ownerFetch struct {
 	done   chan struct{}
-	result object.Result // without a body; set before done is closed
+	result object.Result // the owner's result, without its body; set before done is closed
 }
 
 // readFromOwner returns the list from its owner. It returns nil if the owner has no list that the client may use, and
@@ -52,8 +52,9 @@ func (l *Cache) readFromOwner(
 	if d == nil {
 		return nil
 	}
-	// The owner may not have applied all purges when it fetched the list. A missed purge matters only if this node had
-	// applied it before the client arrived.
+	// The owner may have fetched the list before it had applied all purges. The list only has to reflect the purges
+	// that this node had applied when the client arrived. So accept the list if the owner had applied those purges, or
+	// if no purge that the owner had missed affects the list's prefix.
 	hasAppliedAll := d.purgeIndex.Council == arrival.Council && d.purgeIndex.Applied >= arrival.Applied
 	isAlive := hasAppliedAll || l.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.purgeIndex)
 	life := listLifetime(b, d)

@@ -13,21 +13,21 @@ import (
 )
 
 // queryFetch is one query to S3 that several clients share. Until the request is sent, all clients with the same query
-// join the fetch. Afterwards a client joins only if it accepts the response to a request that was sent before it
-// arrived. All other clients share the next queryFetch, which waits for this one. Only the methods of queryFetch assign
-// its fields.
+// join the fetch. After that, the response may be older than a new client's arrival, so only clients that accept such a
+// response may join. The other clients share the next queryFetch, which waits for this fetch to finish. Only the
+// methods of queryFetch assign its fields.
 type queryFetch struct {
 	cache    *Cache
 	query    object.Query
 	bucket   *buckets.Bucket // the first client's bucket
 	fetched  chan struct{}   // closed when err is set
-	done     chan struct{}   // closed once document is also set, and all nodes have been sent its entries
-	prev     *queryFetch     // the fetch to wait for; nil if there is none
-	document *document       // held until the last client has left
+	done     chan struct{}   // closed once document is set and the list's entries were sent to all nodes
+	prev     *queryFetch     // the previous fetch of the same query, which this one waits for; may be nil
+	document *document       // S3's response; the fetch holds a reference until its last client leaves
 	err      error
 
 	span   *trace.Fetch
-	ctx    context.Context // ends with the node, or when all clients have left
+	ctx    context.Context // canceled when the node closes, or when all clients have left
 	cancel context.CancelFunc
 
 	// Guarded by Cache.mu:
@@ -36,7 +36,7 @@ type queryFetch struct {
 	answered   bool
 	mayCache   bool
 	isOwn      bool      // only this node needs the result, and no client does
-	sent       time.Time // when the request was sent; zero before that
+	sent       time.Time // when the request was sent to S3; zero until it is sent
 	purgeIndex object.PurgeIndex
 }
 
@@ -66,7 +66,7 @@ func (l *Cache) fetchDocument(
 	return f.document.hold(), joined, nil
 }
 
-// enterQuery joins the query in progress, or starts a new one.
+// enterQuery adds the caller to the running fetch of the query if possible, and otherwise starts a new fetch.
 func (l *Cache) enterQuery(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, need queryNeed,
 ) (f *queryFetch, joined bool, err error) {
@@ -82,7 +82,8 @@ func (l *Cache) enterQuery(
 		cache: l, query: *q, bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f,
 		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache, isOwn: need.isOwn,
 	}
-	if !l.Tasks.Start(next.resolve) { // resolve waits for mu before it sends the query
+	// Starting the task before the fetch is registered is safe, because resolve needs mu before it sends the query.
+	if !l.Tasks.Start(next.resolve) {
 		span.End(flight.ErrClosed)
 		return nil, false, flight.ErrClosed
 	}
@@ -116,7 +117,8 @@ func (f *queryFetch) join(need queryNeed) bool {
 	return true
 }
 
-// leave removes a client. When the last client leaves, it cancels the query or releases its document.
+// leave removes a client from the fetch. When the last client leaves, leave cancels the request to S3 if it is still
+// running, and otherwise releases the fetch's document.
 func (f *queryFetch) leave() {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
@@ -138,7 +140,7 @@ func (f *queryFetch) remove() {
 	}
 }
 
-// resolve asks S3 and wakes all clients.
+// resolve sends the query to S3, records the result, and wakes all clients that wait for the fetch.
 func (f *queryFetch) resolve() {
 	defer f.cancel()
 	l := f.cache
@@ -228,7 +230,8 @@ func (f *queryFetch) send() (*document, error) {
 	}
 	ctx := object.WithDocumentRoom(f.ctx, func() (err error) {
 		keepFirst()
-		// Memory is already reserved if S3 responded quickly, or if another replica began to respond earlier.
+		// Reserve memory again only if the fetch holds none. It still holds memory if S3 responded quickly, or if this
+		// callback has already run for another replica's response.
 		if reserved == 0 {
 			reserved, err = documents.reserve(f.ctx, q)
 		}
@@ -245,8 +248,8 @@ func (f *queryFetch) send() (*document, error) {
 	return documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
 }
 
-// markSent records the time and this node's purge index, and must be called before each request to S3. It returns that
-// purge index, which the response is stored with.
+// markSent records the current time and this node's purge index (its position in the purge log). Call it before each
+// request to S3. It returns the purge index, which the caller stores with the response.
 func (f *queryFetch) markSent() object.PurgeIndex {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
@@ -254,8 +257,8 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 	return f.purgeIndex
 }
 
-// announce sends a document's entries to all nodes, before any client gets the document. Then it drops the parsed
-// entries, because the memory budget counts only a document's text.
+// announce sends a list's entries to all nodes before any client gets the list, so that the nodes can compare the
+// entries with their caches. It then drops the parsed entries, because the memory budget counts only a document's text.
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
 	list := &object.Listing{Bucket: key.Bucket, Place: key.Place, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}

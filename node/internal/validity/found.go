@@ -18,9 +18,9 @@ type Found struct {
 	Life    object.Lifetime
 	Outcome object.Outcome
 	Source  object.Source // where the info came from
-	Status  int           // becomes Result.ForwardStatus
-	// Changes is the key's change count just before the info was read from the store. It is 0 if the info did not come
-	// from the store.
+	Status  int           // the status of S3's response, for Result.ForwardStatus
+	// Changes is the key's change count (see entries.Cache.Changes) just before the info was read from the store. It is
+	// 0 if the info did not come from the store.
 	Changes uint64
 
 	Changed, Requested, Collapsed bool
@@ -44,8 +44,8 @@ type Stored struct {
 	// Age is the time since S3 confirmed the info. After a soft purge or a failure of the store's index, Age is raised
 	// so that the info counts as stale.
 	Age time.Duration
-	// IsSuspect says that the info must be revalidated before any use. Either a purge that this node has not applied
-	// may cover it, or a list has contradicted it.
+	// IsSuspect says that the info must be revalidated with S3 before any use. The info is suspect if this node may
+	// have missed a purge that covers it, or if a list has contradicted it.
 	IsSuspect bool
 }
 
@@ -63,9 +63,9 @@ func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
 	return s
 }
 
-// Use returns how a request may use the info without waiting for a revalidation. A reader that needs a complete info
-// cannot use a partial one, and must wait for a revalidation to complete the info. The exception is a request that
-// forbids asking S3.
+// Use returns whether and how a request may use the info without waiting for a revalidation. A partial info, which
+// lacks the object's checksums, is unusable for a request that needs a complete info. That request must wait for a
+// revalidation to complete the info. Only a request that forbids asking S3 gets the partial info anyway.
 func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	needsCompletion := !req.Accepts(s.Info) && !req.OnlyStored()
 	if s.IsSuspect || req.Suspect == s.Info.Version || needsCompletion {
@@ -73,7 +73,7 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	}
 	use := s.Life.For(s.Age, req.Wish)
 	if use == object.UseWhileRevalidating && MayMixVersions(req, s.Info.Size) {
-		return object.UseNot // the client's next range might come from a newer version
+		return object.UseNot // do not serve a stale range: the client's next range might be from a newer version
 	}
 	return use
 }
@@ -88,8 +88,9 @@ func (s *Stored) UsedAs(use object.Use) Found {
 	return f
 }
 
-// WithoutS3 handles a revalidation that failed with err. It returns the info as stale if stale-if-error allows that,
-// and an error otherwise. A client that sent no-cache always gets an error.
+// WithoutS3 decides what to serve after a revalidation has failed with err. If stale-if-error allows it, WithoutS3
+// returns the cached info, marked as stale. Otherwise it returns an error. A client that sent no-cache always gets an
+// error.
 func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
 	sentNoCache := req.Wish != nil && req.Wish.NoCache
 	isRefused := req.Suspect == s.Info.Version || sentNoCache
@@ -120,18 +121,17 @@ func notRevalidated(err error) error {
 	return &refused
 }
 
-// IsServerError reports whether the client would get a 5xx for an error (RFC 5861 §4): S3 did not
-// answer, or answered with a 5xx, or its answer was inconsistent.
+// IsServerError reports whether the client would get a 5xx for an error (RFC 5861 §4). That is the case if S3 did not
+// respond, responded with a 5xx, or sent an inconsistent response.
 func IsServerError(err error) bool {
 	return err != nil && (flight.IsTemporary(err) || errors.Is(err, object.ErrBroken))
 }
 
-// IsSuspect reports whether an info has no time of validation, which is how entries.Cache.MarkSuspect marks it. Such an
-// info must be revalidated before any use.
+// IsSuspect reports whether entries.Cache.MarkSuspect has marked an info, which it does by erasing the time of
+// validation. A suspect info must be revalidated before any use.
 func IsSuspect(info *object.Info) bool { return info.Validated.IsZero() }
 
-// IsAbsent reports whether S3 has answered that there is no such object, or that it is
-// forbidden.
+// IsAbsent reports whether err is a 404 (no such object) or a 403 (access forbidden) from S3.
 func IsAbsent(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && (refused.Status == http.StatusNotFound || refused.Status == http.StatusForbidden)

@@ -22,8 +22,8 @@ func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 	return object.CauseUncached
 }
 
-// CauseOfRevalidation returns why a reader must revalidate a stored info. For an expired info the cause is always
-// object.CauseExpired, regardless of which header or setting gave it its lifetime.
+// CauseOfRevalidation returns why a reader must revalidate a stored info. Every expired info gives object.CauseExpired,
+// whether the info's lifetime came from a header or from a setting.
 func (v *Rules) CauseOfRevalidation(req *object.ReadRequest, s *Stored, isLeased bool) object.Cause {
 	switch {
 	case IsSuspect(s.Info), req.Suspect == s.Info.Version, v.CheckPurges(req.Key, s.Info) != purge.Alive:

@@ -11,13 +11,14 @@ import (
 	"rookery/store"
 )
 
-// IsLeased reports whether stored objects of the key's bucket may be served without asking S3, because this node holds
-// a lease or the bucket needs none. Call it after the read has arrived and before checking the purge marks. In this
-// order, the read sees every purge that completed before the read began.
+// IsLeased reports whether stored objects of the key's bucket may be served without asking S3. They may if this node
+// holds a lease (a short-lived permission from the leader), or if the bucket needs no lease. Call IsLeased after the
+// read has arrived, and before checking the object against purges. In this order, the read sees every purge that
+// completed before the read began.
 func (v *Rules) IsLeased(key object.Key) bool { return v.IsLeasedAt(v.Now(), key) }
 
-// IsLeasedAt is like IsLeased for callers that already have the time. They must have read the clock after the read
-// arrived.
+// IsLeasedAt is like IsLeased, for callers that already have the current time. now must have been taken after the
+// client's request arrived.
 func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 	return v.Purges.Leased(now) || v.Bucket(key).StaleWithoutLease
 }
@@ -25,8 +26,8 @@ func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 // PurgeIndex returns this node's position in the purge log.
 func (v *Rules) PurgeIndex() object.PurgeIndex { return v.Purges.Note() }
 
-// CheckKey checks a cache entry without tags, such as a cached 404, against the purges that are later than the purge
-// index since.
+// CheckKey checks whether a purge covers a cache entry that has no tags, such as a cached 404. The parameter since is
+// the entry's position in the purge log, and only later purges count.
 func (v *Rules) CheckKey(key object.Key, since object.PurgeIndex) purge.Validity {
 	return v.Purges.Judge(key, nil, since)
 }
@@ -41,9 +42,9 @@ func (v *Rules) CheckPurges(key object.Key, info *object.Info) purge.Validity {
 	return v.Purges.Judge(key, v.tags(key, info), info.Note)
 }
 
-// CheckPurgesSince is like CheckPurges, but accepts an info whose purge index has reached arrival, which is this node's
-// purge index when the reader arrived. If later purges counted too, a steady stream of purges would restart the read
-// again and again.
+// CheckPurgesSince is like CheckPurges, but lets a reader ignore the purges that came after the reader arrived. arrival
+// is this node's position in the purge log at that moment. An info that was fetched at or after that position is always
+// accepted. If later purges counted too, a steady stream of purges would restart the read again and again.
 func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Validity {
 	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
 		return purge.Alive
@@ -51,8 +52,9 @@ func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival obje
 	return v.CheckPurges(key, info)
 }
 
-// IsAlive reports whether no purge covers an object in the hot set. Hits are frequent, so IsAlive caches a positive
-// result in the object until this node's purge index changes.
+// IsAlive reports whether an object in the hot set is still valid, which means that no purge covers it. Hits are
+// frequent, so IsAlive caches a true result in the object. The cached result is used until this node's position in the
+// purge log changes.
 func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 	known := v.Purges.Known()
 	if hot.Alive.Load() == known {
@@ -65,8 +67,9 @@ func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 	return true
 }
 
-// PurgeMark returns the mark of the newest purge that this node has applied and that covers the object. Stored bytes
-// whose purge index is lower than the mark must not be served. If info is nil, purges by tag are ignored.
+// PurgeMark returns the object's purge mark: the log position of the newest hard purge that covers the object, among
+// the purges that this node has applied. Stored bytes whose purge index is lower than the mark must not be served. If
+// info is nil, purges by tag are ignored.
 func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	if info == nil {
 		return v.Purges.Floor(key, nil)
@@ -74,8 +77,8 @@ func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return v.Purges.Floor(key, v.tags(key, info))
 }
 
-// tags returns an iterator over an object's tags. If the object has no tags, as most objects do, it returns nil to save
-// an allocation.
+// tags returns an iterator over an object's tags. Most objects have no tags, and for these objects it returns nil to
+// save an allocation.
 func (v *Rules) tags(key object.Key, info *object.Info) purge.Tags {
 	headers := v.Bucket(key).TagHeaders
 	for range info.Tags(headers) {
@@ -84,8 +87,8 @@ func (v *Rules) tags(key object.Key, info *object.Info) purge.Tags {
 	return nil
 }
 
-// AwaitPurge waits up to timing.PurgeWait until this node has applied the purge at mark, which another node's request
-// requires.
+// AwaitPurge waits until this node has applied the purge log up to the position mark, but at most for timing.PurgeWait.
+// It is for requests from other nodes that require this position.
 func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 	if mark.Applied == 0 {
 		return nil
@@ -101,20 +104,22 @@ func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 	return nil
 }
 
-// IsUnpurged reports whether no purge covers the info or the bytes of a hit.
+// IsUnpurged reports whether a cache hit is still valid: no purge may cover its info or its bytes.
 func (v *Rules) IsUnpurged(key object.Key, o *store.Hit) bool {
 	return v.CheckPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, v.PurgeMark(key, &o.Info))
 }
 
-// IsTrusted reports whether the info of a tier's record may be treated as if this cluster had cached it. An untrusted
-// info is stored only after S3 has confirmed it. If S3 has another version instead, the node does not purge the old
-// version as it usually would, because a purge could not invalidate the untrusted info.
+// IsTrusted reports whether an info from an external cache tier may be treated as if this cluster had cached it. An
+// untrusted info is stored only after S3 has confirmed it. If S3 turns out to have another version, the node would
+// usually purge the old version. For an untrusted info the node skips that purge, because a purge could not invalidate
+// the info.
 func (v *Rules) IsTrusted(key object.Key, info *object.Info) bool {
 	return !IsSuspect(info) && v.CheckPurges(key, info) < purge.Suspect
 }
 
-// IsLater reports whether purgeIndex was certainly read after other. If their councils differ, only an index of the
-// current council counts as later.
+// IsLater reports whether purgeIndex is certainly a later position in the purge log than the parameter other. Positions
+// from different councils (the voters that keep the log) cannot be compared by number. In that case purgeIndex counts
+// as later only if it is from the current council.
 func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 	if purgeIndex.Council != other.Council {
 		return purgeIndex.Council == v.PurgeIndex().Council
@@ -122,8 +127,9 @@ func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 	return purgeIndex.Applied > other.Applied
 }
 
-// ReaderMark returns the purge mark against which a reader with this info checks stored bytes. The mark is capped at
-// the info's purge index, because a later purge would invalidate the info itself, and the info is checked separately.
+// ReaderMark returns the purge mark (see PurgeMark) for a reader that uses this info. The reader must not use stored
+// bytes whose purge index is below the mark. The mark is capped at the info's own purge index. A later purge would
+// invalidate the info itself, and the info is checked separately.
 func (v *Rules) ReaderMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return purge.Lower(v.PurgeMark(key, info), info.Note)
 }

@@ -21,15 +21,16 @@ import (
 type Rules struct {
 	host.Host
 	Purges  *purge.State
-	Buckets atomic.Pointer[buckets.Set] // of the current configuration
+	Buckets atomic.Pointer[buckets.Set] // the buckets of the current configuration
 }
 
-// Bucket returns the key's bucket in the current configuration, which has its freshness and purge settings. For a
-// request to S3, use BucketOfRead instead.
+// Bucket returns the key's bucket in the current configuration. Use it to get the freshness and purge settings. To send
+// a request to S3, use BucketOfRead instead.
 func (v *Rules) Bucket(key object.Key) *buckets.Bucket { return v.Buckets.Load().Find(key.Bucket) }
 
-// BucketOfRead returns the bucket that the read began with, even after a reload. If the read comes from another node,
-// it returns the bucket of the current configuration. It returns nil if no bucket has the key's name and origin ID.
+// BucketOfRead returns the bucket's settings as they were when the read began, even if the configuration has been
+// reloaded since. For a read from another node, it returns the bucket of the current configuration. It returns nil if
+// no bucket matches both the key's bucket name and its origin ID (Key.Place, which identifies the bucket at S3).
 func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucket {
 	b := buckets.Of(ctx)
 	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.Place == key.Place {
@@ -76,9 +77,8 @@ func (v *Rules) IsFresh(key object.Key, info *object.Info) bool {
 	return v.TTL(v.Now(), info, v.Lifetime(key, info)) > 0
 }
 
-// FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the request cannot
-// be answered with it without a revalidation. It does not check purges. isWhole says that the caller has all bytes of
-// the object.
+// FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if this request needs
+// a revalidation anyway. FreshFor does not check purges. isWhole says that the caller has all bytes of the object.
 func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
 	isTooLarge := req.MaxSize > 0 && info.Size > req.MaxSize
 	if isTooLarge || !req.Accepts(info) || req.Purpose == object.ToRecheck {
@@ -98,11 +98,11 @@ func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Ti
 	return max(ttl, 0)
 }
 
-// ConfirmsHead reports whether S3 must confirm an info of this age before the node answers a client's HEAD with it.
-// Tools open a file with a HEAD or a list, and then read ranges without naming the version. If those ranges come from
-// S3, they may belong to a newer version than the info. The setting object.ConfirmPartial therefore requires a
-// confirmation if some bytes are not cached, or if the info expires soon. isWhole reports whether all bytes are cached,
-// and is called only if the result depends on it.
+// ConfirmsHead reports whether the node must revalidate an info of the given age with S3 before it answers a client's
+// HEAD. Tools open a file with a HEAD or a list, and then read ranges without naming the version. Any range that has to
+// be fetched from S3 may belong to a newer version than the HEAD described. The setting object.ConfirmPartial therefore
+// requires a revalidation if some bytes are not cached, or if the info expires soon. The callback isWhole reports
+// whether all bytes are cached, and is called only when needed.
 func (v *Rules) ConfirmsHead(
 	req *object.ReadRequest, info *object.Info, life object.Lifetime, age time.Duration, isWhole func() bool,
 ) bool {
@@ -118,9 +118,10 @@ func (v *Rules) ConfirmsHead(
 	return false
 }
 
-// NeedsConfirmedGap reports whether a read with a cached info must check that S3 still has the bytes that are not
-// cached, before the response to the client begins. Open-ended ranges (bytes=N-) are exempt, because their clients
-// seldom read as far as the uncached bytes. Objects that never change are exempt too.
+// NeedsConfirmedGap is for a read whose info is cached, but whose bytes may be only partly cached. It reports whether
+// the node must check that S3 still has the missing bytes before the response to the client begins. Open-ended ranges
+// (bytes=N-) are exempt, because their clients seldom read as far as the missing bytes. Objects that never change are
+// exempt too.
 func (v *Rules) NeedsConfirmedGap(req *object.ReadRequest, info *object.Info) bool {
 	isOpen := req.Range.Kind == object.FromTo && req.Range.Last == math.MaxInt64
 	return !isOpen && !req.OnlyStored() && req.Key.Variant == "" && info.Strong() &&
