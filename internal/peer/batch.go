@@ -22,12 +22,13 @@ import (
 // affect a node's liveness. Batching pauses while few requests are hits, and while packets are lost.
 
 const (
-	// skipsForRefusal sets the pause after a batch with more misses than hits. For each miss beyond the number of hits,
-	// this many later requests are sent separately. A workload of misses or large objects therefore wastes few
-	// attempts.
+	// skipsForRefusal sets how long batching pauses after a batch that had more misses than hits. Each miss in excess
+	// of the hits makes skipsForRefusal later requests bypass batching. A workload of misses or large objects therefore
+	// sends few useless batches.
 	skipsForRefusal = 16
-	// skipsForFailure is how many requests bypass batching after a batch has failed or timed out, as it does on a link
-	// with a long round trip. The number doubles with each further failure, up to maxFailures times.
+	// skipsForFailure is how many requests bypass batching after a batch has failed or timed out, which happens on a
+	// link with a long round trip. The number doubles with each further failure, but it doubles at most maxFailures
+	// times.
 	skipsForFailure = 512
 	maxFailures     = 4
 	// skipsForLoss is how many requests bypass batching after a lost packet. TCP delivers in order, so a lost packet
@@ -39,8 +40,8 @@ const (
 // batcher forms the batches for one node. Safe for concurrent use.
 type batcher struct {
 	mu       sync.Mutex
-	forming  *batch // nil if no batch can be joined
-	underWay int    // requests that are waiting for the head of their response, in a batch or not
+	forming  *batch // the batch that new requests can still join; nil if there is none
+	underWay int    // number of requests, batched or not, that wait for the head of their response
 	// wasJoined is true if the last batch had several requests.
 	wasJoined bool
 	skips     int // how many more requests must bypass batching
@@ -63,12 +64,14 @@ func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
 		return false
 	}
 	isLong := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First >= maxHitBytes
-	return !isLong && observedBy(ctx).remote == trace.Remote{} // a hit has no waits for S3 to report
+	// A read that is part of a trace is not batched. A read that only asks how long the owner waited for S3 may be
+	// batched, because a hit never waits for S3.
+	return !isLong && observedBy(ctx).remote == trace.Remote{}
 }
 
-// enter counts a request as under way. If batching is likely to help, it adds the request to the batch that is being
-// formed, and returns that batch and the request's index in it. Otherwise b is nil. The caller calls leave once the
-// head of the response has arrived.
+// enter counts a request as under way. If batching is likely to help, enter also adds the request to the batch that is
+// being formed, and returns that batch and the request's index in the batch. Otherwise b is nil. The caller calls leave
+// once the head of the response has arrived.
 func (q *batcher) enter(req *object.ReadRequest) (b *batch, index int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -78,7 +81,9 @@ func (q *batcher) enter(req *object.ReadRequest) (b *batch, index int) {
 			q.skips--
 			return nil, 0
 		}
-		if q.underWay == 1 && !q.wasJoined { // waiting for others would cost an idle node more than it saves
+		// Do not batch the only request under way. On an idle node, waiting for more requests to join would cost more
+		// time than a batch saves.
+		if q.underWay == 1 && !q.wasJoined {
 			return nil, 0
 		}
 		q.forming = &batch{done: make(chan struct{})}
@@ -121,7 +126,7 @@ func (q *batcher) learn(b *batch, err error) {
 	switch {
 	case err == nil:
 		q.skips, q.failures = q.skips+skipsForRefusal*max(0, len(b.requests)-2*hits), 0
-	case q.skips == 0: // concurrent batches fail together, and count as one failure
+	case q.skips == 0: // a failure during a pause is ignored, so that concurrent failures count only once
 		q.skips, q.failures = skipsForFailure<<q.failures, min(q.failures+1, maxFailures)
 	}
 }
@@ -172,18 +177,20 @@ func (c *Client) openInBatch(node string, q *batcher, b *batch, index int) *obje
 	return b.results[0]
 }
 
-// exchangeBatch sends a batch and reads its hits. The timeout for the hits is between promptTime and twice promptTime.
+// exchangeBatch sends a batch, and reads the response to each of its requests. The timeout for the responses is between
+// promptTime and twice promptTime.
 func (c *Client) exchangeBatch(conn *conn, b *batch) error {
 	if !conn.batches {
 		return nil
 	}
-	// TLS normally gets only one record at a time from the socket, because body bytes that bypass TLS may follow a
-	// record. The responses to a batch are sent entirely in TLS, so lift that restriction while reading them.
+	// conn.records normally passes only one TLS record at a time from the socket to TLS, because the bytes after a
+	// record may be body bytes that bypass TLS. The responses to a batch are sent entirely in TLS, so lift that
+	// restriction while reading them.
 	defer conn.records.passAll()()
 	conn.link.extendRead(time.Now().Add(promptTime), promptTime)
 	sent, err := c.sendBatch(conn, b.requests)
-	// The link normally writes the batch with the next read from the socket. That read does not happen if an unexpected
-	// frame was already buffered, so flush in any case.
+	// conn.link holds the batch back, and normally writes it at the start of the next read from the socket. If an
+	// unexpected frame was already buffered, no such read happens. So always flush the link afterwards.
 	defer conn.link.flush()
 	for i := 0; i < sent && err == nil; i++ {
 		b.results[i], err = c.readHit(conn, b.requests[i])
@@ -236,7 +243,8 @@ func (c *Client) readHit(conn *conn, req *object.ReadRequest) (*object.Result, e
 	return c.resultOfHit(conn.node, &h, req, payload, b), nil
 }
 
-// resultOfHit counts a hit of a batch, and returns its result. The result borrows its bytes from lender.
+// resultOfHit builds the result for one cache hit in a batch, and counts the hit in the metrics. The result's body is
+// not copied: it stays in lender's buffer until the result is released.
 func (c *Client) resultOfHit(node string, h *head, req *object.ReadRequest, bytes []byte, lender *body) *object.Result {
 	res := h.newResult(req, true)
 	res.Owner = node
@@ -254,8 +262,8 @@ func (c *Client) resultOfHit(node string, h *head, req *object.ReadRequest, byte
 	return res
 }
 
-// readPromptly fills p. If the read deadline passes while the socket has unread bytes, the other node has responded in
-// time and only this goroutine ran late. readPromptly then extends the deadline and continues.
+// readPromptly reads until p is full. If the read deadline passes while the socket has unread bytes, the other node has
+// responded in time and only this goroutine ran late. readPromptly then extends the deadline and continues.
 func (c *conn) readPromptly(p []byte) error {
 	for {
 		n, err := io.ReadFull(c, p)

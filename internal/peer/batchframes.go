@@ -12,16 +12,17 @@ import (
 // code is in batch.go.
 
 const (
-	// maxBatch limits the requests in a batch. The responses are written together, so this also limits how long the
+	// maxBatch limits the requests in a batch. The responses are written together, so maxBatch also limits how long the
 	// first response waits for the others.
 	maxBatch = 32
 	// maxHitBytes is the length of the longest body in a batch. Longer bodies are cheaper to send outside of TLS.
 	maxHitBytes      = 32 << 10
 	maxHitFrameBytes = lengthBytes + usualHeadBytes + maxHitBytes
-	lengthBytes      = 2 // length prefix of each request in a batch, and of a hit's head
+	lengthBytes      = 2 // size of the length prefix before each request and before a hit's head
 )
 
-// withLength fills in the length prefix at index start with the number of bytes that follow the prefix.
+// withLength completes a length-prefixed field that begins at dst[start] and extends to the end of dst. It writes the
+// number of bytes after the prefix into the prefix.
 func withLength(dst []byte, start int) []byte {
 	binary.LittleEndian.PutUint16(dst[start:], uint16(len(dst)-start-lengthBytes))
 	return dst
@@ -71,7 +72,8 @@ func appendHit(dst []byte, res *object.Result) (_ []byte, isHit bool) {
 	return endFrame(dst[:len(dst)+int(res.Length)], start), true
 }
 
-// decodeHit decodes the payload of a non-empty frameHit, and checks it against its request. body points into b.
+// decodeHit decodes the payload of a non-empty frameHit, and checks that the hit matches req. The returned body is a
+// slice of b.
 func decodeHit(b []byte, req *object.ReadRequest) (h head, body []byte, err error) {
 	f := fieldsOf(b)
 	h, err = decodeHead(f.Next(uint64(f.u16())), false)
@@ -92,7 +94,9 @@ func (s *session) respondToBatch(batch []*object.ReadRequest) bool {
 	for _, req := range batch {
 		req.Asker = s.peer
 		res := s.server.opts.Hit(req, maxHitBytes)
-		if len(out)+maxHitLength(res) > maxDataBytes { // leave room for TLS overhead in send's buffer
+		// If this hit might not fit, first send the frames collected so far. The limit leaves room for the TLS overhead
+		// in the buffer that s.send uses.
+		if len(out)+maxHitLength(res) > maxDataBytes {
 			if s.send(parcel{frames: out}) != nil {
 				closeBody(res)
 				return false

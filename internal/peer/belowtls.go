@@ -15,14 +15,15 @@ const recordHeaderBytes = 5
 // and buffers any further bytes that it has received. Only one goroutine may read at a time.
 type recordReader struct {
 	net.Conn
-	header [recordHeaderBytes]byte // of the current record
-	seen   int                     // bytes of the header that were read
+	header [recordHeaderBytes]byte // the header of the current TLS record
+	seen   int                     // how many bytes of header have been read
 	left   int                     // bytes of the record that are still to be read
 
-	kept     *smallBuffer // nil if nothing is kept
+	kept     *smallBuffer // bytes that were received but not yet passed on; nil if there are none
 	from, to int          // range of the unread bytes in kept
 	off      bool         // the connection carries only TLS, so record boundaries are ignored
-	// sparing stops Read from reading ahead, so that bytes outside of TLS stay in the socket and can be spliced.
+	// sparing stops Read from taking bytes beyond the current TLS record from the socket. Body bytes that bypass TLS
+	// then stay in the socket, from where the kernel can move them on with splice(2).
 	sparing bool
 }
 
@@ -54,20 +55,20 @@ func (r *recordReader) Read(p []byte) (int, error) {
 	if own < n {
 		r.kept = keptBuffers.Get().(*smallBuffer)
 		r.from, r.to = 0, copy(r.kept[:], p[own:n])
-		return own, nil // the next read returns any error again
+		return own, nil // err can be dropped: the next read from the socket returns it again
 	}
 	return n, err
 }
 
-// passAll makes Read pass all received bytes to TLS, instead of one record at a time, until the returned function is
-// called. Both calls must happen between two records.
+// passAll makes Read pass all received bytes to TLS, instead of one record at a time. Calling end restores the previous
+// behavior. Neither passAll nor end may be called in the middle of a TLS record.
 func (r *recordReader) passAll() (end func()) {
 	was := r.off
 	r.off = true
 	return func() { r.off = was }
 }
 
-// readClear returns bytes that are outside of TLS.
+// readClear reads body bytes that the other node has sent directly on the socket, bypassing TLS.
 func (r *recordReader) readClear(p []byte) (int, error) {
 	if r.kept == nil {
 		return r.Conn.Read(p)

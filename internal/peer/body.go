@@ -21,34 +21,34 @@ const (
 
 var errBodyClosed = errors.New("read of a closed body")
 
-// body is the client's side of one request and its response. It owns the connection until the response is complete, and
-// holds a small buffer only while there are unread bytes in it.
+// body is the client's side of one request and its response. It owns the connection until the response is complete. It
+// holds a small buffer only while that buffer has unread bytes.
 type body struct {
 	client *Client
 	node   string
-	conn   *conn           // nil after the exchange
-	ctx    context.Context // of the request
-	stop   func() bool     // stops watching ctx; nil until the watch begins
+	conn   *conn           // nil once the response has ended or failed
+	ctx    context.Context // the request's context
+	stop   func() bool     // stops ctx from closing conn; nil until ctx is watched
 	closed bool
 	left   int64 // bytes not yet received
 	length int64 // length of the body; 0 if the response has none
 	key    object.Key
 	data   data // the current data frame
-	blocks bool // counted in the client's blockReaders
+	blocks bool // the body may arrive in frameBlocks, and is counted in Client.blockReaders
 
 	pauses readerPauses
-	meter  *meter // nil unless the body is measured
+	meter  *meter // measures how fast the node sends the body; nil if the speed is not measured
 	// unchecked is set if the body may arrive in frames without CRCs. splices is set if Span may move the bytes of such
 	// frames into a pipe without copying them.
 	unchecked, splices bool
 	piped              piped
-	// mayResend says that the request may be sent again if the connection is stuck. It is cleared when the head
-	// arrives.
+	// mayResend allows the request to be sent again on a new connection, if this connection stays silent while the node
+	// responds on its other connections. mayResend is cleared when the head of the response arrives.
 	mayResend bool
 
-	buf     []byte // nil if no bytes are pending
+	buf     []byte // the pooled buffer that holds pending; nil if no bytes are pending
 	pending []byte // verified but unread bytes; part of buf
-	err     error  // returned after the pending bytes
+	err     error  // the error that Read returns once the pending bytes have been read
 }
 
 // start returns the state for one request on conn. The connection is closed if ctx ends before the response does.
@@ -78,8 +78,8 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close reads the rest of the response if it is short and arrives quickly, and returns the
-// connection to the pool. Otherwise it closes the connection. It always returns nil.
+// Close ends the response. If the unread rest is short and arrives quickly, Close discards it and returns the
+// connection to the pool. Otherwise Close closes the connection. It always returns nil.
 func (b *body) Close() error {
 	if b.closed {
 		return nil
@@ -133,7 +133,7 @@ func (b *body) receive(p []byte, deadline time.Time) (int, error) {
 	return n, nil
 }
 
-// count records that bytes of the current frame were received.
+// count records that n more bytes of the current frame have been received.
 func (b *body) count(n int) {
 	b.left -= int64(n)
 	if b.left > 0 {
@@ -142,8 +142,9 @@ func (b *body) count(n int) {
 	b.client.counters.countBytes(int64(n), b.data.kind)
 }
 
-// nextFrame waits for the next data frame or the end frame, unless a data frame is still being read. After an end frame
-// it returns nil if the body is complete, and the owner's error otherwise. In both cases the connection can be reused.
+// nextFrame waits for the next data frame or for the end frame. If the current data frame still has unread bytes,
+// nextFrame only renews the read deadline. After the end frame it returns nil if the body is complete, and the owner's
+// error otherwise; in both cases the connection can be reused.
 func (b *body) nextFrame(deadline time.Time) error {
 	b.pauses.end(b.client.opts.Now)
 	if b.data.left > 0 {
@@ -201,7 +202,8 @@ func (b *body) readData(p []byte, deadline time.Time) error {
 	return err
 }
 
-// open verifies and decrypts whole pieces of a sealed frame.
+// open verifies and decrypts p in place. p holds whole pieces of a frameSealed, which the owner has encrypted outside
+// of TLS.
 func (b *body) open(p []byte) error {
 	spare := b.client.buffers.get()
 	defer b.client.buffers.put(spare)
@@ -229,8 +231,8 @@ func (b *body) fail(err error) error {
 	return b.err
 }
 
-// finish ends the exchange. The connection is reused if the response was read completely
-// and ctx has not closed it.
+// finish ends the exchange. The argument whole says that the response was read completely. In that case the connection
+// returns to the pool, unless the end of b.ctx has already closed it. In all other cases the connection is closed.
 func (b *body) finish(whole bool) {
 	if b.conn == nil {
 		return
@@ -251,7 +253,8 @@ func (b *body) finish(whole bool) {
 	}
 }
 
-// room leases a buffer for bytes that the reader cannot take at once.
+// room takes a buffer from the pool and stores it in b.buf. The buffer holds received bytes that the body's reader
+// cannot accept at once.
 func (b *body) room(bytes int) []byte {
 	b.release()
 	if bytes > smallBufferBytes {

@@ -12,8 +12,8 @@ const (
 	// usualHeadBytes is the size limit for a head frame that is written together with the first bytes of the body. A
 	// larger head is written separately.
 	usualHeadBytes = 4 << 10
-	// bufferBytes is large enough for any frame. It also holds a head of usualHeadBytes, a full data frame and an end
-	// frame together, so that a small response is sent in one write.
+	// bufferBytes is large enough for any frame. A buffer of this size can also hold three frames together (a head of
+	// usualHeadBytes, a full data frame and an end frame), so that a small response is sent in one write.
 	bufferBytes = usualHeadBytes + headerBytes + frameTags + maxDataBytes + maxEndBytes
 	// bulkBufferBytes is large enough for a head of usualHeadBytes, a frameSealed of the maximum size and an end frame.
 	bulkBufferBytes = usualHeadBytes + headerBytes + frameTags + maxBulkBytes + maxEndBytes
@@ -28,14 +28,14 @@ type (
 	smallBuffer [smallBufferBytes]byte
 )
 
-// buffers holds the pools of frame buffers. Large buffers hold any frame. Responses get small buffers when more large
-// ones would exceed the configured memory. A connection holds a buffer only while it needs it. buffers is safe for
-// concurrent use.
+// buffers holds the pools of frame buffers. Large buffers hold any frame. A response gets a small buffer instead if
+// another large buffer would exceed the memory limit. A connection holds a buffer only while it is using the buffer.
+// buffers is safe for concurrent use.
 type buffers struct {
-	maxBytes     int64 // for large buffers; 0: no bound
+	maxBytes     int64 // memory limit above which lease returns small buffers; 0: no limit
 	used         atomic.Int64
-	large, small sync.Pool // *buffer, *smallBuffer
-	bulk         sync.Pool // *bulkBuffer
+	large, small sync.Pool // pools of *buffer and of *smallBuffer
+	bulk         sync.Pool // pool of *bulkBuffer
 }
 
 func newBuffers(maxBytes int64, role string, set *metrics.Set) *buffers {
@@ -49,7 +49,8 @@ func newBuffers(maxBytes int64, role string, set *metrics.Set) *buffers {
 	return b
 }
 
-// areShort reports whether another large buffer would exceed a limit. 0 is no limit.
+// areShort reports whether taking another large buffer would raise the memory in use above limit. A limit of 0 means no
+// limit.
 func (b *buffers) areShort(limit int64) bool { return limit > 0 && b.used.Load()+bufferBytes > limit }
 
 // get returns a large buffer for brief use, regardless of the memory limit. Return it with put.
@@ -72,8 +73,8 @@ func (b *buffers) lease() []byte {
 	return b.leaseSmall()
 }
 
-// enlarge moves the bytes of a leased large buffer into a bulk buffer. It returns p unchanged if the buffers in use
-// would then exceed half of maxBytes.
+// enlarge replaces p, a large buffer from lease, with a still larger bulkBuffer that has the same contents. It returns
+// p unchanged if the bulkBuffer would raise the memory in use above half of maxBytes.
 func (b *buffers) enlarge(p []byte) []byte {
 	if cap(p) != bufferBytes {
 		return p

@@ -19,8 +19,8 @@ var (
 	validUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 )
 
-// deriveCA returns the same CA certificate, byte for byte, on every node. Nothing in it
-// is random, and Ed25519 signatures are deterministic.
+// deriveCA returns the same CA certificate, byte for byte, on every node. That is possible because no field of the
+// certificate is random, and Ed25519 signatures are deterministic.
 func deriveCA(gossipKey []byte) (*x509.Certificate, ed25519.PrivateKey, error) {
 	seed, err := hkdf.Key(sha256.New, gossipKey, nil, "rookery peer CA, format 1", ed25519.SeedSize)
 	if err != nil {
@@ -60,12 +60,13 @@ func signNode(ca *x509.Certificate, caKey ed25519.PrivateKey, node string) (tls.
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: cut(node, 64)}, // X.520's limit; only the DNS name is checked
-		DNSNames:     []string{node},
-		NotBefore:    validFrom,
-		NotAfter:     validUntil,
-		KeyUsage:     x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		// X.520 limits a common name to 64 characters. Truncating is harmless, because only DNSNames is checked.
+		Subject:     pkix.Name{CommonName: cut(node, 64)},
+		DNSNames:    []string{node},
+		NotBefore:   validFrom,
+		NotAfter:    validUntil,
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca, public, caKey)
 	if err != nil {

@@ -26,48 +26,48 @@ import (
 type ClientOptions struct {
 	Self        string // this node's name
 	Identity    *Identity
-	Fingerprint string          // encodes the ring's fixed parameters; nodes read from each other only if it matches
+	Fingerprint string          // the ring's fixed parameters; two nodes must agree on them to read from each other
 	CouncilID   func() [16]byte // see ServerOptions.CouncilID
 	// Resolve returns the address ("host:port") of a node's peer listener, or false if the
 	// node is unknown. It must not block.
 	Resolve func(node string) (addr string, ok bool)
 
-	ConnectTimeout time.Duration // for the TCP connection; 0: 250 ms
+	ConnectTimeout time.Duration // time limit for opening a TCP connection; 0: 250 ms
 	// FirstByte limits how long another node may send nothing during a handshake, before its response, or within its
 	// response. A node that is waiting for S3 sends keep-alive frames. The default is 3 s, or twelve keep-alive
 	// intervals, because a node under full load may send several keep-alives late.
 	FirstByte      time.Duration
-	StallTimeout   time.Duration // for sending a request; 0: 30 s
+	StallTimeout   time.Duration // time limit for sending a request; 0: 30 s
 	IdleTimeout    time.Duration // how long an unused connection is kept; 0: 1 min
 	MaxIdlePerNode int           // how many unused connections are kept; 0: 64
 
-	// ClearBodies asks other nodes to send the bytes of objects unencrypted, outside of TLS. It is meant for a network
-	// that is already encrypted. It takes effect only if the other node has set it too.
+	// ClearBodies asks other nodes to send the bytes of objects unencrypted, outside of TLS. The option is meant for a
+	// network that is already encrypted, and takes effect only if both nodes have set it.
 	ClearBodies bool
-	// UncheckedAbove is an object size in bytes. For larger objects, other nodes may omit the CRCs, provided that the
-	// request is Relayed and the bytes are sent outside of TLS. This node must not cache unverified bytes, so the value
-	// must be at least the size of the largest object that it may cache from a relayed read. 0 means that CRCs are
-	// never omitted.
+	// UncheckedAbove is the object size in bytes above which other nodes may send a body without CRCs. They do so only
+	// if the request has Relayed set (this node forwards the body) and the bytes are sent outside of TLS. This node
+	// must not cache unverified bytes, so the value must be at least the size of the largest object that this node may
+	// cache while forwarding it. 0 means that CRCs are never omitted.
 	UncheckedAbove int64
 	BufferBytes    int64 // limits the memory of the large buffers that slow readers hold; 0: no limit
-	// Received is called after each response with a body, with the number of bytes that arrived. It must be safe for
-	// concurrent use and not block. nil: none.
+	// Received is called after each response with a body, with the number of bytes that arrived. Received must be safe
+	// for concurrent use and must not block. It may be nil.
 	Received func(node string, key object.Key, bytes int64)
 	// Speeds receives the measured speeds of the other nodes. If it is nil, nothing is measured and PassesOver is not
 	// called.
 	Speeds *slowpeers.Detector
-	// PassesOver reports whether a node is too slow for a read. If so, the read fails with ErrSlow. A body that is
-	// already being received fails too, provided that another node can send the rest. isForCopy is true if the node is
-	// asked only for data that it has already cached, because it is a former owner of the object or this node's parent
-	// in a tree of nodes that pass the object on to each other. PassesOver must be safe for concurrent use and must not
-	// block.
+	// PassesOver reports whether a read should skip a node because the node is too slow. If so, the read fails with
+	// ErrSlow. A body that is already being received fails too, provided that another node can send the rest. isForCopy
+	// is true if the read asks only for data that the node has already cached. Such reads go to a former owner of the
+	// object, or to this node's parent in a tree of nodes that pass the object on to each other. PassesOver must be
+	// safe for concurrent use and must not block.
 	PassesOver func(node, bucket string, isForCopy bool) bool
 
 	Now     func() time.Time // nil: time.Now
 	Log     *slog.Logger     // nil: none
-	Metrics *metrics.Set     // not shared with another Client; nil: private
-	// Dial opens a connection, or returns os.ErrDeadlineExceeded after timeout. nil: TCP with
-	// keep-alive.
+	Metrics *metrics.Set     // must not be shared with another Client; nil: the client creates its own set
+	// Dial opens a connection, or returns os.ErrDeadlineExceeded after timeout. If Dial is nil, the client uses TCP
+	// with keep-alive.
 	Dial func(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error)
 }
 
@@ -81,8 +81,8 @@ type Client struct {
 	pipes    *pipePool
 	batchers sync.Map    // maps a node's name to its *batcher
 	pings    chan string // the nodes whose round trips are to be measured
-	// blockReaders is the number of responses that may contain blocks. blocksAgain is the time, in Unix nanoseconds,
-	// until which new requests do not accept blocks.
+	// blockReaders is the number of responses in progress that may contain frames of type frameBlocks. After a corrupt
+	// block, new requests do not accept such frames until the time blocksAgain, which is in Unix nanoseconds.
 	blockReaders atomic.Int64
 	blocksAgain  atomic.Int64
 
@@ -147,8 +147,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// fits reports whether a pooled connection may still be used. This requires that this node's council has not changed
-// since the connection was opened, and that the other node's certificate is still trusted.
+// fits reports whether a pooled connection may still be used. It may if this node still belongs to the same council as
+// when the connection was opened, and still trusts the other node's certificate.
 func (c *Client) fits(conn *conn) bool {
 	if conn.council != c.opts.CouncilID() {
 		return false
@@ -163,7 +163,8 @@ func (c *Client) fits(conn *conn) bool {
 
 // Open reads from a node. ctx applies to the whole response. When ctx ends, Open returns the context's error within
 // twice promptTime, and a Read of the body that needs the connection returns the error at once. The caller closes the
-// Body. For a hit that contains all bytes of a small object, the result may be stored in the request's Lent.
+// Body. If the response is a cache hit with all bytes of a small object, Open may return the caller's req.Lent instead
+// of allocating a result.
 //
 // Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent them.
 // Open or a Read of the body returns object.ErrUnreachable if the node gave no usable response, so that the remaining
@@ -208,8 +209,8 @@ func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest)
 	return c.openAlone(ctx, node, req, probe)
 }
 
-// openAlone sends a request on a pooled connection. It retries on a new connection if the pooled connection is stuck,
-// or if the other node had closed it.
+// openAlone sends a request by itself, without a batch, on a pooled connection if there is one. It retries on a new
+// connection if the other node had closed the pooled connection, or if that connection is stuck (see shouldResend).
 func (c *Client) openAlone(
 	ctx context.Context, node string, req *object.ReadRequest, probe bool,
 ) (*object.Result, error) {
@@ -280,7 +281,7 @@ func (c *Client) exchange(
 
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
-	if req.NoReadAhead && !b.conn.variants { // the other node would reject the flag
+	if req.NoReadAhead && !b.conn.variants { // an older node would reject NoReadAhead, so clear it in a copy
 		plain := *req
 		plain.NoReadAhead, req = false, &plain
 	}
@@ -303,8 +304,8 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 		return head{}, err
 	}
 	t, length, err := b.header(time.Time{})
-	// The link normally writes the request with the next read from the socket. That read does not happen if the header
-	// was already buffered, so flush in any case.
+	// conn.link holds the request back, and normally writes it at the start of the next read from the socket. If the
+	// response's header was already buffered, no such read happens. So always flush the link here.
 	b.conn.link.flush()
 	if err != nil {
 		return head{}, silence(err)

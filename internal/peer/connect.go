@@ -49,8 +49,8 @@ func (c *Client) connect(ctx context.Context, node string, dials int) (*conn, er
 	return conn, nil
 }
 
-// lost marks a node as silent and fails the requests that wait for a connection to it. It
-// does nothing if the caller's ctx has ended, because then the node may be fine.
+// lost records that a node has stopped responding, and fails the requests that wait for a connection to that node. lost
+// does nothing if the caller's ctx has ended, because ctx rather than the node may then have caused the failure.
 func (c *Client) lost(ctx context.Context, node string, why error) {
 	if ctx.Err() == nil {
 		c.liveness.lost(node, why)
@@ -129,9 +129,9 @@ func (c *Client) sayHello(conn *conn) error {
 	return nil
 }
 
-// asRefusal turns a handshake error that is caused by a certificate, on either side, into
-// a refusal. The other side's rejection arrives as a TLS alert, which crypto/tls reports
-// only as a net.OpError with the operation "remote error".
+// asRefusal converts a handshake error into a *refusal if either side has rejected the other's certificate. A rejection
+// by the other side arrives as a TLS alert, which crypto/tls reports only as a net.OpError with the operation "remote
+// error".
 func asRefusal(err error) error {
 	if errors.Is(err, errWrongName) {
 		return &refusal{why: refusedName}

@@ -20,14 +20,16 @@ type responseContext struct {
 	state  responseState
 	waited context.Context // the real context, created by the first call of Done
 	cancel context.CancelFunc
-	next   chan *request // receives the next request, or nil after an error; nil if watch has not been started
+	// next is the channel on which the watch goroutine delivers the client's next request, or a nil request after an
+	// error. The channel itself is nil until that goroutine has started.
+	next chan *request
 }
 
 type responseState uint8
 
 const (
 	responseOpen   responseState = iota
-	responseEnding               // its last frames are being sent, so the next request may arrive
+	responseEnding               // the last frames are being sent, so the client may send its next request
 	responseClosed
 )
 
@@ -43,7 +45,7 @@ func (c *responseContext) Done() <-chan struct{} {
 	switch c.state {
 	case responseOpen:
 		c.next = make(chan *request, 1)
-		// This fails only on a closed connection, and then so does the read.
+		// Ignore the error. It occurs only on a closed connection, and the read in watch then fails too.
 		_ = c.session.link.SetReadDeadline(time.Time{})
 		go c.watch()
 	case responseClosed:
@@ -83,8 +85,8 @@ func (c *responseContext) Err() error {
 	return c.session.ctx.Err()
 }
 
-// Value delegates to the context that Done has created, so that package context can link derived contexts to it without
-// a goroutine.
+// Value delegates to c.waited, the real context that Done has created. Through Value, the standard library finds that
+// context and attaches derived contexts directly to it, instead of starting a goroutine for each of them.
 func (c *responseContext) Value(key any) any {
 	if key == trace.ClientKey && c.client.isClient {
 		return &c.client.name
@@ -106,7 +108,8 @@ func (c *responseContext) ending() (watched bool) {
 	return c.next != nil
 }
 
-// close ends the context. If it returns a channel, the caller must receive the next request from that channel.
+// close ends the context. If the watch goroutine is already reading the next request, close returns a channel, and the
+// caller must receive that request from the channel. Otherwise close returns nil.
 func (c *responseContext) close() <-chan *request {
 	c.mu.Lock()
 	defer c.mu.Unlock()

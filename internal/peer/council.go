@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// councilALPN selects the council's protocol on the peer port by ALPN (RFC 7301). It is separate from the read protocol
-// because nodes whose rings or read protocols differ must still agree on purges.
+// councilALPN selects the council's protocol on the peer port by ALPN (RFC 7301). The council's protocol is separate
+// from the protocol for reads, because nodes must agree on purges even if they refuse each other's reads for having
+// different rings or protocol versions.
 //
 // A connection begins with the caller's name, prefixed by its length in two bytes. The name is needed because a
 // certificate may name several nodes. Package council defines everything that follows the name.
@@ -80,7 +81,7 @@ func introduce(ctx context.Context, conn *tls.Conn, name string) error {
 	return conn.SetDeadline(time.Time{})
 }
 
-// readName reads the caller's name and checks that its certificate contains it.
+// readName reads the caller's name and checks that the caller's certificate contains that name.
 func readName(conn *tls.Conn) (string, error) {
 	var length [2]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {
@@ -130,8 +131,8 @@ func (s *session) handOver(serve func(net.Conn, string)) error {
 	return nil
 }
 
-// watch closes a handed-over connection when the server drains, or when this node no longer trusts the other side's
-// certificate.
+// watch closes a connection that handOver has passed to the council or the HTTP server. It does so when the peer server
+// shuts down, or when this node no longer trusts the other side's certificate.
 func (s *session) watch(over <-chan struct{}) {
 	for {
 		_, newer := s.server.opts.Identity.watch()

@@ -19,8 +19,8 @@ type fileBody interface {
 }
 
 // chooseFrames decides how the bytes of a result are sent. The kernel can send bytes directly from a file only if they
-// stay unencrypted. So that method is chosen only if the session allows unencrypted bodies, even if the request asks
-// for it.
+// stay unencrypted. So chooseFrames uses that method only if the session allows unencrypted bodies, whatever the
+// request asks for.
 func (w *reply) chooseFrames(a *object.Result, r *request) {
 	s := w.session
 	w.pos = a.Offset
@@ -30,7 +30,8 @@ func (w *reply) chooseFrames(a *object.Result, r *request) {
 	}
 }
 
-// sizeOf returns the size of the requested object, from the request's pin or else from info.
+// sizeOf returns the size of the requested object. It takes the size from req.Pin, which names the version to read, or
+// from info if the request names no version.
 func sizeOf(info *object.Info, req *object.ReadRequest) int64 {
 	if req.Pin != nil {
 		return req.Pin.Size
@@ -39,8 +40,8 @@ func sizeOf(info *object.Info, req *object.ReadRequest) int64 {
 }
 
 // next appends a frame with the next bytes of the body, and returns their number. The frame carries either a range of a
-// file or the bytes from a single call of body.Read. It does not wait to fill the frame, so that the owner sends bytes
-// as soon as it has them.
+// file or the bytes from a single call of body.Read. next does not wait until the frame is full, so that the owner
+// sends bytes as soon as it has them.
 func (w *reply) next(body io.Reader, left int64) (int64, error) {
 	w.begin()
 	if w.file != nil {
@@ -90,7 +91,8 @@ func (w *reply) appendBulk(body io.Reader, left int64, t frameType, tags int) (i
 	if left > maxDataBytes && w.session.link.socket != nil {
 		w.out = w.session.server.buffers.enlarge(w.out)
 	}
-	// Without a bulk buffer, read at most one block, because the store reads whole blocks more cheaply than parts.
+	// If w.out is not a bulkBuffer, read at most one block. Filling the rest of the buffer would read only a part of
+	// the next block, and the store reads whole blocks more cheaply than parts.
 	if cap(w.out) < bulkBufferBytes {
 		left = min(left, maxDataBytes)
 	}

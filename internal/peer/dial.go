@@ -12,12 +12,14 @@ import (
 	"rookery/internal/object"
 )
 
-// A link that many concurrent readers have saturated drops some packets, including connection attempts. Giving up on an
-// owner is costly, because its successor would fetch the bytes from S3 again. So the client dials up to longDials times
-// for a range of at least longRange bytes, and for a request with the role object.TreeReport.
+// longDials is how often the client tries to connect before it gives up on a node, for a range of at least longRange
+// bytes or for a request with the role object.TreeReport. One attempt is not enough, because a link that many readers
+// have saturated drops some packets, including connection attempts. Giving up on an owner is costly, because the next
+// node in the ring would fetch the bytes from S3 again.
 const longDials, longRange = 3, 2 << 20
 
-// dialsFor returns how often a node is dialed for a request before it counts as silent. A probe gets one attempt.
+// dialsFor returns how many times the client dials for req before the node counts as unresponsive. A probe, which tests
+// whether an unresponsive node has recovered, gets one attempt.
 func dialsFor(req *object.ReadRequest, isProbe bool) int {
 	isLong := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First >= longRange-1
 	if !isProbe && (isLong || req.Tree.Role == object.TreeReport) {
@@ -44,8 +46,9 @@ func (c *Client) dial(ctx context.Context, node, addr string, attempts int) (net
 }
 
 // dialTCP opens a TCP connection, and gives up if it is not established within timeout. When the timeout expires, it
-// asks the kernel whether the socket is connected. Package net's own timeout could close an established connection,
-// because with thousands of runnable goroutines the dialing one may be scheduled late.
+// asks the kernel whether the socket is connected. Package net's own timeout is not used, because it could close a
+// connection that was established in time: with thousands of runnable goroutines, the dialing goroutine may not run
+// until after the deadline.
 func dialTCP(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
 	// Dial with a context that ends with ctx but has no deadline. Package net would apply ctx's deadline itself, and
 	// fail slightly before ctx reports that it is done.
@@ -60,7 +63,7 @@ func dialTCP(ctx context.Context, addr string, timeout time.Duration) (net.Conn,
 	})
 	defer timer.Stop()
 	d := net.Dialer{
-		FallbackDelay: -1, // one socket at a time
+		FallbackDelay: -1, // try one address at a time, so that the timer has only one socket to check
 		Control: func(_, _ string, s syscall.RawConn) error {
 			socket.Store(&s)
 			return nil

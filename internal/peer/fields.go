@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// fields decodes a payload. It adds the field types of this protocol to wire.Reader.
+// fields decodes the fields of a frame's payload. It extends wire.Reader with the field types of this protocol.
 type fields struct{ wire.Reader }
 
 func fieldsOf(payload []byte) fields { return fields{wire.NewReader(payload)} }
@@ -61,8 +61,8 @@ func (f *fields) bytes(limit int) []byte {
 
 func (f *fields) str(limit int) string { return string(f.bytes(limit)) }
 
-// appendBytes encodes a length-prefixed field, which fields.bytes decodes. The caller must check the field's length
-// against its limit, which is never above 65,535.
+// appendBytes encodes a length-prefixed field, which fields.bytes decodes. The caller must make sure that the field
+// does not exceed the maximum length for that field. No maximum is above 65,535, the largest value of the prefix.
 func appendBytes[T string | []byte](dst []byte, field T) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(field)))
 	return append(dst, field...)

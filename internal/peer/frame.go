@@ -30,10 +30,11 @@ const (
 	frameEnd     frameType = 6
 	frameWait    frameType = 7 // keep-alive, sent while the owner waits, for example for S3
 	frameClear   frameType = 8 // like frameData, but the data after the CRCs is outside of TLS
-	frameBlocks  frameType = 9 // like frameClear, but with whole blocks of a stored chunk
-	// frameSealed carries the authentication tags of its pieces, followed by the encrypted pieces outside of TLS.
+	frameBlocks  frameType = 9 // like frameClear, but carries whole blocks of a stored chunk
+	// frameSealed carries bytes that are encrypted outside of TLS, in pieces of pieceBytes (see seal.go). The
+	// authentication tags of all pieces come first, in TLS, and the encrypted pieces follow outside of TLS.
 	frameSealed frameType = 10
-	// frameUnchecked has bytes outside of TLS without CRCs.
+	// frameUnchecked carries bytes of an object outside of TLS, and has no CRCs.
 	frameUnchecked frameType = 11
 	// frameBatch carries several requests. The response to each is a frameHit, which either has a head and the whole
 	// body, or is empty.
@@ -41,14 +42,14 @@ const (
 	frameHit   frameType = 13
 )
 
-// The largest payload of each type, in bytes.
+// These constants are the sizes of a frame's parts, and the largest payload of each frame type, in bytes.
 const (
 	headerBytes     = 5 // four bytes for the payload's length, and one for the type
 	maxDataBytes    = object.BlockBytes
 	maxBulkBytes    = 256 << 10
 	pieceBytes      = 16 << 10                                  // the bytes that one CRC32C or tag covers
-	sumsBytes       = 4 * maxDataBytes / pieceBytes             // room for all CRCs, before the data
-	blockSums       = 4 * object.ChunkBytes / object.BlockBytes // room for all CRCs in a frame of blocks
+	sumsBytes       = 4 * maxDataBytes / pieceBytes             // space for the CRCs at the start of a data frame
+	blockSums       = 4 * object.ChunkBytes / object.BlockBytes // space for the CRCs at the start of a frameBlocks
 	maxHelloBytes   = 2 << 10
 	maxRequestBytes = 16 << 10
 	maxHeadBytes    = object.MaxInfoBytes + 1<<10
@@ -90,7 +91,7 @@ func maxPayload(t frameType) int {
 }
 
 // parseHeader decodes a frame's header. It checks the length against the type's maximum, so that the payload fits into
-// one large buffer. Only frames with the bytes of an object may be longer than that.
+// one large buffer. Only frames that carry the bytes of an object may be longer than a large buffer.
 func parseHeader(h *[headerBytes]byte) (t frameType, length int, err error) {
 	n, t := binary.LittleEndian.Uint32(h[:]), frameType(h[4])
 	if limit := maxPayload(t); limit < 0 || int64(n) > int64(limit) {
@@ -116,8 +117,8 @@ func appendHeader(dst []byte, t frameType, length int64) []byte {
 // isClear reports whether the object's bytes in a frame are unencrypted.
 func (t frameType) isClear() bool { return t == frameClear || t == frameBlocks || t == frameUnchecked }
 
-// sealData fills in the header and the CRCs of a data frame that begins at start. Its
-// bytes must already be in place.
+// sealData fills in the header and the CRCs of the data frame that begins at dst[start]. The frame's data must already
+// be in dst.
 func sealData(dst []byte, start int, t frameType) {
 	sums, data := dst[start+headerBytes:][:sumsBytes], dst[start+headerBytes+sumsBytes:]
 	clear(sums)
@@ -134,7 +135,7 @@ func appendBlocks(dst, sums []byte, length int64) []byte {
 	return append(dst, make([]byte, blockSums-len(sums))...)
 }
 
-// mustBe returns an error unless a frame has the type that the protocol wants next.
+// mustBe returns an error if t is not want, the frame type that the protocol requires next.
 func (t frameType) mustBe(want frameType) error {
 	if t != want {
 		return fmt.Errorf("%w: type %d instead of %d", errFrame, t, want)

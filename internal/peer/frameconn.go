@@ -15,13 +15,13 @@ import (
 // frameConn reads and writes the frames of one connection. One goroutine may read while
 // another one writes. abort may be called from any goroutine.
 type frameConn struct {
-	net.Conn          // TLS
-	raw      net.Conn // below TLS; closing it unblocks reads and writes at once
-	// clear reads body bytes that are sent unencrypted. It is nil if the connection does not allow them.
+	net.Conn          // the TLS connection
+	raw      net.Conn // the connection below TLS; closing it unblocks reads and writes at once
+	// clear reads body bytes that are sent unencrypted. It is nil if the connection does not allow unencrypted bodies.
 	clear func(p []byte) (int, error)
 	// These fields are only set for a client.
-	records *recordReader // below TLS
-	sealer  *sealer       // nil if no sealed frames may be sent
+	records *recordReader // the reader between TLS and the socket
+	sealer  *sealer       // decrypts frameSealed; nil if the server may not send that frame type
 
 	header [headerBytes]byte
 }
@@ -36,8 +36,8 @@ type data struct {
 	left  int // bytes that are still to be read
 }
 
-// fitting returns how many bytes of the frame fit into room without splitting a piece. The frame's last piece may be
-// short.
+// fitting returns how many of the frame's unread bytes fit into a buffer of room bytes. It counts only whole pieces,
+// because each piece is verified as a unit. The frame's last piece may be shorter than the others.
 func (d *data) fitting(room int) int {
 	if d.left <= room || d.each == 0 {
 		return min(d.left, room)
@@ -79,8 +79,9 @@ func (w *frameConn) readFrame(want frameType, buf []byte) ([]byte, error) {
 	return w.readPayload(want, t, length, buf)
 }
 
-// beginData prepares d for a data frame. It fails if the length of the data exceeds the argument most. It returns the
-// buffer into which the caller must next read the frame's CRCs or tags.
+// beginData prepares d for a data frame. The argument most is the number of bytes that remain of the body, and a frame
+// with more data is an error. beginData returns the buffer into which the caller must next read the frame's CRCs or
+// tags.
 func (w *frameConn) beginData(d *data, t frameType, length int, most int64) (sums []byte, err error) {
 	d.kind, d.each, d.piece = t, 0, 0
 	switch t {
@@ -136,7 +137,7 @@ func (w *frameConn) readBytes(p []byte, from channel) (int, error) {
 	}
 }
 
-// verify checks the CRCs of whole pieces.
+// verify checks the CRCs of the frame's next bytes, which must consist of whole pieces, and counts the bytes as read.
 func (d *data) verify(read []byte) error {
 	d.left -= len(read)
 	for d.each > 0 && len(read) > 0 {

@@ -17,15 +17,16 @@ type head struct {
 	stored    bool
 	changed   bool
 	requested bool
-	forward   int // as Result.ForwardStatus
+	forward   int // S3's HTTP status, as in object.Result.ForwardStatus
 	ttl       time.Duration
 	offset    int64
 	length    int64
 	referral  object.Referral
-	// info describes the object. If the request was pinned to a version, info has only the version and the purge index:
-	// the client already has the other fields, so the object's headers are not repeated with every chunk.
+	// info describes the object. If the request has named a version (in its Pin), info has only the version and the
+	// purge index. The client of such a request already has the other fields, and omitting them avoids repeating the
+	// object's headers with every chunk.
 	info object.Info
-	full bool // info is complete
+	full bool // info has all its fields, not only the version and the purge index
 	waits
 }
 
@@ -36,12 +37,11 @@ const (
 	headFullInfo  = 1 << 2
 	headChanged   = 1 << 3
 	headRequested = 1 << 4
-	// The three highest bits are an index in forwardStatuses.
+	// headForward is a shift, not a flag: the three highest bits of the flags hold an index into forwardStatuses.
 	headForward = 5
 )
 
-// forwardStatuses are the statuses of S3 that a response can report. Any other is sent as
-// 500.
+// forwardStatuses lists the HTTP statuses from S3 that a head can report. Any other status is reported as 500.
 var forwardStatuses = [...]int{0, 200, 304, 500, 502, 503, 504, 429}
 
 func forwardFlags(status int) byte {
@@ -126,9 +126,10 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	return h, nil
 }
 
-// fits reports whether the head matches the request: it has the pinned version, starts at the first requested byte, and
-// is not too long. A head may also announce an empty body if the first requested byte is in an extent (a part of a
-// large object) that another node owns. The node that owns the object's key then returns only the object's info.
+// fits reports whether the head matches the request. If req.Pin names a version, the head must have that version. The
+// announced body must start at the first requested byte and not exceed the requested range. An empty body also matches
+// if the first requested byte lies in an extent (a part of a large object) that another node owns, because the key's
+// owner then returns only the object's metadata.
 func (h *head) fits(req *object.ReadRequest) bool {
 	size := h.info.Size
 	if req.Pin != nil {
@@ -146,8 +147,8 @@ func (h *head) fits(req *object.ReadRequest) bool {
 	return h.hasBytesOf(req, size)
 }
 
-// hasBytesOf reports whether the head's range, or its referral, matches the requested range of an object of the given
-// size.
+// hasBytesOf reports whether the head matches the byte range that req asks for, in an object of the given size. The
+// head announces either a body or a referral, which names another node from which to read the bytes.
 func (h *head) hasBytesOf(req *object.ReadRequest, size int64) bool {
 	from, to, err := req.Range.Resolve(size)
 	if h.referral.Node != "" {
@@ -159,7 +160,7 @@ func (h *head) hasBytesOf(req *object.ReadRequest, size int64) bool {
 	return err == nil && h.offset == from && h.length <= to-from && (h.length > 0 || mayBeNone)
 }
 
-// fill sets a to the result that the head describes, without a body.
+// fill overwrites *a with the result that the head describes. It sets no body.
 func (h *head) fill(a *object.Result, req *object.ReadRequest) {
 	info := h.info
 	if req.Pin != nil {

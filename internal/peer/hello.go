@@ -11,16 +11,16 @@ import (
 // ignores unknown fields. Nodes of any version can therefore tell each other why they refuse a connection.
 type hello struct {
 	protocol, minProtocol uint16
-	council               [16]byte // zero: the node has no council
+	council               [16]byte // the ID of the node's council; zero if it has none
 	name                  string
 	want                  string // the node that the client wants to reach
-	fingerprint           string // of the ring's fixed parameters
+	fingerprint           string // a fingerprint of the ring's fixed parameters
 	clear                 bool   // the node wants unencrypted bodies; used only if both nodes set it
-	markers               bool   // the node supports failedMarked
+	markers               bool   // the node supports delete markers in errors (failedMarked)
 	observed              bool   // the node supports tracing options (type observed)
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
-	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
-	variants              bool   // the node supports keys with a Variant, their errors, and NoReadAhead
+	partial               bool   // the node supports object.Info.Partial, AcceptsPartial, Ahead and Purpose
+	variants              bool   // the node supports keys with a Variant, errors about variants, and NoReadAhead
 	redis                 bool   // the node supports object.SourceRedis
 	progress              bool   // the node supports object.ReadRequest.Consumed and Confirm
 	sealed                bool   // the node supports frameSealed
@@ -33,7 +33,7 @@ type hello struct {
 
 const (
 	helloMagic          = "RKRY"
-	maxNameBytes        = 253 // a DNS name, as the certificate carries it
+	maxNameBytes        = 253 // the longest DNS name; a node's certificate carries its name as a DNS name
 	maxFingerprintBytes = 256
 )
 
@@ -109,7 +109,7 @@ const (
 	refusedMalformed
 	refusedProtocol
 	refusedName        // the certificate does not contain the name in the hello
-	refusedWrongNode   // the client expected another node, which used to have this address
+	refusedWrongNode   // the client wanted to reach another node, which used to have this address
 	refusedStranger    // the client is not a member of the cluster
 	refusedFingerprint // the rings differ
 	refusedCertificate // the certificate is not trusted; never sent, because the handshake fails before the hello
@@ -153,7 +153,7 @@ func orNone(council func() [16]byte) func() [16]byte {
 	return council
 }
 
-// refusal is the error for a node that was reached, but where one of the two nodes has refused the other.
+// refusal is the error for a connection that reached the other node, but that one of the two nodes then refused.
 type refusal struct{ why reason }
 
 func (r *refusal) Error() string { return "refused: " + r.why.String() }

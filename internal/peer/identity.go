@@ -32,11 +32,11 @@ var nodeName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9]
 // Identity is safe for concurrent use.
 type Identity struct {
 	node                string
-	read, council, http string // ALPN names, with the cluster's label
+	read, council, http string // the ALPN name of each protocol, ending in the cluster's label
 	now                 func() time.Time
 
 	credentials atomic.Pointer[credentials]
-	mu          sync.Mutex    // one Adopt at a time
+	mu          sync.Mutex    // serializes calls of Adopt
 	newer       chan struct{} // closed when credentials is replaced
 }
 
@@ -54,8 +54,9 @@ type credentials struct {
 // for node, with a new private key. The CAs of all keys are trusted. label names the cluster; nodes with different
 // labels refuse each other. now is the clock with which TLS checks certificates and tickets.
 //
-// The certificates do not expire (RFC 5280 §4.1.2.5). Expiry would not add security, because anyone with the gossip key
-// can sign new certificates, and it would make the cluster stop on a fixed date. To exclude a node, change the key.
+// The certificates do not expire (RFC 5280 §4.1.2.5). Expiry would make the cluster stop on a fixed date. It would also
+// add no security, because anyone with the gossip key can sign new certificates. To exclude a node, change the gossip
+// key.
 func DeriveIdentity(gossipKeys [][]byte, label, node string, now func() time.Time) (*Identity, error) {
 	if len(gossipKeys) == 0 {
 		return nil, errors.New("peer identity: no gossip key")
@@ -121,8 +122,9 @@ func NewIdentity(
 // verified against the trusted CAs. Refuse must be called before the identity is used or adopted.
 func (id *Identity) Refuse(check func(chain []*x509.Certificate) error) { id.latest().refuse = check }
 
-// Adopt replaces the certificate and the roots with those of other, which must be an identity of the same node. New
-// connections use only the new credentials. Open connections continue if the new roots trust the other side.
+// Adopt replaces this identity's certificate and trusted CAs with the ones in the argument other, which must be an
+// identity of the same node. New connections use only the new credentials. Open connections continue if the remote
+// node's certificate is valid under the new CAs.
 func (id *Identity) Adopt(other *Identity) {
 	next := other.latest()
 	id.mu.Lock()
@@ -141,13 +143,13 @@ func (id *Identity) watch() (*credentials, <-chan struct{}) {
 	return id.credentials.Load(), id.newer
 }
 
-// trusts reports whether the other side of an open connection would still be accepted.
+// trusts reports whether the credentials p accept the certificate of the remote side of an open connection.
 func (id *Identity) trusts(p *credentials, state tls.ConnectionState, as x509.ExtKeyUsage) bool {
 	return verify(state.PeerCertificates, p.roots, id.now(), as) == nil && p.refuse(state.PeerCertificates) == nil
 }
 
-// ServerTLS returns the configuration for a listener: TLS 1.3, and only clients with a
-// certificate of the cluster's CA. It accepts the protocols of reads, of the council and of HTTP requests.
+// ServerTLS returns the TLS configuration for a listener. The configuration requires TLS 1.3 and a client certificate
+// from the cluster's CA. It accepts three protocols: reads, the council and HTTP.
 func (id *Identity) ServerTLS() *tls.Config { return id.latest().server }
 
 func (id *Identity) serverTLS(p *credentials) *tls.Config {
@@ -161,8 +163,8 @@ func (id *Identity) serverTLS(p *credentials) *tls.Config {
 	return c
 }
 
-// ClientTLS returns the configuration for a connection to node: TLS 1.3, and only a
-// server with a certificate of the cluster's CA for exactly that node.
+// ClientTLS returns the TLS configuration for a connection to node. The configuration requires TLS 1.3 and a server
+// certificate that comes from the cluster's CA and names exactly that node.
 func (id *Identity) ClientTLS(node string) *tls.Config { return id.readTLS(id.latest(), node) }
 
 func (id *Identity) readTLS(p *credentials, node string) *tls.Config {
@@ -171,14 +173,15 @@ func (id *Identity) readTLS(p *credentials, node string) *tls.Config {
 	return c
 }
 
-// client returns the TLS configuration for a connection to node with the given ALPN protocol. It has no session cache:
-// only reads open enough connections to need one.
+// client returns the TLS configuration for a connection to node with the given ALPN protocol. The configuration has no
+// TLS session cache, because only the read protocol opens enough connections to need a cache.
 func (id *Identity) client(p *credentials, node, protocol string) *tls.Config {
 	c := id.base(p, protocol)
 	c.RootCAs = p.roots
 	c.ServerName = node
 	c.VerifyConnection = func(state tls.ConnectionState) error {
-		// Go's own check would accept a wildcard for any node.
+		// Require the exact name. The check in crypto/tls would also accept a wildcard certificate, which could stand
+		// for any node.
 		if !names(state.PeerCertificates[0], node) {
 			return errWrongName
 		}
@@ -199,8 +202,8 @@ func (id *Identity) base(p *credentials, protocols ...string) *tls.Config {
 	}
 }
 
-// checkALPN rejects connections without one of the protocols, because TLS allows a side
-// to send no protocol at all.
+// checkALPN returns a check that rejects a connection unless it has negotiated one of the given protocols. The check is
+// needed because a TLS handshake also succeeds if one side names no protocol at all.
 func checkALPN(protocols ...string) func(tls.ConnectionState) error {
 	return func(state tls.ConnectionState) error {
 		if !slices.Contains(protocols, state.NegotiatedProtocol) {
@@ -233,7 +236,7 @@ func chainOf(cert *tls.Certificate) ([]*x509.Certificate, error) {
 	return chain, nil
 }
 
-// verify checks a chain as TLS does. The leaf is first.
+// verify checks a certificate chain in the same way as a TLS handshake. chain[0] is the leaf certificate.
 func verify(chain []*x509.Certificate, roots *x509.CertPool, now time.Time, usage x509.ExtKeyUsage) error {
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {

@@ -3,16 +3,16 @@ package peer
 import "time"
 
 // keepalive is the state of a session's keep-alive frames. Most responses end long before the first frame is due, so
-// the timer is not stopped and restarted for each response. It keeps running, and is switched off only if it fires
-// while no response is in progress. session.writing guards the fields.
+// the timer is not stopped and restarted for each response. Instead, the timer keeps running until it fires at a moment
+// when no response is in progress. session.writing guards the fields.
 type keepalive struct {
 	timer *time.Timer
 	armed bool      // the timer will call sendKeepalive
 	due   time.Time // when the first frame is due; zero if no response is in progress
 }
 
-// startKeepalive sends keep-alive frames from now on, until stopKeepalive, however long
-// the response takes.
+// startKeepalive makes the session send keep-alive frames at intervals until stopKeepalive is called. There is no limit
+// on how long the frames are sent.
 func (s *session) startKeepalive() {
 	s.writing <- struct{}{}
 	defer s.written()
@@ -24,7 +24,7 @@ func (s *session) startKeepalive() {
 	}
 }
 
-// stopKeepalive ends the keep-alive frames. None is sent after it returns.
+// stopKeepalive ends the keep-alive frames. No keep-alive frame is sent after stopKeepalive has returned.
 func (s *session) stopKeepalive() {
 	s.writing <- struct{}{}
 	defer s.written()
@@ -40,8 +40,8 @@ func (s *session) sendKeepalive() {
 	select {
 	case s.writing <- struct{}{}:
 	default:
-		// Another write is in progress, and stays blocked for as long as the client does not read. Wait for its end
-		// before restarting the timer.
+		// Another write is in progress, so no keep-alive is needed now. That write stays blocked for as long as the
+		// client does not read, so wait until it has ended before restarting the timer.
 		s.writing <- struct{}{}
 		s.written()
 		k.timer.Reset(interval)

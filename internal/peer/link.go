@@ -21,18 +21,18 @@ const maxHeldBytes = smallBufferBytes - 64
 // wasted, because the reply cannot have arrived yet. So a link holds the outgoing message back until the next Read.
 // That Read registers with the runtime's poller, writes the message, and then waits for the reply before it reads.
 //
-// One goroutine may read while another one writes, unless a message is held.
+// One goroutine may read while another one writes, except while the link is holding a message back.
 type link struct {
 	net.Conn
-	socket  syscall.RawConn // nil if the connection has none; the link then holds nothing back
+	socket  syscall.RawConn // nil if Conn has no socket; the link then writes every message at once
 	buffers *buffers
-	stall   time.Duration // limits the write of a held message
-	// slow is notified when an exchange turns out to be slow, and may be nil. Its watch method is called when a Read
-	// reaches the deadline or the socket's send buffer is full. watch must set a new read deadline, and set slow to
-	// nil. The Read then continues.
+	stall   time.Duration // time limit for writing a message that was held back
+	// slow is notified when an exchange turns out to be slow, and may be nil. The link calls slow.watch when a Read
+	// reaches its deadline, or when the socket's send buffer is full. The watch method must set a new read deadline,
+	// and must set this field to nil. The Read then continues.
 	slow interface{ watch() }
 
-	held      []byte    // nil if nothing is held
+	held      []byte    // the outgoing message that is held back until the next Read; nil if there is none
 	heldSent  int       // bytes of held that have been written
 	readUntil time.Time // the read deadline, if extendRead has set it
 	gaps      uint32    // the value of sockets.Gaps at the last call of hasNewGaps
@@ -68,7 +68,8 @@ func (l *link) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes the rest of a held message. If that fails it closes the connection, so that the next Read fails too.
+// flush writes the unsent rest of the message that hold has buffered. If the write fails, flush closes the connection,
+// so that the next Read fails too.
 func (l *link) flush() {
 	if l.held == nil {
 		return
@@ -110,11 +111,12 @@ func (l *link) Read(p []byte) (int, error) {
 	}
 }
 
-// transfer writes the held message, or else reads from the socket. The runtime's poller calls it once immediately, and
-// then whenever bytes arrive, until it returns true.
+// transfer is the callback for l.socket.Read. It writes the message that hold has buffered, or reads from the socket if
+// there is no such message. The runtime's poller calls transfer once immediately, and again whenever bytes arrive,
+// until transfer returns true.
 func (l *link) transfer(fd uintptr) bool {
 	if l.held != nil {
-		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // on an error, Read calls flush, which handles it
+		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // the error is ignored: Read then calls flush, which retries
 		if l.heldSent += max(n, 0); l.heldSent < len(l.held) {
 			return true
 		}
@@ -139,8 +141,9 @@ func (l *link) transfer(fd uintptr) bool {
 	}
 }
 
-// hasUnread reports whether the socket holds bytes. With thousands of runnable goroutines, a Read may reach its
-// deadline before it has seen bytes that came in time. The link may be nil.
+// hasUnread reports whether the socket has received bytes that are still unread. Callers check this after a timeout:
+// with thousands of runnable goroutines, a Read may run so late that it times out although the bytes arrived in time.
+// The link may be nil.
 func (l *link) hasUnread() (yes bool) {
 	if l == nil || l.socket == nil {
 		return false
@@ -167,11 +170,11 @@ func (l *link) SetReadDeadline(t time.Time) error {
 	return l.Conn.SetReadDeadline(t)
 }
 
-// extendRead makes sure that the read deadline is not before need. When it has to move the deadline, it sets it to need
-// plus slack, so that most of the following calls do not have to reset the timer.
+// extendRead makes sure that the read deadline is no earlier than the argument need. If the deadline has to move,
+// extendRead sets it to need.Add(slack), so that most of the following calls do not have to reset the timer.
 func (l *link) extendRead(need time.Time, slack time.Duration) {
 	if l.readUntil.Before(need) {
 		l.readUntil = need.Add(slack)
-		_ = l.Conn.SetReadDeadline(l.readUntil) // it fails only on a closed connection, and then so does the read
+		_ = l.Conn.SetReadDeadline(l.readUntil) // fails only on a closed connection, where the read fails too
 	}
 }

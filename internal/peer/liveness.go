@@ -11,18 +11,18 @@ import (
 	"rookery/internal/object"
 )
 
-// silenceMemory is how long the client sends no requests to a node that has stopped responding. Then one request is
-// sent as a probe, and the others skip the node until the probe has ended. So a hung node delays one request at a time
-// instead of all.
+// silenceMemory is how long the client sends no requests to a node that has stopped responding. After that time, one
+// request is sent to the node as a probe, and all other requests skip the node until the probe has ended. So a hung
+// node delays only one request at a time.
 const silenceMemory = time.Second
 
-// errSilent is returned for a node that was recently found to be silent.
+// errSilent is returned for a request to a node that has recently stopped responding.
 var errSilent = fmt.Errorf("%w: the node was silent a moment ago", object.ErrUnreachable)
 
-// liveness records each node's last sign of life, and which nodes are silent. A sign of life is a frame that proves
-// that the node is running now: a welcome, a head, or any other frame that the client had to wait for. A frame that
-// could be read without waiting proves nothing, because it may have been in the socket for a long time. liveness is
-// safe for concurrent use.
+// liveness records each node's last sign of life, and which nodes are silent (have stopped responding). A sign of life
+// is a frame that proves that the node is running now: a frameWelcome, a frameHead, or any other frame that the client
+// had to wait for. A frame that could be read without waiting proves nothing, because it may have been in the socket
+// for a long time. liveness is safe for concurrent use.
 type liveness struct {
 	now func() time.Time
 	log *slog.Logger
@@ -61,8 +61,9 @@ func (v *liveness) of(node string) *nodeLiveness {
 	return n
 }
 
-// admit reports whether a request may be sent to node. If probe is set, the request is a
-// probe, and the caller must call probed when it has ended.
+// admit returns errSilent if no request may be sent to node, because the node has stopped responding. If admit returns
+// probe as true, the request tests whether the node has recovered, and the caller must call probed when the request has
+// ended.
 func (v *liveness) admit(node string) (probe bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -78,15 +79,16 @@ func (v *liveness) admit(node string) (probe bool, err error) {
 	return true, nil
 }
 
-// probed ends a probe. If the node is still silent, the next request may be another
-// probe.
+// probed records the end of a probe, which is the one request that admit lets through to an unresponsive node. If the
+// node has still not responded, the next request may be another probe.
 func (v *liveness) probed(node string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.of(node).probing = false
 }
 
-// heard records that a node has just responded. If the node was marked as silent, requests are sent to it again.
+// heard records that a node has just responded. If the node was marked as unresponsive, heard clears the mark, so that
+// the node gets requests again.
 func (v *liveness) heard(node string) {
 	now := v.now()
 	v.mu.Lock()
@@ -95,8 +97,8 @@ func (v *liveness) heard(node string) {
 	n.heard, n.silent = now, false
 }
 
-// alive reports whether node has shown a sign of life after since. If it has, a timeout
-// only means that this node or the other one is busy.
+// alive reports whether node has responded on any connection after the given time. If it has, a timeout means only that
+// one of the two nodes is busy.
 func (v *liveness) alive(node string, since time.Time) bool { return v.last(node).After(since) }
 
 // last returns the time of a node's last sign of life, or zero.
@@ -106,7 +108,7 @@ func (v *liveness) last(node string) time.Time {
 	return v.of(node).heard
 }
 
-// lost marks a node as silent. It logs why, unless the node was silent already.
+// lost marks a node as unresponsive (silent). It logs the cause, unless the node was already marked.
 func (v *liveness) lost(node string, why error) {
 	v.mu.Lock()
 	n := v.of(node)

@@ -10,13 +10,14 @@ import (
 type counters struct {
 	requests  *metrics.Counter
 	bytes     *metrics.Counter
-	clear     *metrics.Counter            // bytes sent outside of TLS; also counted in bytes
-	unchecked *metrics.Counter            // the part of clear that was sent without CRCs
-	errors    map[string]*metrics.Counter // by kind
+	clear     *metrics.Counter            // unencrypted body bytes; the field bytes counts them too
+	unchecked *metrics.Counter            // body bytes sent without CRCs; the field clear counts them too
+	errors    map[string]*metrics.Counter // keyed by the label that kindOf returns
 	refused   [reasons]*metrics.Counter
 }
 
-// newCounters registers the metrics of role. open returns its number of connections.
+// newCounters registers the metrics for a role, which is "client" or "server". The function open returns the current
+// number of connections.
 func newCounters(set *metrics.Set, role string, open func() float64) *counters {
 	f := &counters{
 		requests:  set.NewCounter(fmt.Sprintf(`rookery_peer_requests_total{role=%q}`, role)),
@@ -35,7 +36,7 @@ func newCounters(set *metrics.Set, role string, open func() float64) *counters {
 	return f
 }
 
-// countBytes counts bytes of bodies.
+// countBytes counts n body bytes that were transferred in a frame of the given type.
 func (f *counters) countBytes(n int64, in frameType) {
 	f.bytes.AddInt64(n)
 	if in.isClear() {
@@ -49,13 +50,14 @@ func (f *counters) countBytes(n int64, in frameType) {
 func (f *counters) fail(err error) { f.errors[kindOf(err)].Inc() }
 
 func (f *counters) refuse(why reason) {
-	if why >= reasons { // from a later protocol version
+	if why >= reasons { // an unknown reason comes from a later protocol version
 		why = refusedProtocol
 	}
 	f.refused[why].Inc()
 }
 
-// privateSet returns a new set if set is nil, for nodes without metrics, mostly in tests.
+// privateSet returns set, or a new metrics set if set is nil. The argument is nil for nodes without metrics, mostly in
+// tests.
 func privateSet(set *metrics.Set) *metrics.Set {
 	if set == nil {
 		return metrics.NewSet()

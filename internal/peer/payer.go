@@ -6,8 +6,8 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// maxClientBytes limits a client's name in a request. Longer names are truncated, which does no harm: the cost report
-// lists only shorter names individually.
+// maxClientBytes limits a client's name in a request. Longer names are truncated. Truncation does no harm, because the
+// cost report has no separate entry for a name of that length anyway.
 const maxClientBytes = 512
 
 // payer identifies the S3 client on whose behalf a read is made, so that the owner can charge the read's S3 requests to

@@ -13,7 +13,7 @@ const maxPings = 16
 func (c *Client) askForPing(node string) {
 	select {
 	case c.pings <- node:
-	default: // the queue is full; the node's next late response schedules another ping
+	default: // the queue is full, so drop this ping; the node's next late response schedules another
 	}
 }
 

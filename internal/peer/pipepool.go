@@ -8,7 +8,7 @@ import (
 
 const (
 	pipeBytes = 256 << 10
-	// maxPipes limits the pipes, because each needs two file descriptors.
+	// maxPipes limits the number of pipes, because each pipe needs two file descriptors.
 	maxPipes = 32
 )
 
@@ -22,8 +22,8 @@ type pipePool struct {
 	open int
 }
 
-// newPipePool returns a pool whose pipes use at most half of bufferBytes. If bufferBytes is 0, only maxPipes limits
-// them.
+// newPipePool returns a pool whose pipes together use at most half of the memory limit bufferBytes. If bufferBytes is
+// 0, only maxPipes limits the number of pipes.
 func newPipePool(b *buffers, bufferBytes int64) *pipePool {
 	p := &pipePool{buffers: b, most: maxPipes}
 	if bufferBytes > 0 {
@@ -39,7 +39,7 @@ func (p *pipePool) get() (pipe *sockets.Pipe) {
 	if last := len(p.idle) - 1; last >= 0 {
 		pipe, p.idle = p.idle[last], p.idle[:last]
 	} else if p.open < p.most {
-		if pipe, _ = sockets.NewPipe(pipeBytes); pipe != nil { // without one, the bytes are copied
+		if pipe, _ = sockets.NewPipe(pipeBytes); pipe != nil { // on an error, the caller copies the bytes
 			p.open++
 		}
 	}
@@ -49,7 +49,7 @@ func (p *pipePool) get() (pipe *sockets.Pipe) {
 	return pipe
 }
 
-// put returns a pipe to the pool, or closes it if it still holds bytes.
+// put returns a pipe to the pool, or closes the pipe if it still holds bytes.
 func (p *pipePool) put(pipe *sockets.Pipe, isEmpty bool) {
 	p.buffers.used.Add(-pipeBytes)
 	p.mu.Lock()
@@ -62,7 +62,7 @@ func (p *pipePool) put(pipe *sockets.Pipe, isEmpty bool) {
 	p.open--
 }
 
-// close closes the idle pipes, and the others when they come back.
+// close closes the idle pipes. Pipes that are in use are closed later, when put gets them back.
 func (p *pipePool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

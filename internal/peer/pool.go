@@ -11,11 +11,11 @@ import (
 // conn is a client's connection to a node.
 type conn struct {
 	frameConn
-	link        *link // below TLS
+	link        *link // the socket below TLS
 	node        string
 	observed    bool         // the node supports tracing options (type observed)
 	maxSize     bool         // the node supports object.ReadRequest.MaxSize
-	partial     bool         // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
+	partial     bool         // the node supports object.Info.Partial, AcceptsPartial, Ahead and Purpose
 	variants    bool         // the node supports keys with a Variant
 	progress    bool         // the node supports object.ReadRequest.Consumed and Confirm
 	trees       bool         // the node supports object.TreeRequest
@@ -23,17 +23,18 @@ type conn struct {
 	clients     bool         // the node supports charging a read to a client (type payer)
 	batches     bool         // the node answers frameBatch
 	unchecked   bool         // both nodes want frames without CRCs outside of TLS
-	council     [16]byte     // this node's council at the time of the hello
+	council     [16]byte     // the ID of this node's council when the connection was opened
 	credentials *credentials // this node's credentials when the other side was last verified
 	idleSince   time.Time
 }
 
-// pool holds a client's connections. It keeps the idle ones by node for reuse, and also tracks those in use, so that
-// close can close them. It limits how many connections to a node are opened at once. Without the limit, a thousand
-// simultaneous requests would cause a thousand simultaneous handshakes, which can slow both nodes down until each
-// considers the other dead. Requests beyond the limit wait for the first free connection, new or used.
+// pool holds a client's connections. It keeps each node's idle connections for reuse. It also tracks the connections in
+// use, so that closing the pool closes them too. The pool limits how many connections to a node are opened at once.
+// Without the limit, a thousand simultaneous requests would cause a thousand simultaneous handshakes, which can slow
+// both nodes down until each considers the other dead. Requests beyond the limit wait for the first free connection,
+// new or used.
 type pool struct {
-	maxIdle int           // for each node
+	maxIdle int           // how many idle connections are kept for each node
 	maxAge  time.Duration // how long a connection may be idle
 	// fits reports whether a connection may still be used. It is false if the council has changed or the CA is no
 	// longer trusted. fits must not block; calls are serialized.
@@ -52,7 +53,7 @@ const maxDials = 8
 // queue counts the dials to a node and holds the requests that wait for a connection.
 type queue struct {
 	dialing int
-	waiting []chan grant // oldest first; each has room for one
+	waiting []chan grant // one channel of capacity 1 for each waiting request, oldest first
 }
 
 // grant is the outcome of a wait for a connection: a connection, an error, or neither. If both fields are nil, the
@@ -79,9 +80,9 @@ func (p *pool) add(c *conn) bool {
 	return !p.closed
 }
 
-// get returns a connection to node: the idle one that was used last (unless fresh is
-// set), or one that another request has just finished with. If it returns nil and no
-// error, the caller must dial, and call dialed afterwards whether that succeeded or not.
+// get returns a connection to node. It prefers the most recently used idle connection, but skips idle connections if
+// fresh is set. It may also wait for a connection that another request has finished with. If get returns neither a
+// connection nor an error, the caller must dial, and must then call dialed even if the dial has failed.
 func (p *pool) get(ctx context.Context, node string, fresh bool) (*conn, error) {
 	p.mu.Lock()
 	c, stale := p.takeIdle(node, fresh)
@@ -149,8 +150,8 @@ func (p *pool) takeIdle(node string, fresh bool) (c *conn, stale []*conn) {
 	return nil, idle
 }
 
-// leaveQueue removes a waiting request from the queue. If the request has received a grant in the meantime, leaveQueue
-// passes the grant on.
+// leaveQueue removes a waiting request from the queue. In the meantime the request may have been granted a connection
+// or the permission to dial. leaveQueue then gives that grant back, so that another request can use it.
 func (p *pool) leaveQueue(node string, mine chan grant) {
 	p.mu.Lock()
 	q := p.queues[node]
@@ -168,8 +169,8 @@ func (p *pool) leaveQueue(node string, mine chan grant) {
 	}
 }
 
-// serve gives a grant to the request that has waited longest. It returns false if none
-// waits. The caller holds pool.mu.
+// serve sends t to the request that has waited longest for a connection, and so ends its wait. It returns false if no
+// request is waiting. The caller holds pool.mu.
 func (q *queue) serve(t grant) bool {
 	if q == nil || len(q.waiting) == 0 {
 		return false

@@ -9,13 +9,14 @@ import (
 const (
 	// shortestPause is the least time between two reads that counts as a pause.
 	shortestPause = 100 * time.Millisecond
-	// backoffFrom is a threshold for the total time that a body's reader has paused. From this total on, the sender's
-	// TCP retransmission delay may have grown beyond resumeAfter.
+	// backoffFrom is how long a body's reader must have paused, in total, before the client allows for TCP's
+	// exponential backoff. After pauses of this length, the sender may wait longer than resumeAfter before it
+	// retransmits a packet.
 	backoffFrom = time.Second
 	// maxBackoff is the longest time that TCP waits before it sends a packet again.
 	maxBackoff = 2 * time.Minute
-	// resumeAfter is how long the client waits for more bytes of a body once the body's reader has paused for
-	// backoffFrom in total. If none arrive, the rest of the body is requested on another connection.
+	// resumeAfter is a short read timeout. It applies to a body whose reader has paused for at least backoffFrom in
+	// total. If no bytes arrive within resumeAfter, the rest of the body is requested on another connection.
 	resumeAfter = 2 * keepaliveInterval
 )
 
@@ -30,7 +31,8 @@ type readerPauses struct {
 	total       time.Duration
 }
 
-// end adds the time since the last read to the total, if that was a pause. It is called before each read.
+// end is called before each read. If the time since the previous read is at least shortestPause, end adds that time to
+// p.total.
 func (p *readerPauses) end(now func() time.Time) {
 	if p.since.IsZero() {
 		return
@@ -41,10 +43,12 @@ func (p *readerPauses) end(now func() time.Time) {
 	p.since = time.Time{}
 }
 
-// shouldResume reports whether the body should continue on another connection if this one is silent.
+// shouldResume reports whether the body should continue on another connection if no bytes arrive on its current
+// connection.
 func (p *readerPauses) shouldResume() bool { return p.isResumable && p.total >= backoffFrom }
 
-// patience returns how long the connection may be silent. usual is the limit if the reader has not paused.
+// patience returns how long the client waits for more bytes on the connection. The argument usual is the timeout that
+// applies if the reader has not paused.
 func (p *readerPauses) patience(usual time.Duration) time.Duration {
 	switch {
 	case p.total < backoffFrom:
@@ -55,8 +59,8 @@ func (p *readerPauses) patience(usual time.Duration) time.Duration {
 	return usual + p.total
 }
 
-// isResumable reports whether the rest of a body can be requested again. That is not possible for a variant, because
-// the node may generate different bytes the second time.
+// isResumable reports whether the rest of a body can be requested again. A variant (an object that a node derives from
+// another object) cannot be resumed, because the node may generate different bytes the second time.
 func (h *head) isResumable(req *object.ReadRequest) bool {
 	if h.outcome == object.Bypass || req.Key.Variant != "" {
 		return false

@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// refusalMemory is how long a client sends no requests to a node after a refusal. It is long enough to save handshakes,
-// and short enough to notice an upgrade soon.
+// refusalMemory is how long a client sends no requests to a node after a refusal. The time is long enough to avoid many
+// futile handshakes, and short enough that the client soon notices when the node has been upgraded.
 const refusalMemory = 3 * time.Second
 
-// refusals records the nodes that this node has refused, or that have refused it. It logs each node and reason once.
+// refusals records the nodes that this node has refused, or that have refused it. It logs a refusal only once for each
+// combination of node and reason.
 type refusals struct {
 	now func() time.Time
 	log *slog.Logger

@@ -12,8 +12,8 @@ import (
 const (
 	maxRequestIDBytes = 128
 	maxETagBytes      = 2 << 10
-	// maxKeyBytes is the length of the longest canonical key without a variant that object.ParseKey accepts. It leaves
-	// enough room to add a variant to any name that S3 accepts.
+	// maxKeyBytes limits the length of an encoded key. It equals the longest canonical key that object.ParseKey
+	// accepts, not counting a variant. Any object name that S3 accepts is short enough to fit together with a variant.
 	maxKeyBytes = 3*(4096+2) + 2 + 8
 )
 
@@ -23,10 +23,12 @@ const (
 	requestOnlyIfHave   = 1 << 1
 	requestPinned       = 1 << 2
 	requestPassedOver   = 1 << 3
-	requestCacheControl = 1 << 4 // nodes of releases without this flag reject the request
+	requestCacheControl = 1 << 4 // older nodes, which lack this flag, reject a request that has it
 	requestOffer        = 1 << 5
-	requestSpare        = 1 << 6 // Spare with requestOffer, otherwise Prewarm (ignored up to release 0.4.0)
-	requestBlocks       = 1 << 7
+	// requestSpare has two meanings. Together with requestOffer, it stands for object.ReadRequest.Spare. Alone, it
+	// stands for Prewarm, which releases up to 0.4.0 ignore.
+	requestSpare  = 1 << 6
+	requestBlocks = 1 << 7
 
 	// These flags are stored in the same byte as the request's object.RangeKind. They are sent only to nodes whose
 	// hello announces support for them.
@@ -44,13 +46,13 @@ type request struct {
 	read    *object.ReadRequest
 	batch   []*object.ReadRequest // the requests of a frameBatch; the other fields are then unused
 	budget  time.Duration         // how long the client waits for the whole response; 0: no limit
-	blocks  bool                  // the response may contain whole blocks, which the client verifies
+	blocks  bool                  // the response may contain frameBlocks, which the client verifies
 	partial bool                  // the other node supports object.ReadRequest.AcceptsPartial and Purpose
 	// progress is set if the other node supports object.ReadRequest.Consumed and Confirm.
 	progress bool
 	trees    bool // the other node supports object.TreeRequest
-	// uncheckedAbove allows frames without CRCs for objects that are larger than this size; 0 never allows them. It is
-	// sent only to nodes that have enabled such frames.
+	// uncheckedAbove is the object size above which the owner may send frames without CRCs; 0 forbids such frames. The
+	// field is sent only to nodes that have enabled such frames.
 	uncheckedAbove int64
 	// client is the S3 client to charge for the read. It is sent only to nodes whose hello announces support for it.
 	client payer
@@ -124,9 +126,9 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	return r.observed.append(r.client.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst))))), nil
 }
 
-// Each of these bytes begins an optional part of a request: Consumed (without or with Confirm), uncheckedAbove, the
-// Tree and the client. The tracing options, which are optional too and come last, begin with 0 or 1, so a decoder can
-// tell all parts apart by their first byte.
+// Each of these bytes introduces an optional part of a request. In order, the parts are Consumed alone, Consumed with
+// Confirm, uncheckedAbove, the Tree, and the client's name. The tracing options are optional too. They come last and
+// begin with 0 or 1, so a decoder can tell all parts apart by their first byte.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81
@@ -135,7 +137,8 @@ const (
 	partClient      = 0x84
 )
 
-// appendProgress encodes Confirm and Consumed, unless both are zero or the other node would reject them.
+// appendProgress encodes the request's fields Confirm and Consumed. It appends nothing if both are zero, or if the
+// other node does not support them.
 func (r *request) appendProgress(dst []byte) []byte {
 	switch {
 	case r.progress && r.read.Confirm:
@@ -186,7 +189,7 @@ func hasSpareFlag(req *object.ReadRequest) bool {
 	return req.Spare || isPrewarmRead
 }
 
-// kindByte returns the byte that holds the kind of the range and the flags that share this byte.
+// kindByte returns the request's second byte, which holds the object.RangeKind and several flags.
 func (r *request) kindByte() byte {
 	kind := byte(r.read.Range.Kind)
 	if r.read.MaxSize > 0 {

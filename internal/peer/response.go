@@ -15,7 +15,7 @@ var errBodyLong = errors.New("the body is longer than the announced length")
 // respond answers one request. It returns false if the connection must be closed.
 func (s *session) respond(own *responseContext, r *request) bool {
 	if !s.server.opts.Member(s.peer) || s.server.opts.CouncilID() != s.council || !s.trusted() {
-		return false // the client reconnects, and learns the reason from the new handshake
+		return false // close the connection; the client reconnects, and the new handshake tells it the reason
 	}
 	if r.read == nil {
 		return s.respondToBatch(r.batch)
@@ -60,10 +60,10 @@ func (w *reply) open(r *request) bool {
 	return w.send(a, r)
 }
 
-// failBody handles an error from reading the body, usually by calling fail. The exception is object.ErrGone for an
-// unpinned request, before any frame has been sent. That error means that the first cached bytes were damaged, and that
-// the object has been replaced in S3. The handler has the newer version by then, so failBody asks the handler again,
-// but only once.
+// failBody handles an error from reading the body. Usually it sends the error to the client. The exception is
+// object.ErrGone for a request that names no version (it has no Pin), before any frame has been sent. That error means
+// that the first cached bytes were damaged, and S3 has since replaced the object. The handler has the newer version by
+// now, so failBody calls the handler again, but only once.
 func (w *reply) failBody(err error, r *request) bool {
 	if !errors.Is(err, object.ErrGone) || w.left || w.req.Pin != nil || w.isSecond {
 		return w.fail(err)
@@ -72,33 +72,33 @@ func (w *reply) failBody(err error, r *request) bool {
 	return w.open(r)
 }
 
-// gatedBytes is the body length from which a response waits at ServerOptions.SendGate, which limits how many large
-// bodies are sent at once while the CPUs are busy.
+// gatedBytes is the smallest body length at which a response must first wait for ServerOptions.SendGate. The gate
+// limits how many large bodies are sent at once while the CPUs are busy.
 const gatedBytes = 256 << 10
 
-// reply writes one response. It collects frames in out, so that one write carries as many
-// as are ready. It takes a buffer only when there is something to write: a response that
-// waits for S3 holds none.
+// reply writes one response. It collects frames in the buffer out, so that one write carries all the frames that are
+// ready. It takes that buffer from the pool only when there is something to write, so a response that waits for S3
+// holds no buffer.
 type reply struct {
 	session  *session
 	own      *responseContext
 	ctx      context.Context // the handler's context, derived from own
 	req      *object.ReadRequest
-	out      []byte       // nil until the first frame
+	out      []byte       // frames that are not sent yet; nil until the first frame is built
 	left     bool         // a frame has been sent, so an error can no longer go into the head
-	times    *trace.Times // nil unless the client wants the waits for S3
+	times    *trace.Times // time spent waiting for S3; nil unless the client has asked for it
 	isSecond bool         // failBody has already retried the request once
 
 	// These fields are used when the object's bytes are sent outside of TLS.
-	clearFrom, clearTo int              // range of such bytes in out
-	span               object.Span      // bytes of a file, sent after out
-	file               fileBody         // the body that span belongs to; nil if the kernel sends none of it
+	clearFrom, clearTo int              // the range within out that is sent outside of TLS
+	span               object.Span      // a range of a file, which is sent after the frames in out
+	file               fileBody         // the body that span belongs to; nil if nothing is sent from a file
 	unchecked          bool             // the bytes are sent without CRCs
-	sent               object.SentSpans // the spans that were sent in unchecked frames
+	sent               object.SentSpans // the file ranges that were sent without CRCs
 	pos                int64            // position of the next byte in the object
 }
 
-// begin takes a buffer if there is none.
+// begin takes a buffer for w.out from the pool, unless the reply already has one.
 func (w *reply) begin() {
 	if w.out == nil {
 		w.out = w.session.server.buffers.lease()[:0]
@@ -118,8 +118,8 @@ func (w *reply) send(a *object.Result, r *request) bool {
 		w.session.server.opts.SendGate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
-		// Mark the response as ending before w.head, which may send a long head at once. Without a body, the head is
-		// the last frame, so the client's next request may follow it.
+		// Without a body, the head is the last frame, and the client may send its next request as soon as it has the
+		// head. w.head sends a long head at once, so mark the response as ending before calling w.head.
 		w.own.ending()
 	}
 	if sent, err := w.head(a); err != nil {
@@ -165,8 +165,8 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if w.times != nil {
 		waited = new(waitsOf(w.times))
 	}
-	// An older node would reject the flag Partial, so clear it. The flag is still set here only if the missing fields
-	// of the info could not be fetched from S3.
+	// An older node would reject the flag Info.Partial, so clear the flag. Older nodes never ask for partial metadata,
+	// so the flag is set here only if the missing fields could not be fetched from S3.
 	if !w.session.partial {
 		a.Info.Partial = false
 	}
@@ -197,8 +197,8 @@ func (w *reply) fail(err error) bool {
 	s := w.session
 	switch {
 	case errors.Is(err, errFileChanged) || !w.sent.AreIntact():
-		// The client may already have received wrong bytes, so it must not resume the body on another node. Only
-		// errFileChanged prevents that.
+		// A cache file changed while it was being sent, so the client may have received wrong bytes. Send
+		// errFileChanged, because it is the only error that stops the client from resuming the body on another node.
 		err = errFileChanged
 	case errors.Is(w.ctx.Err(), context.DeadlineExceeded):
 		err = errTimeUp
@@ -226,8 +226,8 @@ func (w *reply) fail(err error) bool {
 	return w.flushLast()
 }
 
-// isFault reports whether the owner should log an error. It logs its own failures and the 5xx responses of S3, but not
-// cached errors, which have been logged before.
+// isFault reports whether the owner should log an error. The owner logs its own failures and the 5xx responses of S3.
+// It does not log an error that comes from its cache, because it has logged that error before.
 func isFault(kind string, err error) bool {
 	if origin, ok := errors.AsType[*object.OriginError](err); ok {
 		return origin.Status >= 500 && origin.Remembered == 0 && !origin.Unsent

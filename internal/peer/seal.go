@@ -10,27 +10,30 @@ import (
 	"fmt"
 )
 
-// Sealed frames carry encrypted bytes on the TLS connection, but outside of TLS records. That is faster, because
-// crypto/tls copies each byte twice on each side, and reads one record at a time. Sealed bytes are encrypted and
-// decrypted in place, and a whole frame is written and read at once. docs/dev/security.md describes the construction.
+// Sealed frames carry encrypted bytes on the TLS connection, but outside of TLS records. They are faster than TLS
+// records, because crypto/tls copies each byte twice on each side, and reads one record at a time. Sealed bytes are
+// encrypted and decrypted in place, and a whole frame is written and read at once. docs/dev/security.md describes the
+// construction.
 
 const (
 	tagBytes = 16
-	// frameTags is the room for the tags of all pieces, before a sealed frame's bytes.
+	// frameTags is the space at the start of a sealed frame's payload that holds the authentication tags, one for each
+	// piece of pieceBytes.
 	frameTags = tagBytes * maxBulkBytes / pieceBytes
 	// piecesPerKey limits each key to encrypting 4 GiB. TLS 1.3 allows 90 times as much (RFC 8446 §5.5).
 	piecesPerKey = 1 << 18
 
 	sealLabel = "EXPORTER-rookery-sealed-frames"
-	// toClient is the first byte of the context from which TLS exports the keys, and stands for the direction from
-	// server to client. There is no other direction, because only servers send sealed frames.
+	// toClient is the first byte of the context value that is passed to TLS's ExportKeyingMaterial. It marks a key as
+	// one for the direction from server to client. The opposite direction has no constant, because only servers send
+	// sealed frames.
 	toClient = 1
 )
 
 var errTag = errors.New("sealed frame has a wrong tag")
 
-// canSeal reports whether this process may use AES-GCM with its own nonces. FIPS mode forbids that, so all bytes then
-// stay in TLS.
+// canSeal reports whether this process may send and receive sealed frames, which use AES-GCM with nonces that this
+// package chooses. FIPS mode forbids such nonces, so in that mode all bytes stay in TLS.
 func canSeal() bool { return !fips140.Enabled() }
 
 // sealer encrypts or decrypts the sealed pieces of one connection, in order. Only one goroutine at a time may use it.
@@ -39,7 +42,7 @@ type sealer struct {
 	pieces uint64 // number of pieces so far, which is the nonce of the next piece
 	aead   cipher.AEAD
 	nonce  [12]byte
-	// header and tags are those of the frame that is being read.
+	// header and tags hold the header and the authentication tags of the frame that is being read.
 	header [headerBytes]byte
 	tags   [frameTags]byte
 }
@@ -70,8 +73,8 @@ func (s *sealer) next() error {
 	return nil
 }
 
-// seal encrypts the bytes of a sealed frame in place, and fills in its tags. The frame must have its header, and room
-// for a tag after its end.
+// seal encrypts the bytes of a sealed frame in place, and fills in its tags. The frame's header must already be filled
+// in, and the slice must have tagBytes of spare capacity after the frame's end.
 func (s *sealer) seal(frame []byte) error {
 	header, tags, data := frame[:headerBytes], frame[headerBytes:][:frameTags], frame[headerBytes+frameTags:]
 	clear(tags)
@@ -80,7 +83,7 @@ func (s *sealer) seal(frame []byte) error {
 			return err
 		}
 		n := min(len(data), pieceBytes)
-		after := (*[tagBytes]byte)(data[n : n+tagBytes]) // GCM writes the tag after the piece
+		after := (*[tagBytes]byte)(data[n : n+tagBytes]) // Seal overwrites these bytes with the tag, so save them
 		saved := *after
 		s.aead.Seal(data[:0], s.nonce[:], data[:n], header)
 		copy(tags, after[:])
@@ -101,7 +104,7 @@ func (s *sealer) open(data []byte, first int, spare []byte) (err error) {
 			withTag := append(append(spare[:0], data[:n]...), tags[:tagBytes]...)
 			_, err = s.aead.Open(data[:0], s.nonce[:], withTag, s.header[:])
 		} else {
-			after := (*[tagBytes]byte)(data[n:]) // GCM expects the tag after the piece
+			after := (*[tagBytes]byte)(data[n:]) // Open needs the tag here, so put it in temporarily
 			saved := *after
 			copy(after[:], tags)
 			_, err = s.aead.Open(data[:0], s.nonce[:], data[:n+tagBytes], s.header[:])

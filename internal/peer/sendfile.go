@@ -26,8 +26,8 @@ func socketOf(conn net.Conn) syscall.RawConn {
 	return socket
 }
 
-// flushWith writes the bytes that s.below has buffered, followed by either the slice more or a span of a file.
-// Afterwards the caller may reuse the buffer that it gave to s.below.
+// flushWith writes the bytes that s.below has buffered, followed by either the bytes in the argument more or the file
+// range in span. Afterwards the caller may reuse the buffer that it passed to s.below.Gather.
 func (s *session) flushWith(more []byte, span object.Span, within time.Duration) error {
 	return s.below.FlushBy(func(waiting []byte) error { return s.link.writeAll(waiting, more, span, within) })
 }
@@ -63,10 +63,10 @@ func (l *link) writeAll(waiting, more []byte, span object.Span, within time.Dura
 	return errors.Join(err, failed)
 }
 
-// sendSome makes one system call. It sends bytes from waiting, or from more if waiting is empty, or from span if both
-// slices are empty.
+// sendSome makes one system call. It sends bytes from the slice waiting. If that slice is empty, it sends from the
+// slice more, and if both are empty, from the file range in span.
 func sendSome(fd uintptr, waiting, more []byte, span object.Span) (int, error) {
-	if len(waiting) > 0 { // the kernel may combine these bytes with the next in one packet
+	if len(waiting) > 0 { // WriteMore lets the kernel put these bytes into one packet with the next write
 		return sockets.WriteMore(fd, waiting)
 	}
 	if len(more) > 0 {
@@ -74,7 +74,7 @@ func sendSome(fd uintptr, waiting, more []byte, span object.Span) (int, error) {
 	}
 	n, err := sockets.SendFile(fd, span.FD, span.Offset, int(span.Length))
 	if n == 0 && err == nil {
-		return 0, io.ErrUnexpectedEOF // the file is shorter than the span, and the frame's length was already sent
+		return 0, io.ErrUnexpectedEOF // the file is too short to fill the frame whose header was already sent
 	}
 	return n, err
 }

@@ -19,48 +19,50 @@ import (
 
 // Handler serves the requests of other nodes, using this node's own cache or S3. It never asks a third node.
 type Handler interface {
-	// OpenLocal returns a result as object.Result describes; the server closes the Body. ctx ends when the
-	// client disconnects or its time limit is over, or when the server closes. A blocked OpenLocal and a
-	// blocked Read of the Body must then return. The result of a pinned request must have Info.Version and
-	// Info.Note. OpenLocal is called concurrently.
+	// OpenLocal serves one read. The result follows the contract of object.Result, and the server closes its Body. ctx
+	// ends when the client disconnects, when the client's time limit is over, or when the server closes. OpenLocal and
+	// any Read of the Body must then stop blocking. If the request names a version (it has a Pin), the result must have
+	// Info.Version and Info.Note. OpenLocal is called concurrently.
 	OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 }
 
 // ServerOptions configure a Server. Listener, Identity, Self, Member and Handler
 // must be set.
 type ServerOptions struct {
-	Listener    net.Listener // plain TCP; the server adds TLS, and closes it
+	Listener    net.Listener // a plain TCP listener; the server adds TLS, and closes the listener
 	Identity    *Identity
 	Self        string // this node's name
-	Fingerprint string // of the ring's fixed parameters
-	// CouncilID returns the council that this node belongs to, or zero. Nodes of different
-	// councils do not exchange objects. It must not block. nil: no council.
+	Fingerprint string // a fingerprint of the ring's fixed parameters
+	// CouncilID returns the council that this node belongs to, or zero. Nodes of different councils do not exchange
+	// objects. CouncilID must not block. If it is nil, the node has no council.
 	CouncilID func() [16]byte
 	// Member reports whether a node belongs to the cluster. It is called for each handshake
 	// and each request, and must not block.
 	Member  func(node string) bool
 	Handler Handler
-	// Hit serves a request in a batch. It returns the result that Handler would return, if that is a cache hit within
-	// the given size limit, and nil otherwise. It must not wait for S3 or another node. If Hit is nil, the server
-	// accepts no batches.
+	// Hit serves one request of a batch. If the request is a cache hit within the given size limit, Hit returns the
+	// same result as Handler would. Otherwise it returns nil. It must not wait for S3 or another node. If Hit is nil,
+	// the server accepts no batches.
 	Hit func(req *object.ReadRequest, most int64) *object.Result
-	// Council serves a connection of the council's protocol, and closes it. node is the caller's name, which the server
-	// has checked against its certificate; the council must check that it is a member. While Council runs, the server
-	// watches the connection and closes it at shutdown. Council must return when the server no longer needs to watch
-	// the connection, or soon after the connection is closed. If Council is nil, the server closes such connections.
+	// Council serves a connection of the council's protocol, and closes the connection. node is the caller's name,
+	// which the server has checked against the caller's certificate; Council must check that this node name belongs to
+	// a member. For as long as Council runs, the server watches the connection, and closes it at shutdown. Council must
+	// return once that watch is no longer needed, or soon after the connection is closed. If Council is nil, the server
+	// closes connections of this protocol.
 	Council func(conn net.Conn, node string)
 	// HTTP serves a connection for HTTP requests, with the same contract as Council.
 	HTTP func(conn net.Conn, node string)
 
-	MaxConns int // limit on connections from nodes; more are closed at once; 0: 4096
-	// MaxHandshakes limits the connections that are not authenticated yet. At the limit, a new connection closes the
-	// oldest of them, so that idle unauthenticated connections cannot lock nodes out. 0: 1024.
+	MaxConns int // limit on connections from nodes; further connections are closed at once; 0: 4096
+	// MaxHandshakes limits the connections that are not authenticated yet. When a new connection exceeds the limit, the
+	// server closes the oldest unauthenticated connection, so that idle unauthenticated connections cannot lock nodes
+	// out. The default is 1024.
 	MaxHandshakes int
 	MaxResponses  int           // limit on concurrent responses; more requests get object.ErrBusy; 0: none
 	BufferBytes   int64         // buffer memory above which responses get small buffers; 0: no limit
-	StallTimeout  time.Duration // for a handshake, and for sending a frame; 0: 30 s
+	StallTimeout  time.Duration // time limit for a handshake, and for sending a frame; 0: 30 s
 	IdleTimeout   time.Duration // how long a connection may be without a request; 0: 5 min
-	ClearBodies   bool          // as ClientOptions.ClearBodies
+	ClearBodies   bool          // send bodies unencrypted; see ClientOptions.ClearBodies
 	Unchecked     bool          // send bytes outside of TLS without CRCs, if the client asks for that
 
 	// SendGate limits how many large bodies are sent at once; nil: no limit.
@@ -69,9 +71,9 @@ type ServerOptions struct {
 	// Tracer continues the traces of other nodes. If it is nil, the server adds no spans.
 	Tracer  *trace.Tracer
 	Log     *slog.Logger // nil: none
-	Metrics *metrics.Set // not shared with another Server; nil: private
+	Metrics *metrics.Set // must not be shared with another Server; nil: the server creates its own set
 
-	keepalive time.Duration // tests: replaces keepaliveInterval
+	keepalive time.Duration // lets tests override keepaliveInterval
 }
 
 // keepaliveInterval is the time between the keep-alive frames that an owner sends while it waits. The client's
@@ -83,7 +85,7 @@ type Server struct {
 	opts      ServerOptions
 	refusals  *refusals
 	buffers   *buffers
-	responses atomic.Int64 // in progress
+	responses atomic.Int64 // number of responses in progress
 	// maxConns and maxResponses are the current limits on connections and on concurrent responses. Bound changes them.
 	maxConns, maxResponses atomic.Int64
 	counters               *counters
@@ -146,9 +148,8 @@ func (s *Server) Bound(conns, responses int) {
 	s.maxResponses.Store(int64(responses))
 }
 
-// Shutdown accepts no more connections and requests, and returns when the responses in
-// progress are complete. If ctx ends first, it aborts them, waits for all goroutines, and
-// returns ctx's error.
+// Shutdown accepts no more connections and requests, and returns when the responses in progress are complete. If ctx
+// ends first, Shutdown aborts those responses, waits for all goroutines, and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.drain()
 	select {
@@ -199,7 +200,8 @@ func (s *Server) run() {
 	for {
 		raw, err := s.opts.Listener.Accept()
 		if err != nil {
-			// Most likely there are no file descriptors left: wait until some are closed.
+			// The most likely cause is a lack of file descriptors. Pause before trying again, so that some can be
+			// closed.
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			if !s.wait(pause) {
 				return
@@ -221,7 +223,7 @@ func (s *Server) run() {
 	}
 }
 
-// wait waits for d. It returns false as soon as the server drains.
+// wait waits for d. It returns false early if the server begins to shut down.
 func (s *Server) wait(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

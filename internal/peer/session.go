@@ -23,29 +23,29 @@ type session struct {
 	frameConn frameConn
 	secure    *tls.Conn
 	below     *sockets.Gatherer
-	link      *link   // below the gatherer
-	clear     bool    // objects' bytes are sent outside of TLS
-	unchecked bool    // they are also sent without CRCs, if a request allows it
-	sealer    *sealer // nil unless objects' bytes are sent in sealed frames
-	// partial is set if the client supports partial infos.
+	link      *link   // the socket under the Gatherer
+	clear     bool    // objects' bytes are sent unencrypted, outside of TLS
+	unchecked bool    // objects' bytes are also sent without CRCs, if a request allows that
+	sealer    *sealer // encrypts objects' bytes for frameSealed; nil if that frame type is not used
+	// partial is set if the client supports object.Info.Partial.
 	partial bool
 	// redis is set if the client supports object.SourceRedis.
 	redis   bool
-	indexes bool // the client supports failedIndexed
-	// markers is set if the client supports failedMarked.
+	indexes bool // the client supports purge indexes in errors (failedIndexed)
+	// markers is set if the client supports delete markers in errors (failedMarked).
 	markers     bool
 	peer        string       // the client node's name; "" until the hello
 	credentials *credentials // this node's credentials when the client was last verified
-	// council is this node's council at the time of the hello.
+	// council is the ID of the council that this node belonged to when the connection was opened.
 	council [16]byte
 
 	shaking    *list.Element // this session's element in Server.shaking
-	counted    bool          // counted in Server.nodes; guarded by Server.mu
+	counted    bool          // the session is counted in Server.nodes; guarded by Server.mu
 	handedOver bool          // the council or the HTTP server now owns the connection
 
 	writing   chan struct{} // a lock that is held while frames are written
 	keepalive keepalive
-	spare     [1]byte // for the read that finds the end of a body
+	spare     [1]byte // a buffer for the extra read that checks that a body has ended
 
 	ctx    context.Context // ends with the connection; set by serve
 	cancel context.CancelFunc
@@ -54,8 +54,8 @@ type session struct {
 	idle bool // the session waits for a request
 }
 
-// maxHandshake bounds a handshake even if StallTimeout is longer, because the other side
-// is not authenticated yet.
+// maxHandshake limits the duration of a handshake even if StallTimeout is longer. The other side is not authenticated
+// yet, so it must not be able to hold a connection for long.
 const maxHandshake = 30 * time.Second
 
 // recordBytes is the largest payload of a TLS record (RFC 8446 §5.1). crypto/tls needs one write for each record.
@@ -103,15 +103,15 @@ func (s *session) begin() error {
 // serve answers the requests of a connection after the hellos.
 func (s *session) serve() {
 	s.ctx, s.cancel = context.WithCancel(s.server.ctx)
-	s.keepalive.timer = time.AfterFunc(math.MaxInt64, s.sendKeepalive) // startKeepalive sets the time
+	s.keepalive.timer = time.AfterFunc(math.MaxInt64, s.sendKeepalive) // idle until startKeepalive resets it
 	defer s.keepalive.timer.Stop()
 	var next <-chan *request // not nil if another goroutine reads the next request
 	var r request
 	for ok := true; ok && s.setIdle(true); {
 		if next == nil {
 			ok = s.readRequest(&r)
-			// The link normally writes the previous response with the next read from the socket. That read does not
-			// happen if this request was already buffered, so flush in any case.
+			// s.link holds the previous response back, and normally writes it at the start of the next read from the
+			// socket. If this request was already buffered, no such read happens. So always flush the link here.
 			s.link.flush()
 		} else if read := <-next; read != nil {
 			r = *read
@@ -131,7 +131,8 @@ func (s *session) serve() {
 	}
 }
 
-// setIdle begins or ends the wait for a request. It returns false if the server drains.
+// setIdle records whether the session is waiting for a request, and starts the idle timeout if it is. It returns false
+// if the server is shutting down.
 func (s *session) setIdle(idle bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,7 +148,7 @@ func (s *session) setIdle(idle bool) bool {
 	return true
 }
 
-// wake ends the wait for a request. The server calls it when it drains.
+// wake interrupts the session's wait for its next request. The server calls wake when it begins to shut down.
 func (s *session) wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -273,8 +274,8 @@ func (s *session) checkClient(self, other *hello) reason {
 	return why
 }
 
-// trusted reports whether the client's certificate is accepted under this node's latest
-// credentials. A connection must not outlive the trust in its CA.
+// trusted reports whether the client's certificate is accepted under this node's latest credentials. The check is
+// repeated on open connections, because a connection must end once its CA is no longer trusted.
 func (s *session) trusted() bool {
 	id := s.server.opts.Identity
 	latest := id.latest()
@@ -289,13 +290,15 @@ func (s *session) trusted() bool {
 type parcel struct {
 	frames             []byte
 	clearFrom, clearTo int         // range of the bytes in frames that are sent outside of TLS
-	span               object.Span // bytes of a file, sent after frames outside of TLS
-	beforeRead         bool        // the same goroutine reads the next request afterwards
+	span               object.Span // a range of a file, which is sent outside of TLS after frames
+	// beforeRead says that the same goroutine will read the next request right after send. The write may then be held
+	// back until that read (see link.hold).
+	beforeRead bool
 }
 
 // send writes whole frames. It combines their TLS records into one system call, whereas crypto/tls would make one call
 // per record. If the write fails, send closes the connection at once; otherwise the next keep-alive frame could block
-// on it for another StallTimeout.
+// on the same connection for another StallTimeout.
 func (s *session) send(p parcel) (err error) {
 	s.writing <- struct{}{}
 	defer s.written()
@@ -304,8 +307,9 @@ func (s *session) send(p parcel) (err error) {
 			s.abort()
 		}
 	}()
-	// Encrypt a frame only now that it is certain to be sent. Both sides derive the nonces by counting, so a frame that
-	// was encrypted and then dropped after an error would put them out of step.
+	// Encrypt a frame only now that it is certain to be sent. Each side derives the nonces by counting the encrypted
+	// pieces. If a frame were encrypted and then dropped after an error, the two counts would differ, and the client
+	// could not decrypt later frames.
 	if s.sealer != nil && p.clearTo > 0 {
 		if err := s.sealer.seal(p.frames[p.clearFrom-frameTags-headerBytes : p.clearTo]); err != nil {
 			return err

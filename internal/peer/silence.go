@@ -10,12 +10,14 @@ import (
 	"time"
 )
 
-// maxSilences times FirstByte is the longest time that the client waits on a silent connection while the same node
-// keeps responding on other connections. The client waits beyond FirstByte because such a node is busy, not dead.
+// maxSilences limits the wait on a connection that receives nothing while the same node keeps responding on other
+// connections. Such a node is busy, not dead, so the client waits longer than FirstByte, but at most maxSilences times
+// FirstByte.
 const maxSilences = 5
 
-// silenceLeft returns how much longer to wait on a connection that has been silent since began. The wait ends FirstByte
-// after the node's last sign of life on any connection, and lasts at most maxSilences times FirstByte.
+// silenceLeft returns how much longer to wait on a silent connection. The argument began is when the silence started.
+// The wait ends when the node has not responded on any connection for FirstByte. In total it lasts at most maxSilences
+// times FirstByte.
 func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 	until, most := c.liveness.last(node).Add(c.opts.FirstByte), began.Add(maxSilences*c.opts.FirstByte)
 	if most.Before(until) {
@@ -26,9 +28,10 @@ func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 
 var errStuck = errors.New("the connection is silent while the node answers on others")
 
-// shouldResend reports whether to send the request again because its connection is stuck. A connection counts as stuck
-// if it has been silent since began, and the node has responded on another connection more than FirstByte/2 after
-// began. A response before that time does not count, because the whole node may have stopped after sending it.
+// shouldResend reports whether to send the request again because its connection is stuck. The argument began is when
+// the connection fell silent. The connection counts as stuck if the node has responded on another connection more than
+// FirstByte/2 after that time. An earlier response does not count, because the whole node may have stopped just after
+// sending it.
 //
 // Connections that survive a network fault can get stuck: TCP mistakes the fault's duration for a round-trip time, and
 // may then wait longer than the fault lasted before it retransmits a lost packet.
@@ -42,7 +45,7 @@ func (b *body) shouldResend(began time.Time) bool {
 type handshakeTimer struct {
 	mu    sync.Mutex
 	timer *time.Timer
-	done  bool // stop was called before the timeout
+	done  bool // stop has been called, so the timer must do nothing
 	over  bool // the timer has closed the connection
 }
 

@@ -43,8 +43,8 @@ func (b *body) unwatch() bool {
 	return true
 }
 
-// expect sets the read deadline to deadline, or to d from now if deadline is zero. It does nothing until watch has been
-// called, because promptTime applies until then.
+// expect sets the read deadline to deadline, or to d from now if deadline is zero. It does nothing before watch has
+// been called, because until then the connection keeps the short deadline that startPrompt has set.
 func (b *body) expect(d time.Duration, deadline time.Time) {
 	if b.stop == nil {
 		return
@@ -56,9 +56,9 @@ func (b *body) expect(d time.Duration, deadline time.Time) {
 	_ = b.conn.SetReadDeadline(deadline)
 }
 
-// result returns the result for a head that has a body. If the whole body is in the first frame, result verifies it and
-// keeps it in memory, so that the connection is free at once. Otherwise the result's Body streams from the connection.
-// If reading the first frame fails, Body.Read returns the error.
+// result builds the object.Result for a response whose head announces a body. If the whole body is in the first frame,
+// this method verifies the body and keeps it in memory, so that the connection is free at once. Otherwise the returned
+// Body streams from the connection. If reading the first frame fails, Body.Read returns the error.
 func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	b.left, b.length, b.key = h.length, h.length, req.Key
 	b.unchecked = b.conn.unchecked && req.Relayed && sizeOf(&h.info, req) > b.client.opts.UncheckedAbove
@@ -97,7 +97,7 @@ func (b *body) receiveWhole() []byte {
 		return nil
 	}
 	if err := b.nextFrame(time.Time{}); err != nil {
-		_ = b.fail(err) // Read returns it
+		_ = b.fail(err) // fail stores the error, and Read returns it later
 		return nil
 	}
 	if int64(b.data.left) < b.length {

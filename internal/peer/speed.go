@@ -10,12 +10,12 @@ import (
 
 // This file measures how fast other nodes send, and ends transfers from nodes that are skipped for being slow.
 
-// sampleEvery is the interval between the speed samples of one body. It counts only the time spent waiting for the
-// sending node.
+// sampleEvery is the interval between two speed samples of one body. Only the time spent waiting for the sending node
+// counts towards the interval.
 const sampleEvery = 250 * time.Millisecond
 
-// openMeasured calls open, and measures the response and its body. It returns object.ErrSlow instead if the node is
-// skipped for being slow.
+// openMeasured calls c.open, and measures how fast the node sends the response and its body. If the node is too slow
+// and the bytes can come from elsewhere, openMeasured sends no request and returns object.ErrSlow.
 func (c *Client) openMeasured(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	if c.opts.Speeds == nil {
 		return c.open(ctx, node, req)
@@ -70,7 +70,7 @@ func isStoredHit(req *object.ReadRequest, res *object.Result) bool {
 
 // meter measures how long the client waits for one body. A node sends a frame only when it has all of the frame's
 // bytes, so a wait within a frame always counts against the node. A wait between frames counts only if the node has the
-// body in its cache. A nil meter does nothing.
+// body in its cache, because otherwise the node may be waiting for S3. A nil meter does nothing.
 type meter struct {
 	opts         *ClientOptions
 	pauses       *readerPauses
@@ -79,10 +79,10 @@ type meter struct {
 	began        time.Time // when the request was sent
 
 	isStored, isForCopy bool
-	mayEnd              bool // another node can continue the body
+	mayEnd              bool // the transfer may be cut off, because another source can send the rest
 
-	waitBegan  time.Time // zero between waits
-	concurrent int64     // concurrent waits for the node at waitBegan
+	waitBegan  time.Time // when the current wait began; zero between waits
+	concurrent int64     // how many transfers were waiting for the node at waitBegan
 	received   int64
 	sample     slowpeers.Sample // the measurements since the last call of record
 }
@@ -95,8 +95,8 @@ func (m *meter) countResponse(took time.Duration, concurrent int64) {
 	}
 }
 
-// beginWait starts timing a wait for bytes of a frame. It does nothing after long pauses of the reader, because TCP's
-// backoff then causes waits that are not the node's fault.
+// beginWait starts timing a wait for bytes of a frame. It does nothing if the body's reader has paused for long. After
+// such pauses, TCP's retransmission backoff causes waits that are not the node's fault.
 func (m *meter) beginWait() {
 	if m != nil && m.pauses.total < backoffFrom {
 		m.waitBegan, m.concurrent = m.opts.Now(), m.peer.BeginWait(slowpeers.Stream)
@@ -131,8 +131,9 @@ func (m *meter) endWait(bytes int) error {
 	return nil
 }
 
-// record passes the current sample to the detector. The bytes may have been waiting in the socket, which would
-// overstate the speed, so record caps the sample's speed at the average of the whole body.
+// record passes the current sample to the slowpeers.Detector. Bytes that were already in the socket are read without
+// any wait, which would overstate the node's speed. So record caps the sample's speed at the average speed of the whole
+// body so far.
 func (m *meter) record() {
 	if m == nil || m.sample.Units == 0 {
 		return

@@ -11,10 +11,10 @@ import (
 	"rookery/internal/object"
 )
 
-// This file receives frames without CRCs (frameUnchecked). The kernel splices their bytes from the connection to the
-// owner into the connection of the client that this node serves. After sending, the owner checks that its files were
-// unchanged, and reports the result in the end frame. So that a bad body never looks complete, its last byte is not
-// spliced: Read returns that byte only after the end frame has arrived.
+// This file receives frames without CRCs (frameUnchecked). The kernel moves their bytes with splice(2), through a pipe,
+// from the owner's socket to the socket of the S3 client that this node serves. After sending, the owner checks that
+// its files were unchanged, and reports the result in the end frame. The last byte of a body is not spliced, and Read
+// returns it only after the end frame has arrived. A bad body therefore never looks complete.
 
 // piped holds the bytes of a body that have been received into a pipe.
 type piped struct {
@@ -22,16 +22,16 @@ type piped struct {
 	length int
 }
 
-// beginSplicing allows Span to splice the body, if the response is a hit. The body of any other response may have to
-// wait for S3, so it must go through Read, where such waits are measured.
+// beginSplicing lets the method Span move the body's bytes with splice(2), if the response is a cache hit. For any
+// other response the owner may have to wait for S3, so the body must go through Read, where such waits are measured.
 func (b *body) beginSplicing(h *head) {
 	if b.unchecked && h.outcome == object.Hit && b.conn != nil && b.conn.link.socket != nil {
 		b.splices, b.conn.records.sparing = true, true
 	}
 }
 
-// Span implements object.SpanReader. It may block until the owner sends more, but never for S3, because only hits are
-// spliced. If it meets an error, the next Read returns it.
+// Span implements object.SpanReader. Span may block until the owner sends more bytes. That wait never depends on S3,
+// because only cache hits are spliced. If an error occurs, the next Read returns the error.
 func (b *body) Span(most int64) object.Span {
 	if b.piped.pipe == nil && b.splices && b.err == nil && len(b.pending) == 0 && b.left > 1 {
 		if err := b.receivePiped(); err != nil {
@@ -52,7 +52,7 @@ func (b *body) Skip(n int64) {
 }
 
 // receivePiped moves the next bytes into a pipe, for splicing. It does nothing if the bytes belong to a frame with
-// CRCs, if some have already been read from the socket, or if no pipe is free.
+// CRCs, if some of the bytes have already been read from the socket into a buffer, or if no pipe is free.
 func (b *body) receivePiped() error {
 	if err := b.nextFrame(time.Time{}); err != nil {
 		return err

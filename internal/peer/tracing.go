@@ -11,11 +11,11 @@ import (
 // long the owner has waited for S3. The options are encoded last in a request, and are omitted if none is set.
 type observed struct {
 	remote trace.Remote
-	timed  bool // the head must include the waits
+	timed  bool // the response's head must say how long the owner has waited for S3
 }
 
 const (
-	maxTraceParentBytes = 64  // 55 in version 00 (W3C Trace Context §3.2)
+	maxTraceParentBytes = 64  // a traceparent of version 00 has 55 bytes (W3C Trace Context §3.2)
 	maxTraceStateBytes  = 512 // W3C Trace Context §3.3.1.5
 )
 
@@ -39,7 +39,7 @@ func (o *observed) append(dst []byte) []byte {
 	return appendBytes(appendBytes(append(dst, timed), o.remote.Parent), o.remote.State)
 }
 
-// observed decodes the rest of a request.
+// observed decodes the tracing options, which are the optional last part of a request.
 func (f *fields) observed() (o observed) {
 	if len(f.Rest()) == 0 {
 		return o
@@ -67,8 +67,8 @@ func (f *fields) waits() waits {
 	return waits{time.Duration(f.size()), time.Duration(f.size())}
 }
 
-// addTo adds the owner's waits to the times of a read. It subtracts the owner's wait for S3 from this node's wait for
-// the owner, so that the time is not counted twice.
+// addTo adds the owner's waiting times to t, the timings of this node's read. This node's wait for the owner includes
+// the owner's wait for S3, so addTo subtracts the S3 time from trace.Peer to avoid counting that time twice.
 func (w waits) addTo(t *trace.Times) {
 	t.Add(trace.Peer, -w.s3)
 	t.Add(trace.S3, w.s3)

@@ -9,7 +9,8 @@ import (
 // This file encodes the parts of requests and heads that were added for trees, in which nodes pass an object on to each
 // other. These parts are sent only if the other node's hello has the flag trees.
 
-// The byte after partTree has the role in its lowest three bits, and these flags in the other bits.
+// In a request, the byte after partTree holds the object.TreeRole in its lowest three bits, and the flags below in its
+// other bits.
 const (
 	treeRole       = 1<<3 - 1
 	treeKeeps      = 1 << 3
@@ -30,7 +31,8 @@ func flagIf(isSet bool, flag byte) byte {
 	return 0
 }
 
-// appendTree encodes the request's Tree, unless it has none or the other node would reject it.
+// appendTree encodes the request's field Tree. It appends nothing if the request is not part of a tree, or if the other
+// node does not support trees.
 func (r *request) appendTree(dst []byte) []byte {
 	t := &r.read.Tree
 	if !r.trees || t.Role == object.NoTree {
@@ -41,7 +43,7 @@ func (r *request) appendTree(dst []byte) []byte {
 	return appendBytes(appendBytes(append(dst, partTree, flags), cut(t.Zone, maxZoneBytes)), cut(t.Left, maxNameBytes))
 }
 
-// tree decodes what appendTree has encoded, and reports whether there was any.
+// tree decodes what appendTree has encoded, and reports whether the request has that part.
 func (f *fields) tree(req *object.ReadRequest) bool {
 	if rest := f.Rest(); len(rest) == 0 || rest[0] != partTree {
 		return false
@@ -61,7 +63,8 @@ func (f *fields) tree(req *object.ReadRequest) bool {
 	return true
 }
 
-// appendReferral encodes a referral, unless it is zero. The caller must append the head of the result next.
+// appendReferral encodes a referral, which names another node from which the client should read the bytes. It appends
+// nothing if r is zero. The caller must append the head of the result next.
 func appendReferral(dst []byte, r object.Referral) []byte {
 	if r.Node == "" {
 		return dst
@@ -81,8 +84,8 @@ func (f *fields) referral() (r object.Referral) {
 	return r
 }
 
-// appendIndex encodes the purge index of an error, if it has one. The caller must next append the error's delete
-// marker, if any, and the error.
+// appendIndex encodes the purge index of a cached S3 error, and appends nothing if err has no purge index. The caller
+// must then append the error's delete marker, if there is one, and finally the error itself.
 func appendIndex(dst []byte, err error) []byte {
 	if origin, ok := errors.AsType[*object.OriginError](err); ok && origin.PurgeIndex != nil && origin.Remembered > 0 {
 		return origin.PurgeIndex.Append(append(dst, byte(failedIndexed)))

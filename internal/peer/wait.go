@@ -14,7 +14,8 @@ import (
 // that is read sooner may have been in the socket since before the node hung.
 const freshAfter = keepaliveInterval / 5
 
-// patience returns how long the connection may be silent if its node shows no sign of life on other connections.
+// patience returns how long the client waits for bytes on this connection. The wait may be extended if the node
+// responds on other connections.
 func (b *body) patience() time.Duration { return b.pauses.patience(b.client.opts.FirstByte) }
 
 // header reads the header of the next frame that is not a keep-alive.
@@ -41,11 +42,11 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 // awaitFrame reads the first bytes of the next frame's header. It returns their number, and the time at which the
 // successful read began.
 //
-// Without a deadline, it waits for b.patience, and then marks the node as silent. If the node has responded on another
-// connection during the wait, the node is busy or packets were lost, so awaitFrame waits longer. If the node then stops
-// responding on the other connections too, awaitFrame gives up this connection. In that case it does not mark the node
-// as silent, because the node may simply have had no other requests. If this connection is stuck and the request may be
-// sent again, awaitFrame returns errStuck instead of waiting longer.
+// If deadline is zero, awaitFrame waits for b.patience, and then marks the node as unresponsive. The exception is a
+// node that has responded on another connection during the wait. Such a node is busy, or packets were lost, so
+// awaitFrame waits longer. If the other connections then fall silent too, awaitFrame gives up on this connection, but
+// does not mark the node, because the node may simply have had no other requests. If this connection is stuck (see
+// shouldResend) and the request may be sent again, awaitFrame returns errStuck instead of waiting longer.
 func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	c := b.client
 	began, left := c.opts.Now(), b.patience()
@@ -72,8 +73,8 @@ func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	}
 }
 
-// noteFrame records a sign of life if the frame proves that the node is alive. asked is when the wait for the frame
-// began.
+// noteFrame records that the node is alive, if a frame proves it. A head always does. Any other frame does if the
+// client has waited at least freshAfter for it. asked is when the wait for the frame began.
 func (b *body) noteFrame(t frameType, asked time.Time) {
 	if c := b.client; t == frameHead || c.opts.Now().Sub(asked) >= freshAfter {
 		c.liveness.heard(b.node)
@@ -88,7 +89,8 @@ func (b *body) payload(want, t frameType, length int, buf []byte, deadline time.
 	return buf[:length], b.fill(buf[:length], inTLS, deadline)
 }
 
-// fill fills p with the next bytes of a frame. It waits for more bytes as long as it would wait for a new frame.
+// fill reads the next len(p) bytes of a frame into p. The timeout within a frame is the same as the timeout for a new
+// frame.
 func (b *body) fill(p []byte, from channel, deadline time.Time) error {
 	for len(p) > 0 {
 		n, err := b.readSome(p, from, deadline)
@@ -104,7 +106,7 @@ func (b *body) fill(p []byte, from channel, deadline time.Time) error {
 func (b *body) readSome(p []byte, from channel, deadline time.Time) (int, error) {
 	for last := b.client.opts.Now(); ; {
 		n, err := b.conn.readBytes(p, from)
-		if n > 0 || err == nil { // the next read returns the error again
+		if n > 0 || err == nil { // err can be dropped after some bytes: the next read returns it again
 			return n, nil
 		}
 		if !deadline.IsZero() || !b.mayWaitLonger(err, last) {

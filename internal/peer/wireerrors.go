@@ -15,7 +15,7 @@ type failure uint8
 
 const (
 	failedNot      failure = 0
-	failedInternal failure = 1 // every error without a number; the owner's log has its text
+	failedInternal failure = 1 // any error that has no code of its own; the owner's log has its text
 	failedOrigin   failure = 2 // followed by an *object.OriginError
 	failedGone     failure = 3
 	failedNotHeld  failure = 4
@@ -27,11 +27,11 @@ const (
 	// failedBefore marks a cached *object.OriginError. It is followed by the time until the error expires, and then by
 	// the same fields as failedOrigin.
 	failedBefore failure = 10
-	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore. It is
-	// sent only to nodes whose hello says that they support it.
+	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore.
+	// failedMarked is sent only to nodes whose hello announces support for it.
 	failedMarked failure = 11
-	// failedDerive and failedCannotDerive occur only in responses to requests for variants, which older nodes do not
-	// send.
+	// failedDerive and failedCannotDerive occur only in responses to requests for variants. Older nodes never send such
+	// requests, and so never receive these codes.
 	failedDerive       failure = 12 // followed by an *object.DeriveError
 	failedCannotDerive failure = 13
 	// failedChanged is the code for errFileChanged. It is sent only after frames without CRCs.
@@ -72,7 +72,7 @@ var wireErrors = [...]struct {
 const (
 	maxCodeBytes    = 128
 	maxMessageBytes = 1 << 10
-	maxMarkerBytes  = 1 << 10 // of a delete marker's version
+	maxMarkerBytes  = 1 << 10 // the longest version ID of a delete marker
 	maxStatus       = 999
 	maxRetrySeconds = 24 * 60 * 60
 )
@@ -107,7 +107,8 @@ func appendFailure(dst []byte, err error) []byte {
 	return append(dst, byte(failedInternal))
 }
 
-// appendMarker encodes the delete marker of an error, if it has one. The caller must append the error next.
+// appendMarker encodes the S3 delete marker that err reports, and appends nothing if err reports none. The caller must
+// append the error itself next.
 func appendMarker(dst []byte, err error) []byte {
 	origin, ok := errors.AsType[*object.OriginError](err)
 	if !ok || !origin.DeleteMarker {
@@ -121,7 +122,7 @@ func appendMarker(dst []byte, err error) []byte {
 	return appendBytes(appendInt(dst, made), cut(origin.Version, maxMarkerBytes))
 }
 
-// continuesWith reports whether the next byte begins that kind of error. It does not consume the byte.
+// continuesWith reports whether the next byte is the given error code. It does not consume the byte.
 func (f *fields) continuesWith(kind failure) bool {
 	rest := f.Rest()
 	return len(rest) > 0 && failure(rest[0]) == kind
@@ -195,7 +196,7 @@ func (n failure) err() error {
 	return fmt.Errorf("%w: error number %d from the other node", object.ErrUnreachable, n)
 }
 
-// kinds returns all values of kindOf.
+// kinds returns all labels that kindOf can return.
 func kinds() []string {
 	all := []string{"unreachable", "origin", "derive"}
 	for _, t := range wireErrors {

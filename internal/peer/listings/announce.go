@@ -29,8 +29,8 @@ const (
 
 // messageCounters count the messages to other nodes.
 type messageCounters struct {
-	delivered, late, failed, dropped *metrics.Counter // one count for each message and node
-	matched, missed                  *metrics.Counter // digests, by whether the receiver had the page
+	delivered, late, failed, dropped *metrics.Counter // each counts a message once per receiving node
+	matched, missed                  *metrics.Counter // digests whose page the receiver had, or lacked
 }
 
 func newMessageCounters(set *metrics.Set) messageCounters {
@@ -44,13 +44,13 @@ func newMessageCounters(set *metrics.Set) messageCounters {
 	}
 }
 
-// message is an encoded listing on its way to all nodes.
+// message is an encoded listing (the entries of one page of an S3 list) that is being sent to all other nodes.
 type message struct {
 	bucket   string
 	header   http.Header
 	body     []byte
-	unscoped int           // the length of body without the listing's scope
-	digest   digest        // of body
+	unscoped int           // the length of body without its optional last part, the Listing.Scope
+	digest   digest        // the SHA-256 of body
 	isRepeat bool          // this node has sent or received the same body recently
 	sent     time.Time     // when the list request was sent to S3
 	deadline time.Time     // when Announce stops waiting
@@ -107,8 +107,8 @@ func (c *Client) startDeliveries(m *message) (started int) {
 }
 
 // deliver sends a message to a node, and returns when the node has applied it. If the same page was announced recently,
-// deliver first sends only the page's digest. For a new page it sends the entries at once, because the node would not
-// recognize the digest.
+// deliver first sends only the page's digest. For a new page, deliver skips the digest, which the node would not
+// recognize, and sends the entries.
 func (c *Client) deliver(p *peer, m *message) error {
 	ctx, cancel := context.WithTimeout(c.ctx, maxDelivery)
 	defer cancel()
@@ -146,7 +146,8 @@ func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied
 	return false, err
 }
 
-// send posts the encoded time of the list, followed by content, which is the message's body or its digest.
+// send posts one request to a node. The request's body says when the list was requested from S3, and continues with
+// content, which is either m.body or m.digest.
 func (c *Client) send(ctx context.Context, p *peer, path string, m *message, content []byte) error {
 	response, err := c.post(ctx, p, path, m.header, encodeTime(m.sent, time.Now()), content)
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// classesHeader carries the storage classes of a listing's entries, run-length encoded as in "998: 2:GLACIER". The
-	// classes are not in the body, so that bodies and digests stay compatible with nodes of release 0.5.0.
+	// classesHeader carries the storage classes of a listing's entries, run-length encoded. The value "998: 2:GLACIER"
+	// means 998 entries with an empty class, followed by 2 entries with the class GLACIER. The classes are not in the
+	// body, so that bodies and digests stay compatible with nodes of release 0.5.0.
 	classesHeader = "Rookery-Classes"
 	// maxClassesBytes limits the length of classesHeader, and is enough for a page of 1,000 objects. A longer header is
 	// omitted.
@@ -38,7 +39,7 @@ func decodeClasses(from http.Header, l *object.Listing) {
 	rest := l.Entries
 	for run := range strings.FieldsSeq(from.Get(classesHeader)) {
 		number, escaped, _ := strings.Cut(run, ":")
-		count, _ := strconv.Atoi(number) // an error gives a count that is out of range
+		count, _ := strconv.Atoi(number) // on an error, count fails the range check below
 		class, err := url.QueryUnescape(escaped)
 		if err != nil || count < 1 || count > len(rest) {
 			break

@@ -1,7 +1,7 @@
-// Package listings sends the results of S3 list requests between nodes, over their HTTP connections. It announces the
-// entries of a list to all nodes before a client gets the list, and reads cached pages from their owners. Nodes keep
-// the entries of recent pages, so an unchanged page is announced by its digest alone. Package node decides what the
-// entries mean for the cache, and which pages clients may get.
+// Package listings sends the results of S3 list requests between nodes, over their HTTP connections. Before a client
+// gets a list, the package announces the list's entries to all nodes. The package also reads each cached page of a list
+// from the node that owns the page. Nodes keep the entries of recent pages, so an unchanged page is announced by its
+// digest alone. Package node decides what the entries mean for the cache, and which pages clients may get.
 package listings
 
 import (
@@ -33,10 +33,11 @@ type Options struct {
 	Members func() []Member
 	// Dial opens a connection to the node whose name is the host in address.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Timeout is how long an owner may take to accept a request. An owner that does not respond is then skipped for
-	// another Timeout.
+	// Timeout is how long the owner of a page may take to accept a request for the page. If the owner does not respond
+	// in time, it gets no requests for pages during the following Timeout.
 	Timeout time.Duration
-	// Transferred counts the bytes of a message to a node, or of a page from it.
+	// Transferred is called with the size of each message that is sent to a node, and of each page that is received
+	// from a node.
 	Transferred func(node, bucket string, bytes int64)
 	Log         *slog.Logger
 	Metrics     *metrics.Set
@@ -64,13 +65,13 @@ type Client struct {
 // peer is the state of the requests to one member.
 type peer struct {
 	name   string
-	slots  chan struct{} // one for each message that is being sent
-	queued atomic.Int64  // bytes of the messages that are being sent or wait for a slot
+	slots  chan struct{} // a semaphore that limits how many messages are sent at once
+	queued atomic.Int64  // total size of the messages that are being sent or are waiting to be sent
 
 	isOld        atomic.Bool // the node's release serves none of this package's paths
 	lacksDigests atomic.Bool // the node's release does not serve digestPath
 
-	silentUntil atomic.Pointer[time.Time] // the node is not asked for pages until then
+	silentUntil atomic.Pointer[time.Time] // after a failure, the node is not asked for pages until this time
 }
 
 // NewClient returns a client, which the caller closes.
@@ -90,7 +91,9 @@ func NewClient(o Options) *Client {
 
 // Close abandons the messages that are not delivered yet.
 func (c *Client) Close() {
-	c.mu.Lock() // goroutines start under mu, and only while ctx has not ended
+	// startDeliveries checks c.ctx and starts its goroutines while it holds mu. Cancelling under mu therefore ensures
+	// that no goroutine starts after the cancellation.
+	c.mu.Lock()
 	c.cancel()
 	c.mu.Unlock()
 	c.work.Wait()
@@ -140,7 +143,7 @@ func (c *Client) post(
 		}
 		return io.NopCloser(io.MultiReader(readers...)), nil
 	}
-	request.Body, _ = request.GetBody() // it does not fail
+	request.Body, _ = request.GetBody() // the function above never returns an error
 	for _, part := range parts {
 		request.ContentLength += int64(len(part))
 	}
@@ -164,8 +167,8 @@ func (c *Client) post(
 }
 
 // markMissing records that the node's release does not serve a path. A release without digestPath or scopedPath may
-// still serve the other paths. A missing scopedPath is not recorded, because the case is rare: it arises only during an
-// upgrade that also changes a bucket's profile.
+// still serve the other paths, so the node is not marked as old for lacking one of these two. A missing scopedPath is
+// not recorded at all, because it occurs only rarely: during an upgrade that also changes a bucket's profile.
 func (p *peer) markMissing(path string) {
 	switch path {
 	case digestPath:

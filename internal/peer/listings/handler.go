@@ -10,16 +10,17 @@ import (
 	"rookery/internal/object"
 )
 
-// A new message format needs a new path, so that older nodes respond with a 404.
+// These are the HTTP paths of this package. Give each new message format a new path, so that older nodes respond to it
+// with a 404.
 const (
-	entriesPath = "/lists/entries" // receives a time and a listing
-	scopedPath  = "/lists/scoped"  // receives a time, a listing and its scope
-	digestPath  = "/lists/digest"  // receives a time and the digest of a listing
-	pagePath    = "/lists/page"    // receives a query, and answers with a head and a text
+	entriesPath = "/lists/entries" // receives the time of a list request, and the encoded listing
+	scopedPath  = "/lists/scoped"  // like entriesPath, but the listing ends with its Listing.Scope
+	digestPath  = "/lists/digest"  // like entriesPath, but receives only the digest of the listing
+	pagePath    = "/lists/page"    // receives a list query, and responds with a page's metadata and text
 )
 
-// statusUnknownDigest tells the sender of a digest to send the full entries. A 404 cannot be used, because it means
-// that the node does not serve the path.
+// statusUnknownDigest tells the sender of a digest to send the full entries. The status cannot be 404, because a 404
+// means that the node does not serve the path.
 const statusUnknownDigest = http.StatusPreconditionFailed
 
 var errUnknownDigest = errors.New("the node has no page with this digest")
@@ -75,8 +76,9 @@ func (c *Client) applyEntries(n Node, r *http.Request) error {
 	return nil
 }
 
-// applyDigest looks up the page with the given digest, and applies it again with the time of the new list. Applying the
-// page again is needed because the node may have cached an older version of an object since it last applied the page.
+// applyDigest looks up the request's digest among the recently kept pages. It passes the page to n.ApplyListing again,
+// with the time of the new list request. The entries are unchanged, but the node must compare them with its cache
+// again, because it may have cached an older version of an object since the last comparison.
 func (c *Client) applyDigest(n Node, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)

@@ -21,7 +21,8 @@ const (
 	usualEntryBytes = 128
 )
 
-// encodeTime encodes the age of a list and the sender's wall clock, in nanoseconds.
+// encodeTime encodes two values in nanoseconds: the time since the list was requested from S3 (its age), and the
+// sender's current wall-clock time.
 func encodeTime(sent, now time.Time) []byte {
 	return binary.AppendVarint(binary.AppendVarint(nil, int64(max(0, now.Sub(sent)))), now.UnixNano())
 }
@@ -39,8 +40,8 @@ func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err er
 	return now.Add(-age).Add(-transit), r.Rest(), nil
 }
 
-// pageHeader is the HTTP header that carries a listing's Page. Keeping that field out of the body lets older nodes
-// ignore it, and gives different list requests with the same entries the same digest.
+// pageHeader is the HTTP header that carries a listing's Page. Page is kept out of the body for two reasons: older
+// nodes can ignore a header, and the body's digest stays the same when different list requests return the same entries.
 const pageHeader = "Rookery-Page"
 
 func encodePageID(id object.PageID) http.Header {
@@ -55,8 +56,9 @@ func decodePageID(h http.Header) (id object.PageID) {
 	return id
 }
 
-// appendListing appends all fields but Sent, Scope, Page and the classes. Times are in milliseconds, as in S3's lists.
-// A single flag is set if either Replica or IsOwn is set; requesterHeader tells the receiver which.
+// appendListing encodes a listing, except for Sent, Scope, Page and the entries' storage classes. Times are in
+// milliseconds, as in S3's lists. Replica and IsOwn share one flag, which is set if either is true; requesterHeader
+// tells the receiver which of the two the flag stands for.
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
 	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica || l.IsOwn)
@@ -69,7 +71,8 @@ func appendListing(dst []byte, l *object.Listing) []byte {
 	return dst
 }
 
-// appendScope appends the scope of a listing, which may be nil. Older nodes refuse a message that has one.
+// appendScope appends a listing's scope, which is the prefix and delimiter for which the listing is complete. It
+// appends nothing if s is nil. Older nodes refuse a message that has a scope.
 func appendScope(dst []byte, s *object.ListScope) []byte {
 	if s == nil {
 		return dst

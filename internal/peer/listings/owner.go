@@ -47,7 +47,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	arrived()
 	checks.Wait()
 	if err != nil {
-		_ = body.Close() // the error of readHead is more useful
+		_ = body.Close() // ignore this error, and return the one from readHead
 		return nil, c.ownerFailed(ctx, p, err)
 	}
 	c.transferred(node, q.Key.Bucket, a.Length)
@@ -55,8 +55,8 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	return a, nil
 }
 
-// ownerFailed returns the error for a failed request. If the owner has not responded, it is skipped for a while, so
-// that further lists do not wait for it.
+// ownerFailed returns the error for a failed request. If the page's owner has not responded, ownerFailed also stops
+// asking that node for pages for a while, so that further list requests do not have to wait for the same timeout.
 func (c *Client) ownerFailed(ctx context.Context, p *peer, err error) error {
 	if ctx.Err() != nil || errors.Is(err, errOldRelease) || errors.Is(err, errNoPage) {
 		return err
@@ -71,7 +71,7 @@ func (p *peer) isSilent(now time.Time) bool {
 	return until != nil && now.Before(*until)
 }
 
-// readHead reads the length of a page's head, and the head.
+// readHead reads and decodes the length-prefixed metadata (the head) that precedes a page's text.
 func readHead(from io.Reader, sent time.Time) (*object.Result, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(from, length[:]); errors.Is(err, io.EOF) {
@@ -86,7 +86,7 @@ func readHead(from io.Reader, sent time.Time) (*object.Result, error) {
 	return decodeHead(head, sent)
 }
 
-// pageBody is the text of a page.
+// pageBody reads the text of a page from the owner's HTTP response.
 type pageBody struct {
 	io.ReadCloser
 	end func() // ends the request
@@ -95,12 +95,13 @@ type pageBody struct {
 // Close implements io.Closer.
 func (b *pageBody) Close() error {
 	defer b.end()
-	_, _ = b.Read(make([]byte, 1)) // net/http keeps the connection only if it has seen the body's end
+	_, _ = b.Read(make([]byte, 1)) // read to EOF, because otherwise net/http does not reuse the connection
 	return b.ReadCloser.Close()
 }
 
-// servePage sends the response header at once, so that the other node can tell a slow S3 from an unresponsive owner. If
-// there is no page, for whatever reason, the body stays empty, and the other node asks S3 itself.
+// servePage serves another node's request for a page of a list. It sends the HTTP response header at once, so that the
+// other node can tell a slow S3 from an unresponsive owner. If this node cannot get the page, for whatever reason, the
+// body stays empty, and the other node asks S3 itself.
 func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)
@@ -111,7 +112,8 @@ func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// The writes fail only if the other node has disconnected or stopped reading.
+	// The errors of the writes below are ignored. They occur only if the other node has disconnected or stopped
+	// reading.
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Time{})
 	_ = control.Flush()

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// maxFields limits the HTTP header fields of a decoded page. A response to a list request has fewer than this.
+// maxFields limits the HTTP header fields of a decoded page. A real response to a list request has fewer fields.
 const maxFields = 16
 
 // encodeQuery encodes the request for a page of a list.
@@ -53,8 +53,8 @@ func encodeHead(a *object.Result, arrived time.Time) []byte {
 	return dst
 }
 
-// decodeHead returns a result without a body. It counts the age from when the request was sent, so
-// that a page never seems younger than it is.
+// decodeHead decodes a page's metadata into a result without a body. It subtracts the page's age from the time at which
+// this node sent its request, so that transit time never makes a page seem younger than it is.
 func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
 	r := newReader(message)
 	a := &object.Result{Outcome: object.Miss}

@@ -19,8 +19,8 @@ const (
 	recentOverhead = 256
 )
 
-// digest is the SHA-256 of an encoded listing, which has the bucket, its Place, the replica flag, the entries and the
-// scope.
+// digest is the SHA-256 of an encoded listing. It covers the fields Bucket, Place, Entries and Scope, and the replica
+// flag.
 type digest [sha256.Size]byte
 
 // recentPages keeps the encoded listings that this node has sent or received most recently. Every node receives

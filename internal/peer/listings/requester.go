@@ -6,18 +6,19 @@ import (
 	"rookery/internal/object"
 )
 
-// requesterHeader says whether a client or a node has requested a list. A list that a node has requested for itself
-// must not renew cached objects, although it still invalidates the cached versions that it contradicts. Nodes up to
-// release 0.6.0 renew objects from every list unless its body has the replica flag, so the flag is set on such a list
-// too. The header lets later releases tell the two uses of the flag apart.
+// requesterHeader says whether a client has requested a list, or a node has requested it for itself (Listing.IsOwn). A
+// node's own list must not extend the freshness of cached objects, although it still invalidates the cached versions
+// that it contradicts. Nodes up to release 0.6.0 extend freshness from every list that lacks the replica flag in its
+// body. To stop them, a node's own list is sent with the replica flag too. Later releases use this header to tell
+// whether the flag means Replica or IsOwn.
 const (
 	requesterHeader = "Rookery-Requester"
 	byClient        = "client"
-	byNode          = "node" // with this value, the body's flag means IsOwn instead of Replica
+	byNode          = "node" // the replica flag in the body then means IsOwn, not Replica
 )
 
-// encodeRequester sets requesterHeader. It omits the header if the list has both IsOwn and Replica set, because a
-// receiver interprets the replica flag without the header as both.
+// encodeRequester sets requesterHeader. If both IsOwn and Replica are set, it omits the header, because a receiver that
+// finds the replica flag and no header sets both fields.
 func encodeRequester(to http.Header, l *object.Listing) {
 	switch {
 	case !l.IsOwn:
@@ -27,8 +28,8 @@ func encodeRequester(to http.Header, l *object.Listing) {
 	}
 }
 
-// decodeRequester sets IsOwn and corrects Replica in a decoded listing. A list without the header counts as a node's
-// own, because an older node may have requested it for itself.
+// decodeRequester sets IsOwn and corrects Replica in a decoded listing. If the header is missing, it sets IsOwn,
+// because older nodes never send the header and may have requested the list for themselves.
 func decodeRequester(from http.Header, l *object.Listing) {
 	requester := from.Get(requesterHeader)
 	l.IsOwn = requester != byClient

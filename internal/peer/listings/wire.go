@@ -8,7 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// maxMessageBytes leaves room for the largest document and the fields beside it.
+// maxMessageBytes limits the size of a message. It allows for the largest list response from S3, plus the message's
+// other fields.
 const maxMessageBytes = object.MaxDocumentBytes + 64<<10
 
 var errMalformed = errors.New("malformed message about a list")

@@ -35,7 +35,8 @@ func (m *Mesh) Open(ctx context.Context, r Request) (*http.Response, error) {
 		return nil, err
 	}
 	response, err := m.client.Do(request)
-	if withURL, ok := errors.AsType[*url.Error](err); ok { // operators see the error, and the URL tells them nothing
+	// Remove the URL from the error. Operators see this error, and the URL would tell them nothing.
+	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err
 	}
 	return response, err
@@ -61,8 +62,8 @@ func (m *Mesh) Do(ctx context.Context, r Request) ([]byte, error) {
 	return body, nil
 }
 
-// DialContext opens a connection to the node whose name is the host part of address. Features that need their own
-// http.Transport use it as the dial function.
+// DialContext opens a connection to the node whose name is the host part of address. A feature that needs its own
+// http.Transport uses DialContext as that transport's dial function.
 func (m *Mesh) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
 	node, _, err := net.SplitHostPort(address)
 	if err != nil {

@@ -14,13 +14,13 @@ import (
 	"rookery/cluster"
 )
 
-// gatherTimeout is how long a node waits for the responses of all others.
+// gatherTimeout is how long a node waits for the responses of all other nodes.
 const gatherTimeout = 5 * time.Second
 
 var errNodeFailed = errors.New("the node has failed")
 
-// GetFromOthers sends a GET to all other nodes concurrently, and calls use for each response body, one call at a time.
-// It returns the nodes whose bodies were used, and an error message for each other node.
+// GetFromOthers sends a GET to all other nodes concurrently. It passes each response body to the given callback, one
+// call at a time. It returns the nodes for which the callback succeeded, and an error message for each remaining node.
 func (m *Mesh) GetFromOthers(
 	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
 ) (used []string, missing map[string]string) {

@@ -47,7 +47,8 @@ func (l *listener) serve(conn net.Conn) {
 	}
 }
 
-// passedConn closes a channel when it is closed.
+// passedConn is a connection that was passed to the http.Server. Its Close method also notifies listener.serve, which
+// waits until the connection is closed.
 type passedConn struct {
 	net.Conn
 	closed chan struct{}

@@ -31,8 +31,9 @@ func (m *Members) Set(list []cluster.Member) {
 	}
 }
 
-// Address returns the address at which a node serves other nodes. It also returns the address of a failed member. Such
-// a node is in no ring, but may still be running and still have the objects that it used to own in its cache.
+// Address returns the address at which a node serves other nodes. It also returns the address of a failed member. A
+// failed member is in no ring, but it may still be running, and its cache may still hold the objects that it used to
+// own.
 func (m *Members) Address(name string) (string, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -67,8 +68,8 @@ func (m *Members) Known(name string) (listed, failed bool) {
 	return ok, member.State == cluster.Failed
 }
 
-// All returns the list, which must not be modified, and a channel that is closed when there is
-// a newer one.
+// All returns the list of members, which the caller must not modify, and a channel that is closed when Set replaces the
+// list.
 func (m *Members) All() ([]cluster.Member, <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -78,8 +79,8 @@ func (m *Members) All() ([]cluster.Member, <-chan struct{}) {
 	return m.list, m.changed
 }
 
-// Live returns the number of nodes that have not failed, and a channel that is closed when it
-// may have changed.
+// Live returns the number of nodes that have not failed, and a channel that is closed when that number may have
+// changed.
 func (m *Members) Live() (int, <-chan struct{}) {
 	list, changed := m.All()
 	count := 0

@@ -1,6 +1,7 @@
 // Package mesh is HTTP between the nodes of a cluster. It owns the server, the client, and the list of members that
-// requests go to. It has no paths of its own: each feature registers its paths and owns their formats. It neither
-// listens nor authenticates: its connections come from the peer port, which has checked the other node.
+// requests go to. The package defines no HTTP paths: each feature registers its own paths and defines their formats.
+// The package neither listens nor authenticates: it gets its connections from the peer server, which has already
+// checked the other node's certificate.
 package mesh
 
 import (
@@ -74,7 +75,8 @@ func (m *Mesh) Serve() error { return m.server.Serve(m.listener) }
 // node is a member.
 func (m *Mesh) ServeConn(conn net.Conn) { m.listener.serve(conn) }
 
-// Shutdown closes the idle connections to other nodes, stops serving, and waits within ctx for running requests.
+// Shutdown closes the idle connections to other nodes, stops serving, and waits until the running requests have
+// finished or ctx ends.
 func (m *Mesh) Shutdown(ctx context.Context) error {
 	m.client.CloseIdleConnections()
 	return m.server.Shutdown(ctx)

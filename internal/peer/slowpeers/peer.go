@@ -11,15 +11,15 @@ const (
 	// A node's debt is the accumulated time that reads have waited for its slow transfers. Reads skip the node when its
 	// debt reaches maxDebt. One sample adds at most maxStep, so that a single pause cannot get a node skipped.
 	maxDebt, maxStep = 3 * time.Second, 750 * time.Millisecond
-	// trialDebt is the debt (accumulated waiting time) with which a node starts when reads stop skipping it. It is
-	// close to maxDebt, so that a node that is still slow is skipped again after it has delayed only a few reads.
+	// trialDebt is the debt (accumulated waiting time) that a slow node has when reads begin to use it again. The value
+	// is close to maxDebt, so that a node that is still slow is skipped again after it has delayed only a few reads.
 	trialDebt = maxDebt - 500*time.Millisecond
 	// A slow node is skipped for the duration of its back-off. The back-off begins at firstBackOff and doubles each
-	// time, up to longestBackOff. The back-off returns to firstBackOff after the node has not been skipped for
-	// quietTime.
+	// time the node is found slow again, up to longestBackOff. The back-off returns to firstBackOff after the node has
+	// not been skipped for quietTime.
 	firstBackOff, longestBackOff, quietTime = 10 * time.Second, 160 * time.Second, 10 * time.Minute
-	// A node gets at most one ping in pingEvery. After a slow ping, the node counts as distant for distantFor, or until
-	// the next ping.
+	// pingEvery is the shortest interval between two pings to one node. After a slow ping, the node counts as distant
+	// (as having a long round trip). distantFor is how long that lasts, unless the next ping ends it sooner.
 	pingEvery, distantFor = time.Second, 3 * time.Second
 )
 
@@ -28,9 +28,12 @@ type Peer struct {
 	name    string
 	waiting [kinds]atomic.Int64
 	until   atomic.Pointer[time.Time] // the end of the last back-off; nil if there was none
-	stalled atomic.Pointer[time.Time] // when a transfer slower than S3 last waited longer than S3Response
+	// stalled is the time of the node's last stall. A stall is a transfer that was slower than S3, and that kept the
+	// read waiting for longer than S3Response.
+	stalled atomic.Pointer[time.Time]
 	pinged  atomic.Pointer[time.Time] // when the last ping began
-	distant atomic.Pointer[time.Time] // when the last ping ended, if it exceeded S3Response; otherwise nil
+	// distant is when the last ping ended, if that ping took longer than S3Response. Otherwise distant is nil.
+	distant atomic.Pointer[time.Time]
 
 	mu        sync.Mutex
 	address   string
@@ -39,9 +42,9 @@ type Peer struct {
 	histories [kinds]history
 }
 
-// history has the recent samples of one kind.
+// history holds a node's recent samples of one Kind.
 type history struct {
-	paces   [5]float64 // nanoseconds per unit
+	paces   [5]float64 // the latest samples, in nanoseconds per byte or per response
 	samples int
 	last    time.Time
 	debt    time.Duration
@@ -56,7 +59,8 @@ func (p *Peer) Connected(address string, took time.Duration) {
 	}
 }
 
-// BeginPing reports whether the caller should measure the node's round trip now, and pass it to EndPing.
+// BeginPing reports whether a ping of the node is due. If so, the caller should measure the round-trip time now, and
+// pass the result to EndPing.
 func (p *Peer) BeginPing(now time.Time) bool {
 	last := p.pinged.Load()
 	isDue := last == nil || now.Sub(*last) >= pingEvery
@@ -77,21 +81,21 @@ func (p *Peer) isDistant(now time.Time) bool {
 	return at != nil && now.Sub(*at) < distantFor
 }
 
-// BeginWait counts a wait for the node until EndWait is called. Both methods return the number of concurrent waits of
-// that kind, including the caller's.
+// BeginWait records that the caller starts to wait for the node. The caller calls EndWait when the wait is over. Both
+// methods return the number of concurrent waits of the given Kind, including the caller's.
 func (p *Peer) BeginWait(of Kind) int64 { return p.waiting[of].Add(1) }
 
 // EndWait ends a wait that BeginWait has started.
 func (p *Peer) EndWait(of Kind) int64 { return p.waiting[of].Add(-1) + 1 }
 
-// IsPassedOver reports whether the node is in its back-off, during which reads skip it.
+// IsPassedOver reports whether reads currently skip the node because it was found to be slow.
 func (p *Peer) IsPassedOver(now time.Time) bool {
 	until := p.until.Load()
 	return until != nil && now.Before(*until)
 }
 
-// isSlow reports whether the node is in its back-off, or has recently left it and its accumulated waiting time (debt)
-// is still above maxStep.
+// isSlow reports whether the node still counts as slow. That requires two things: reads are skipping the node or did so
+// within recentFor, and the time that reads have waited for the node (its debt) is still above maxStep.
 func (p *Peer) isSlow(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,7 +114,8 @@ func (p *Peer) distance() time.Duration {
 	return p.roundTrip
 }
 
-// pace returns the median time per unit of the node's last samples. isRecent is false if the samples are too old.
+// pace returns the median of the node's last samples, in nanoseconds per byte for a Stream and per response otherwise.
+// isRecent is false if the samples are too old.
 func (p *Peer) pace(of Kind, now time.Time) (pace float64, isRecent bool) {
 	p.mu.Lock()
 	h := p.histories[of]

@@ -19,23 +19,24 @@ import (
 )
 
 const (
-	// A node counts as slow only if most of its peers are several times faster. The required factor is slowFactor times
-	// the number of nodes, other than this one, that may also be reading from that node, but at most mostFactor.
-	// slowFactor is high because clients read ten ranges at once, and TCP shares a saturated link unevenly.
+	// A node counts as slow only if most of its peers are faster by a certain factor. The factor is slowFactor times
+	// the number of further nodes that may be competing with this node for the suspect's bandwidth, and is capped at
+	// mostFactor. slowFactor is high because clients read ten ranges at once, and TCP shares a saturated link unevenly
+	// among such reads.
 	slowFactor, mostFactor = 10, 100
 	// S3Response is the assumed time to the first byte of a slow request to S3.
 	S3Response = 150 * time.Millisecond
 	// s3BytesPerSecond is the assumed throughput of a slow request to S3. A node counts as being as fast as S3 if it
-	// delivers this rate to each of its possible readers. Those are all other nodes, but at most mostReaders are
-	// counted.
+	// delivers this rate to each of its possible readers. Every other node is a possible reader, but at most
+	// mostReaders readers are counted.
 	s3BytesPerSecond, mostReaders = 16 << 20, 16
-	// crowdedPace is 8 MB/s, expressed in nanoseconds per byte. When a node is compared with its peers, a peer below
-	// this speed never counts as faster than the node. Such a speed suggests saturated links, on which any single
-	// connection may stall for seconds after it has lost packets.
+	// crowdedPace is 8 MB/s, expressed in nanoseconds per byte. A peer that sends more slowly than this never counts as
+	// faster than another node. Such a low speed suggests that the links are saturated. On saturated links any
+	// connection may stall for seconds after losing packets, so a stall is no evidence against one node.
 	crowdedPace = 125
 	// stalledFor is how long a peer's speed is distrusted after one of its transfers has stalled. During that time the
-	// peer never counts as faster than another node. The reason is that when all links lose packets, every node has
-	// some fast transfers and some that take seconds.
+	// peer never counts as faster than another node. When all links lose packets, every node has both fast transfers
+	// and stalls, so a peer's fast transfers do not prove that another node is slow.
 	stalledFor = 5 * time.Second
 	// recentFor is how long the samples of a node stay valid.
 	recentFor = 30 * time.Second
@@ -47,11 +48,11 @@ const (
 // Kind is a kind of measurement. Only measurements of the same kind are compared.
 type Kind int
 
-// The kinds.
+// These are the kinds of measurement.
 const (
-	Response Kind = iota // a small hit, until its last byte
-	Stream               // some bytes of a longer body
-	Head                 // a hit without a body, which a saturated link hardly delays
+	Response Kind = iota // the time until the last byte of a small cache hit
+	Stream               // the time to receive some bytes of a longer body
+	Head                 // the time for a cache hit without a body, which a saturated link hardly delays
 	kinds
 )
 
@@ -63,8 +64,8 @@ type Sample struct {
 	// Waited is the waiting time that only the node or the link to it can have caused. Share is the same time, but with
 	// each wait divided by the number of concurrent waits.
 	Waited, Share time.Duration
-	// Late is how much longer than S3Response the head of a Stream took to arrive. Share includes this delay, but
-	// Waited does not.
+	// Late is set only for a Stream whose head took longer than S3Response to arrive. It is the time beyond S3Response.
+	// Share includes this delay, but Waited does not.
 	Late time.Duration
 	// Elapsed is the total time that the transfer of Units took, including delays that the node did not cause.
 	Elapsed time.Duration
@@ -87,10 +88,11 @@ func (s *Sample) isSlowerThanS3(nodes int64, blamed time.Duration) bool {
 	return blamed.Seconds()*s3BytesPerSecond > float64(readers*s.Units)
 }
 
-// Detector has the speeds of all other nodes. The zero value is ready. Safe for concurrent use.
+// Detector records the speeds of all other nodes, and decides which nodes are slow. The zero value is ready to use.
+// Safe for concurrent use.
 type Detector struct {
-	peers sync.Map     // of *Peer, by name
-	nodes atomic.Int64 // in the cluster
+	peers sync.Map     // maps a node's name to its *Peer
+	nodes atomic.Int64 // number of nodes in the cluster
 	// judging is held while a node is marked as slow, so that concurrent decisions cannot mark more than a third of the
 	// nodes.
 	judging sync.Mutex
@@ -109,7 +111,7 @@ func (d *Detector) all(yield func(*Peer) bool) {
 	d.peers.Range(func(_, p any) bool { return yield(p.(*Peer)) })
 }
 
-// SetMembers sets the number of nodes in the cluster, and forgets those that have left it.
+// SetMembers sets the number of nodes in the cluster, and deletes the measurements of nodes that have left the cluster.
 func (d *Detector) SetMembers(count int, isMember func(name string) bool) {
 	d.nodes.Store(int64(count))
 	for p := range d.all {
@@ -145,7 +147,7 @@ func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
 }
 
 // isOutpaced reports whether most peers with recent transfers have been faster than fastPace, in nanoseconds per unit.
-// It ignores peers that are much nearer than p.
+// It ignores peers whose round-trip time is much shorter than that of p.
 func (d *Detector) isOutpaced(p *Peer, of Kind, fastPace float64, now time.Time) bool {
 	compared, faster, distance := 0, 0, p.distance()
 	for other := range d.all {

@@ -6,10 +6,11 @@ import (
 	"rookery/node/internal/host"
 )
 
-// askAll calls ask for all nodes concurrently, so that the caller waits for only one round trip. It returns the first
-// non-zero result in the order of names. Later non-zero results are passed to discard, which may be nil. Requests whose
-// results are no longer needed are not cancelled, because cancelling would close their connections. These requests may
-// outlast the caller, so only the first node's request uses ctx.
+// askAll calls the function ask for all named nodes concurrently, so that the caller waits for only one round trip. It
+// returns the first non-zero result, in the order in which the nodes are listed. Later non-zero results are passed to
+// discard, which may be nil. askAll does not cancel the requests whose results are no longer needed, because cancelling
+// would close their connections. Those requests may outlast the caller, so only the first node's request uses ctx, and
+// the others use tasks.Context.
 func askAll[T comparable](
 	ctx context.Context, tasks *host.Tasks, names []string, ask func(context.Context, string) T, discard func(T),
 ) (none T) {
@@ -32,7 +33,8 @@ func askAll[T comparable](
 	return found
 }
 
-// deliver sends a result on the channel to. If decided is closed first, it discards the result.
+// deliver sends result to askAll. If askAll has already returned, which closes the channel decided, deliver passes a
+// non-zero result to discard instead.
 func deliver[T comparable](result T, to chan<- T, decided <-chan struct{}, discard func(T)) {
 	var none T
 	select {

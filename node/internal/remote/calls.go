@@ -12,8 +12,8 @@ import (
 
 // This file sends the operations of package peerop, and interprets their results.
 
-// partOf converts a flight.Part to a peerop.Part. The node that receives the part must have applied all purges up to
-// the part's purge mark before it responds.
+// partOf converts a flight.Part to a peerop.Part. The purge mark, p.Floor, identifies the newest purge that covers the
+// object. The node that receives the part must apply all purges up to that one before it responds.
 func partOf(p *flight.Part, requestID string) peerop.Part {
 	return peerop.Part{
 		Key: p.Key, Pin: p.Pin, Mark: p.Floor, RequestID: requestID,
@@ -21,27 +21,28 @@ func partOf(p *flight.Part, requestID string) peerop.Part {
 	}
 }
 
-// RequestFor returns the request that reads a part. requestID is only for logs, and may be empty.
+// RequestFor returns the request that reads p, a byte range of one version of an object. requestID is only for logs,
+// and may be empty.
 func RequestFor(p *flight.Part, requestID string) *object.ReadRequest {
 	return partOf(p, requestID).ReadRequest()
 }
 
-// storedInfoRequest returns the request for the info that another node has stored. If complete is set, the request does
-// not accept a partial info.
+// storedInfoRequest returns a request for the metadata (object.Info) that another node has stored for key. If complete
+// is set, the request does not accept partial metadata, which lacks the object's checksums.
 func storedInfoRequest(key object.Key, complete bool) *object.ReadRequest {
 	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
 }
 
-// storedBytesRequest returns a request for a part that the other node must answer from its stored bytes, without asking
-// S3. The response may contain the whole part or only its beginning.
+// storedBytesRequest returns a request for the byte range p. The other node must answer from its stored bytes, without
+// asking S3. The response may contain the whole range or only its beginning.
 func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 	req := RequestFor(p, "")
 	req.OnlyIfHave = true
 	return req
 }
 
-// mayHold reports whether another node has stored a part or is fetching it. It also returns true if that node runs a
-// release that does not support peerop.Question.
+// mayHold reports whether another node has stored the byte range p or is fetching it. It also returns true if that node
+// runs a release that does not support peerop.Question.
 func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
 	res, cancel, err := r.askStored(ctx, node, peerop.Question{Part: partOf(p, "")}.Request())
 	if err != nil {
@@ -51,7 +52,8 @@ func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
 	return res.Outcome == object.Hit
 }
 
-// sendOffer sends an offer to another node, and waits until that node has copied the offered info or bytes.
+// sendOffer asks another node to copy the metadata or bytes that o describes from this node, and waits until the copy
+// is complete.
 func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) error {
 	req := o.Request()
 	_, err := RetryBusy(ctx, timing.ShortBusyWait, func() (*object.Result, error) {
@@ -60,8 +62,8 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 	return err
 }
 
-// Confirm asks a node to check that S3 still has a part's version (see peerop.Confirmation), and reports whether that
-// node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
+// Confirm asks a node to check that S3 still has the object version that p names (see peerop.Confirmation). It reports
+// whether that node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
 func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
 	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID)})
 	if errors.Is(err, object.ErrNotHeld) { // the node runs release 0.3.0, which has no Confirmation
@@ -70,13 +72,14 @@ func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, reques
 	return err == nil && res.Outcome != object.Hit, err
 }
 
-// FetchAhead sends a peerop.FetchAhead to a node. It does not wait for the bytes.
+// FetchAhead asks a node to prefetch the byte range p from S3 (see peerop.FetchAhead). It does not wait for the bytes.
 func (r *Nodes) FetchAhead(ctx context.Context, node string, p *flight.Part, requestID string) error {
 	_, err := r.call(ctx, node, peerop.FetchAhead{Part: partOf(p, requestID)})
 	return err
 }
 
-// MakeAhead sends a peerop.MakeAhead to a node. It does not wait for the job.
+// MakeAhead asks a node to make and store the variant that key names before a reader needs it (see peerop.MakeAhead).
+// It does not wait until the variant is made.
 func (r *Nodes) MakeAhead(ctx context.Context, node string, key object.Key) error {
 	_, err := r.call(ctx, node, peerop.MakeAhead{Key: key})
 	return err

@@ -15,17 +15,18 @@ const maxFailed = 1024
 
 // failures records the latest failures of one other node.
 type failures struct {
-	// skipped is when the node's successors last served the node's keys in its place, and thus stored these objects. A
-	// node cannot see from the ring that it was skipped. Each node that skipped it therefore sets PassedOver in its
-	// next requests, and the skipped node then asks its successors before it asks S3.
+	// skipped is when the node was last skipped: its successors in the ring served its keys instead, and stored those
+	// objects. The skipped node cannot see this from the ring. Each node that skipped it therefore sets PassedOver in
+	// later requests to it. That flag makes the skipped node ask its successors before it asks S3.
 	skipped time.Time
-	// lacked is the purge mark of a request that the node failed to answer, and lackedAt is when that happened. The
-	// node is assumed not to have applied that purge.
+	// lacked identifies a purge that the node is assumed not to have applied, because a request that required this
+	// purge got no response. lackedAt is when that request failed.
 	lacked   object.PurgeIndex
 	lackedAt time.Time
 }
 
-// lacks reports whether the node recently failed to apply the purge at mark, or an earlier purge.
+// lacks reports whether the node recently failed to apply the purge that the argument mark identifies, or an earlier
+// purge.
 func (f *failures) lacks(mark object.PurgeIndex, now time.Time) bool {
 	return f.lacked.Council == mark.Council && f.lacked.Applied <= mark.Applied &&
 		now.Sub(f.lackedAt) < timing.LaggingFor
@@ -46,13 +47,14 @@ func (r *Nodes) noteFailure(node string, change func(*failures)) {
 	r.failed.Add(node, f)
 }
 
-// noteSkipped records that a successor serves a node's keys.
+// noteSkipped records that a node is being skipped: a later node in the ring is serving its keys.
 func (r *Nodes) noteSkipped(node string) {
 	r.noteFailure(node, func(f *failures) { f.skipped = r.Now() })
 }
 
-// Skip records that this node could not reach another node. The fault may be in this node's own network, and then other
-// nodes cannot reach this node either. Skip therefore records both nodes as skipped.
+// Skip records that this node could not reach another node. The fault may be in this node's own network. In that case
+// other nodes cannot reach this node either, and are serving its keys in its place. Skip therefore records both nodes
+// as skipped.
 func (r *Nodes) Skip(node string) {
 	r.NoteSelfSkipped()
 	r.noteSkipped(node)
@@ -74,15 +76,16 @@ func (r *Nodes) CountFailure(ctx context.Context, err error) {
 	}
 }
 
-// ShouldSkip reports whether an error from a node is a reason to try the next node: the node did not respond, or does
-// not have the bucket yet. A busy node is not skipped, because the next node would have to fetch bytes from S3 that the
-// busy node has cached.
+// ShouldSkip reports whether the caller should try the next node after err. It should if the node did not respond, or
+// does not have the bucket yet. A busy node is not skipped, because the next node would have to fetch bytes from S3
+// that the busy node has cached.
 func ShouldSkip(ctx context.Context, err error) bool {
 	return err != nil && ctx.Err() == nil &&
 		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))
 }
 
-// RetryBusy repeats a request to a node that is busy, until the pauses add up to patience.
+// RetryBusy calls send, and calls it again after a pause for as long as it returns object.ErrBusy. RetryBusy gives up
+// when the total of the pauses would exceed the duration patience.
 func RetryBusy(
 	ctx context.Context, patience time.Duration, send func() (*object.Result, error),
 ) (*object.Result, error) {

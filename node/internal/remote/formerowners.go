@@ -15,8 +15,8 @@ import (
 // S3, and only for data that they have stored. They are asked only for a day after this node has started or its ring
 // has changed, and for an hour after other nodes could not reach this node.
 
-// usualFormerOwners is how many former owners are asked at once on each miss. After the cluster has grown, an extent
-// may have had more owners, and up to maxPredecessors+1 nodes are asked.
+// usualFormerOwners is how many former owners are normally asked at once on each miss. After the cluster has grown, an
+// extent (a part of a large object) may have had more owners than that. Up to maxPredecessors+1 nodes are then asked.
 const usualFormerOwners, maxPredecessors = 2, 5
 
 // FormerOwners returns the nodes that may have stored an extent instead of this node:
@@ -57,10 +57,10 @@ func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []stri
 	return names
 }
 
-// FormerInfo returns a key's info from a former owner or, if offeredBy is not empty, from the node offeredBy. The info
-// may be stale. FormerInfo returns nil if no node has an info, or if this node has a later response from S3. It ignores
-// an info without a strong ETag, because the missing bytes of such an object could not be fetched. If complete is set,
-// it also ignores partial infos.
+// FormerInfo returns the metadata (info) that a former owner has stored for key. If offeredBy is not empty, it asks
+// only the node of that name. The info may be stale. FormerInfo returns nil if no node has an info, or if this node has
+// received a more recent response from S3. It ignores an info without a strong ETag, because the missing bytes of such
+// an object could not be fetched. If complete is set, it also ignores partial infos, which lack the object's checksums.
 func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
 	if r.IsAlone() {
 		return nil
@@ -77,7 +77,8 @@ func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string
 	return askAll(ctx, r.Tasks, r.FormerOwners(r.Rings.RingOf(0), key, 0), ask, nil)
 }
 
-// infoAt returns the info that another node has stored. It returns nil if there is none that this node can use.
+// infoAt returns the object metadata that another node has stored. It returns nil if that node has none, or if this
+// node cannot use the metadata.
 func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest) *object.Info {
 	newer, before := r.entries.NewerSince(req.Key), r.validity.PurgeIndex()
 	res, cancel, err := r.askStored(ctx, node, req)
@@ -93,8 +94,8 @@ func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest
 	return info
 }
 
-// HolderOf asks the key's former owners in the given ring, and returns the first one that has stored the key's info. It
-// returns "" if none has.
+// HolderOf asks the key's former owners in the given ring, and returns the name of the first that has stored the
+// object's metadata. It returns "" if none has.
 func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) string {
 	return askAll(ctx, r.Tasks, r.FormerOwners(in, key, 0), func(ctx context.Context, name string) string {
 		if r.infoAt(ctx, name, storedInfoRequest(key, false)) == nil {
@@ -104,8 +105,8 @@ func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) str
 	}, nil)
 }
 
-// OpenBytes opens as many of a part's leading bytes as a former owner has stored. It returns nil if no former owner has
-// the first byte.
+// OpenBytes reads the byte range p from a former owner. If that node has stored only the beginning of the range, the
+// result is shorter than p. OpenBytes returns nil if no former owner has the first byte.
 func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 	key, pin, from, to := p.Key, p.Pin, p.From, p.To
 	extent := object.ExtentOf(from)

@@ -14,9 +14,9 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Inventory looks up the infos and bytes that the nodes of the cluster have stored. It never sends a request to an
-// origin. A node that does not respond is treated as if it had stored nothing. Keys must have their origin ID set. Safe
-// for concurrent use.
+// Inventory looks up the object metadata (infos) and bytes that the nodes of the cluster have stored. It never sends a
+// request to an origin. A node that does not respond is treated as if it had stored nothing. Every key must have its
+// origin ID (Key.Place) set. Safe for concurrent use.
 type Inventory struct{ nodes *Nodes }
 
 // Inventory returns the cluster's inventory.
@@ -43,7 +43,8 @@ func (v Inventory) holders(key object.Key, extent, size int64) (names []string) 
 	return names
 }
 
-// Info returns a stored info of any age that no hard purge covers, or nil. It prefers the info on the key's owner.
+// Info returns the metadata that some node has stored for key, however old, or nil if there is none. It ignores
+// metadata that a hard purge has invalidated, and prefers the copy on the key's owner.
 func (v Inventory) Info(ctx context.Context, key object.Key) *object.Info {
 	info, _ := v.find(ctx, key)
 	return info
@@ -84,7 +85,7 @@ func (v Inventory) lookUp(ctx context.Context, node string, op peerop.Operation)
 	return v.nodes.call(ctx, node, op)
 }
 
-// memoField is the header field that holds the text of a memo.
+// memoField is the header field that holds the text of a memo (see PutMemo).
 const memoField = "X-Rookery-Memo"
 
 // PutMemo stores a memo, which is a short text, on this node and on the key's owner. The key must not exist at any
@@ -107,8 +108,8 @@ func (v Inventory) PutMemo(ctx context.Context, key object.Key, text string) err
 	return r.GiveToOwner(ctx, key, info)
 }
 
-// Memo returns the text of a memo, or "" if there is none. If the memo is found on a former owner, Memo stores it on
-// the current owner.
+// Memo returns the text that PutMemo has stored under key, or "" if there is none. If Memo finds the text on a former
+// owner of the key, it also stores the text on the current owner.
 func (v Inventory) Memo(ctx context.Context, key object.Key) string {
 	info, isAtOwner := v.find(ctx, key)
 	if info == nil {
@@ -144,8 +145,9 @@ func (v Inventory) IsFresh(key object.Key, info *object.Info) bool {
 	return v.nodes.validity.IsFresh(key, info) && v.nodes.validity.CheckPurges(key, info) == purge.Alive
 }
 
-// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts only whole extents,
-// and only those on nodes in the ring that owns the object, because a read does not look in other zones.
+// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts an extent (a part
+// of the object with its own owner) only if a node has all of the extent. That node must be in the ring that owns the
+// object, because a read does not look in other zones.
 func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
 	r := v.nodes
 	in := r.Rings.RingFor(key, info.Size).Load()
@@ -177,8 +179,8 @@ func (v Inventory) Open(ctx context.Context, key object.Key, info *object.Info, 
 	}}
 }
 
-// openFirst opens as many of a part's leading bytes as a single node has stored. It returns nil if no node has the
-// first byte.
+// openFirst reads the byte range p from the first node that has stored its first byte. If that node has only the
+// beginning of the range, the body is shorter than p. openFirst returns nil if no node has the first byte.
 func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser {
 	for _, node := range v.holders(p.Key, object.ExtentOf(p.From), p.Pin.Size) {
 		req := RequestFor(p, "")
@@ -199,7 +201,7 @@ func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser 
 type storedBody struct {
 	at, to  int64
 	open    func(at int64) io.ReadCloser // returns nil if no node has that byte
-	current io.ReadCloser                // nil between two bodies
+	current io.ReadCloser                // the body that is being read; nil between two bodies
 }
 
 func (b *storedBody) Read(p []byte) (n int, err error) {

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// maxOffers limits how many offers are in progress.
+	// maxOffers limits how many offers are in progress at once. An offer asks another node to copy data from this node.
 	maxOffers = 16
-	// maxSharing limits how many small objects ShareLater is handing over at the same time. An object that finds the
-	// limit reached stays in this zone until it is next fetched or revalidated.
+	// maxSharing limits how many small objects ShareLater is handing over at the same time. While the limit is reached,
+	// a further object is not handed over, and stays in this zone until it is next fetched or revalidated.
 	maxSharing = 64
 )
 
@@ -32,7 +32,7 @@ func (r *Nodes) HandOver(ctx context.Context) {
 	if r.IsAlone() || len(former) == 0 {
 		return
 	}
-	var records, bytes int64 // bytes counts only chunks
+	var records, bytes int64 // bytes counts object data, not metadata
 	var refused atomic.Int64
 	var offers errgroup.Group
 	offers.SetLimit(maxOffers)
@@ -56,9 +56,9 @@ func (r *Nodes) HandOver(ctx context.Context) {
 		"all", ctx.Err() == nil, "after", r.Now().Sub(began).Round(time.Millisecond).String())
 }
 
-// IsHandOver reports whether an offer comes from a node that is leaving the ring. isEarly is true if the offer has
-// arrived before the gossip that announces the departure. In that case the sender is still the owner in this node's
-// ring.
+// IsHandOver reports whether an offer (a request to copy the sender's data) comes from a node that is leaving the ring.
+// isEarly is true if the offer has arrived before the gossip that announces the departure. In that case the sender is
+// still the owner in this node's ring.
 func (r *Nodes) IsHandOver(o *peerop.Offer) (isHandOver, isEarly bool) {
 	in := r.Rings.RingFor(o.Key, o.Pin.Size)
 	if now := in.Load(); now.Has(o.From) {
@@ -82,8 +82,8 @@ func (r *Nodes) leftRings() map[*ring.Ring][]*ring.Snapshot {
 	return left
 }
 
-// hasOwned reports whether a record should be handed over: this node owned the record in a former ring, and readers may
-// still request the record's version.
+// hasOwned reports whether this node should hand a stored record over to its new owner. It should if it owned the
+// record in one of the former rings, and readers may still request the record's version.
 func (r *Nodes) hasOwned(record *store.Record, former []*ring.Snapshot) bool {
 	extent := extentOf(record)
 	if !slices.ContainsFunc(former, func(s *ring.Snapshot) bool { return s.Owners(record.Key, extent)[0] == r.Name }) {
@@ -98,7 +98,8 @@ func (r *Nodes) hasOwned(record *store.Record, former []*ring.Snapshot) bool {
 
 func extentOf(r *store.Record) int64 { return max(0, r.Chunk) / object.ExtentChunks }
 
-// bytesOf returns the byte range [from, to) of a chunk or block run. The range of an info record is empty.
+// bytesOf returns the byte range [from, to) that a record covers within its object. A record is a whole chunk, some
+// consecutive blocks of a chunk, or an object's metadata. For metadata the range is empty.
 func bytesOf(r *store.Record) (from, to int64) {
 	if r.To != 0 || r.Chunk == store.InfoRecord {
 		return r.From, r.To
@@ -120,7 +121,7 @@ func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	}
 	err := object.ErrUnreachable
 	for _, name := range r.Rings.Owners(record.Key, extentOf(record), record.Size) {
-		if name == r.Name { // the nodes before this one have failed, so this node keeps the record
+		if name == r.Name { // all nodes ahead of this node have failed, so this node keeps the record
 			break
 		}
 		err = r.sendOffer(ctx, name, offered)
@@ -131,7 +132,8 @@ func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	return err
 }
 
-// GiveToOwner waits for an object's fetches to finish, and then offers the object to its owner, as a leaving node does.
+// GiveToOwner waits for an object's fetches to finish, and then asks the object's owner to copy the object from this
+// node. A node that leaves the ring hands its objects over in the same way.
 func (r *Nodes) GiveToOwner(ctx context.Context, key object.Key, info *object.Info) error {
 	r.flights.Await(key, info.Version)
 	if err := r.GiveChunksToOwner(ctx, key, info); err != nil {
@@ -140,7 +142,7 @@ func (r *Nodes) GiveToOwner(ctx context.Context, key object.Key, info *object.In
 	return r.Offer(ctx, RecordOf(key, info, store.InfoRecord))
 }
 
-// GiveChunksToOwner offers the stored chunks of an object to its owner, without the info.
+// GiveChunksToOwner asks an object's owner to copy the object's stored chunks, but not its metadata, from this node.
 func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *object.Info) error {
 	var offers errgroup.Group
 	offers.SetLimit(maxOffers)
@@ -159,9 +161,9 @@ func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
 	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true}
 }
 
-// ShareLater hands a small object that is shared between zones to its owner in the ring of all zones, if this node has
-// just fetched or revalidated the object. The transfer runs in the background. Afterwards this node keeps at most a
-// copy in its hot set.
+// ShareLater hands a small object that this node has just fetched or revalidated to the object's owner in the ring of
+// all zones. It does nothing for objects that are not shared between zones. The transfer runs in the background.
+// Afterwards this node keeps at most a copy in its hot set (its in-memory cache).
 func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Result) {
 	isFetched := res.Stored && res.Source == object.SourceOrigin
 	isNew := isFetched || res.Outcome == object.Revalidated
@@ -191,7 +193,8 @@ func (r *Nodes) share(key object.Key, info *object.Info) {
 	}
 }
 
-// AcceptChunk copies the offered blocks of one chunk, unless this node has them already or a purge covers them.
+// AcceptChunk handles another node's offer of blocks from one chunk: it copies the blocks into this node's store. It
+// does nothing if this node already has the blocks, or if a purge has invalidated them.
 func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	mark := r.validity.PurgeMark(o.Key, nil)
 	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.Note, mark) {

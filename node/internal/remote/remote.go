@@ -46,12 +46,13 @@ type Nodes struct {
 	peers    Peers // nil for a single node
 
 	failedOwners *metrics.Counter
-	near, far    atomic.Pointer[ringChange] // the last changes of Rings.Near and Rings.Far
-	// skipped is when this node last learned that other nodes may have served its keys in its place; nil for never.
+	near, far    atomic.Pointer[ringChange] // the last change of Rings.Near and of Rings.Far
+	// skipped is when this node last learned that other nodes may have served its keys in its place. It is nil if that
+	// has never happened.
 	skipped atomic.Pointer[time.Time]
 
 	mu     sync.Mutex
-	failed cache.LRU[string, failures] // by name
+	failed cache.LRU[string, failures] // the recent failures of other nodes, by node name
 }
 
 // New returns a Nodes that sends its requests through peers. peers is nil if the cluster has a single node.
@@ -77,8 +78,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 		return nil, NotApplied(node, req.Floor)
 	}
 	if sent.Sub(failed.skipped) < timing.SkippedFor {
-		// PassedOver tells the other node that it was skipped. Every request carries the flag, because a single request
-		// may be lost, or the other node may restart.
+		// PassedOver tells the other node that it was skipped. Every request during SkippedFor carries the flag, not
+		// only the first, because one request may be lost, or the other node may restart and forget the flag.
 		marked := *req
 		marked.PassedOver = true
 		req = &marked
@@ -97,9 +98,10 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 	return res, nil
 }
 
-// setValidated converts the validation time of another node's result to this node's clock, because the clocks may
-// differ. It derives the result's age from the TTL, and adds the duration of the request (RFC 9111 §4.2.3). A stale
-// result is left unchanged: a soft purge may have made it stale, and then its TTL does not show its age.
+// setValidated sets the validation time of another node's result by this node's clock, because the two clocks may
+// differ. It derives the result's age from the remaining TTL, and adds the duration of the request to that age (RFC
+// 9111 §4.2.3). A stale result is left unchanged: a soft purge may have made the result stale, and then its TTL does
+// not show its age.
 func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
 	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
 		res.Info.Validated = sent.Add(res.TTL - r.validity.Lifetime(key, &res.Info).Fresh)
@@ -117,8 +119,9 @@ type ringChange struct {
 	since time.Time
 }
 
-// watchRing returns the last change of a ring. After a change, it records the nodes that have left the ring as skipped,
-// so that later requests to these nodes carry PassedOver. They may not have noticed that they are no longer members.
+// watchRing returns the last change of a ring. When it finds a new change, it marks the nodes that have left the ring
+// as skipped. Those nodes may not have noticed that they are no longer members, so later requests to them carry the
+// flag PassedOver, which tells them that other nodes have served their keys.
 func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	now, window := watched.Load(), &r.near
 	if watched == r.Rings.Far {
@@ -140,10 +143,10 @@ func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 	return w
 }
 
-// askStored asks another node for an info or for bytes that this other node has stored, and waits only briefly for the
-// response. Several readers may wait for the result, so ctx does not cancel the request and is used only for tracing.
-// The request ends when this node closes, or when the caller calls cancel, which it must do once it no longer needs the
-// result.
+// askStored asks another node for metadata or bytes from that node's store, and waits only briefly for the response.
+// Several readers may wait for the result, so one reader's ctx must not cancel the request; ctx is used only for
+// tracing. The request ends when this node closes, or when the caller calls cancel. The caller must call cancel once it
+// no longer needs the result.
 func (r *Nodes) askStored(
 	ctx context.Context, name string, req *object.ReadRequest,
 ) (res *object.Result, cancel func(), err error) {
@@ -194,7 +197,7 @@ func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, pur
 		return err
 	}
 	if purge.DeadUnder(purgeIndex, r.validity.PurgeMark(p.Key, p.Info)) {
-		return flight.ErrPurged // purged bytes must not replace newer bytes
+		return flight.ErrPurged // discard the copy, because purged bytes must not replace newer bytes
 	}
 	return r.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, from, purgeIndex, buf)
 }
