@@ -25,24 +25,24 @@ func (b ballot) compare(other ballot) int {
 // to accept that node as the founder.
 type proposal struct {
 	Ballot  ballot
-	Founder string `json:",omitempty"` // a raft id
+	Founder string `json:",omitempty"` // the raft id of the proposed founder
 }
 
 // vote is the state of an acceptor, and its response to a proposal.
 type vote struct {
 	Promised ballot
-	Accepted proposal // zero if there is none
+	Accepted proposal // the latest proposal whose founder was accepted; zero if there is none
 }
 
 // acceptor keeps a node's vote on its disk. It is safe for concurrent use.
 type acceptor struct {
 	disk Disk
 	key  string
-	mu   sync.Mutex // held from reading the vote until the next one is synced
+	mu   sync.Mutex // held from reading the stored vote until the updated vote is synced to disk
 }
 
-// receive applies a proposal and returns the resulting vote. The proposal succeeded if v.Promised equals p.Ballot. A
-// zero proposal only reads the vote.
+// receive applies a proposal to the stored vote, and returns the resulting vote. The proposal succeeded if v.Promised
+// equals p.Ballot. Pass a zero proposal to read the vote without changing it.
 func (a *acceptor) receive(p proposal) (v vote, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -109,8 +109,8 @@ func (p *proposer) attempt() (founder string, err error) {
 	return next.Founder, nil
 }
 
-// collect sends a proposal to all nodes, and returns the votes of those that have promised its ballot. If this node's
-// own acceptor refuses the proposal, collect sends nothing and returns no votes.
+// collect sends a proposal to all nodes, and returns the votes of the nodes that agreed to the proposal's ballot. It
+// asks this node's own acceptor first. If that acceptor refuses, collect sends nothing and returns no votes.
 func (p *proposer) collect(next proposal) (agreed []vote, err error) {
 	own, err := p.own.receive(next)
 	if err != nil || own.Promised != next.Ballot {

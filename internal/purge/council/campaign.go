@@ -10,8 +10,8 @@ import (
 )
 
 // This file lets an election succeed even if it needs the vote of a node with a slow disk. A voter syncs its term and
-// its vote before it responds. If that takes longer than raft's election timeout, each vote would arrive only after the
-// next election has begun.
+// its vote to disk before it responds. If the sync takes longer than raft's usual election timeout, each vote would
+// arrive only after the next election has begun.
 
 // campaigns counts the elections that this node has started since it last had a lease, and lengthens raft's election
 // timeout accordingly. It is safe for concurrent use.
@@ -20,7 +20,7 @@ type campaigns struct {
 
 	mu    sync.Mutex
 	raft  *raft.Raft
-	term  uint64 // of the latest election
+	term  uint64 // the term of the latest election that this node has started
 	count int
 }
 
@@ -41,14 +41,14 @@ func (c caller) RequestVote(
 	}
 }
 
-// RequestPreVote implements raft.WithPreVote. If this node has failed to win an election and has just voted for another
-// candidate, it delays the request until that candidate has had the time that campaigns.patience allows for an
+// RequestPreVote implements raft.WithPreVote. It delays the request if this node has failed to win an election and has
+// just voted for another candidate. The delay gives the other candidate time (campaigns.patience) to finish its
 // election. Otherwise two candidates would keep interrupting each other's elections.
 func (c caller) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse,
 ) error {
 	if patience := c.s.campaigns.patience(); patience > 0 {
-		// raft updates LastContact when this node grants a vote.
+		// Count the delay from LastContact, which raft updates when this node grants a vote.
 		if err := pause.For(c.s.ctx, patience-time.Since(c.s.raft.LastContact())); err != nil {
 			return err
 		}
@@ -63,8 +63,8 @@ func (c *campaigns) attach(r *raft.Raft) {
 	c.raft = r
 }
 
-// patience returns the time to allow for an election: four heartbeats after one failed election of this node, and eight
-// after more. It returns 0 if none has failed.
+// patience returns the time to allow for an election. The time depends on how many of this node's elections have
+// failed: it is 0 after none, four heartbeats after one, and eight heartbeats after two or more.
 func (c *campaigns) patience() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +75,8 @@ func (c *campaigns) patienceLocked() time.Duration {
 	return time.Duration(4*min(c.count, 2)) * c.o.Heartbeat
 }
 
-// record counts the election of a term, and lengthens the timeout for the next election in case this one fails.
+// record notes that this node has started an election in the given term. It lengthens the timeout for the next
+// election, in case the current election fails.
 func (c *campaigns) record(term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,9 +14,9 @@ import (
 // commitTimeout is the minimum time for which a purge keeps trying to reach a leader.
 func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
 
-// commit sends a batch to the leader, and retries until the batch is committed, even if the leader changes. It tries
-// for at least commitTimeout. While gossip lists a quorum as running, it keeps trying beyond that, until the duration
-// wait has passed.
+// commit sends a batch of purges to the leader, and retries until the batch is committed, even if the leader changes.
+// It tries for at least commitTimeout. If the argument wait is longer, commit tries for up to that long, but only while
+// gossip lists a quorum as running.
 func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*response, error) {
 	began := s.o.Now()
 	ctx, cancel := context.WithTimeout(ctx, max(wait, s.o.commitTimeout()))
@@ -53,13 +53,13 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 
 // send sends entries to the leader.
 func (s *replica) send(ctx context.Context, q *request) (*response, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.o.commitTimeout()/2) // leaves time to try again
+	ctx, cancel := context.WithTimeout(ctx, s.o.commitTimeout()/2) // use half, to leave time for a retry
 	defer cancel()
 	return s.callLeader(ctx, q)
 }
 
 // callLeader sends a request to the leader, which may be this node. It gives up as soon as another node becomes the
-// leader, because a hanging leader keeps its connections open.
+// leader. A leader that hangs keeps its connections open, so the request would not fail by itself.
 func (s *replica) callLeader(ctx context.Context, q *request) (*response, error) {
 	leader := s.leader()
 	switch leader {
@@ -132,8 +132,8 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 		defer cancel()
 		s.awaitConfirmations(holding, f, last)
 	}
-	// Read the list of members only after the commit. A node that joins later is missing from the list, but the purge
-	// need not wait for it, because it must apply these orders before it can get a lease.
+	// Read the list of members (in the standing) only after the commit. A node that joins later is missing from the
+	// list. The purge need not wait for such a node, because the node must apply this purge before it can get a lease.
 	var err error
 	a.Standing, err = s.standing(f)
 	return a, err

@@ -6,8 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// cutLongLog compacts the log whenever it has grown by SnapshotBytes. raft's own compaction only counts entries, so
-// purges that name thousands of keys each could fill a small disk before it runs.
+// cutLongLog compacts the log whenever the log has grown by SnapshotBytes. raft's own compaction is triggered only by
+// the number of entries, so purges that name thousands of keys each could fill a small disk before raft compacts the
+// log.
 func (s *replica) cutLongLog() {
 	usual := s.raft.ReloadableConfig()
 	for {
@@ -27,7 +28,7 @@ func (s *replica) cutLongLog() {
 		switch {
 		case err == nil:
 			s.logs.shortened(grown)
-		case !errors.Is(err, raft.ErrNothingNewToSnapshot): // this error means that nothing was applied since the start
+		case !errors.Is(err, raft.ErrNothingNewToSnapshot): // that error only means that raft has applied nothing yet
 			s.o.Log.Warn("cannot compact the council's log", "bytes", grown, "error", err)
 		}
 		// If compaction failed, the next entry triggers another attempt.
@@ -41,15 +42,16 @@ func (l *logs) growth() int64 {
 	return l.grown
 }
 
-// shortened is called after a successful compaction. It subtracts the bytes that had been written before the compaction
-// from the count of bytes that triggers the next one.
+// shortened is called after a successful compaction, with the value that growth returned before the compaction. It
+// subtracts that value from l.grown, so that only newer bytes count towards the next compaction.
 func (l *logs) shortened(by int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.grown -= by
 }
 
-// tail returns how many of the newest entries fit into the given number of bytes. The result does not exceed most.
+// tail returns how many of the newest log entries fit into the given number of bytes. The argument most caps the
+// result.
 func (l *logs) tail(bytes int64, most uint64) (entries uint64) {
 	l.mu.Lock()
 	first, last := l.first, l.last

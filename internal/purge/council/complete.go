@@ -7,7 +7,7 @@ import (
 	"rookery/internal/object"
 )
 
-// AwaitComplete returns nil once all purges up to the committed index upTo are complete, no matter which node received
+// AwaitComplete waits until all purges up to the committed log index upTo are complete, no matter which node received
 // them. After an error, such as a change of the leader, the caller may try again.
 func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) error {
 	s, err := c.present()
@@ -24,7 +24,7 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	defer stop()
 	// Ask the leader to wait for completion, so that the index is tracked only once even if many nodes wait for it.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
-	if errors.Is(err, errEntry) { // a leader that runs 0.2.0 does not support opComplete
+	if errors.Is(err, errEntry) { // a 0.2.0 leader does not support opComplete, so track the index here
 		err = s.awaitComplete(ctx, upTo.Applied)
 	}
 	if err == nil && len(c.inOtherCouncils(s.own.council)) > 0 {

@@ -7,12 +7,14 @@ import (
 	"rookery/internal/object"
 )
 
-// This file implements the leader's part in completing a purge. Each member sends the leader its applied index whenever
-// the index rises, and a node that tracks a purge asks only the leader. So concurrent purges share their messages, and
-// a broken link between two followers delays no purge.
+// This file implements the leader's part in completing a purge. Whenever a member's applied log index rises, the member
+// sends the index to the leader; this message is a confirmation. A node that tracks a purge asks only the leader for
+// the confirmations. As a result, concurrent purges share their messages, and a broken link between two followers
+// delays no purge.
 
-// confirmation records that a member has applied the log up to an index, so that its purge marks are in effect. Raft's
-// own responses only show which entries the member has stored.
+// confirmation records that a member has applied the log up to an index, so that all purges up to that index are in
+// effect on the member. Raft's own responses are not enough, because they only show which entries the member has
+// stored.
 type confirmation struct {
 	number uint64
 	at     time.Time
@@ -21,9 +23,9 @@ type confirmation struct {
 // confirmEvery is the longest time between two confirmations of a member.
 func (o *Options) confirmEvery() time.Duration { return 2 * o.Heartbeat }
 
-// responded records that a member has responded to raft. It also starts a goroutine that receives the member's
-// confirmations, unless one is running. The goroutine starts only after a response, so that the leader does not dial
-// members that are gone.
+// responded records that a member has responded to one of raft's requests. It also starts a goroutine that receives the
+// member's confirmations, unless such a goroutine is already running. Starting it only after a response keeps the
+// leader from dialing members that are gone.
 func (s *replica) responded(id string, took time.Duration, hadEntries bool) {
 	f := s.leadership.Load()
 	if f == nil {
@@ -51,7 +53,7 @@ func (s *replica) follow(f *leadership, id string) error {
 	defer context.AfterFunc(f.ctx, func() { conn.Close() })()
 	for a := new(response); ; {
 		err = conn.SetDeadline(time.Now().Add(2 * s.o.confirmEvery()))
-		if err == nil && !a.Repeats { // a node that runs 0.4.0 responds only once to each request
+		if err == nil && !a.Repeats { // a 0.4.0 node responds only once per request, so ask it again
 			q := &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true}
 			err = writeMessage(conn, q)
 		}
@@ -68,9 +70,9 @@ func (s *replica) follow(f *leadership, id string) error {
 	}
 }
 
-// collect waits until each member has confirmed the index q.Number or can no longer hold a lease, but at most for
-// q.Wait. It then returns the standing, which lists each member's confirmation and remaining lease time. It returns
-// errNotLeader unless this node is the leader.
+// collect waits until each member has confirmed the log index q.Number or can no longer hold a lease. It waits for at
+// most q.Wait. It then returns the standing, which lists each member's confirmation and remaining lease time. If this
+// node is not the leader, collect returns errNotLeader.
 func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
 	f, err := s.leads()
 	if err != nil {
@@ -124,14 +126,14 @@ func (c *contacts) confirm(id string, number uint64, o *Options) {
 	}
 }
 
-// confirmation returns a member's highest confirmation.
+// confirmation returns the highest log index that a member has confirmed as applied, and when it did so.
 func (c *contacts) confirmation(id string) confirmation {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.of(id).confirmed
 }
 
-// await waits until a member has confirmed an index, but no longer than longest.
+// await waits until a member has confirmed that it has applied a log index. The argument longest limits the wait.
 func (c *contacts) await(ctx context.Context, id string, number uint64, longest time.Duration) {
 	advanced := c.behind(id, number)
 	if advanced == nil || longest <= 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// contacts records what a leader has received from each other member during one leadership. It is safe for concurrent
+// contacts records what the leader has received from each other member since its election. It is safe for concurrent
 // use.
 type contacts struct {
 	now func() time.Time
@@ -20,14 +20,16 @@ type contacts struct {
 
 // contact is the leader's record of one member.
 type contact struct {
-	responded time.Time     // when it last responded to raft; initially the time of the previous leader's last tick
-	asked     time.Time     // when it last requested a lease; initially when the record was created
-	roundTrip time.Duration // its shortest response time to raft; 0 before the first response
-	stored    time.Duration // how long it took to store its latest entries; 0 before the first
+	// responded is when the member last responded to raft. It starts at the time of the previous leader's last tick.
+	responded time.Time
+	// asked is when the member last requested a lease. It starts at the time when this record was created.
+	asked     time.Time
+	roundTrip time.Duration // the member's shortest response time to raft; 0 before its first response
+	stored    time.Duration // how long the member took to store its latest log entries; 0 before it has stored any
 
-	isFollowed bool // a goroutine receives its confirmations
+	isFollowed bool // true while a goroutine receives the member's confirmations
 	confirmed  confirmation
-	advanced   chan struct{} // closed at the next confirmation; nil if nobody waits
+	advanced   chan struct{} // closed at the member's next confirmation; nil if no goroutine waits for that
 
 	lag lag
 }
@@ -45,7 +47,8 @@ func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m, took := c.of(id), max(took, 1)
-	if c.now().Sub(m.responded) > o.Heartbeat { // the member was unreachable, so it could not have requested a lease
+	// After a silence, restart the time since the last lease request: an unreachable member could not have sent one.
+	if c.now().Sub(m.responded) > o.Heartbeat {
 		m.asked = c.now()
 	}
 	if m.responded = c.now(); m.roundTrip == 0 || took < m.roundTrip {
@@ -67,8 +70,8 @@ func (c *contacts) recordAddition() {
 type silence struct {
 	lasts time.Duration
 	// isUnproven is set if the member has never responded to this leader, or has not responded since the leader last
-	// added a member. The addition matters because a new machine often replaces one that has just failed, so any member
-	// that has not responded since may be down.
+	// added a member. A new machine often replaces a machine that has just failed, so after an addition any member may
+	// be down until it responds again.
 	isUnproven bool
 	unasked    time.Duration // time since the member's last lease request
 }

@@ -30,20 +30,20 @@ type Council struct {
 	queue       *queue
 	uncommitted *uncommitted
 	tracker     *tracker
-	acceptor    acceptor // votes for the founder of the first council
-	recoverer   acceptor // votes for the founder of a council that replaces a lost one
+	acceptor    acceptor // stores this node's vote for the founder of the first council
+	recoverer   acceptor // stores this node's vote for the founder of a council that replaces a lost council
 	counts      counts
 	diskLogged  atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
 
 	// moving is a lock that is held while the node moves to another council. It is a channel, because the simulated
 	// clock of tests stops while a goroutine waits for a mutex.
 	moving     chan struct{}
-	isYielding atomic.Bool               // the node is about to leave a working council
-	ledAt      atomic.Pointer[time.Time] // when the node last had a leader, started, or moved
+	isYielding atomic.Bool               // true while the node is about to leave a working council
+	ledAt      atomic.Pointer[time.Time] // when the node last had a leader, started, or changed councils
 
 	mu      sync.Mutex // guards all below
 	own     membership
-	replica *replica // nil while there is no council
+	replica *replica // this node's raft instance; nil while the node has no council
 	shut    bool
 
 	closing context.Context
@@ -51,8 +51,8 @@ type Council struct {
 	running sync.WaitGroup
 }
 
-// Open opens the council of a node. A node that belonged to a council rejoins it. Any other node waits for an
-// invitation or, if it is the founder, founds a council once the expected nodes are running.
+// Open starts this node's part in the purge council. A node that belonged to a council rejoins it. Otherwise, the node
+// that is the founder founds a council once the expected nodes are running, and any other node waits for an invitation.
 func Open(o Options) (*Council, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -65,8 +65,8 @@ func Open(o Options) (*Council, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
-	// Reset the purge state. It may hold purge marks from a disk that the node used earlier, and their indexes would be
-	// ahead of this disk's log.
+	// Reset the purge state. The state may still hold purges from a disk that the node used earlier, and the log
+	// indexes of those purges would be ahead of the log on this disk.
 	o.State.Join([16]byte{})
 	c := &Council{
 		o: o, id: id, process: rand.Text(), own: own,
@@ -155,7 +155,7 @@ func (c *Council) Close() error {
 	return nil
 }
 
-// present returns this node's replica, or the error that says why it has none.
+// present returns this node's replica (its raft instance), or an error that says why the node has no replica.
 func (c *Council) present() (*replica, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -168,8 +168,7 @@ func (c *Council) present() (*replica, error) {
 	return c.replica, nil
 }
 
-// current returns the council that the node belongs to, and its replica if it has
-// one.
+// current returns the council that the node belongs to, and the node's replica. The replica is nil if none is running.
 func (c *Council) current() (membership, *replica, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -179,8 +178,7 @@ func (c *Council) current() (membership, *replica, error) {
 	return c.own, c.replica, nil
 }
 
-// spawn runs do in a goroutine that Close waits for. It returns false if Close has
-// been called.
+// spawn runs the function do in a goroutine that Close waits for. It returns false if Close has been called.
 func (c *Council) spawn(do func()) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

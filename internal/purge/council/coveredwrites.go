@@ -13,9 +13,9 @@ import (
 
 // PurgeWritten purges the objects of a write that S3 has completed, as Council.PurgeMany does. Claim must have
 // succeeded for the buckets before the write. isCovered is true if no node with a lease can still serve what it cached
-// from the buckets before the write. That is the case once all reports are complete. Without complete reports, it can
-// also be reached by waiting for 14.3 s, or for almost three leases if that is longer, so the call may take longer than
-// wait.
+// from the buckets before the write. Normally the write is covered because all of its purges are complete. If some stay
+// incomplete, PurgeWritten may instead cover the write by waiting for 14.3 s, or for almost three leases if that is
+// longer. The call may therefore take longer than the argument wait.
 func (r Register) PurgeWritten(
 	ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
 ) (reports []*Report, isCovered bool, err error) {
@@ -30,10 +30,10 @@ func (r Register) PurgeWritten(
 	if err != nil {
 		return nil, false, err
 	}
-	// The order of these steps matters. First, count the purge as uncommitted before the wait begins, so that the
-	// horizon that this node reports to the leader cannot advance until the purge is committed. Second, check the lease
-	// before the claims: if the leader has dropped this node's claims, a node with a lease is certain to have applied
-	// that change.
+	// The order of the next steps matters. First, count the purge as uncommitted before the wait begins. This keeps the
+	// node's horizon (see horizon.go) from advancing until the purge is committed. Second, check the lease before
+	// checking the claims (this node's announcements of writes to the buckets). The leader may have dropped the claims,
+	// and only a node with a lease is certain to have applied that change.
 	remove := c.uncommitted.add()
 	canCover := c.o.State.Leased(c.o.Now()) && s.machine.facts().hasClaims(s.id, buckets) && c.leadersObeyHorizons(s)
 	_, largest := s.machine.leases()
@@ -54,8 +54,8 @@ func (r Register) PurgeWritten(
 }
 
 // leadersObeyHorizons reports whether, according to gossip, every possible leader takes this node's unpurged writes
-// into account when it grants leases (see horizon.go). Two kinds of leader do not: the leader of a second council,
-// which has no record of this node's claims, and a leader that runs 0.6.0.
+// into account when it grants leases (see horizon.go). Two kinds of leader ignore these writes: a leader that runs
+// 0.6.0, and the leader of a second council, which has no record that this node is writing.
 func (c *Council) leadersObeyHorizons(s *replica) bool {
 	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
 		return false
@@ -72,7 +72,8 @@ func (c *Council) leadersObeyHorizons(s *replica) bool {
 	})
 }
 
-// pauseUntil waits until this node's clock reaches end. It returns an error if ctx ends or the Council closes first.
+// pauseUntil waits until this node's clock reaches the time end. It returns an error if ctx ends or the Council closes
+// first.
 func (c *Council) pauseUntil(ctx context.Context, end time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -9,32 +9,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxDeferredBytes limits the size of the log entries that wait for a background write. Beyond it, entries are written
-// synchronously.
+// maxDeferredBytes limits the total size of the log entries that wait for a background write. Once the limit is
+// reached, further entries are written synchronously.
 const maxDeferredBytes = 4 << 20
 
 // deferringDisk is a Disk that can also write in the background. A node that never votes stores its log entries in the
 // background, so that its disk delays no purge. Writes reach the disk in order, so a crash loses only the end of the
-// log, which the leader sends again. docs/dev/purge.md has the proof. Scan does not see the entries that are still
-// waiting.
+// log, which the leader sends again. docs/dev/purge.md has the proof. Scan does not return the entries that are still
+// waiting to be written.
 type deferringDisk struct {
 	Disk
-	added   chan struct{} // wakes run; buffered for one value
+	added   chan struct{} // wakes the method run when entries are queued; buffered for one value
 	writing chan struct{} // a lock, held while the waiting entries are written
 
 	mu        sync.Mutex
 	waiting   [][2][]byte
 	bytes     int
-	hasFailed bool // the last write of waiting entries has failed
+	hasFailed bool // true if the last write of waiting entries has failed
 }
 
 func newDeferringDisk(d Disk) *deferringDisk {
 	return &deferringDisk{Disk: d, added: make(chan struct{}, 1), writing: make(chan struct{}, 1)}
 }
 
-// takeEntriesOf makes a replica write its log entries in the background. The replica's raft must have started. Entries
-// are still written synchronously while the node is a voter. That can happen because a node that was just configured
-// with NoVote stays a voter until the leader has replaced it.
+// takeEntriesOf makes a replica write its log entries in the background. The replica's raft must have started. While
+// the node is a voter, entries are still written synchronously. A node that was just configured with NoVote can be a
+// voter, because it keeps its vote until the leader has replaced it.
 func (d *deferringDisk) takeEntriesOf(s *replica) {
 	s.logs.deferred.Store(new(func(entries []*raft.Log, set [][2][]byte) bool {
 		return !s.votes() && !givesVote(entries, s.id) && d.tryDefer(set)
@@ -42,8 +42,8 @@ func (d *deferringDisk) takeEntriesOf(s *replica) {
 	s.running.Go(func() { d.run(s.ctx) })
 }
 
-// tryDefer queues new keys and values for a background write. It returns false if the disk is failing or too far
-// behind.
+// tryDefer queues new keys and values for a background write. It returns false if the disk is failing, or if too many
+// bytes are already queued.
 func (d *deferringDisk) tryDefer(set [][2][]byte) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,7 +73,8 @@ func (d *deferringDisk) Get(key []byte) ([]byte, error) {
 	return d.Disk.Get(key)
 }
 
-// Write implements Disk. It first writes the waiting entries.
+// Write implements Disk. It first writes the entries that are queued for a background write, to keep the order of
+// writes.
 func (d *deferringDisk) Write(drop, set [][2][]byte) error {
 	if err := d.flush(); err != nil {
 		return err
@@ -101,7 +102,8 @@ func (d *deferringDisk) flush() error {
 	return err
 }
 
-// run writes the waiting entries until ctx ends. After a failure, the next Write tries again and reports the error.
+// run writes the queued entries in the background until ctx ends. It ignores a failed write, because the next call of
+// Write tries those entries again and reports the error.
 func (d *deferringDisk) run(ctx context.Context) {
 	for {
 		select {

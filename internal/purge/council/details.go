@@ -7,23 +7,24 @@ import (
 	"rookery/internal/purge"
 )
 
-// The details of an entry's orders are stored in raft.Log.Extensions, so that they are committed together with the
-// purge and the entry's own layout does not change. Nodes that run 0.2.0 store and replicate that field, but never read
-// it.
+// The details of a purge (purge.Details, such as its cause) are stored in raft.Log.Extensions, so that they are
+// committed together with the purge and the layout of the log entry's data does not change. Nodes that run 0.2.0 store
+// and replicate Extensions, but never read it.
 //
-// The encoding begins with the byte detailsFormat. For each scope that has details, the scope's position among all
-// scopes of the entry follows, and then its details.
+// The encoding begins with the byte detailsFormat. Then comes one item for each scope (set of purged objects) that has
+// details. An item is the scope's position among all scopes of the log entry, followed by the details.
 const detailsFormat = 1
 
-// encodeDetails encodes the details of scopes. It returns nil if there are none.
+// encodeDetails encodes the details (such as the cause) of the given purges. It returns nil if no purge has details.
 func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b []byte) {
 	var number uint64
 	for i := range orders {
 		for j, scope := range orders[i].Scopes {
 			d := orders[i].DetailsOf(j)
 			if d != (purge.Details{}) && d.Cause != purge.Quiet && !hasEvents(scope.Bucket) {
-				// This node has no events for the bucket, so drop all details but the origin ID. The ID is still needed
-				// because another node may have events for a bucket of the same name that holds different objects.
+				// This node has no events enabled for the bucket, so drop all details except the origin ID. Another
+				// node may have events enabled for a bucket that has the same name but holds different objects, and
+				// needs the ID to tell the two apart.
 				d = purge.Details{Origin: d.Origin}
 			}
 			if d != (purge.Details{}) {
@@ -38,8 +39,8 @@ func encodeDetails(orders []purge.Order, hasEvents func(bucket string) bool) (b 
 	return b
 }
 
-// attachDetails decodes b and attaches the details to the orders of an entry. It ignores malformed details, which must
-// not stop a purge.
+// attachDetails decodes the details in b and attaches them to the orders (purges) of a log entry. It ignores malformed
+// details, because they must not stop a purge.
 func attachDetails(orders []purge.Order, b []byte) {
 	if len(b) == 0 || b[0] != detailsFormat {
 		return

@@ -12,27 +12,27 @@ import (
 type Disk interface {
 	// Get returns nil if the key does not exist.
 	Get(key []byte) ([]byte, error)
-	// Scan calls the function each for every key with from <= key < to, in ascending order, until it returns false. The
-	// slices are valid only during the call.
+	// Scan calls the callback each for every key with from <= key < to, in ascending order, until the callback returns
+	// false. The slices passed to the callback are valid only during that call.
 	Scan(from, to []byte, each func(key, value []byte) bool) error
 	// Write first deletes the keys r[0] <= key < r[1] for each range r in drop. Then it sets the key e[0] to the value
 	// e[1] for each e in set. The write is atomic, and has been synced when Write returns.
 	Write(drop, set [][2][]byte) error
 }
 
-// The keys on the disk. Keys that begin with raftKeys belong to one council and are
-// deleted when the node leaves it. The others belong to the node.
+// The keys on the disk. Keys that begin with raftKeys belong to one council, and are deleted when the node leaves that
+// council. All other keys belong to the node.
 const (
 	diskKey    = "disk"    // the random id of the disk, unless Options.DiskID is set
-	councilKey = "council" // the council's id and those of its predecessors
+	councilKey = "council" // the ids of the node's council and of that council's predecessors
 	voteKey    = "vote"    // the node's vote for a founder, as JSON
-	queueKeys  = "kept/"   // followed by a purge id: an order that waits for a quorum
+	queueKeys  = "kept/"   // the prefix for purges that wait for a quorum; the purge id follows
 	raftKeys   = "raft/"
 	logKeys    = raftKeys + "log/"
 	stableKeys = raftKeys + "stable/"
 	metaKeys   = raftKeys + "meta/"
 	dataKeys   = raftKeys + "data/"
-	foundKey   = raftKeys + "found" // this node founded the council
+	foundKey   = raftKeys + "found" // exists if this node founded the council
 	// recoveryKey holds the node's vote for the founder of the next council. It is deleted with the other raftKeys, so
 	// the recovery of each lost council starts without earlier votes.
 	recoveryKey = raftKeys + "vote"
@@ -90,8 +90,8 @@ func (a *membership) succeeds(other [16]byte) bool {
 	return false
 }
 
-// after returns the membership that a node stores when it moves from the council old to the receiver's council. The
-// result's predecessors include the old council and the predecessors of both councils.
+// after returns the membership that a node stores when it moves from the council in the argument old to the council in
+// the receiver. The result lists as predecessors the old council itself, and the predecessors of both councils.
 func (a *membership) after(old membership) membership {
 	to := membership{council: a.council}
 	for _, id := range slices.Concat([][16]byte{old.council}, a.before, old.before) {
@@ -126,7 +126,7 @@ func decodeMembership(b []byte) (a membership, err error) {
 }
 
 // saveMembership stores the node's membership in a new council. The same write deletes the old council's log and this
-// node's votes in that council. If found is set, it marks this node as the founder.
+// node's votes in the old council. If the argument found is true, the write also records that this node is the founder.
 func saveMembership(d Disk, a membership, found bool) error {
 	set := [][2][]byte{pair(councilKey, a.encode())}
 	if found {

@@ -2,26 +2,26 @@
 // nodes are voters. The package applies committed entries to the node's purge.State, renews the node's lease, and
 // reports the progress of purges.
 //
-// It owns the log, the list of members and the id of the council that this node
-// belongs to. It has no access to cached objects: a purge costs the same however many
-// objects it covers.
+// The package owns the log, the list of members and the id of the council (the Raft cluster) that this node belongs to.
+// It has no access to cached objects: a purge costs the same however many objects it covers.
 //
 // docs/dev/purge.md describes the protocol for leases and completion, and proves it correct. Before the leader grants
 // leases, it commits a log entry called a tick, which proves that it is still the leader.
 //
 // # Purges
 //
-// A node that receives a purge tries to reach a leader for 4 s. If gossip lists a majority of the voters as running, it
-// keeps trying for as long as the client waits. After that it queues the purge on its disk, and submits it when there
-// is a quorum again. Until then only this node can report the purge's progress.
+// A node that receives a purge tries to reach a leader for 4 s. If gossip lists a majority of the voters as running,
+// the node keeps trying for as long as the client waits. If it still has not reached a leader, the node queues the
+// purge on its disk, and submits the purge when there is a quorum again. Only this node can report the progress of a
+// queued purge.
 //
 // Sending a purge again with the same id has no further effect. The council remembers the newest 10,000 ids, and a new
 // council starts with none. If another purge has used the id of a queued purge, the queued purge gets a new id, which
 // the node logs.
 //
-// A report names the members that have not applied the purge. It stops naming a member that has left the cluster once
-// that member can no longer hold a lease, but it keeps naming a failed member. No purge is complete while a running
-// node belongs to another council.
+// A purge's report names the members that have not applied the purge. A member that has left the cluster is named only
+// until it can no longer hold a lease, whereas a failed member stays in the report. No purge is complete while a
+// running node belongs to another council.
 //
 // # Members
 //

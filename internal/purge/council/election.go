@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// election runs this node's part in choosing the founder, if the configuration names none. Only foundWhenReady uses it,
-// so it has no lock.
+// election runs this node's part in choosing the council's founder, if the configuration names no founder. It needs no
+// lock, because only foundWhenReady uses it.
 type election struct {
 	c        *Council
 	proposer proposer
 
-	since    time.Time // when this node first became eligible to propose
-	next     time.Time // of the next attempt
+	since    time.Time // when this node first became eligible to propose a founder
+	next     time.Time // the earliest time at which this node runs its next ballot
 	attempts int
 }
 
@@ -38,10 +38,10 @@ func (e *election) isWon() bool {
 	return founder == e.c.id
 }
 
-// isDue reports whether this node should run a ballot now. The timing affects only how soon the nodes agree on a
-// founder, not whether they choose the same one. The default founder proposes at once. If gossip does not list it, the
-// other nodes begin in the order of their names, so that they rarely compete. A node that has accepted a proposal
-// naming itself also runs a ballot at once, to find out whether it was chosen.
+// isDue reports whether this node should run a ballot now. The default founder runs a ballot at once. If gossip does
+// not list the default founder, the other nodes begin one after another in the order of their names, so that they
+// rarely compete. A node that has accepted a proposal naming itself also runs a ballot at once, to find out whether it
+// was chosen. This timing affects only how soon the nodes agree; they choose the same founder in any case.
 func (e *election) isDue(now time.Time) bool {
 	o := &e.c.o
 	if now.Before(e.next) {
@@ -94,7 +94,7 @@ func (c *Council) propose(op string, p proposal) (votes []vote) {
 	return votes
 }
 
-// requestVote returns another node's vote, or nil.
+// requestVote sends a proposal to another node and returns that node's vote, or nil if no vote arrives.
 func (c *Council) requestVote(id string, q *request) *vote {
 	ctx, cancel := context.WithTimeout(c.closing, helloTimeout)
 	defer cancel()
@@ -108,15 +108,17 @@ func (c *Council) requestVote(id string, q *request) *vote {
 	case err != nil:
 		return nil
 	case a.err() != nil && c.o.Founder && q.Op == opPropose:
-		// The other node takes no part in ballots, for example because it runs 0.3.0. It will never vote for a
-		// competing proposer, so this node, which is the default founder, may safely count it as agreeing.
+		// The other node takes no part in ballots, for example because it runs 0.3.0, so it will never vote for a
+		// competing proposer. This node is the default founder, and may therefore safely count the other node as
+		// agreeing.
 		return &vote{Promised: q.Proposal.Ballot}
 	}
 	return a.Vote
 }
 
-// vote responds to a proposal for the first council's founder. The response has no vote if the node already has a
-// council or its disk fails. An error means that this node never takes part in such ballots.
+// vote responds to a proposal for the first council's founder. The response has no vote if this node already has a
+// council, or if its disk fails. vote returns an error only to say that this node never takes part in choosing a
+// founder.
 func (c *Council) vote(p *proposal) (*response, error) {
 	if p == nil || !c.o.Elect {
 		return nil, errEntry

@@ -13,9 +13,9 @@ import (
 // The kinds of entries in the log. Their numbers and layouts are stored on disks and
 // sent between nodes, so a new kind needs a new number. A node skips unknown kinds.
 const (
-	entryPurges = 1 // orders that share one log index, all hard or all soft
-	entryTick   = 2 // the length of a lease, and optionally a term and the members that hold no lease
-	entryMerge  = 3 // merges a bucket's purge marks up to a given index
+	entryPurges = 1 // purges that share one log index, and are all hard or all soft
+	entryTick   = 2 // a lease length, optionally followed by a term and the members that hold no lease
+	entryMerge  = 3 // replaces a bucket's purge marks up to a given index with a single mark
 )
 
 var errEntry = errors.New("malformed entry")
@@ -34,7 +34,8 @@ func encodeOrders(orders []purge.Order) []byte {
 	return b
 }
 
-// appendScopes encodes scopes. sumOf hashes the same encoding to compare orders.
+// appendScopes encodes the scopes of a purge, that is, the sets of objects that it covers. sumOf hashes this encoding
+// to compare purges.
 func appendScopes(b []byte, scopes []purge.Scope) []byte {
 	b = binary.AppendUvarint(b, uint64(len(scopes)))
 	for _, s := range scopes {
@@ -49,14 +50,14 @@ func encodeTick(lease time.Duration) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{entryTick}, uint64(lease))
 }
 
-// encodeHorizon returns the value for the raft.Log.Extensions of a tick. It holds the leader's term and a horizon (a
-// log index, see horizon.go) that is valid for all members.
+// encodeHorizon encodes the leader's term and a horizon for the raft.Log.Extensions of a tick. The horizon is a log
+// index (see horizon.go), and must be valid for all members.
 func encodeHorizon(term, horizon uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, term), horizon)
 }
 
-// decodeHorizon returns the horizon in a tick's Extensions. term is the term of the tick's log entry. It returns 0 if
-// the tick has no horizon, or if the horizon was computed in a different term.
+// decodeHorizon returns the horizon (a log index) that encodeHorizon stored in a tick's Extensions. term is the term of
+// the tick's log entry. The result is 0 if the tick has no horizon, or if the horizon was computed in a different term.
 func decodeHorizon(extensions []byte, term uint64) uint64 {
 	if r := wire.NewReader(extensions); r.Uint64() == term {
 		return r.Uint64()
@@ -68,7 +69,8 @@ func encodeMerge(bucket string, upTo uint64) []byte {
 	return wire.AppendText(binary.LittleEndian.AppendUint64([]byte{entryMerge}, upTo), bucket)
 }
 
-// decodeOrders decodes an entry of orders without its kind byte.
+// decodeOrders decodes a log entry of the kind entryPurges. b is the entry's data after the first byte, which holds the
+// kind.
 func decodeOrders(b []byte) ([]purge.Order, error) {
 	r := wire.NewReader(b)
 	soft := r.Byte() == 1
@@ -90,7 +92,7 @@ func decodeOrders(b []byte) ([]purge.Order, error) {
 	return orders, nil
 }
 
-// decodeAny decodes and checks an entry of orders that another node has sent.
+// decodeAny decodes and checks a log entry of purges that another node has sent.
 func decodeAny(b []byte) ([]purge.Order, error) {
 	if len(b) == 0 || b[0] != entryPurges {
 		return nil, errEntry
@@ -129,8 +131,8 @@ func sizeOf(o *purge.Order) int {
 	return size
 }
 
-// batches splits orders into batches, without reordering them. Each batch fits into one entry, and its orders are all
-// hard or all soft.
+// batches splits a list of purges into batches, without reordering the purges. Each batch fits into one log entry, and
+// its purges are all hard or all soft.
 func batches(orders []purge.Order) [][]purge.Order {
 	var cut [][]purge.Order
 	for start := 0; start < len(orders); {

@@ -16,8 +16,8 @@ import (
 // ErrOldLeader means that the leader runs release 0.5.0 or older, which keeps no records about exclusive buckets.
 var ErrOldLeader = errors.New("the leader is of an older release")
 
-// maxMerges limits how many buckets are marked for revalidation individually in one step, because each bucket's merged
-// mark takes a log entry. Above the limit, a single merged mark covers all buckets.
+// maxMerges limits how many buckets are marked for revalidation individually in one step, because marking a bucket
+// takes one log entry. Above the limit, a single entry marks all buckets.
 const maxMerges = 64
 
 // ExclusiveBucket identifies a configured bucket that has the "exclusive" profile, by its name and its origin ID.
@@ -26,8 +26,8 @@ type ExclusiveBucket struct {
 	Origin uint64
 }
 
-// Register reads and changes the council's records about exclusive buckets. Its methods retry a change until it
-// succeeds or the context ends. It is safe for concurrent use.
+// Register reads and changes the council's records about exclusive buckets. Its methods retry a change until the change
+// succeeds or the context ends. A Register is safe for concurrent use.
 type Register struct {
 	// Council returns the node's open council.
 	Council func() (*Council, error)
@@ -48,8 +48,8 @@ func (r Register) Claim(ctx context.Context, bucket string) error {
 	return err
 }
 
-// Claims returns the log index of each of this node's claims, by bucket. It includes the claims that the node made
-// before a restart.
+// Claims returns the buckets that this node has claimed for writing (see Claim), each with the log index of the claim.
+// The result includes the claims that the node made before a restart.
 func (r Register) Claims() map[string]uint64 {
 	s, err := r.replica()
 	if err != nil {
@@ -64,7 +64,8 @@ func (r Register) Claims() map[string]uint64 {
 	return own
 }
 
-// DropClaims drops the claims that Claims has returned. It keeps a claim that the node has renewed since then.
+// DropClaims withdraws this node's claims on buckets (see Claim). The argument is a result of Claims. A claim stays in
+// place if the node has renewed it since that call of Claims.
 func (r Register) DropClaims(ctx context.Context, claims map[string]uint64) error {
 	s, err := r.replica()
 	if err != nil {
@@ -77,7 +78,7 @@ func (r Register) DropClaims(ctx context.Context, claims map[string]uint64) erro
 	return r.commit(ctx, nil, edits...)
 }
 
-// HasLostWriter reports whether a node without a lease has a claim on the bucket.
+// HasLostWriter reports whether a node that has no lease may still have writes to the bucket in progress (see Claim).
 func (r Register) HasLostWriter(bucket string) bool {
 	s, err := r.replica()
 	if err != nil {
@@ -92,9 +93,10 @@ func (r Register) HasLostWriter(bucket string) bool {
 	return false
 }
 
-// SetExclusive records which buckets are exclusive. For each bucket that was not recorded yet, or whose value in the
-// map is true, it first commits a merged mark, which makes all nodes revalidate what they have cached from that bucket.
-// The node must have a lease, so that its copy of the register is current.
+// SetExclusive records which buckets are exclusive. A bucket is new if it was not recorded yet, or if its value in the
+// map is true. For each new bucket, SetExclusive first commits a merged mark: a log entry that makes all nodes
+// revalidate what they have cached from the bucket. The node must have a lease, so that its copy of the records is
+// current.
 func (r Register) SetExclusive(ctx context.Context, buckets map[ExclusiveBucket]bool) error {
 	s, err := r.replica()
 	if err != nil {
@@ -126,8 +128,8 @@ func (r Register) replica() (*replica, error) {
 	return c.present()
 }
 
-// commit asks the leader to commit merged marks for the buckets in merges, and then the edits. It waits until this node
-// has applied them.
+// commit asks the leader to mark the buckets in the argument merges for revalidation, and then to commit the edits of
+// the register. It waits until this node has applied these log entries.
 func (r Register) commit(ctx context.Context, merges []string, edits ...edit) error {
 	s, err := r.replica()
 	if err != nil || len(edits) == 0 {
@@ -149,9 +151,9 @@ func (r Register) commit(ctx context.Context, merges []string, edits ...edit) er
 // applyFunc is the type of the method replica.apply.
 type applyFunc func(context.Context, raft.Log) (number uint64, response any, err error)
 
-// proposeEdits commits a merged mark for each bucket in merges. Such a mark makes the nodes revalidate everything that
-// they have cached from the bucket. proposeEdits then commits the edits of the register, if there are any, and returns
-// the index of the last entry. It works only on the leader.
+// proposeEdits commits a merged mark for each bucket in the argument merges. Such a mark makes the nodes revalidate
+// everything that they have cached from the bucket. proposeEdits then commits the edits of the register, if there are
+// any, and returns the index of the last log entry. It works only on the leader.
 func proposeEdits(ctx context.Context, apply applyFunc, merges []string, edits []byte) (number uint64, err error) {
 	if merges = slices.Compact(slices.Sorted(slices.Values(merges))); len(merges) > maxMerges {
 		merges = []string{object.Every}

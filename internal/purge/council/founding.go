@@ -45,7 +45,8 @@ func (c *Council) foundWhenReady() {
 func (c *Council) tryFound(isChosen func() bool) bool {
 	own, _, err := c.current()
 	switch {
-	case err == nil && own.council != ([16]byte{}): // founded earlier, but the disk failed before the replica started
+	// This node has already founded a council, but its disk failed before the replica started. Start the replica now.
+	case err == nil && own.council != ([16]byte{}):
 		return c.move(own.council, own, true) == nil
 	case !c.mayFound() || !isChosen():
 		return false
@@ -86,8 +87,8 @@ func (c *Council) Found(ctx context.Context) error {
 		return err
 	}
 	a := c.successorOf(own)
-	// A node without a replica cannot see whether an earlier council still has a leader. It pauses for one lease, so
-	// that such a leader has time to invite it.
+	// A node without a replica cannot see whether an earlier council still has a leader. Pause for one lease, so that
+	// such a leader has time to invite this node.
 	if s == nil && len(a.before) > 0 && pause.For(ctx, margin(c.o.Lease)) != nil {
 		return ctx.Err()
 	}
@@ -110,9 +111,9 @@ func (c *Council) Found(ctx context.Context) error {
 	return nil
 }
 
-// successorOf returns the membership of a new council, with this node's current council as its predecessor. A node
-// without a council may have had one before it lost its disk, so in that case the predecessors are all councils that
-// gossip lists.
+// successorOf returns the membership of a new council, with this node's current council as the predecessor. If this
+// node has no council, all councils that gossip lists become predecessors, because the node may have belonged to one of
+// them before it lost its disk.
 func (c *Council) successorOf(own membership) membership {
 	a := membership{}
 	rand.Read(a.council[:]) // never fails
@@ -124,9 +125,9 @@ func (c *Council) successorOf(own membership) membership {
 	return a.after(own)
 }
 
-// replacedVoters returns the names of the voters that gossip lists with a different disk. isLost reports whether the
-// council has no leader, and so many of its voters have lost their disks that it can never elect one. Voters that are
-// only down do not count, because they may return.
+// replacedVoters returns the names of the voters whose nodes gossip now lists with a different disk. isLost is true if
+// the council has no leader and can never elect one, because too many voters have lost their disks. Voters that are
+// merely down do not count as lost, because they may return.
 func (s *replica) replacedVoters() (names []string, isLost bool) {
 	nodes, voters := s.host.directory(), 0
 	for _, m := range s.members() {

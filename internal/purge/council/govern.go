@@ -132,10 +132,10 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	if err := s.caughtUp(string(id)); err != nil {
 		return err
 	}
-	// raft (v1.8) does not count the new voter's acknowledgement if it arrives before raft has registered the member as
-	// a voter. If the quorum needs that acknowledgement, nothing is committed until another entry is proposed. The
-	// regular ticks for leases cannot be that entry, because they are blocked too. So propose an extra tick if the
-	// promotion takes longer than a heartbeat.
+	// Work around a stall in raft (v1.8): raft ignores the new voter's acknowledgement if it arrives before raft has
+	// registered the member as a voter. If the quorum needs that acknowledgement, nothing is committed until another
+	// log entry is proposed. The regular ticks for leases cannot end the stall, because they are blocked too. So
+	// propose an extra tick if the promotion takes longer than a heartbeat.
 	nudge := time.AfterFunc(s.o.Heartbeat, func() {
 		s.spawn(func() { s.raft.Apply(encodeTick(s.o.Lease), s.o.Heartbeat) })
 	})
@@ -143,8 +143,8 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	return s.raft.AddVoter(id, raft.ServerAddress(id), prev, s.o.Heartbeat).Error()
 }
 
-// transferLeadership makes another voter the leader. If raft shuts down meanwhile, it may never report a result, so
-// transferLeadership also returns when s.ctx ends.
+// transferLeadership makes another voter the leader. It also returns when s.ctx ends, because raft may never report a
+// result if it shuts down during the transfer.
 func (s *replica) transferLeadership(begin func() raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- begin().Error() }()
@@ -158,8 +158,8 @@ func (s *replica) transferLeadership(begin func() raft.Future) error {
 
 var errBehind = errors.New("the member's log is behind")
 
-// caughtUp waits briefly for a member to apply as much of the log as this node has, and returns an error if it does
-// not. A voter that is far behind would stop commits as soon as the quorum needed its vote.
+// caughtUp waits briefly for a member to apply as much of the log as this node has, and returns an error if the member
+// stays behind. Such a member must not become a voter: commits would stall as soon as the quorum needed its vote.
 func (s *replica) caughtUp(id string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
 	defer cancel()

@@ -6,17 +6,17 @@ import "time"
 // messages from its earlier process may still arrive.
 type holder struct {
 	member  string // raft id
-	process string // "" for nodes that run 0.2.0, which never release a lease
+	process string // a random id of the process; "" for nodes that run 0.2.0, which never release a lease
 }
 
 // holding is a leader's record of the lease of one process.
 type holding struct {
-	requests int       // lease requests in progress
-	granted  time.Time // the last grant; zero if there was none
-	released bool      // the process has given up its lease for good
+	requests int       // the number of the process's lease requests that are in progress
+	granted  time.Time // when the process was last granted a lease; zero if it never was
+	released bool      // true once the process has given up its lease for good
 }
 
-// grants records which members may hold a lease, during one leadership. The leadership's mu
+// grants is the leader's record of which members may hold a lease. Each election starts a new record. leadership.mu
 // guards it.
 type grants struct {
 	// inherited is the latest time at which a member can have requested a lease that an earlier leader granted.
@@ -47,15 +47,16 @@ func (g *grants) of(h holder) *holding {
 	return m.processes[h.process]
 }
 
-// release records that a process holds no lease, and will not use any that it is granted later. The member then holds
-// no lease from an earlier leader either, because such a lease belonged to this process or to one that ended before it.
+// release records that a process holds no lease, and will not use any lease that it is granted later. release also
+// records that the member holds no lease from an earlier leader. Any such lease belonged either to this process, or to
+// an earlier process of the member that has ended.
 func (g *grants) release(h holder) {
 	g.of(h).released = true
 	g.member(h.member).hasNoInherited = true
 }
 
-// dropEnded deletes the records of the member's other processes once their leases have ended, so that records do not
-// pile up with each restart. The record of h must exist.
+// dropEnded deletes the records of a member's processes whose leases have ended, so that records do not pile up with
+// each restart. It keeps the record of the process h, which must exist.
 func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 	m := g.members[h.member]
 	for process, l := range m.processes {
@@ -65,9 +66,10 @@ func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 	}
 }
 
-// remaining returns how much longer a member may hold a lease. It considers only the leases whose ticks are already in
-// the log, because a lease from a later tick starts only after the member has applied all current entries. The duration
-// includes a margin, so it is valid on every node's clock.
+// remaining returns how much longer a member may hold a lease. Each lease is based on a tick (a log entry), and
+// remaining considers only the ticks that are already in the log. A lease from a later tick does not matter, because it
+// starts only after the member has applied all current entries. The result includes a margin, so it is valid on every
+// node's clock.
 func (g *grants) remaining(id string, now time.Time, largest time.Duration) time.Duration {
 	m := g.members[id]
 	var left time.Duration
@@ -89,7 +91,8 @@ func (g *grants) remaining(id string, now time.Time, largest time.Duration) time
 	return left
 }
 
-// leaseLeft returns how much longer a lease may last if it was requested before since. largest is the longest lease.
+// leaseLeft returns how much longer a lease may last that was requested before the time in the argument since. The
+// argument largest is the longest lease length.
 func leaseLeft(since, now time.Time, largest time.Duration) time.Duration {
 	passed := max(0, now.Sub(since))
 	return max(0, margin(largest)-passed)

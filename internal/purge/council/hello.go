@@ -18,14 +18,14 @@ const (
 	forRaft     purpose = 'r' // raft's own messages
 	forRequests purpose = 'a' // requests and their responses, one at a time
 
-	// forInvite carries invitations and proposals. It is also allowed between nodes that are in different councils or
-	// in none.
+	// forInvite carries invitations to a council and proposals for a founder. Unlike the other purposes, it is allowed
+	// between nodes that are in different councils or in no council.
 	forInvite purpose = 'i'
 )
 
-// hello is the first frame on a connection. It names both nodes and the council. The
-// receiver rejects it if the address now belongs to another node, or if the caller
-// belongs to another council.
+// hello is the first frame on a connection. It names both nodes and the council. The receiver rejects the connection if
+// the hello is meant for another node, such as the previous user of the address, or if the caller belongs to another
+// council.
 type hello struct {
 	purpose   purpose
 	council   [16]byte

@@ -10,21 +10,23 @@ import (
 )
 
 // A member may acknowledge a write to its client although the write's purge is not complete, but only after a fixed
-// wait (writerWait). The member's horizon is a log index that tells the leader how early such waits can have begun. For
-// each such write, the member promises one of two things: a purge or merged mark that covers the write is committed, or
-// the wait began only after the member had applied the horizon. The leader grants no lease that could outlast such a
-// wait. docs/dev/purge.md has the proof.
+// wait (writerWait). The leader grants no lease that could outlast such a wait, so it must know how early the waits can
+// have begun. Each member therefore reports a log index, called its horizon. With the horizon, the member promises one
+// of two things for each such write. Either the log already has a committed entry that purges the written objects or
+// marks their bucket for revalidation, or the wait began only after the member had applied the log up to the horizon.
+// docs/dev/purge.md has the proof.
 
-// shortestWait is the smallest result of writerWait. It is the result for the default lease length and all shorter
-// ones. Every writer waits at least this long, so a leader can rely on it whichever lease lengths the writer has seen.
+// shortestWait is the smallest result of writerWait, and applies to leases of the default length or shorter. Every
+// writing node waits at least this long, so a leader can rely on this wait without knowing which lease lengths that
+// node has seen.
 const shortestWait = 13 * time.Second
 
-// writerWait returns how long a writer waits before it acknowledges a write without a complete purge. The wait is one
-// lease, plus the time that a leader normally needs to detect a lost writer.
+// writerWait returns how long a node waits before it acknowledges a client's write whose purge is not complete. The
+// wait is one lease, plus the time that a leader normally needs to detect that a writing node has lost its lease.
 func writerWait(lease time.Duration) time.Duration { return max(shortestWait, lease+lease*8/5) }
 
-// uncommitted counts the writes whose purges are neither committed nor queued yet. It groups them by the index that
-// this node had applied when the purge began. It is safe for concurrent use.
+// uncommitted counts the writes whose purges are neither committed nor queued yet. It groups the writes by the log
+// index that this node had applied when each purge began. It is safe for concurrent use.
 type uncommitted struct {
 	state *purge.State
 	queue *queue
@@ -33,7 +35,7 @@ type uncommitted struct {
 	byIndex map[object.PurgeIndex]int
 }
 
-// add counts a purge until remove is called.
+// add counts one purge as uncommitted until the caller calls the returned function.
 func (u *uncommitted) add() (remove func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -48,9 +50,10 @@ func (u *uncommitted) add() (remove func()) {
 	}
 }
 
-// horizon returns this node's horizon in a council: the index that the node had applied when its oldest uncommitted
-// purge began, or its current applied index if there is no such purge. It returns 0 while purges are queued, because
-// they may belong to writes that the node acknowledged before a restart.
+// horizon returns the log index that this node reports to the leader as its horizon. That is the index that the node
+// had applied when its oldest uncommitted purge began. If no purge is uncommitted, it is the current applied index.
+// While purges are queued on the disk, the result is 0, because those purges may belong to writes that the node
+// acknowledged before a restart.
 func (u *uncommitted) horizon(council [16]byte) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -67,28 +70,29 @@ func (u *uncommitted) horizon(council [16]byte) uint64 {
 	return oldest
 }
 
-// tickTimes records when recent ticks were proposed, so that a leader can translate a horizon into a time on its own
-// clock. Every member records them, because it may become the leader. It is safe for concurrent use.
+// tickTimes records when recent ticks were proposed, so that a leader can translate a log index (a member's horizon)
+// into a time on its own clock. Every member records these times, because any member may become the leader. It is safe
+// for concurrent use.
 type tickTimes struct {
 	mu    sync.Mutex
 	ticks []timedTick
 }
 
-// timedTick translates the log index of a tick into a time. A writer that starts its wait (writerWait) after it has
-// applied that index is still waiting until at least waitsEnd.
+// timedTick translates the log index of a tick into a time. If a node applies that index and later begins the wait for
+// a write (see writerWait), the wait ends no earlier than waitsEnd.
 type timedTick struct {
 	index    uint64
 	waitsEnd time.Time
 }
 
-// lastsUntil reports whether waitsEnd is at or after end. It checks both the monotonic clock and the wall clock,
-// because the monotonic clock stops while a machine is suspended.
+// lastsUntil reports whether t.waitsEnd is no earlier than the given time. It checks both the monotonic clock and the
+// wall clock, because the monotonic clock stops while a machine is suspended.
 func (t timedTick) lastsUntil(end time.Time) bool {
 	return !t.waitsEnd.Before(end) && t.waitsEnd.UnixNano() >= end.UnixNano()
 }
 
-// record stores a tick. The argument after is a lower bound on the time at which the tick was proposed. record also
-// drops the ticks whose waitsEnd is before that time.
+// record stores the time of a tick. The argument after is a lower bound on the time at which the tick was proposed.
+// record also drops the older ticks whose waitsEnd had already passed at that time.
 func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,8 +100,8 @@ func (t *tickTimes) record(index uint64, lease time.Duration, after time.Time) {
 	t.ticks = append(t.ticks, timedTick{index, after.Add(writerWait(lease))})
 }
 
-// waitsUntil reports whether a member with the given horizon is certain to wait at least until end before it
-// acknowledges a write without a complete purge.
+// waitsUntil reports whether a member with the given horizon (a log index) is certain to wait at least until the time
+// end, before it acknowledges any write whose purge is not complete.
 func (t *tickTimes) waitsUntil(horizon uint64, end time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,9 +15,9 @@ import (
 // inviteOthers concurrently invites the nodes that belong to no council, or to a predecessor of this council. With
 // RecoverAfter it also invites the nodes of all other councils, and each of them decides whether to join.
 //
-// It waits for the first invitation of each node to finish, so that nodes that start together are added in the order of
-// the numbers in their names. hasWaited is true if there was such an invitation. Repeated invitations run in the
-// background, so that an unreachable node delays nothing.
+// inviteOthers waits until the first invitation to each node has finished, so that nodes that start together are added
+// in the order of the numbers in their names. hasWaited is true if it sent any first invitation. Repeated invitations
+// run in the background, so that an unreachable node delays nothing.
 func (s *replica) inviteOthers(f *leadership, v *view) (hasWaited bool) {
 	var first sync.WaitGroup
 	defer first.Wait()
@@ -63,8 +63,8 @@ func (s *replica) invite(id string) error {
 	return a.err()
 }
 
-// invited handles an invitation to join a council. If this node's council has had a leader within the last lease, the
-// node accepts only if RecoverAfter is set.
+// invited handles an invitation to join a council. A node whose own council has had a leader within the last lease
+// length normally refuses. It leaves such a working council only if RecoverAfter is set.
 func (c *Council) invited(before []byte) error {
 	a, err := decodeMembership(before)
 	if err != nil || a.council == ([16]byte{}) {
@@ -90,10 +90,10 @@ func (c *Council) invited(before []byte) error {
 	return c.move(own.council, a.after(own), false)
 }
 
-// prefers reports whether this node should leave its own council for another council that has a leader. It prefers a
-// successor of its own council. With RecoverAfter, it also prefers an unrelated council if that has a lower id, or if
-// its own council is lost. A node never returns to a council that it has left, because it has deleted the record of its
-// votes there.
+// prefers reports whether this node should leave its own council for the other council, which has a leader. The node
+// always moves to a successor of its own council. With RecoverAfter, it also moves to an unrelated council if that
+// council has a lower id, or if the node's own council is lost. A node never returns to a council that it has left,
+// because it has deleted the record of its votes there.
 func (c *Council) prefers(other, own membership) bool {
 	switch {
 	case own.succeeds(other.council):
@@ -104,9 +104,10 @@ func (c *Council) prefers(other, own membership) bool {
 	return c.o.RecoverAfter > 0 && (bytes.Compare(other.council[:], own.council[:]) < 0 || c.isStranded())
 }
 
-// yield leaves a working council and joins another. It stops its replica, and then waits until every lease has ended
-// that the old council may have granted with this node's help. Until then the node keeps announcing the old council, so
-// that no purge of the new council can complete.
+// yield makes this node leave a working council and join another. It stops the node's replica, and then waits for the
+// end of every lease that the old council may have granted with this node's help. During the wait the node keeps
+// announcing the old council in gossip. This keeps the new council's purges from completing, because no purge completes
+// while a node of another council is running.
 func (c *Council) yield(s *replica, to membership) {
 	defer c.isYielding.Store(false)
 	c.o.Log.Warn("two councils have met: this node leaves its own", "council", fmt.Sprintf("%x", to.council))
@@ -133,7 +134,8 @@ func (c *Council) yield(s *replica, to membership) {
 	}
 }
 
-// heard reports whether this node has a leader, or had contact with one so recently that its leases may still be valid.
+// heard reports whether this node has a leader, or had contact with a leader so recently that leases from that leader
+// may still be valid.
 func (s *replica) heard() bool {
 	if s.leader() != "" {
 		return true

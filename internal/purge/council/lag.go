@@ -6,8 +6,8 @@ import (
 )
 
 // This file detects the members that delay purges, usually because of a slow disk. Every purge waits for such a member
-// as long as it has a lease, so the leader stops granting it leases. The member then revalidates its hits with S3, and
-// accepts no writes.
+// as long as the member has a lease, so the leader stops granting it leases. Without a lease, the member revalidates
+// its hits with S3, and accepts no writes.
 
 var errLagging = errors.New("the member applies the log too slowly")
 
@@ -15,7 +15,8 @@ var errLagging = errors.New("the member applies the log too slowly")
 // purges, a lagging member delays nothing.
 const purgesMatterFor = 10 * time.Minute
 
-// lagAfter is how long a member may take to apply a log entry, not counting round trips, before it counts as late.
+// lagAfter is how long a member may take to apply a log entry before the entry counts as late. Network round trips are
+// not counted.
 func (o *Options) lagAfter() time.Duration { return o.Heartbeat / 2 }
 
 // lag measures whether a member keeps up with the log. When the member applies an entry late, the time that it took is
@@ -23,8 +24,8 @@ func (o *Options) lagAfter() time.Duration { return o.Heartbeat / 2 }
 // when its debt is high, and stops when the debt is zero. So a single pause does not make a member count as lagging,
 // and a lagging member needs six timely entries to recover.
 type lag struct {
-	process   string       // a restarted node starts without debt
-	tick      confirmation // the tick that is being measured, and when it was committed; zero if there is none
+	process   string       // the id of the member's process; a restart changes it, which resets the debt
+	tick      confirmation // the index and commit time of the tick that is being measured; zero if there is none
 	debt      time.Duration
 	isLagging bool
 }
@@ -40,13 +41,15 @@ func (l *lag) record(took time.Duration, o *Options) {
 	l.isLagging = l.debt > 5*step || l.isLagging && l.debt > 0
 }
 
-// measured returns how long the member has taken so far to confirm the tick. It subtracts three round trips, the most
-// that an entry and its commit notice need, so that network distance alone does not make a member late.
+// measured returns how long the member has taken so far to confirm the tick that is being measured. It subtracts three
+// round trips, so that network distance alone does not make a member late. Sending the entry and announcing its commit
+// need at most that many round trips.
 func (m *contact) measured(now time.Time) time.Duration {
 	return now.Sub(m.lag.tick.at) - 3*m.roundTrip
 }
 
-// endMeasurement adds the result of the running measurement, if there is one, to the member's lag.
+// endMeasurement stops timing the member's confirmation of a tick, and records the elapsed time in m.lag. It does
+// nothing if no tick is being timed.
 func (m *contact) endMeasurement(now time.Time, o *Options) {
 	if m.lag.tick.number != 0 {
 		m.lag.record(m.measured(now), o)
@@ -54,8 +57,9 @@ func (m *contact) endMeasurement(now time.Time, o *Options) {
 	}
 }
 
-// measure starts to measure how long a member takes to confirm a tick that was just committed for its lease request.
-// Only such ticks are measured, so a member that is down or cut off, and requests no leases, does not count as lagging.
+// measure starts to time how long a member takes to confirm a tick (a log entry) that was just committed for the
+// member's lease request. Only such ticks are timed. A member that is down or cut off requests no leases, and therefore
+// does not count as lagging.
 func (c *contacts) measure(id string, tick uint64, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,9 +72,9 @@ func (c *contacts) measure(id string, tick uint64, o *Options) {
 	}
 }
 
-// recordRequest records a lease request. If the process has still not confirmed the tick of an earlier request after
-// lagAfter, that tick counts as late. If the process reports that it lags, the leader marks it as lagging without a
-// measurement.
+// recordRequest records that a member has requested a lease. If the tick of the member's earlier request is still
+// unconfirmed after lagAfter, that tick counts as late. If saysItLags is true, the member itself has reported that it
+// lags, and is marked as lagging without a measurement.
 func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,8 +90,9 @@ func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	}
 }
 
-// lagging returns the members to which the leader refuses leases. It returns none if the leader itself or most of the
-// responding members lag, because the fault is then not in individual members.
+// lagging returns the members to which the leader refuses leases because they apply the log too slowly. It returns no
+// members if the leader itself lags, or if most of the responding members lag, because the fault is then not in
+// individual members.
 func (s *replica) lagging(f *leadership) map[string]bool {
 	c, o := &f.contacts, s.o
 	if hasSlowDisk, _ := s.ownLag.state(); hasSlowDisk || c.now().Sub(s.machine.lastPurge()) > purgesMatterFor {
@@ -97,7 +102,8 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	defer c.mu.Unlock()
 	lagging, responding, now := map[string]bool{}, 1, c.now() // responding starts at 1, for the leader
 	for id, m := range c.byID {
-		// A member whose disk fails no longer responds to raft, but still asks for leases.
+		// Skip the leader, and any member that has neither responded to raft nor asked for a lease lately. Both times
+		// matter, because a member whose disk fails no longer responds to raft, but still asks for leases.
 		if id == s.id || min(now.Sub(m.responded), now.Sub(m.asked)) > o.ReplaceAfter {
 			continue
 		}

@@ -10,12 +10,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// leadership is one period in which this node is the leader. It records the leases
-// that were granted in it.
+// leadership is one period in which this node is the leader. It records the leases that were granted during the period.
 type leadership struct {
-	id string // random
-	// open is set once this node has applied an entry of its own term, and with it all entries that earlier leaders
-	// committed. Only then does the state machine have the length of the longest lease that those leaders may have
+	id string // a random id of this period
+	// open is set once this node has applied a log entry of its own term, and therefore also all entries that earlier
+	// leaders committed. Until then, the state machine may lack the longest lease length that the earlier leaders have
 	// granted.
 	open atomic.Bool
 
@@ -31,8 +30,8 @@ type leadership struct {
 	mu       sync.Mutex // guards all below
 	grants   grants
 	removing map[string]bool
-	gone     map[string]time.Time // when a member was first missing
-	late     map[string]time.Time // when a member last failed to become a voter
+	gone     map[string]time.Time // when each missing member was first found missing from gossip
+	late     map[string]time.Time // when the promotion of each member to voter last failed
 }
 
 // watchLeadership updates s.leadership whenever this node gains or loses the leadership. raft blocks until each
@@ -58,10 +57,10 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 	}
 }
 
-// newLeadership returns the record of a leadership that has just begun. It reads raft's current term, which may already
-// be higher than the term of the election that this node has just won. Recording that higher term is safe, because this
-// node cannot be acting as the leader in it: before raft could start another leadership, it would have to notify
-// watchLeadership that this one has ended, and watchLeadership is still busy with this call.
+// newLeadership returns the record of a leadership that has just begun. It records raft's current term, which may
+// already be higher than the term of the election that this node has just won. That is safe, because this node cannot
+// be the leader in the higher term yet. To become the leader again, raft must first notify watchLeadership that the
+// current leadership has ended, and watchLeadership receives nothing until newLeadership returns.
 func (s *replica) newLeadership() *leadership {
 	f := &leadership{
 		id: rand.Text(), term: s.raft.CurrentTerm(), began: s.o.Now(),
@@ -70,8 +69,8 @@ func (s *replica) newLeadership() *leadership {
 		writers:  writers{horizons: map[string]uint64{}},
 		removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
 	}
-	// Count each member's silence from the last tick, so that repeated elections do not keep postponing the replacement
-	// of a silent voter.
+	// Treat each member as if it had last responded at the time of the last tick, not at this election. Otherwise
+	// repeated elections would keep postponing the replacement of a silent voter.
 	for _, m := range s.members() {
 		f.contacts.of(string(m.ID)).responded = f.grants.inherited
 	}
@@ -79,8 +78,8 @@ func (s *replica) newLeadership() *leadership {
 	return f
 }
 
-// leaseLeft returns how much longer a member may hold a lease. It considers only the leases whose ticks are already in
-// the log.
+// leaseLeft returns how much longer a member may hold a lease. It ignores the leases that future ticks will grant (see
+// grants.remaining).
 func (f *leadership) leaseLeft(id string, now time.Time, largest time.Duration) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,9 +87,9 @@ func (f *leadership) leaseLeft(id string, now time.Time, largest time.Duration) 
 }
 
 // beginRequest records that a member's lease request is in progress, and returns a function to call when the request
-// ends. It fails if the node is not a member or is being removed. It must be called before the tick is proposed: a
-// purge that is committed between the tick and the grant has to wait for this member, and the member must not be
-// removed meanwhile.
+// ends. It fails if the requesting node is not a member or is being removed. Call it before proposing the tick for the
+// lease, for two reasons. A purge that is committed between the tick and the grant has to wait for this member. And the
+// member must not be removed during that time.
 func (f *leadership) beginRequest(h holder, s *replica) (answered func(), err error) {
 	_, largest := s.machine.leases()
 	f.mu.Lock()
@@ -148,8 +147,8 @@ func (f *leadership) recordVoteAttempt(id string, err error, now time.Time) {
 	}
 }
 
-// leads returns this node's leadership, or errNotLeader if it is not the leader or has
-// not applied all entries of earlier leaders yet.
+// leads returns this node's current leadership. It returns errNotLeader if this node is not the leader, or has not yet
+// applied all log entries of earlier leaders.
 func (s *replica) leads() (*leadership, error) {
 	if f := s.leadership.Load(); f != nil && f.open.Load() {
 		return f, nil

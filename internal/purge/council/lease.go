@@ -35,8 +35,8 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 		return tick{}, errNotLeader
 	}
 	if s.lagging(f)[h.member] {
-		// Wait for a tick before refusing. The tick may show that most other members lag too. In that case no member is
-		// refused, and this one gets its lease.
+		// The member lags, but wait for one more tick before refusing the lease. That tick may show that most other
+		// members lag too. In that case the leader refuses no member, and grants this lease.
 		if got := s.measuredTick(ctx, f, h); got.err != nil || s.lagging(f)[h.member] {
 			return tick{}, cmp.Or(got.err, errLagging)
 		}
@@ -53,13 +53,15 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	case !f.grant(h, s):
 		return tick{}, errNotLeader
 	}
-	// Schedule all members' next requests for the same moment, so that one tick serves them all.
+	// Schedule all members' next lease requests for the same moment, so that one log entry (a tick) serves all of the
+	// requests.
 	every := renewEvery(got.lease)
 	got.next = every - s.o.Now().Sub(f.began)%every
 	return got, nil
 }
 
-// measuredTick waits for the next tick, and measures how long another member takes to apply it.
+// measuredTick waits for the next tick. If h is another member than this node, measuredTick also starts to time how
+// long that member takes to apply the tick.
 func (s *replica) measuredTick(ctx context.Context, f *leadership, h holder) tick {
 	got := s.ticks.next(ctx)
 	if got.err == nil && h.member != s.id {
@@ -88,7 +90,7 @@ func (s *replica) retryAfter(err error) time.Duration {
 	switch {
 	case errors.Is(err, errLagging):
 		return s.o.renewEvery()
-	case !s.lease.isReady(): // a starting node is not ready without a lease
+	case !s.lease.isReady(): // retry sooner, because a starting node is not ready until it has a lease
 		return min(s.o.renewEvery()/4, s.o.Heartbeat/20)
 	}
 	return s.o.renewEvery() / 4
@@ -98,7 +100,7 @@ func (s *replica) retryAfter(err error) time.Duration {
 // counts from just before the request was sent. The lease becomes valid once this node has applied the log up to the
 // leader's tick.
 func (s *replica) renewLease() (wait time.Duration, err error) {
-	// Give up on an unresponsive leader while the current lease still runs.
+	// Time out after half a lease, so that the node gives up on an unresponsive leader before its current lease ends.
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Lease/2)
 	defer cancel()
 	sent := s.o.Now()

@@ -14,7 +14,8 @@ import (
 // This file lets a leader tell later leaders which members hold no lease. Otherwise the first purges after each
 // election would wait for all members that have left. docs/dev/purge.md has the proof.
 
-// memberSum is a hash of a raft id. Ticks list members by this hash.
+// memberSum is a hash of a member's raft id. The log entries that list members without a lease (ticks) store these
+// hashes instead of the ids.
 type memberSum uint64
 
 func sumOfMember(id string) memberSum {
@@ -22,13 +23,13 @@ func sumOfMember(id string) memberSum {
 	return memberSum(binary.LittleEndian.Uint64(sum[:]))
 }
 
-// appendLeaseless appends to a tick the leader's term and the list of members without a lease. A listed member holds no
-// lease from this tick or an earlier one, and will never be granted one on the basis of those ticks. Older releases
-// ignore these bytes.
+// appendLeaseless appends the leader's term and the list of members without a lease to an encoded tick. A listed member
+// holds no lease from this tick or from an earlier tick, and will never be granted a lease on the basis of those ticks.
+// Older releases ignore the appended bytes.
 //
-// appendLeaseless may be called only by the goroutine that proposes the ticks for leases, and only after that goroutine
-// has dequeued the lease requests that this tick serves. All requests that arrive afterwards are then served by later
-// ticks, so the list stays true.
+// Only the goroutine that proposes the ticks for leases may call appendLeaseless, and it must first dequeue the lease
+// requests that this tick serves. Any request that arrives afterwards is served by a later tick, so the list stays
+// true.
 func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest time.Duration) []byte {
 	tick = binary.LittleEndian.AppendUint64(tick, f.term)
 	for _, m := range members {
@@ -39,8 +40,8 @@ func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest
 	return tick
 }
 
-// readLeaseless reads the list that appendLeaseless wrote. term is the term of the tick's log entry. It returns nil if
-// the list was made in a different term.
+// readLeaseless reads the list of members without a lease that appendLeaseless wrote. term is the term of the tick's
+// log entry. The result is nil if the list was made in a different term.
 func readLeaseless(r *wire.Reader, term uint64) (all []memberSum) {
 	if r.Uint64() != term {
 		return nil
@@ -52,7 +53,8 @@ func readLeaseless(r *wire.Reader, term uint64) (all []memberSum) {
 }
 
 // inheritLeaseless records that the listed members hold no lease from an earlier leader. The list comes from the tick
-// just before one of this leader's own ticks, and so covers all ticks of earlier leaders.
+// that precedes one of this leader's own ticks in the log. No earlier leader has a tick after that one, so the list
+// covers the leases of all earlier leaders.
 func (f *leadership) inheritLeaseless(leaseless []memberSum, members []raft.Server) {
 	if len(leaseless) == 0 {
 		return

@@ -41,7 +41,7 @@ func (s *replica) votes() bool {
 	return false
 }
 
-// isLastMember reports whether no other live member could take the vote.
+// isLastMember reports whether this node is the only live member that is allowed to vote.
 func (c *Council) isLastMember(s *replica) bool {
 	for _, n := range c.directory() {
 		if n.RaftID != c.id && n.isPresent() && !n.NoVote && memberOf(s.members(), n.RaftID) {
@@ -51,9 +51,8 @@ func (c *Council) isLastMember(s *replica) bool {
 	return true
 }
 
-// Forget removes a member that is gone for good, so that purges no longer wait for
-// it. It returns when the removal is committed, which can take until the member's
-// last lease has ended.
+// Forget removes a member that is gone for good, so that purges no longer wait for that member. Forget returns when the
+// removal is committed, which can take until the member's last lease has ended.
 func (c *Council) Forget(ctx context.Context, name string) error {
 	s, err := c.present()
 	if err != nil {
@@ -74,7 +73,7 @@ func (c *Council) Forget(ctx context.Context, name string) error {
 	return nil
 }
 
-// forget removes all members with the given node name. It returns errNotLeader unless this node is the leader.
+// forget removes all members with the given node name. If this node is not the leader, it returns errNotLeader.
 func (s *replica) forget(ctx context.Context, name string) error {
 	f, err := s.leads()
 	if err != nil {
@@ -114,7 +113,9 @@ func (s *replica) removeGone(ctx context.Context, f *leadership, id string) erro
 		}
 	}
 	done := make(chan error, 1)
-	if !s.spawn(func() { // the removal may outlive ctx, and the member must get no lease until it ends
+	// Remove the member in a goroutine, because the removal may outlive ctx, and the member must get no lease until the
+	// removal ends.
+	if !s.spawn(func() {
 		defer f.endRemoval(id)
 		done <- s.raft.RemoveServer(raft.ServerID(id), 0, s.o.Heartbeat).Error()
 	}) {

@@ -13,37 +13,39 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// logs stores raft's log, term and vote on the node's disk. raft panics when some of
-// these operations fail, so they are retried until the disk works again.
+// logs stores raft's log, term and vote on the node's disk. raft panics when certain disk operations fail, so logs
+// retries those operations until the disk works again.
 type logs struct {
 	disk    Disk
-	failing func(error)         // called with every disk error
-	silence func(bool)          // called with true when raft starts to wait for the disk, and with false afterwards
+	failing func(error) // called with every disk error
+	// silence stops and resumes the node's raft traffic. It is called with true when raft is held up by a slow or
+	// failing disk, and with false afterwards.
+	silence func(bool)
 	ticked  func()              // called before a tick is stored
 	stored  func(time.Duration) // called with the time that a write of entries took
-	// deferred may take over the write of new entries and do it in the background. It returns true if it does. If
-	// deferred is nil, all writes are synchronous.
+	// deferred is a function that may take over the write of new entries and do it in the background. The function
+	// returns true if it has taken over the write. If deferred is nil, all writes are synchronous.
 	deferred  atomic.Pointer[func(entries []*raft.Log, set [][2][]byte) bool]
 	closing   <-chan struct{}
-	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
-	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk
+	slowAfter time.Duration // a disk operation that takes longer than this counts as failing; 0 means no limit
+	aborted   chan struct{} // closed when persist has ended raft's goroutine, which was waiting for the disk
 	abortOnce sync.Once
-	long      chan struct{} // signals that grown has reached enough; buffered for one value
-	enough    int64         // growth in bytes that triggers a compaction
+	long      chan struct{} // signals that the log is due for compaction; buffered for one value
+	enough    int64         // the log is due for compaction once it has grown by this many bytes
 
 	mu          sync.Mutex // guards all below
-	first, last uint64     // 0: the log is empty
+	first, last uint64     // the indexes of the oldest and the newest entry; 0 if the log is empty
 	edge        uint64     // the highest index that any write, even a failed one, may have stored
 	grown       int64      // bytes written since the last compaction
-	voteTerm    []byte     // the term of a vote, kept until Set writes it together with the candidate
+	voteTerm    []byte     // the term of a vote, held back until Set writes it together with the vote's candidate
 }
 
-var errNotFound = errors.New("not found") // raft compares this text
+var errNotFound = errors.New("not found") // raft recognizes this error by its text
 
 // diskPause is the time between attempts on a failing disk.
 const diskPause = 200 * time.Millisecond
 
-// openLogs opens the log on a disk. closing ends the retries on a failing disk.
+// openLogs opens the log on a disk. Retries on a failing disk stop when the channel closing is closed.
 func openLogs(d Disk, failing func(error), closing <-chan struct{}) (*logs, error) {
 	l := &logs{
 		disk: d, failing: failing, silence: func(bool) {}, ticked: func() {}, stored: func(time.Duration) {},
@@ -121,9 +123,9 @@ func encodeLog(e *raft.Log) []byte {
 // StoreLog implements raft.LogStore.
 func (l *logs) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 
-// StoreLogs implements raft.LogStore. In the same atomic write it deletes all old entries from the first new index on,
-// so that a replaced tail is never left half deleted. It also deletes the entries of an earlier failed write, because
-// they may have reached the disk.
+// StoreLogs implements raft.LogStore. The new entries replace all old entries at or after the first new index. One
+// atomic write deletes the old entries and stores the new ones, so that the end of the log is never left half deleted.
+// The write also deletes the entries of an earlier failed write, because those entries may have reached the disk.
 func (l *logs) StoreLogs(entries []*raft.Log) error {
 	if slices.ContainsFunc(entries, isTick) {
 		l.ticked()
@@ -172,9 +174,9 @@ func (l *logs) writeEntries(entries []*raft.Log, drop, set [][2][]byte) error {
 	return l.watchSlow(func() error { return l.disk.Write(drop, set) })
 }
 
-// DeleteRange implements raft.LogStore. raft deletes the newest entries only in order to replace them, so DeleteRange
-// ignores such a request, and StoreLogs deletes and replaces the entries in one write. With two writes, a failure of
-// the second would leave raft with a wrong last index until it restarts.
+// DeleteRange implements raft.LogStore. It deletes only the oldest entries, and ignores a request to delete the newest.
+// raft makes such a request only in order to replace those entries, and StoreLogs then deletes and replaces them in one
+// write. If these were two writes and the second failed, raft would have a wrong last index until it restarts.
 func (l *logs) DeleteRange(from, to uint64) error {
 	l.mu.Lock()
 	first, last := l.first, l.last
@@ -202,8 +204,9 @@ const (
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// Set implements raft.StableStore. It writes a vote's candidate and term in one write. If only the new term reached the
-// disk, it would be paired with the old candidate, and record a vote that the node never cast.
+// Set implements raft.StableStore. When raft stores the candidate of a vote, Set stores the vote's term in the same
+// write. With separate writes, the new term could reach the disk alone. Together with the old candidate, it would then
+// record a vote that the node never cast.
 func (l *logs) Set(key, value []byte) error {
 	set := [][2][]byte{pair(stableKeys+string(key), value)}
 	l.mu.Lock()
@@ -271,9 +274,9 @@ func (l *logs) watchSlow(do func() error) error {
 	return err
 }
 
-// persist repeats do until it succeeds. Meanwhile the node stops its raft traffic, because raft's heartbeats would
-// otherwise keep the other nodes from replacing a leader that is blocked. If the council closes first, persist ends
-// raft's goroutine: returning an error would make raft panic, and returning success would be wrong.
+// persist repeats the disk operation do until it succeeds. Meanwhile the node stops its raft traffic, because the
+// heartbeats of a blocked leader would keep the other nodes from replacing that leader. If the council closes first,
+// persist ends raft's goroutine: returning an error would make raft panic, and returning success would be wrong.
 func (l *logs) persist(do func() error) {
 	err := l.watchSlow(do)
 	if err == nil {

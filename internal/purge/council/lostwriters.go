@@ -11,36 +11,41 @@ import (
 	"time"
 )
 
-// LateWrites lists the delays after which the objects of a write are purged again if S3's response to the write never
-// arrived. S3 may keep working on a request for minutes, especially on a copy or on the completion of a multipart
-// upload.
+// LateWrites applies to a write whose response from S3 never arrived. It lists the delays after which the written
+// objects are purged again. S3 may keep working on a request for minutes, especially on a copy or on the completion of
+// a multipart upload.
 var LateWrites = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
 
 var errAwaitsHorizons = fmt.Errorf("%w yet: the writers have not sent their horizons", errNotLeader)
 
-// writers is a leader's record of the members that may have claims, that is, writes to exclusive buckets in progress.
-// It is not passed on to the next leader.
+// writers is the leader's record of the members that may have writes to exclusive buckets in progress. The next leader
+// does not inherit this record.
 type writers struct {
-	lost     map[fact]*lostClaim // used only by the goroutine that proposes ticks
-	isUrgent atomic.Bool         // a member's lease is about to end, so no tick may wait for horizons
+	// lost holds the claims (announced writes to a bucket) of members without a lease. Only the goroutine that proposes
+	// ticks uses it.
+	lost map[fact]*lostClaim
+	// isUrgent is set when a member's lease is about to end. The leader then stops delaying its ticks to wait for the
+	// members' horizons.
+	isUrgent atomic.Bool
 
 	mu       sync.Mutex
-	horizons map[string]uint64 // by raft id
+	horizons map[string]uint64 // the highest horizon (see horizon.go) of each member, by raft id
 }
 
-// lostClaim is the record of a claim whose member has no lease.
+// lostClaim is the leader's record of a member that has lost its lease while it had a claim on a bucket, that is, while
+// it may have been writing to the bucket.
 type lostClaim struct {
 	since  time.Time
 	number uint64 // the claim's log index when the loss was detected
-	merges int    // the number of merged marks committed so far
+	merges int    // how many times the bucket has been marked for revalidation so far
 }
 
 func (l lostClaim) isDue(now time.Time) bool {
 	return l.merges == 0 || now.Sub(l.since) >= LateWrites[l.merges-1]
 }
 
-// recordRequest records the horizon and the urgency of a lease request. A node that runs 0.6.0 sends no horizon, so the
-// leader's applied index is used in its place.
+// recordRequest records what a lease request says about the sender: its horizon (see horizon.go), and whether its lease
+// is about to end. A node that runs 0.6.0 sends no horizon, so the leader's applied index is used instead.
 func (w *writers) recordRequest(from string, q *request, applied uint64) {
 	w.raiseHorizon(from, *cmp.Or(q.Horizon, &applied))
 	if q.Urgent {
@@ -48,8 +53,9 @@ func (w *writers) recordRequest(from string, q *request, applied uint64) {
 	}
 }
 
-// raiseHorizon records a member's horizon, and returns the member's highest horizon so far. What a member has promised
-// with a horizon stays true, so the highest one can be kept whatever the order of arrival.
+// raiseHorizon records a member's horizon (a log index, see horizon.go), and returns the member's highest horizon so
+// far. The promise that a horizon makes stays true for ever, so keeping the highest horizon is safe even if requests
+// arrive out of order.
 func (w *writers) raiseHorizon(member string, horizon uint64) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -57,16 +63,16 @@ func (w *writers) raiseHorizon(member string, horizon uint64) uint64 {
 	return w.horizons[member]
 }
 
-// tickTerms holds the values for the next tick: the length of the leases that it grants, and the horizon that it
-// records. Both depend on the writes that members may have in progress.
+// tickTerms holds the two values that the leader writes into the next tick: the length of the leases that the tick
+// grants, and a horizon (see horizon.go). Both values depend on the writes that members may have in progress.
 type tickTerms struct {
 	lease   time.Duration
-	horizon uint64 // valid for all members
+	horizon uint64 // a log index that is a valid horizon for all members
 }
 
-// cover protects against writes whose purges may be missing from the log. It commits merged marks, which make all nodes
-// revalidate the affected buckets. Only the leader's goroutine that proposes ticks may use it, and only after that
-// goroutine has dequeued the waiting lease requests.
+// cover protects against writes whose purges may be missing from the log. It commits merged marks: log entries that
+// make all nodes revalidate the affected buckets. Only the leader's goroutine that proposes ticks may use a cover, and
+// that goroutine must first dequeue the waiting lease requests.
 type cover struct {
 	*leadership
 	o         *Options
@@ -75,10 +81,11 @@ type cover struct {
 	apply     applyFunc
 }
 
-// commit commits the merged marks that must precede the next tick for leases, and returns the lease length and the
-// horizon for that tick.
+// commit prepares the next tick for leases. It marks for revalidation the buckets that may have unpurged writes, and
+// returns the lease length and the horizon for the tick.
 func (c cover) commit(ctx context.Context) (tickTerms, error) {
-	// Read the applied index before the claims, so that any claim that is missing from the list has a higher index.
+	// Read the applied index before the claims (the members' announced writes). Any claim that is then missing from the
+	// list was committed at a higher index than the one read here.
 	applied := c.o.State.Note().Applied
 	claims, now := c.machine.facts().claims(), c.o.Now()
 	isNew := now.Sub(c.began) < c.o.Lease/2 // members need time to request leases again after an election
@@ -90,8 +97,9 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	horizon := applied
 	var overdue []string
 	for claim := range claims {
-		// This member has lost its lease, and a merged mark already covers its writes. It has had no lease since that
-		// mark, and its next lease will come from a later tick, so its horizon can advance to the applied index.
+		// This member has lost its lease, and the leader has already marked its bucket for revalidation, which covers
+		// its writes. The member has had no lease since that mark, and its next lease will come from a later tick. So
+		// advance the member's horizon to the applied index.
 		if c.writers.lost[claim] != nil {
 			c.writers.raiseHorizon(claim.member, applied)
 			continue
@@ -105,21 +113,24 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	if len(overdue) == 0 {
 		return tickTerms{c.o.Lease, horizon}, nil
 	}
-	// A new leader usually receives the members' horizons soon, with their lease requests, and then needs no merged
-	// marks. So it waits, unless a member's lease is about to end.
+	// A new leader postpones the tick instead of marking the buckets for revalidation. The members' horizons usually
+	// arrive soon, with their lease requests, and make the marks unnecessary. The leader cannot postpone the tick if a
+	// member's lease is about to end.
 	if isNew && !c.writers.isUrgent.Load() {
 		return tickTerms{}, errAwaitsHorizons
 	}
 	c.o.Log.Warn("a node's writes may lack their purges: S3 confirms the cached responses once", "buckets", overdue)
 	_, err := proposeEdits(ctx, c.apply, overdue, nil)
-	// Grant no lease longer than shortestWait, because S3 may still complete a write after these marks.
+	// Grant no lease longer than shortestWait, because S3 may still complete a write after the buckets were marked for
+	// revalidation.
 	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err
 }
 
 // lostWriters handles the members that lost their lease while they were writing, and so may not have purged the written
-// objects. The names of those objects are only on the members' own disks. So lostWriters commits a merged mark for each
-// claimed bucket, which makes all nodes revalidate the whole bucket. It does so at once, and again after each delay in
-// LateWrites. Then the claim is dropped. A member that regains its lease purges the objects itself.
+// objects. Only those members have the objects' names, on their own disks. So lostWriters makes all nodes revalidate
+// each whole bucket that such a member has claimed for writing. It commits a merged mark for the bucket at once, and
+// again after each delay in LateWrites. After the last mark it drops the claim. A member that regains its lease purges
+// the objects itself.
 func (c cover) lostWriters(ctx context.Context, claims register) error {
 	now := c.o.Now()
 	_, largest := c.machine.leases()
@@ -145,12 +156,13 @@ func (c cover) lostWriters(ctx context.Context, claims register) error {
 	return nil
 }
 
-// lostClaims returns the claims of the members that have no lease, each with the leader's record of it. lostWriters
-// drops a claim after its last merged mark, but the drop has no effect if the member has renewed the claim meanwhile.
-// Such a claim gets a new record, so that its merged marks start again.
+// lostClaims returns the claims (announced writes to a bucket) of the members that have no lease, each with the
+// leader's record of the claim. A claim can outlast its last revalidation: lostWriters then tries to drop the claim,
+// but the drop has no effect if the member has renewed the claim meanwhile. lostClaims gives such a claim a new record,
+// so that the series of revalidations starts again.
 func (f *leadership) lostClaims(claims register, now time.Time, largest time.Duration) map[fact]*lostClaim {
-	// Check all members first, so that a concurrent lease request cannot make only some of a member's claims count as
-	// lost.
+	// Decide first which members have no lease. If this were checked for each claim in the loop below, a concurrent
+	// lease request could make only some of a member's claims count as lost.
 	isLeaseless := map[string]bool{}
 	for claim := range claims {
 		isLeaseless[claim.member] = f.leaseLeft(claim.member, now, largest) == 0

@@ -23,7 +23,7 @@ type machine struct {
 
 	mu       sync.Mutex // guards all below
 	state    *purge.State
-	observe  func(*purge.Step) // nil for none
+	observe  func(*purge.Step) // Options.Observe; may be nil
 	recent   recentPurges
 	register register
 	lease    time.Duration // the lease length in the newest tick
@@ -31,7 +31,8 @@ type machine struct {
 	purgedAt time.Time     // when the newest purge was applied
 	// leaseless lists the members without a lease, as of the newest tick. Snapshots do not include it.
 	leaseless []memberSum
-	// horizon is the highest horizon of any tick. Snapshots do not include it.
+	// horizon is the highest horizon (a log index, see horizon.go) that any tick has carried. Snapshots do not include
+	// it.
 	horizon uint64
 }
 
@@ -41,10 +42,10 @@ type appliedTick struct {
 	leaselessBefore []memberSum // the members that the previous tick listed as without a lease
 }
 
-// outcome is the result of one order in an entry.
+// outcome is the result of applying one order (purge) of a log entry.
 type outcome struct {
 	Number   uint64 // log index of the first order with the same id
-	Conflict bool   `json:",omitempty"` // that first order had different content
+	Conflict bool   `json:",omitempty"` // true if the order at Number has the same id but different content
 }
 
 // Apply implements raft.FSM. It returns []outcome for an entry of orders, and an
@@ -83,8 +84,8 @@ func (m *machine) Apply(l *raft.Log) any {
 	return nil
 }
 
-// purges applies an entry's orders, except those whose ids were used before, and adds them to step. All of them get the
-// entry's index. The caller holds mu.
+// purges applies the orders (purges) of a log entry, and adds them to the argument step. It skips any order whose id
+// was used before. All applied orders get the entry's log index. The caller holds mu.
 func (m *machine) purges(l *raft.Log, step *purge.Step) any {
 	orders, err := decodeOrders(l.Data[1:])
 	if err != nil {
@@ -138,8 +139,8 @@ func (m *machine) endStep(step *purge.Step) {
 	}
 }
 
-// retire detaches the machine from the node's purge state, which the next replica will use. This is needed because a
-// raft instance that hangs on a failed disk may still apply entries later.
+// retire detaches the machine from the node's purge state, which the next replica will use. A raft instance that hangs
+// on a failed disk may still apply entries later, and those entries must not reach that state.
 func (m *machine) retire() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -167,8 +168,8 @@ func (m *machine) facts() register {
 	return m.register
 }
 
-// commonHorizon returns the highest horizon (see horizon.go) that any applied tick has carried. It is valid for all
-// members.
+// commonHorizon returns the highest horizon (a log index, see horizon.go) that any applied tick has carried. That
+// horizon is valid for all members.
 func (m *machine) commonHorizon() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

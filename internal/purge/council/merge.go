@@ -2,8 +2,9 @@ package council
 
 import "github.com/hashicorp/raft"
 
-// mergeMarks merges the oldest purge marks into one if there are more than MaxMarks. It picks the bucket with the most
-// marks and merges half of them, so that the next merge is not due soon.
+// mergeMarks limits the number of purge marks, which are the node's records of past purges. If there are more than
+// MaxMarks, it picks the bucket with the most marks, and merges the older half of that bucket's marks into a single
+// mark. Merging so many keeps the next merge from being due soon.
 func (s *replica) mergeMarks() {
 	state := s.o.State
 	if state.AllFloors() <= s.o.MaxMarks {

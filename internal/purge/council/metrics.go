@@ -6,8 +6,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// counts are the council's metrics. A node may reopen its council with the same Set:
-// the counters continue, and the gauges are registered again.
+// counts are the council's metrics. If a node reopens its council with the same metrics.Set, the counters keep their
+// values, and the gauges are registered again.
 type counts struct {
 	purges, ticks, leaseErrors, diskErrors *metrics.Counter
 	complete                               *metrics.PrometheusHistogram

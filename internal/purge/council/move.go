@@ -2,9 +2,9 @@ package council
 
 import "errors"
 
-// move makes the node leave its council and join the council that the argument to describes. It fails unless the node's
-// current council has the id in the argument from. move is the only way to change councils, and a node never returns to
-// a council that it has left.
+// move makes the node leave its council and join another. The argument from is the id of the node's current council;
+// move fails if the node is in a different one. The argument to describes the new council. move is the only way to
+// change councils, and a node never returns to a council that it has left.
 func (c *Council) move(from [16]byte, to membership, found bool) error {
 	c.moving <- struct{}{}
 	defer func() { <-c.moving }()
@@ -12,7 +12,7 @@ func (c *Council) move(from [16]byte, to membership, found bool) error {
 	if err != nil {
 		return err
 	}
-	if to.council != own.council { // otherwise only the replica has to start
+	if to.council != own.council { // if the council stays the same, only the replica has to be started
 		if err := saveMembership(c.o.Disk, to, found); err != nil {
 			return errors.Join(err, c.startReplica(own))
 		}
@@ -20,8 +20,8 @@ func (c *Council) move(from [16]byte, to membership, found bool) error {
 	return c.startReplica(to)
 }
 
-// stopReplica stops this node's replica, provided that the id of the node's council still equals the argument from. The
-// caller holds the lock c.moving.
+// stopReplica stops this node's replica. The argument from is the id of the council that the caller expects the node to
+// be in; stopReplica fails if the node is in a different one. The caller holds the lock c.moving.
 func (c *Council) stopReplica(from [16]byte) (own membership, err error) {
 	c.mu.Lock()
 	old, own := c.replica, c.own

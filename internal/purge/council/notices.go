@@ -9,26 +9,26 @@ import (
 // notices tells followers about a commit at once, because every purge waits until all members have applied it. raft
 // itself would send the commit index only with the next entry, or after its CommitTimeout.
 //
-// A notice is an AppendEntries request without entries, like the request that raft sends after that timeout. It refers
-// to the last entry that the follower has acknowledged and commits nothing beyond it, so it does no harm if a notice is
-// lost, delayed or reordered (Raft paper, figure 2).
+// A notice is an AppendEntries request without entries, like the request that raft sends after CommitTimeout. A notice
+// refers to the last entry that the follower has acknowledged, and commits no later entry. A lost, delayed or reordered
+// notice therefore does no harm (Raft paper, figure 2).
 type notices struct {
 	raft    *raft.Raft
 	network *raft.NetworkTransport
 
 	mu        sync.Mutex // guards all below
 	term      uint64
-	followers map[raft.ServerID]*follower // in that term
+	followers map[raft.ServerID]*follower // the state of each follower in the term above
 	closed    bool
 	sending   sync.WaitGroup
 }
 
-// follower is the state of one member's log, as it was acknowledged in one term.
+// follower is the leader's record of how much of the log one member has acknowledged in one term.
 type follower struct {
 	// notice is the template for the member's next notice. Its PrevLogEntry is the last entry that the member has
 	// acknowledged, and its LeaderCommitIndex is the highest commit index that was sent to the member.
 	notice raft.AppendEntriesRequest
-	busy   bool // a notice is under way
+	busy   bool // true while a notice is being sent to the member
 }
 
 // acknowledged records that a member has accepted one of raft's AppendEntries requests.
@@ -38,7 +38,7 @@ func (n *notices) acknowledged(id raft.ServerID, q *raft.AppendEntriesRequest) {
 		last := q.Entries[len(q.Entries)-1]
 		notice.PrevLogEntry, notice.PrevLogTerm, notice.Entries = last.Index, last.Term, nil
 	}
-	if notice.PrevLogEntry == 0 { // a heartbeat, which says nothing about the log
+	if notice.PrevLogEntry == 0 { // ignore a heartbeat, because it says nothing about the member's log
 		return
 	}
 	n.mu.Lock()
@@ -59,7 +59,7 @@ func (n *notices) acknowledged(id raft.ServerID, q *raft.AppendEntriesRequest) {
 	n.start(id, f)
 }
 
-// committed sends notices after the commit index has advanced.
+// committed tells the followers the new commit index. Call it after the commit index has advanced.
 func (n *notices) committed() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -68,7 +68,8 @@ func (n *notices) committed() {
 	}
 }
 
-// start sends a notice to a follower if one is due and none is under way. The caller holds mu.
+// start sends the commit index to a follower in the background. It does nothing if the follower has no newer commit to
+// learn, or if a notice is already being sent to it. The caller holds mu.
 func (n *notices) start(id raft.ServerID, f *follower) {
 	if f.busy {
 		return
@@ -79,7 +80,7 @@ func (n *notices) start(id raft.ServerID, f *follower) {
 	}
 	f.busy = true
 	n.sending.Go(func() {
-		// An error is harmless, because raft also sends the commit index itself.
+		// Ignore an error, because raft also sends the commit index itself.
 		_ = n.network.AppendEntries(id, raft.ServerAddress(id), q, new(raft.AppendEntriesResponse))
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -88,10 +89,12 @@ func (n *notices) start(id raft.ServerID, f *follower) {
 	})
 }
 
-// next returns the notice that is due for a follower, or nil. The caller holds mu.
+// next returns the request that tells a follower a newer commit index, or nil if there is nothing to tell. The caller
+// holds mu.
 func (n *notices) next(f *follower) *raft.AppendEntriesRequest {
 	commit := min(n.raft.CommitIndex(), f.notice.PrevLogEntry)
-	// Read the term after the commit index, because a commit index from a later term may refer to different entries.
+	// Check the term after reading the commit index. If the term has changed, the commit index may refer to other
+	// entries than those that the follower has acknowledged, and must not be sent.
 	if n.closed || commit <= f.notice.LeaderCommitIndex || n.raft.CurrentTerm() != f.notice.Term {
 		return nil
 	}

@@ -15,13 +15,13 @@ import (
 // Member is a node as gossip lists it.
 type Member struct {
 	Name        string
-	RaftID      string // "" until the node has announced it
+	RaftID      string // "" until the node has announced its raft id through gossip
 	PeerAddress string
 	Zone        string   // "" if unknown
-	Council     [16]byte // zero if it belongs to none
-	Draining    bool     // it is leaving or has left
-	Failed      bool     // gossip gets no response from it
-	NoVote      bool     // it must not become a voter
+	Council     [16]byte // the id of the node's council; zero if the node belongs to no council
+	Draining    bool     // true if the node is leaving or has left the cluster
+	Failed      bool     // true if the node does not respond to gossip
+	NoVote      bool     // true if the node must not become a voter
 	// IgnoresHorizons is set for a node that runs release 0.6.0 or older. As the leader, such a node would grant leases
 	// even while a member has writes whose purges are not committed (see horizon.go).
 	IgnoresHorizons bool
@@ -39,10 +39,10 @@ type Options struct {
 	// Default: a random id stored on the disk.
 	DiskID [16]byte
 
-	// Founder is set on the one node that may found the council. That node founds it once the Directory lists Expect
-	// nodes, including itself, and none of them has a council. It starts as the only voter.
+	// Founder is set on the one node that may found the council. That node founds the council once the Directory lists
+	// Expect nodes, including the founder, and none of them has a council. The founder starts as the only voter.
 	Founder bool
-	Expect  int // default 1
+	Expect  int // the number of nodes that must be running before a council is founded; default 1
 	// Elect makes the nodes choose the founder by a ballot, with a quorum of Expect nodes. DefaultFounder is the name
 	// of the node that has Founder set. While the Directory lists that node, no other node proposes itself.
 	Elect          bool
@@ -52,20 +52,20 @@ type Options struct {
 	// that the leader does not make it a voter.
 	NoVote bool
 
-	// Alone is set on a node without peers. It opens and accepts no connections.
+	// Alone is set on a node without peers. Such a node neither opens nor accepts connections.
 	Alone bool
 
-	// Lease is how long a node may serve cached objects after its last successful lease
-	// request. The leader's value applies to all. Default 5 s.
+	// Lease is how long a node may serve cached objects after its last successful lease request. The leader's setting
+	// applies to all members. Default 5 s.
 	Lease time.Duration
 	// ForgetAfter is how long a member must be gone before it is removed. Default 1 h.
 	ForgetAfter time.Duration
-	// ReplaceAfter is how long a voter may fail to respond to the leader before another member replaces it. Default 10
-	// s.
+	// ReplaceAfter is how long a voter may fail to respond to the leader before another member replaces that voter.
+	// Default 10 s.
 	ReplaceAfter time.Duration
-	// RecoverAfter enables the replacement of a lost council. The nodes found a new council once Expect nodes that may
-	// vote have had no leader for this long, and gossip lists no quorum of the voters. Setting it also makes two
-	// councils merge. Default: never.
+	// RecoverAfter enables the replacement of a lost council. The nodes found a new council when two conditions hold:
+	// at least Expect nodes that may vote have had no leader for this long, and gossip lists no quorum of the voters.
+	// If RecoverAfter is set, two councils that meet also merge. By default a council is never replaced.
 	RecoverAfter time.Duration
 	// Heartbeat is how long voters go without a heartbeat before they elect another
 	// leader. Default 1 s.
@@ -74,12 +74,13 @@ type Options struct {
 	// Directory returns the nodes that gossip lists, this one included. It must not
 	// block.
 	Directory func() []Member
-	// Changed returns a channel that is closed when the Directory changes. If it returns
-	// nil, the Directory is polled.
+	// Changed returns a channel that is closed when the Directory changes. If Changed returns nil, the Council polls
+	// the Directory.
 	Changed func() <-chan struct{}
 	// Announce publishes this node's council and raft id through gossip.
 	Announce func(council [16]byte, raftID string)
-	// Dial connects to ServeConn of the named node, and must fail if another node answers.
+	// Dial opens a connection to the named node, which passes the connection to ServeConn. Dial must fail if a
+	// different node answers at the address.
 	Dial func(ctx context.Context, node, address string) (net.Conn, error)
 
 	// SnapshotEvery is the number of entries after which the log is compacted.
@@ -90,14 +91,15 @@ type Options struct {
 	// one entry may name a thousand keys. Default 16 MiB.
 	SnapshotBytes int64
 
-	// MaxMarks is the number of purge marks above which the leader merges the oldest. Hard marks of single
-	// objects do not count. Default 200,000.
+	// MaxMarks limits the number of purge marks, which are the records of past purges. Above the limit, the leader
+	// merges the oldest marks. The marks of hard purges of single objects do not count. Default 200,000.
 	MaxMarks int
 
-	// Observe is called each time that State advances to a new log index, in the order of the log. After a restart it
-	// is called again for entries that it has already seen. It must not block. Default: none.
+	// Observe is called each time that State advances to a new log index, in the order of the log. After a restart,
+	// some entries are passed to Observe a second time. Observe must not block. Default: none.
 	Observe func(*purge.Step)
-	// HasEvents reports whether the log should carry the details of a bucket's purges. Default: false for all buckets.
+	// HasEvents reports whether the log should carry the details (purge.Details) from which events about a bucket's
+	// purges are made. Default: false for all buckets.
 	HasEvents func(bucket string) bool
 
 	Now     func() time.Time // default time.Now

@@ -8,8 +8,8 @@ import (
 
 var errTwoCouncils = errors.New("nodes of another council are running")
 
-// inOtherCouncils returns the sorted names of the running nodes that announce a council other than own. Purges do not
-// reach these nodes, so no purge is complete while there are any.
+// inOtherCouncils returns the sorted names of the running nodes that announce a different council than the argument
+// own. Purges do not reach these nodes, so no purge is complete while any such node is running.
 func (c *Council) inOtherCouncils(own [16]byte) (names []string) {
 	for _, m := range c.directory() {
 		if own != [16]byte{} && m.Council != [16]byte{} && m.Council != own && !m.Failed && m.Name != c.o.Name {

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// ownLag is a node's record of its own lag. The node reports the lag to each new leader, because a new leader has no
-// measurements yet, and would grant the node leases until it had some. It is safe for concurrent use.
+// ownLag is a node's own record of whether it applies the log too slowly. The node reports this to each new leader. A
+// new leader has no measurements yet, and would otherwise grant the node leases until it had measured the lag itself.
+// ownLag is safe for concurrent use.
 type ownLag struct {
 	mu         sync.Mutex
 	disk       lag
 	lastWrite  time.Duration
 	slowWrites int    // the number of consecutive slow writes
-	refusedBy  string // the leader that refused the latest lease request that got a response, or ""
+	refusedBy  string // the leader that refused this node a lease because of lag; "" once a lease is granted
 }
 
 // recordWrite records how long the node's disk took to write log entries.
@@ -25,9 +26,9 @@ func (l *ownLag) recordWrite(took time.Duration, o *Options) {
 	}
 }
 
-// slowWrite returns the duration of the last write if the disk is too slow for a leader, and otherwise 0. A leader's
-// disk delays each purge several times, so the limit is strict: ten consecutive writes that each take a tenth of a
-// heartbeat are too slow.
+// slowWrite returns the duration of the last disk write if this node's disk is too slow for a leader, and otherwise 0.
+// A leader's disk delays each purge several times, so the limit is strict: the disk is too slow after ten consecutive
+// writes that each take a tenth of a heartbeat.
 func (l *ownLag) slowWrite() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,11 +18,11 @@ type view struct {
 	nodes      map[string]Member        // the Directory, by name
 	gone       map[string]time.Duration // how long each member has been missing from gossip
 	silent     map[string]silence
-	lagging    map[string]bool          // the members that get no lease
+	lagging    map[string]bool          // the members that are refused leases because they lag
 	faster     []string                 // the voters that should take over from a slow leader
-	late       map[string]time.Duration // how long ago a member failed to become a voter
-	stopLeases func(id string) bool     // stops granting leases to a member; false if it may still hold one
-	largest    time.Duration            // the longest lease
+	late       map[string]time.Duration // how long ago each member's promotion to voter failed
+	stopLeases func(id string) bool     // stops granting leases to a member; returns false if it may still hold a lease
+	largest    time.Duration            // the longest lease length that was ever granted
 	o          *Options
 	votersIn   map[string]int // the number of voters in each zone; set by plan
 }
@@ -32,12 +32,12 @@ type verb byte
 
 const (
 	nothing verb = iota
-	add          // as a non-voter
+	add          // add a node as a non-voter
 	promote
 	demote
 	remove
-	transfer // transfer leadership to another voter
-	relieve  // transfer leadership to the named voter
+	transfer // transfer the leadership to a voter that raft chooses
+	relieve  // transfer the leadership to the voter in memberChange.id
 )
 
 type memberChange struct {
@@ -45,8 +45,8 @@ type memberChange struct {
 	id   string
 }
 
-// plan returns the next change that brings the members closer to their target. raft
-// accepts only one change at a time.
+// plan returns the next change that brings the members and voters closer to the desired set. It returns a single
+// change, because raft accepts only one change at a time.
 func (v *view) plan() memberChange {
 	v.votersIn = v.countVoters()
 	for _, next := range []func() memberChange{
@@ -90,8 +90,9 @@ func (v *view) unreachableLeader() memberChange {
 	return memberChange{relieve, slices.MinFunc(voters, byOrdinal)}
 }
 
-// newcomers plans the addition of a node that has joined this council but is not a member yet. That includes a former
-// member that has returned with a new disk. Nodes that may vote are added first.
+// newcomers plans to add a node to raft's members if the node has accepted an invitation to this council but is not a
+// member yet. Such a node may also be a former member that has returned with a new disk. Nodes that may vote are added
+// first.
 func (v *view) newcomers() memberChange {
 	var voting, others []string
 	for name, n := range v.nodes {

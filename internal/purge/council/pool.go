@@ -27,8 +27,8 @@ type idle struct {
 }
 
 const (
-	// maxIdle limits the idle connections to one member. It is high because each concurrent S3 write needs a connection
-	// for its purge, and a handshake costs more than all the other work for that write.
+	// maxIdle limits the number of idle connections to one member. The limit is high because each concurrent S3 write
+	// needs a connection for its purge, and opening a new connection costs more than all the other work for that write.
 	maxIdle = 128
 	// maxDoubtful is how many idle connections to a member are kept after a request to it has failed. The number is low
 	// because the idle connections may be stuck like the failed one, and each stuck connection makes one request time
@@ -42,7 +42,8 @@ func newPool(dial func(context.Context, string, hello) (net.Conn, error), now fu
 	return &pool{dial: dial, now: now, idle: make(map[string][]idle), busy: make(map[net.Conn]struct{})}
 }
 
-// get returns a connection, and whether it was used before.
+// get returns a connection to a member. The result used is true if the connection comes from the pool instead of a new
+// dial.
 func (p *pool) get(ctx context.Context, id string, h hello) (conn net.Conn, used bool, err error) {
 	p.mu.Lock()
 	if p.idle == nil {
@@ -98,7 +99,7 @@ func (p *pool) put(id string, conn net.Conn, healthy bool) {
 // holds mu.
 func (p *pool) sweep(now time.Time) {
 	for id, conns := range p.idle {
-		for len(conns) > 0 && now.Sub(conns[0].since) > idleFor { // the oldest is the first
+		for len(conns) > 0 && now.Sub(conns[0].since) > idleFor { // conns is sorted, longest idle first
 			conns[0].Close()
 			conns = conns[1:]
 		}
@@ -108,7 +109,8 @@ func (p *pool) sweep(now time.Time) {
 	}
 }
 
-// drop closes all connections, because the node leaves the council they belong to.
+// drop closes all connections. It is called when the node leaves a council, because each connection belongs to one
+// council.
 func (p *pool) drop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,8 +12,9 @@ import (
 	"rookery/internal/purge"
 )
 
-// Purge commits an order and waits until no node serves the purged objects any more, but no longer than wait. While a
-// quorum is running, it also waits for the election of a leader. The report shows the purge's progress.
+// Purge commits an order (a purge), and waits until no node serves the purged objects any more. The argument wait
+// limits this time. If a quorum is running but has no leader, Purge also waits for the election. The report shows the
+// purge's progress.
 //
 // If there is no quorum, the report's Number is 0. The order is then stored on this node's disk, and committed once
 // there is a quorum, even after a restart. The order is also stored if ctx ends before it is committed. Repeating an
@@ -27,7 +28,8 @@ func (c *Council) Purge(ctx context.Context, o purge.Order, wait time.Duration) 
 }
 
 // PurgeMany purges several orders as Purge does, and batches them into shared log entries. If an order's id was already
-// used for a different order, its report is nil and the error is ErrConflict; the other reports are valid.
+// used for a different order, the error is ErrConflict and the report for that order is nil. The other reports are
+// still valid.
 func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*Report, error) {
 	if err := checkOrders(orders); err != nil {
 		return nil, err
@@ -42,8 +44,8 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 	return reports, err
 }
 
-// submit commits the orders, or queues them if there is no quorum. With ErrConflict it still returns the reports; with
-// any other error it returns none.
+// submit commits the orders, or queues them if there is no quorum. If the error is ErrConflict, submit still returns
+// the reports. With any other error it returns no reports.
 func (c *Council) submit(
 	ctx context.Context, s *replica, orders []purge.Order, asked time.Time, wait time.Duration,
 ) ([]*Report, error) {
@@ -66,8 +68,8 @@ func (c *Council) submit(
 	return reports, conflict
 }
 
-// awaitReports waits until the committed orders are complete, but no longer than wait, counted from the argument asked.
-// It updates the orders' reports in place.
+// awaitReports waits until the committed purges are complete, and updates their reports in place. It gives up at the
+// time asked.Add(wait).
 func (c *Council) awaitReports(ctx context.Context, reports []*Report, asked time.Time, wait time.Duration) {
 	for i, r := range reports {
 		if r != nil && r.Number > 0 {
@@ -126,9 +128,9 @@ func (s *replica) commitQueued() {
 	}
 }
 
-// trackCommitted starts to track the queued purges that have just been committed. A queued purge has no effect if
-// another purge has used its id in the meantime. Its client was promised that it would be carried out, so
-// trackCommitted returns it with a new id, and the caller queues it again.
+// trackCommitted starts to track the queued purges that have just been committed. A queued purge has had no effect if
+// another purge used the same id in the meantime. The client was promised that the queued purge would be carried out,
+// so trackCommitted returns that purge with a new id, and the caller queues it again.
 func (s *replica) trackCommitted(batch []purge.Order, a *response) (again []purge.Order) {
 	for i, o := range a.Outcomes {
 		if !o.Conflict {
@@ -174,7 +176,7 @@ func (c *Council) progressInCouncil(ctx context.Context, id string) (*Report, er
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrUnknown, id)
 	}
-	if o.number > st.Applied { // the standing is older than the purge
+	if o.number > st.Applied { // the leader's standing predates the purge, so use this node's own state
 		st = s.ownStanding()
 	}
 	order := purge.Order{ID: id, Soft: o.soft, Scopes: o.scopes}

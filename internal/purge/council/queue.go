@@ -12,14 +12,14 @@ import (
 // queue holds the purges that wait for a quorum, on the disk and in memory.
 type queue struct {
 	disk Disk
-	// waiting is the number of queued purges, for /health and the metrics. It is atomic so that reading it need not
+	// waiting is the number of queued purges, for /health and the metrics. The field is atomic so that readers need not
 	// wait for mu, which is held during disk writes.
 	waiting atomic.Int64
 
 	mu     sync.Mutex
 	orders map[string]purge.Order
-	ids    []string // oldest first
-	bytes  int      // size of the orders
+	ids    []string // the ids of the queued purges, oldest first
+	bytes  int      // the total size of the queued orders
 }
 
 // maxQueued limits the number of queued purges. Further purges are refused.
@@ -52,8 +52,8 @@ func openQueue(d Disk) (*queue, error) {
 	return k, nil
 }
 
-// add stores orders. It returns ErrConflict if a queued order has the same id but
-// other content.
+// add queues purges and stores them on the disk. It returns ErrConflict if a queued purge has the same id as a new one,
+// but different content.
 func (k *queue) add(orders []purge.Order) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -98,8 +98,8 @@ func (k *queue) add(orders []purge.Order) error {
 	return nil
 }
 
-// remove deletes the committed orders from the queue, and adds the orders of the argument again to the queue. It does
-// both in one disk write.
+// remove deletes committed purges (the first argument) from the queue, and queues the purges in the second argument. It
+// makes both changes in one disk write.
 func (k *queue) remove(orders, again []purge.Order) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLog returns a logger that passes raft's messages to the given logger at debug level. raft logs unreachable
-// members and elections as errors, but it handles both itself, and the node's status shows them.
+// raftLog returns a logger that passes raft's messages to the given logger at debug level. raft reports unreachable
+// members and elections as errors, but these need no higher level: raft handles both itself, and the node's status
+// shows both.
 func raftLog(to *slog.Logger) hclog.Logger {
 	if !to.Enabled(context.Background(), slog.LevelDebug) {
 		return hclog.NewNullLogger()

@@ -6,22 +6,22 @@ import "rookery/internal/purge"
 // independently whether a purge repeats an earlier id.
 const maxRecent = 10_000
 
-// maxOrderBytes bounds the size of the scopes kept with the recent purges.
+// maxOrderBytes bounds the memory for the recent purges' scopes, which list the purged objects.
 const maxOrderBytes = 8 << 20
 
-// recentPurges are the newest purges by id.
+// recentPurges holds the newest purges, indexed by their ids.
 type recentPurges struct {
 	byID  map[string]recentPurge
-	ids   []string // oldest first
-	bytes int      // size of the scopes kept
-	shed  int      // how many of the oldest ids have no scopes any more
+	ids   []string // the ids of the recent purges, oldest first
+	bytes int      // the total size of the purges whose scopes are still kept
+	shed  int      // how many of the oldest purges have had their scopes dropped to save memory
 }
 
 type recentPurge struct {
 	number uint64
 	sum    [16]byte
 	soft   bool
-	scopes []purge.Scope // nil if dropped to save memory or restored from a snapshot
+	scopes []purge.Scope // what was purged; nil if dropped to save memory, or if restored from a snapshot
 }
 
 // add records an order unless its id is already recorded. It returns the first order that had this id.
@@ -34,7 +34,8 @@ func (k *recentPurges) add(o *purge.Order, number uint64) recentPurge {
 	return first
 }
 
-// put adds an order with a new id. It drops the oldest scopes and ids if they exceed their limits.
+// put adds a purge with a new id. Above maxOrderBytes, it drops the scopes (the lists of purged objects) of the oldest
+// purges. Above maxRecent, it drops the oldest purges entirely.
 func (k *recentPurges) put(id string, o recentPurge) {
 	if k.byID == nil {
 		k.byID = make(map[string]recentPurge)

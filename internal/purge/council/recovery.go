@@ -8,7 +8,8 @@ import (
 )
 
 // This file replaces a council whose voters are gone, if RecoverAfter is set. A node cannot distinguish voters that are
-// gone from voters behind a network partition, so two councils may exist afterwards. invitation.go merges them.
+// gone from voters behind a network partition, so the old council may survive beside its replacement. invitation.go
+// merges the two councils.
 
 // lostAfter is how long a node must be without a leader, while most voters are missing, before it reports the quorum as
 // lost.
@@ -18,13 +19,14 @@ const lostAfter = time.Minute
 type recovery struct {
 	c        *Council
 	proposer proposer
-	next     time.Time // time of the next attempt; zero until isDue schedules one
+	next     time.Time // the time of this node's next ballot; zero until isDue schedules it
 
-	chosen   string // the raft id of another node that the last attempt has chosen
+	chosen   string // the raft id of another node that the last ballot chose as the founder
 	chosenAt time.Time
 }
 
-// watchForLoss records when this node last had a leader, and takes part in a recovery, until the Council closes.
+// watchForLoss runs until the Council closes. It records when this node last had a leader, and helps to found a new
+// council if the current council is lost.
 func (c *Council) watchForLoss() {
 	var r *recovery
 	for pause.For(c.closing, c.o.Heartbeat) == nil {
@@ -42,8 +44,8 @@ func (c *Council) watchForLoss() {
 	}
 }
 
-// hasMissedQuorumFor reports whether this node has had no leader for at least d, and gossip lists too few voters to
-// elect one.
+// hasMissedQuorumFor reports whether this node has had no leader for at least the duration d, and gossip lists too few
+// voters to elect a leader.
 func (c *Council) hasMissedQuorumFor(d time.Duration) bool {
 	own, s, err := c.current()
 	switch {

@@ -8,31 +8,32 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// fact is one record about an exclusive bucket. If member is set, the fact is a claim: that member may have writes to
-// the bucket in progress. Otherwise the fact records that the bucket is exclusive, and that a merged mark has made the
-// nodes revalidate what they had cached from it before.
+// fact is one record about an exclusive bucket. There are two kinds. If the field member is set, the fact is a claim:
+// it says that the member may have writes to the bucket in progress. Otherwise the fact says that the bucket is
+// exclusive, and that the nodes have been told to revalidate everything that they cached from the bucket before it
+// became exclusive.
 type fact struct {
-	member string // raft id
+	member string // the raft id of the writing member; "" unless the fact is a claim
 	bucket string
-	origin uint64 // the origin ID; 0 in a claim
+	origin uint64 // the bucket's origin ID; 0 if the fact is a claim
 }
 
-// register maps each fact about exclusive buckets to the index of the log entry that last set it. It is a part of the
-// state machine.
+// register holds the facts (records) about exclusive buckets. It maps each fact to the index of the log entry that last
+// set the fact. The register is a part of the state machine.
 //
 // Nodes that run 0.5.0 must be able to ignore the register. So changes to the register are stored in the Extensions of
 // log entries that have no data. In a snapshot, the encoded register is stored as if it were the oldest purge id.
 type register map[fact]uint64
 
-// registerID is the prefix that marks the register among a snapshot's purge ids. No real id begins with this byte,
-// because ids are UTF-8.
+// registerID is the prefix of the pseudo id that holds the encoded register in a snapshot's list of purge ids. No real
+// id begins with this byte, because ids are UTF-8.
 const registerID = "\xff"
 
-// edit sets or drops a fact. A drop has no effect if the fact was set after the index dropUpTo, so a delayed drop
-// cannot remove a newer fact.
+// edit sets or drops a fact (a record about an exclusive bucket). A drop has no effect if the fact was set after the
+// log index dropUpTo, so a delayed drop cannot remove a newer fact.
 type edit struct {
 	fact
-	dropUpTo uint64 // 0 sets the fact
+	dropUpTo uint64 // 0 means that the edit sets the fact instead of dropping it
 }
 
 func appendFact(b []byte, f fact, number uint64) []byte {
@@ -40,8 +41,8 @@ func appendFact(b []byte, f fact, number uint64) []byte {
 	return binary.AppendUvarint(binary.LittleEndian.AppendUint64(b, f.origin), number)
 }
 
-// readFacts decodes the facts that appendFact has written, and passes them to the function each. It stops at the first
-// malformed fact.
+// readFacts decodes the facts that appendFact has written, and calls the callback each for every fact. It stops at the
+// first malformed fact.
 func readFacts(b []byte, each func(f fact, number uint64)) {
 	for r := wire.NewReader(b); !r.Done(); {
 		f, number := fact{member: r.Text(), bucket: r.Text(), origin: r.Uint64()}, r.Uvarint()
@@ -59,8 +60,8 @@ func encodeEdits(edits ...edit) (b []byte) {
 	return b
 }
 
-// with returns a copy of the register with the edits of the log entry at index applied. It does not change r, so
-// readers can keep using r without a lock.
+// with applies the edits of one log entry to a copy of the register, and returns the copy. index is the log index of
+// that entry. r itself does not change, so readers can keep using r without a lock.
 func (r register) with(edits []byte, index uint64) register {
 	next := register{}
 	maps.Copy(next, r)
@@ -74,14 +75,14 @@ func (r register) with(edits []byte, index uint64) register {
 	return next
 }
 
-// claims returns the facts that are claims.
+// claims returns only the claims, which are the records that a member may be writing to a bucket.
 func (r register) claims() register {
 	claims := maps.Clone(r)
 	maps.DeleteFunc(claims, func(f fact, _ uint64) bool { return f.member == "" })
 	return claims
 }
 
-// hasClaims reports whether a member has a claim on each of the buckets.
+// hasClaims reports whether a member has announced writes (see Register.Claim) to every one of the buckets.
 func (r register) hasClaims(member string, buckets []string) bool {
 	return !slices.ContainsFunc(buckets, func(b string) bool { return r[fact{member: member, bucket: b}] == 0 })
 }

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/purge"
 )
 
-// ownLease is this node's lease. Once it is released, no grant restores it.
+// ownLease is this node's lease. Once the node has released the lease, no grant from a leader restores it.
 type ownLease struct {
 	state     *purge.State
 	ready     chan struct{} // closed after the first grant
@@ -20,7 +20,8 @@ type ownLease struct {
 	released bool
 }
 
-// extend calls purge.State.Grant, unless the lease has been released.
+// extend extends the lease, so that it lasts for the given length from the time when the request was sent. It does
+// nothing if the lease has been released.
 func (l *ownLease) extend(council [16]byte, sent time.Time, length time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,15 +56,15 @@ func (l *ownLease) isReleased() bool {
 }
 
 // Release gives up this node's lease for good and then tells the leader, so that purges do not wait for the node after
-// it has stopped. It takes at most one heartbeat. If it fails, or if the leader runs 0.2.0, purges wait for this node
-// as they would for a failed node.
+// the node has stopped. Release takes at most one heartbeat. If Release fails, or if the leader runs 0.2.0, purges wait
+// for this node as they would for a failed node.
 //
 // No other Council may be opened on the same disk before Release has returned.
 func (c *Council) Release(ctx context.Context) error {
 	c.lease.release()
 	s, err := c.present()
 	if err != nil {
-		return nil // no leader waits for this node
+		return nil // this node is in no running council, so there is no leader to tell
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.o.Heartbeat)
 	defer cancel()
@@ -78,8 +79,9 @@ func (c *Council) Release(ctx context.Context) error {
 }
 
 // reportRelease tells the leader that this process holds no lease. The message includes the id of the current
-// leadership, which proves that the process was still running after the election. Any later process of this member
-// therefore starts after the election, and cannot have a lease from an earlier leader.
+// leadership, which proves that this process was still running after the leader's election. Any later process of this
+// member therefore starts after the election. So the leader can conclude that no process of this member holds a lease
+// from an earlier leader.
 func (s *replica) reportRelease(ctx context.Context) error {
 	st, err := s.fetchStanding(ctx)
 	if err != nil || st.Leadership == "" {
@@ -89,8 +91,9 @@ func (s *replica) reportRelease(ctx context.Context) error {
 	return err
 }
 
-// recordRelease records that a process holds no lease, and waits for the next tick, because ticks tell later leaders
-// which members hold no lease. It returns errNotLeader if the message was meant for another leadership.
+// recordRelease records that a process holds no lease. It then waits for the next tick, because that log entry tells
+// later leaders which members hold no lease. It returns errNotLeader if the argument leadership is not the id of this
+// node's current leadership.
 func (s *replica) recordRelease(ctx context.Context, h holder, leadership string) error {
 	f := s.leadership.Load()
 	if f == nil || f.id != leadership {

@@ -18,7 +18,7 @@ type replica struct {
 	// These fields belong to the Council, and outlast the replica.
 	o           *Options
 	id          string // this node's raft id
-	process     string // see Council.process
+	process     string // the random id of this process; see Council.process
 	host        replicaHost
 	lease       *ownLease
 	pool        *pool
@@ -36,7 +36,7 @@ type replica struct {
 	ticks      *ticks
 	tickTimes  tickTimes
 	notices    *notices
-	lastTick   atomic.Pointer[time.Time]  // see recordTick
+	lastTick   atomic.Pointer[time.Time]  // the latest time at which a tick may have reached this node's log
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
 	campaigns  campaigns
 	ownLag     ownLag
@@ -44,7 +44,7 @@ type replica struct {
 
 	ctx     context.Context
 	cancel  context.CancelFunc
-	life    sync.Mutex // guards shut and running.Go
+	life    sync.Mutex // guards shut, and is held during calls of running.Go
 	shut    bool
 	running sync.WaitGroup
 	down    chan struct{} // closed when raft has ended
@@ -85,8 +85,8 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	config := c.o.raft(c.id, notify)
 	s.network = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.stream, MaxPool: 3, Timeout: 3 * c.o.Heartbeat, Logger: config.Logger,
-		// No pipelining: with entries in flight to a follower that has a newer term, raft's
-		// sender and reader deadlock, and raft cannot be shut down.
+		// Disable pipelining. If entries are in flight to a follower that has a newer term, raft's goroutines that send
+		// and receive on the pipeline deadlock, and raft cannot be shut down.
 		MaxRPCsInFlight: 1,
 	})
 	if err := s.bootstrap(config, log, snaps, s.network); err != nil {
@@ -96,7 +96,8 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), s.network.Close())
 	}
-	s.notices = &notices{raft: s.raft, network: s.network} // raft calls no follower until watchLeadership runs
+	// Setting s.notices after raft has started is safe, because raft calls no follower until watchLeadership runs.
+	s.notices = &notices{raft: s.raft, network: s.network}
 	s.campaigns.attach(s.raft)
 	if c.o.NoVote {
 		disk.takeEntriesOf(s)
@@ -119,12 +120,12 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(id)
 	config.HeartbeatTimeout, config.ElectionTimeout = o.Heartbeat+electionSlack, o.Heartbeat+electionSlack
-	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late responses from a busy machine
+	config.LeaderLeaseTimeout = o.Heartbeat // long enough to tolerate late responses from a busy machine
 	// An idle leader sends each member a request after CommitTimeout, which costs CPU time on both sides. The timeout
-	// can be long, because the type notices tells the members about each commit at once. raft's request matters only if
-	// such a notice was lost.
+	// can be long, because notices.go tells the members about each commit at once. raft's own request matters only if
+	// that message was lost.
 	config.CommitTimeout = o.Heartbeat / 2
-	config.ShutdownOnRemove = false // a node that was removed in error is added again
+	config.ShutdownOnRemove = false // keep running, so that a node that was removed in error can be added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
 	config.SnapshotInterval = 30 * o.Heartbeat
 	config.NotifyCh = notify
@@ -133,8 +134,8 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	return config
 }
 
-// electionSlack is added to raft's election timeout, so that campaignNow can subtract it again. Shortening the timeout
-// makes raft check at once whether to start an election.
+// electionSlack is added to raft's election timeout, so that campaignNow can subtract it again. campaignNow does that
+// because raft checks at once whether to start an election whenever the timeout is shortened.
 const electionSlack = time.Millisecond
 
 // soleVoter reports whether this node is the only voter.
@@ -148,8 +149,8 @@ func (s *replica) soleVoter() bool {
 	return voters == 1 && s.votes()
 }
 
-// campaignNow makes a sole voter start its election without waiting for the timeout. It shortens the timeout slightly,
-// because raft checks a shortened timeout at once.
+// campaignNow makes the only voter start its election without waiting for the election timeout. It does so by
+// shortening the timeout slightly, which makes raft check at once whether to start an election.
 func (s *replica) campaignNow() {
 	shorter := s.raft.ReloadableConfig()
 	shorter.HeartbeatTimeout -= electionSlack
@@ -196,7 +197,7 @@ func (s *replica) close() {
 	}()
 	select {
 	case <-idle:
-	case <-s.logs.aborted: // raft's goroutine has ended, so pending proposals get no response
+	case <-s.logs.aborted: // stop waiting: raft's goroutine has ended, so pending proposals get no response
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -207,7 +208,7 @@ func (s *replica) close() {
 	}()
 	select {
 	case <-ended:
-	case <-s.logs.aborted: // raft's other goroutines may wait for the aborted one for ever
+	case <-s.logs.aborted: // stop waiting: raft's other goroutines may wait for ever for the aborted goroutine
 	}
 	close(s.down)
 	s.watch.Wait()
@@ -215,8 +216,7 @@ func (s *replica) close() {
 	s.machine.retire()
 }
 
-// spawn runs do in a goroutine that close waits for. It returns false if close has been
-// called.
+// spawn runs the function do in a goroutine that the method close waits for. It returns false if close has been called.
 func (s *replica) spawn(do func()) bool {
 	s.life.Lock()
 	defer s.life.Unlock()

@@ -11,7 +11,7 @@ import (
 type Report struct {
 	ID    string
 	Order purge.Order
-	// Number is the purge's index in the log; 0 while it waits for a quorum.
+	// Number is the purge's index in the log. It is 0 while the purge is queued because there is no quorum.
 	Number uint64
 	// Complete is set when no node can serve the purged objects any more.
 	Complete bool
@@ -26,7 +26,7 @@ type Progress struct {
 	// Excused is set if the node has not applied the purge, but its lease has certainly ended, so the purge need not
 	// wait for it.
 	Excused bool
-	// Took is the time from the purge request until the node reported it as applied.
+	// Took is the time from the purge request until the node reported that it had applied the purge.
 	Took time.Duration
 }
 
@@ -44,11 +44,11 @@ func (r *Report) Pending() []string {
 // Status is the state of the council as seen by this node.
 type Status struct {
 	ID      [16]byte // zero if the node has no council
-	Leader  string   // node name; "" if there is no leader, or this node has no contact with it
+	Leader  string   // the leader's node name; "" if there is no leader, or this node has no contact with it
 	Term    uint64
-	Voters  []string // names, sorted
-	Members []string // voters and non-voters, sorted
-	Applied uint64   // index that this node has applied
+	Voters  []string // the node names of the voters, sorted
+	Members []string // the node names of all voters and non-voters, sorted
+	Applied uint64   // the highest log index that this node has applied
 	Commit  uint64   // highest committed index that this node has seen
 	Lease   time.Duration
 	// Replaced lists, in sorted order, the voters whose nodes have returned with another disk, and so can no longer
@@ -75,6 +75,7 @@ var (
 	ErrNoMember = errors.New("no such member")
 	// ErrLeader means that the council has a leader, so no new council is needed.
 	ErrLeader = errors.New("the council has a leader")
-	// ErrAlive means that the member is alive and would be added again at once.
+	// ErrAlive means that the member cannot be forgotten, because it is alive and the leader would add it again at
+	// once.
 	ErrAlive = errors.New("the member is alive")
 )

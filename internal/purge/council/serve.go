@@ -11,8 +11,8 @@ import (
 	"rookery/internal/object"
 )
 
-// ServeConn serves a connection that another node has opened with Dial, and closes it.
-// peer is the node name in the other side's certificate.
+// ServeConn serves a connection that another node has opened with Options.Dial, and then closes the connection. peer is
+// the node name in the other side's certificate.
 func (c *Council) ServeConn(conn net.Conn, peer string) {
 	stop := context.AfterFunc(c.closing, func() { conn.Close() })
 	defer stop()
@@ -39,8 +39,8 @@ func (c *Council) ServeConn(conn net.Conn, peer string) {
 	}
 }
 
-// respond handles the request b and sends the response. If the request asks for repeated responses, it keeps sending
-// them until the connection fails.
+// respond handles the encoded request b and sends the response. If the request asks for repeated responses
+// (request.Repeat), respond keeps sending responses until the connection fails.
 func (c *Council) respond(conn net.Conn, h hello, b []byte) error {
 	q := new(request)
 	if err := json.Unmarshal(b, q); err != nil {
@@ -154,7 +154,8 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 	return nil, fmt.Errorf("%w: unknown operation %q", errEntry, q.Op)
 }
 
-// applied responds with this node's applied index, as soon as the node has applied q.Number or q.Wait has passed.
+// applied responds with the log index that this node has applied. It first waits until that index has reached q.Number,
+// but for at most q.Wait.
 func (s *replica) applied(ctx context.Context, q *request) (*response, error) {
 	waiting, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()

@@ -37,8 +37,8 @@ func (m *machine) encode() []byte {
 	return m.state.AppendSnapshot(b)
 }
 
-// decode replaces the state machine's content by a snapshot. The caller holds mu. Restored purge marks become visible
-// to readers at once, so decode restores them only after the rest of the snapshot has been decoded without an error.
+// decode replaces the state machine's content with a snapshot. Restored purges take effect for readers at once, so
+// decode restores them last, after the rest of the snapshot has been decoded without an error. The caller holds mu.
 func (m *machine) decode(b []byte) error {
 	r := wire.NewReader(b)
 	if version := r.Byte(); version != snapshotVersion {

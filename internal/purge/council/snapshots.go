@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshots stores raft's newest snapshot on the node's disk. A new one replaces the
-// old one in one write.
+// snapshots stores raft's newest snapshot on the node's disk. A new snapshot replaces the previous snapshot in a single
+// write.
 type snapshots struct {
 	disk    Disk
 	failing func(error)
@@ -92,7 +92,7 @@ type sink struct {
 	store *snapshots
 	meta  raft.SnapshotMeta
 	data  bytes.Buffer
-	ended bool // written or canceled
+	ended bool // true once the snapshot has been written or canceled
 }
 
 // ID implements raft.SnapshotSink.

@@ -8,26 +8,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// standing is the information that a node needs to track a purge: the members, and how long each of them may still hold
-// a lease without having applied the purge. It is valid for the purges up to the index Applied.
+// standing is the information that a node needs to track a purge. It lists the members, and says how long each member
+// may still hold a lease without having applied the purge. A standing is valid for the purges up to the log index in
+// its field Applied.
 type standing struct {
 	Members []string // raft ids
-	// Waits is the longest time that a purge has to wait for each member, counted from when the standing is received. A
-	// leader that runs 0.2.0 does not send it.
+	// Waits maps each member to the longest time that a purge has to wait for that member. The time counts from when
+	// the standing is received. A leader that runs 0.2.0 does not send this field.
 	Waits map[string]time.Duration `json:",omitempty"`
-	// Leaseless lists the members whose wait is 0. Nodes that run 0.2.0 read this field instead of Waits.
+	// Leaseless lists the members that hold no lease, and so have 0 in Waits. Nodes that run 0.2.0 read this field
+	// instead of Waits.
 	Leaseless []string
 	Largest   time.Duration // the length of the longest lease that may still be valid
 	Applied   uint64        // the leader's applied index
 	// Leader is the leader's raft id, and Leadership is the id of its period as leader. A leader that runs 0.2.0 sends
 	// neither.
 	Leader, Leadership string `json:",omitempty"`
-	// Confirmed holds each member's highest confirmation, in the order of Members. A leader that runs 0.4.0 does not
-	// send it.
+	// Confirmed holds the highest log index that each member has reported as applied, in the order of Members. A leader
+	// that runs 0.4.0 does not send this field.
 	Confirmed []confirmed `json:",omitempty"`
 }
 
-// confirmed is the wire form of a confirmation: the index that a member has applied, and how long ago it said so.
+// confirmed is the wire form of a confirmation: the log index that a member has applied, and how long ago the member
+// reported that index.
 type confirmed struct {
 	Number uint64 `json:"n,omitempty"`
 	Ago    int64  `json:"ms,omitempty"` // milliseconds
@@ -50,8 +53,8 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	st := &standing{
 		Applied: s.o.State.Note().Applied, Leader: s.id, Leadership: f.id, Waits: make(map[string]time.Duration),
 	}
-	// Check the leadership after reading the applied index. If this node is no longer the leader, the index may include
-	// ticks of a later leader, whose leases f has no record of.
+	// Check that this node is still the leader, and do so after reading the applied index. Otherwise the index might
+	// include ticks of a later leader, and f has no record of the leases that those ticks granted.
 	if s.raft.State() != raft.Leader || s.leadership.Load() != f {
 		return nil, errNotLeader
 	}
@@ -72,9 +75,10 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	return st, nil
 }
 
-// ownStanding builds a standing from this node's own state, without asking a leader. That is sufficient for a purge
-// that this node has applied, for two reasons. Every node that might have served the purged objects was a member at the
-// purge's index. And the log up to that index records the length of every lease that was granted before the purge.
+// ownStanding builds a standing (the members that a purge must wait for, and for how long) from this node's own state,
+// without asking a leader. The result is sufficient for a purge that this node has applied, for two reasons. First,
+// every node that might have served the purged objects was a member at the purge's log index. Second, the log up to
+// that index records the length of every lease that was granted before the purge.
 func (s *replica) ownStanding() *standing {
 	_, largest := s.machine.leases()
 	st := &standing{Largest: largest}
@@ -84,7 +88,7 @@ func (s *replica) ownStanding() *standing {
 	return st
 }
 
-// fetchStanding gets the standing from the leader.
+// fetchStanding asks the leader for the standing: the members, their confirmations, and how long their leases may last.
 func (s *replica) fetchStanding(ctx context.Context) (*standing, error) {
 	a, err := s.callLeader(ctx, &request{Op: opStanding})
 	if err == nil && a.Standing == nil {

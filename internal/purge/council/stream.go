@@ -12,8 +12,8 @@ import (
 	"rookery/internal/lib/pause"
 )
 
-// stream is raft's network layer. Connections come from ServeConn and from dial. Its
-// addresses are raft ids, which are resolved when dialing.
+// stream is raft's network layer. Incoming connections come from ServeConn, and outgoing connections from the field
+// dial. The addresses that raft uses are raft ids, which are resolved to network addresses when dialing.
 type stream struct {
 	id       string
 	dial     func(ctx context.Context, id string) (net.Conn, error)
@@ -22,8 +22,8 @@ type stream struct {
 	once     sync.Once
 
 	mu    sync.Mutex
-	open  map[*streamConn]struct{} // nil once closed
-	quiet int                      // how many callers have turned silence on; no connections while above 0
+	open  map[*streamConn]struct{} // the open connections; nil once the stream is closed
+	quiet int                      // counts active calls of silence(true); above 0, connections are refused
 }
 
 func newStream(id string, dial func(context.Context, string) (net.Conn, error)) *stream {
@@ -33,7 +33,7 @@ func newStream(id string, dial func(context.Context, string) (net.Conn, error)) 
 	}
 }
 
-// deliver passes an incoming connection to raft and returns when raft has closed it.
+// deliver passes an incoming connection to raft, and returns when raft has closed the connection.
 func (s *stream) deliver(conn net.Conn) {
 	t, ok := s.track(conn)
 	if !ok {
@@ -72,8 +72,7 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	return t, nil
 }
 
-// silence closes all raft connections and refuses new ones until it is called with
-// false.
+// silence(true) closes all raft connections, and refuses new connections until the matching call of silence(false).
 func (s *stream) silence(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +118,7 @@ func (s *stream) track(conn net.Conn) (*streamConn, bool) {
 	return t, true
 }
 
-// streamConn is a connection that Close and silence can close.
+// streamConn is a connection that a stream keeps track of, so that stream.Close and stream.silence can close it.
 type streamConn struct {
 	net.Conn
 	of    *stream
@@ -141,9 +140,10 @@ type address string
 func (a address) Network() string { return "council" }
 func (a address) String() string  { return string(a) }
 
-// caller wraps raft's transport, and retries failed calls itself after a short delay. raft would double its delay after
-// every failed call, up to ten seconds. That is too long, because a member that returns gets no lease until the leader
-// calls it. caller also passes the members' responses on to replica.notices and leadership.contacts.
+// caller wraps raft's transport, and retries failed calls itself after a short delay. raft's own retries would double
+// their delay after every failed call, up to ten seconds. That is too long, because a member that comes back gets no
+// lease until the leader calls that member. The wrapper also passes the members' responses on to replica.notices and
+// leadership.contacts.
 type caller struct {
 	*raft.NetworkTransport
 	s *replica
@@ -173,8 +173,9 @@ func (c caller) AppendEntries(
 	}
 }
 
-// delayHeartbeat delays a heartbeat to a non-voter, which is safe because a non-voter starts no election. raft sends
-// each member up to ten heartbeats a second, and sending those is most of the work of an idle leader with many members.
+// delayHeartbeat delays a heartbeat to a non-voter, to reduce the leader's work. raft sends each member up to ten
+// heartbeats a second, and sending them is most of the work of an idle leader with many members. The delay is safe,
+// because a non-voter starts no election.
 func (s *replica) delayHeartbeat(id string) {
 	f := s.leadership.Load()
 	if f == nil || !slices.Contains(s.members(), raft.Server{
@@ -182,7 +183,7 @@ func (s *replica) delayHeartbeat(id string) {
 	}) {
 		return
 	}
-	_ = pause.For(f.ctx, s.o.Heartbeat/4) // raft notices the end of the leadership itself
+	_ = pause.For(f.ctx, s.o.Heartbeat/4) // ignore the error: raft notices the end of the leadership itself
 }
 
 // leadsIn reports whether this node is still the leader in the given term, and id is still a member.

@@ -13,9 +13,9 @@ import (
 // ticks proposes ticks: log entries whose commit proves that this node was still the
 // leader after a lease request arrived. One tick serves all waiting requests.
 type ticks struct {
-	delay   time.Duration // the wait before a tick is proposed, so that it serves more requests
+	delay   time.Duration // how long to collect lease requests before proposing a tick, so that it serves more of them
 	propose func(context.Context) tick
-	kick    chan struct{} // wakes run; buffered for one value
+	kick    chan struct{} // wakes the method run when a request arrives; buffered for one value
 
 	mu      sync.Mutex
 	waiting []chan tick
@@ -32,7 +32,7 @@ func newTicks(delay time.Duration, propose func(context.Context) tick) *ticks {
 	return &ticks{delay: delay, propose: propose, kick: make(chan struct{}, 1)}
 }
 
-// next waits for a tick that is proposed after the call.
+// next requests a tick, and waits until a tick that was proposed after this call has been committed or has failed.
 func (t *ticks) next(ctx context.Context) tick {
 	done := make(chan tick, 1)
 	t.mu.Lock()
@@ -65,7 +65,7 @@ func (t *ticks) run(ctx context.Context) {
 		waiting := t.waiting
 		t.waiting = nil
 		t.mu.Unlock()
-		if len(waiting) == 0 { // the previous tick already served the request that sent the kick
+		if len(waiting) == 0 { // the previous tick has already served the request that woke this loop
 			continue
 		}
 		got := t.propose(ctx)
@@ -81,8 +81,8 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	if f == nil {
 		return tick{err: errNotLeader}
 	}
-	// A new leader may not have applied all earlier entries yet. Commit a first tick, so that the state machine has all
-	// claims and the longest lease length.
+	// A new leader may not have applied all earlier log entries yet. Commit a first tick, which applies them. The state
+	// machine then has all claims (the members' announced writes) and the longest lease length.
 	if !f.open.Load() {
 		first := s.proposeTick(ctx, f, raft.Log{Data: encodeTick(s.o.Lease)})
 		if first.err != nil || len(s.machine.facts().claims()) == 0 {
@@ -118,8 +118,9 @@ func (s *replica) proposeTick(ctx context.Context, f *leadership, entry raft.Log
 	return tick{number: number, lease: applied.lease}
 }
 
-// recordTick sets lastTick to the current time. It is called when a tick reaches this node's log, and whenever one may
-// have arrived unnoticed: in a snapshot, or before the replica started.
+// recordTick sets lastTick to the current time. It is called when a tick reaches this node's log. It is also called
+// when a snapshot arrives and when the replica starts, because the snapshot or the stored log may contain a recent
+// tick.
 func (s *replica) recordTick() {
 	now := s.o.Now()
 	s.lastTick.Store(&now)

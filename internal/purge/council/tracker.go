@@ -8,29 +8,31 @@ import (
 	"rookery/internal/purge"
 )
 
-// tracker tracks purges until no node can serve the purged objects any more. It asks the leader, which collects the
-// members' confirmations. If that fails, or if the leader runs 0.4.0, the tracker polls each member itself.
+// tracker tracks purges until no node can serve the purged objects any more. It normally asks the leader, which
+// collects the log index that each member has applied. If that request fails, or if the leader runs 0.4.0, the tracker
+// polls each member itself.
 type tracker struct {
 	o       *Options
 	id      string // this node's raft id
 	host    trackerHost
-	closing context.Context // ends the polls
+	closing context.Context // ends when the Council closes, which stops the polls
 	counts  counts
 
 	mu           sync.Mutex // guards all below
 	byID         map[string]*trackedOrder
-	ids          []string // oldest first
+	ids          []string // the ids of the purges in byID, oldest first
 	bytes        int      // size of the orders in byID
 	pending      map[logPosition]*trackedIndex
-	polled       map[string]bool // raft ids with a running poll
-	isCollecting bool            // a goroutine is asking the leader for confirmations
+	polled       map[string]bool // the raft ids of the members that a goroutine is polling
+	isCollecting bool            // true while a goroutine is asking the leader for confirmations
 }
 
 // trackerHost has the methods of the Council that a tracker calls.
 type trackerHost interface {
-	// present returns the replica through which members are polled. It changes when the node moves to another council.
+	// present returns the replica through which the tracker polls members. The replica changes when the node moves to
+	// another council.
 	present() (*replica, error)
-	// spawn runs a poll in a goroutine. It returns false if the Council is closed.
+	// spawn runs the function do in a goroutine. It returns false if the Council is closed.
 	spawn(do func()) bool
 }
 
@@ -41,10 +43,10 @@ const maxTracked = 10_000
 type logPosition struct {
 	council [16]byte
 	number  uint64
-	watched bool // tracked for AwaitComplete, separately from purges, and not counted in the metrics
+	watched bool // true if tracked for AwaitComplete instead of for a purge; such an index is not in the metrics
 }
 
-// trackedOrder is one purge. Purges in one log entry share the trackedIndex.
+// trackedOrder is one purge that is being tracked. All purges of one log entry point to the same trackedIndex.
 type trackedOrder struct {
 	purge.Order
 	of *trackedIndex
@@ -54,22 +56,23 @@ type trackedOrder struct {
 type trackedIndex struct {
 	at       logPosition
 	asked    time.Time
-	end      time.Time         // when every lease granted before the purge has ended
-	shares   map[string]*share // by raft id
+	end      time.Time         // the time by which every lease granted before the purge has ended
+	shares   map[string]*share // the progress on each member, by raft id
 	complete bool
-	done     chan struct{} // closed when it is complete
+	done     chan struct{} // closed when the entry's purges are complete
 }
 
 // share is the progress of a log entry on one member.
 type share struct {
 	Progress
-	end time.Time // after this time the member has no lease, unless it has applied the entry
+	end time.Time // the time by which every lease that the member got without applying the entry has ended
 }
 
-// isAwaited reports whether the entry still has to wait for this member.
+// isAwaited reports whether the purge still has to wait for this member.
 func (s *share) isAwaited() bool { return !s.Applied && !s.Excused }
 
-// committed describes a committed entry: its index, the leader's standing, and when the purge was requested.
+// committed describes a committed purge: its log index, the leader's list of members and their leases (the standing),
+// and when the purge was requested.
 type committed struct {
 	number   uint64
 	standing *standing
@@ -137,8 +140,8 @@ func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 	return p
 }
 
-// remember stores a purge by its id and drops the oldest ones beyond the bounds. The
-// caller holds mu.
+// remember stores a purge by its id, and drops the oldest purges if maxTracked or maxOrderBytes is exceeded. The caller
+// holds mu.
 func (f *tracker) remember(o *trackedOrder) {
 	if old := f.byID[o.ID]; old != nil {
 		f.bytes -= sizeOf(&old.Order)
@@ -154,7 +157,8 @@ func (f *tracker) remember(o *trackedOrder) {
 	}
 }
 
-// recordApplied records the highest index that a member has applied, and when it did. The caller holds mu.
+// recordApplied takes note that a member had applied the log up to the index in the argument applied, at the given
+// time. If that includes the entry p, it marks p as applied on that member. The caller holds mu.
 func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64, at time.Time) {
 	share := p.shares[id]
 	if share == nil || share.Applied || applied < p.at.number {
@@ -164,8 +168,8 @@ func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64, at t
 	share.Excused = false
 }
 
-// settle marks an entry as complete if no member is awaited any more, and stops tracking the entry once all members
-// have applied it. The caller holds mu.
+// settle marks a log entry as complete if the entry's purges need not wait for any member any more. It stops tracking
+// the entry once all members have applied the entry. The caller holds mu.
 func (f *tracker) settle(p *trackedIndex) {
 	f.updateComplete(p)
 	for _, share := range p.shares {
@@ -204,7 +208,8 @@ func (f *tracker) reportOf(o *trackedOrder) *Report {
 	for _, share := range o.of.shares {
 		node, twice := byName[share.Name]
 		if !twice || !share.Applied {
-			node = share.Progress // a node may be listed with an old and a new disk: report the one that is behind
+			// A node may be a member twice, with its old and its new disk. Report the member that is behind.
+			node = share.Progress
 		}
 		byName[share.Name] = node
 	}
@@ -225,7 +230,7 @@ func (f *tracker) report(id string) *Report {
 	return nil
 }
 
-// wait waits until a tracked purge is complete, but no longer than longest, and returns the updated report.
+// wait waits until a tracked purge is complete, and returns the updated report. The argument longest limits the wait.
 func (f *tracker) wait(ctx context.Context, r *Report, longest time.Duration) *Report {
 	f.mu.Lock()
 	o := f.byID[r.ID]
@@ -261,8 +266,8 @@ func (f *tracker) await(ctx context.Context, p *trackedIndex) bool {
 	}
 }
 
-// nextEnd returns the earliest time at which the wait for one of the awaited members ends. The caller holds the
-// tracker's mu.
+// nextEnd considers the members that the entry still waits for, and returns the earliest time at which the lease of
+// such a member has certainly ended. The caller holds the tracker's mu.
 func (p *trackedIndex) nextEnd() time.Time {
 	next := p.end
 	for _, share := range p.shares {

@@ -15,8 +15,8 @@ func (f *tracker) collect() {
 		if number == 0 {
 			return
 		}
-		// Pause before asking for the same index again. The leader responds at once if the only missing member is one
-		// that it has removed, so this loop would otherwise spin.
+		// Pause before asking for the same index again, so that this loop does not spin. The leader normally delays its
+		// response. But it responds at once if it has removed the only member that this node still waits for.
 		if err == nil && number == last {
 			err = pause.For(f.closing, f.o.Heartbeat/100)
 		}
@@ -31,8 +31,8 @@ func (f *tracker) collect() {
 	}
 }
 
-// nextToCollect stops tracking the complete entries, and returns the lowest index of the remaining entries. If none
-// remain it returns 0, and the caller must stop. s is nil while the node has no council.
+// nextToCollect stops tracking the complete log entries, and returns the lowest index of the remaining entries. If no
+// entry remains, it returns 0, and the caller must stop collecting. s is nil while the node has no council.
 func (f *tracker) nextToCollect(s *replica) (lowest uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -47,8 +47,9 @@ func (f *tracker) nextToCollect(s *replica) (lowest uint64) {
 	return lowest
 }
 
-// collectOnce asks the leader once for the confirmations of an index. It lets the leader delay its response only
-// briefly: an awaited member may release its lease meanwhile, and this node learns of that only from a response.
+// collectOnce asks the leader once which members have applied a log index. It lets the leader delay the response only
+// briefly. A member that the purge waits for may release its lease meanwhile, and this node learns of the release only
+// from a response.
 func (f *tracker) collectOnce(s *replica, number uint64) error {
 	ctx, cancel := context.WithTimeout(s.ctx, f.o.Heartbeat)
 	defer cancel()
@@ -63,7 +64,7 @@ func (f *tracker) collectOnce(s *replica, number uint64) error {
 	return nil
 }
 
-// pollInstead polls the members for all tracked entries.
+// pollInstead stops asking the leader, and starts to poll the members directly for all tracked log entries.
 func (f *tracker) pollInstead() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -73,8 +74,8 @@ func (f *tracker) pollInstead() {
 	}
 }
 
-// recordStanding updates the tracked entries from a newer standing. It records the confirmations, and shortens the wait
-// for a member if st shows that the member's lease ends sooner.
+// recordStanding updates the tracked log entries from a newer report of the leader, st. It records which members have
+// applied each entry, and shortens the wait for a member if st shows that the member's lease ends sooner.
 func (f *tracker) recordStanding(s *replica, st *standing) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -93,7 +94,8 @@ func (f *tracker) recordStanding(s *replica, st *standing) {
 	}
 }
 
-// recordConfirmed records the confirmations of a standing. The caller holds mu.
+// recordConfirmed records which members have applied the log entry p, according to the leader's report st. The caller
+// holds mu.
 func (f *tracker) recordConfirmed(p *trackedIndex, st *standing) {
 	now := f.o.Now()
 	for i, c := range st.Confirmed[:min(len(st.Confirmed), len(st.Members))] {

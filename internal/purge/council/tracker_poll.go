@@ -36,8 +36,8 @@ func (f *tracker) poll(id string) {
 	}
 }
 
-// next returns the tracked entry with the lowest index that a member has not applied. If there is none it returns nil,
-// and the caller must stop polling.
+// next returns the lowest tracked log entry that the given member has not applied. If there is no such entry, next
+// returns nil, and the caller must stop polling the member.
 func (f *tracker) next(id string, s *replica) *trackedIndex {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -96,8 +96,8 @@ func (f *tracker) awaits(id string) bool {
 	return false
 }
 
-// shortenWaits asks the leader again how long to wait for a member that does not answer. The
-// member may have released its lease and stopped after the purges were committed.
+// shortenWaits is called when a member does not answer a poll. It asks the leader again how long the purges must wait
+// for each member, because the member may have released its lease and stopped after the purges were committed.
 func (f *tracker) shortenWaits(s *replica) {
 	ctx, cancel := context.WithTimeout(s.ctx, f.o.Heartbeat)
 	defer cancel()

@@ -19,7 +19,7 @@ func (v *view) voters() (ids []string) {
 }
 
 // candidates returns the members that could be promoted to voter now. It leaves out a member whose promotion has
-// recently failed, because its log was behind or its disk was failing.
+// recently failed, which happens if the member's log is behind or its disk is failing.
 func (v *view) candidates() (ids []string) {
 	for _, m := range v.members {
 		id := string(m.ID)
@@ -50,20 +50,21 @@ func (v *view) isSilent(id string) bool { return v.silent[id].lasts > v.o.Replac
 // spent reports whether a voter should be replaced, because it is leaving, silent or lagging.
 func (v *view) spent(id string) bool { return v.leaves(id) || v.isSilent(id) || v.lagging[id] }
 
-// isInDoubt reports whether a member should be replaced, or may have just failed.
+// isInDoubt reports whether a member cannot be relied on as a voter, because it is due for replacement or may have just
+// failed.
 func (v *view) isInDoubt(id string) bool {
 	return v.spent(id) || v.silent[id].isUnproven || v.silent[id].lasts > v.o.Heartbeat
 }
 
-// votersWithout returns the number of voters for which except returns false.
+// votersWithout counts the voters, leaving out each voter for which the function except returns true.
 func (v *view) votersWithout(except func(id string) bool) int {
 	return len(slices.DeleteFunc(v.voters(), except))
 }
 
-// targetVoters returns how many voters there should be: one, three or five. A failed voter still counts towards the
-// current target, so that a failure does not lower it. But only healthy members count towards a higher target.
-// Otherwise the larger quorum would depend on failed members, and one more failure could leave the council without a
-// quorum.
+// targetVoters returns how many voters there should be: one, three or five. A failure does not lower the target,
+// because a failed voter still counts towards the current target. The target rises only if there are enough healthy
+// members. Otherwise the larger quorum would depend on failed members, and one more failure could leave the council
+// without a quorum.
 func (v *view) targetVoters() int {
 	candidates := len(v.candidates())
 	healthy, staying := v.votersWithout(v.isInDoubt)+candidates, v.votersWithout(v.leaves)+candidates
@@ -76,9 +77,9 @@ func (v *view) targetVoters() int {
 	return 1
 }
 
-// firstVoters promotes a member if fewer than three voters are healthy. plan tries this step before it adds further
-// members, because a large cluster would otherwise have too few voters during the long time that it takes to add all
-// nodes.
+// firstVoters promotes a member if fewer than three voters are healthy. The method plan tries this step before it adds
+// further members. Adding all nodes of a large cluster takes long, and the cluster would otherwise have too few voters
+// during that time.
 func (v *view) firstVoters() memberChange {
 	if v.votersWithout(v.spent) >= 3 {
 		return memberChange{}
@@ -86,8 +87,8 @@ func (v *view) firstVoters() memberChange {
 	return v.more()
 }
 
-// more promotes a member if too few voters are healthy. It promotes one member at a time: the voter that the member
-// replaces must be demoted before the next promotion.
+// more plans to promote a member to voter if too few voters are healthy. It replaces one voter at a time: after a
+// promotion, the replaced voter must be demoted before the next promotion.
 func (v *view) more() memberChange {
 	next, target := v.candidates(), v.targetVoters()
 	if len(next) == 0 || v.votersWithout(v.spent) >= target || len(v.voters()) > target {
@@ -99,7 +100,7 @@ func (v *view) more() memberChange {
 	})}
 }
 
-// fewer demotes a voter if there are too many, or if one resigns.
+// fewer plans to demote a voter if there are too many voters, or if a voter is draining or must not vote.
 func (v *view) fewer() memberChange {
 	voters := v.voters()
 	isSole := len(voters) == 1
@@ -118,8 +119,8 @@ func (v *view) fewer() memberChange {
 	return memberChange{demote, last}
 }
 
-// unfitness returns how urgently a voter should be demoted; a higher value is more urgent. Among voters with equal
-// values, fewer demotes the one in the zone with the most voters, and then the one with the highest ordinal.
+// unfitness returns how urgently a voter should be demoted; a higher value is more urgent. To break a tie, the method
+// fewer demotes a voter in the zone with the most voters, and then the voter with the highest number in its name.
 func (v *view) unfitness(id string) int {
 	switch {
 	case v.leaves(id) && v.isSilent(id), v.superseded(id):

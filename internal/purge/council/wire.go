@@ -12,59 +12,60 @@ const (
 	opLease    = "lease"    // to the leader: grant a lease
 	opRelease  = "release"  // to the leader: this process holds no lease any more
 	opPurge    = "purge"    // to the leader: commit orders
-	opStanding = "standing" // to the leader: return the standing
-	opApplied  = "applied"  // to any member: answer when an index is applied
-	opCollect  = "collect"  // to the leader: return the standing when the members have confirmed an index
-	opComplete = "complete" // to the leader: answer when an index is complete
+	opStanding = "standing" // to the leader: return the members, their confirmations and their lease times
+	opApplied  = "applied"  // to any member: respond once the member has applied a log index
+	opCollect  = "collect"  // to the leader: like opStanding, but first wait for confirmations of a log index
+	opComplete = "complete" // to the leader: respond once the purges up to a log index are complete
 	opForget   = "forget"   // to the leader: remove a member that is gone for good
-	opRegister = "register" // to the leader: commit merged marks, and edits of the register
+	opRegister = "register" // to the leader: mark buckets for revalidation, and edit the records of exclusive buckets
 	opInvite   = "invite"   // to a node without a council, or in an earlier council: join this council
-	opPropose  = "propose"  // to a node without a council: vote for a founder
-	opRecover  = "recover"  // to a node whose council is lost: vote for the founder of the next one
+	opPropose  = "propose"  // to a node without a council: vote for the founder of the first council
+	opRecover  = "recover"  // to a node whose council is lost: vote for the founder of the next council
 )
 
-// request is a message to another node, sent as JSON. Node names and purge ids are valid UTF-8. Bucket and object names
-// may not be, so they are encoded as bytes in Entries.
+// request is a message to another node, sent as JSON. JSON strings must be valid UTF-8. Node names and purge ids always
+// are, but bucket and object names may not be, so those names are encoded as bytes in Entries.
 type request struct {
 	Op      string
-	Entries [][]byte      `json:",omitempty"` // for opPurge: the encoded orders
-	Details [][]byte      `json:",omitempty"` // the details of each of the Entries; a leader that runs 0.2.0 drops them
-	Number  uint64        `json:",omitempty"` // for opApplied, opCollect and opComplete
+	Entries [][]byte      `json:",omitempty"` // for opPurge: the encoded log entries to commit
+	Details [][]byte      `json:",omitempty"` // for opPurge: the purge.Details of each entry; a 0.2.0 leader drops them
+	Number  uint64        `json:",omitempty"` // for opApplied, opCollect and opComplete: the log index to wait for
 	Wait    time.Duration `json:",omitempty"`
 	Repeat  bool          `json:",omitempty"` // for opApplied: keep responding whenever the index rises, or after Wait
-	Name    string        `json:",omitempty"` // for opForget
+	Name    string        `json:",omitempty"` // for opForget: the name of the node to remove
 	Before  []byte        `json:",omitempty"` // for opInvite: the ids of the council and its predecessors
 
-	Process string `json:",omitempty"` // for opLease and opRelease: the sender's process
-	// Lags is set, for opLease, if the sender's disk is slow or an earlier leader has refused it a lease.
+	Process string `json:",omitempty"` // for opLease and opRelease: the random id of the sender's process
+	// Lags is sent with opLease. It is true if the sender's disk is slow, or if an earlier leader has refused the
+	// sender a lease.
 	Lags       bool   `json:",omitempty"`
-	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
+	Leadership string `json:",omitempty"` // for opRelease: the id of the leadership that the request is meant for
 	// Horizon is sent with opLease. It is the log index that the sender had applied when its oldest uncommitted purge
 	// began, or lower (see horizon.go). Nodes that run 0.6.0 do not send it and need none, because they never
 	// acknowledge a write before its purge is complete.
 	Horizon *uint64 `json:",omitempty"`
 	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
 
-	Merges []string `json:",omitempty"` // for opRegister: the configured buckets that get a merged mark
-	Edits  []byte   `json:",omitempty"` // for opRegister
+	Merges []string `json:",omitempty"` // for opRegister: the configured buckets to mark for revalidation
+	Edits  []byte   `json:",omitempty"` // for opRegister: the encoded changes to the records of exclusive buckets
 
-	Proposal *proposal `json:",omitempty"` // for opPropose and opRecover
+	Proposal *proposal `json:",omitempty"` // for opPropose and opRecover: the ballot to vote on
 }
 
 // response is the reply to a request.
 type response struct {
 	Fault    fault         `json:",omitempty"`
 	Text     string        `json:",omitempty"` // error text if Fault is set
-	Vote     *vote         `json:",omitempty"` // for opPropose and opRecover
+	Vote     *vote         `json:",omitempty"` // for opPropose and opRecover: the responder's vote for a founder
 	Number   uint64        `json:",omitempty"`
 	Lease    time.Duration `json:",omitempty"`
-	Next     time.Duration `json:",omitempty"` // for opLease: when to ask again; not sent by a 0.4.0 leader
-	Repeats  bool          `json:",omitempty"` // for opApplied: further responses follow
+	Next     time.Duration `json:",omitempty"` // for opLease: the time until the next request; a 0.4.0 leader omits it
+	Repeats  bool          `json:",omitempty"` // for opApplied: true if further responses follow
 	Outcomes []outcome     `json:",omitempty"`
 	Standing *standing     `json:",omitempty"`
 }
 
-// fault identifies an error that the caller handles.
+// fault identifies the kind of error in a response, so that the requesting node can handle the error.
 type fault string
 
 const (

@@ -21,8 +21,9 @@ func (v *view) countVoters() map[string]int {
 
 func (v *view) zone(id string) string { return v.nodes[nameOf(id)].Zone }
 
-// apart spreads the voters over the zones. It promotes a member whose zone has at least two voters fewer than another
-// zone. There is then one voter too many, so the method fewer demotes a voter of the crowded zone.
+// apart spreads the voters over the zones. If a zone has at least two voters fewer than another zone, apart promotes a
+// member in the emptier zone. The council then has one voter too many, so a later step (view.fewer) demotes a voter in
+// the crowded zone.
 func (v *view) apart() memberChange {
 	most := 0
 	for _, voters := range v.votersIn {
@@ -35,7 +36,8 @@ func (v *view) apart() memberChange {
 	return memberChange{promote, slices.MinFunc(next, v.byCrowd)}
 }
 
-// byCrowd orders members by the number of voters in their zone, lowest first, and then by their ordinal.
+// byCrowd orders members by the number of voters in their zone, lowest first, and then by the number at the end of
+// their names.
 func (v *view) byCrowd(a, b string) int {
 	return cmp.Or(cmp.Compare(v.votersIn[v.zone(a)], v.votersIn[v.zone(b)]), byOrdinal(a, b))
 }

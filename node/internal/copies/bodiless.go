@@ -10,18 +10,18 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file keeps copies of popular responses that have no body: the infos for HEADs, empty objects, and 404s.
+// This file keeps copies of popular responses that have no body: responses to HEADs, empty objects, and 404s.
 
-// whole records that an owner has answered a client's HEAD from its cache, although S3 had not confirmed the version
-// recently. An owner does that only if it has all bytes of the version, or if the bucket never requires S3 to confirm a
-// HEAD.
+// whole records evidence that a key's owner has all bytes of a version. The evidence is that the owner has answered a
+// client's HEAD from its cache, although S3 had not confirmed the version recently. An owner does that only if it has
+// all bytes of the version, or if the bucket never requires S3 to confirm a HEAD.
 type whole struct {
 	version object.Version
 	asked   time.Time
 }
 
-// KeepInfo caches the info from an owner's result that has no body, if the key is popular. asked is when the owner was
-// asked.
+// KeepInfo takes a result without a body from the key's owner, and caches the result's info (the object's size and
+// headers) if the key is popular. The argument asked is when the request was sent to the owner.
 func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.Time) {
 	key, info := req.Key, &res.Info
 	if res.Source != object.SourcePeer || !c.isReusable(key, res) || !c.isPopular(req) {
@@ -37,8 +37,9 @@ func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.T
 	}
 }
 
-// isWhole reports whether all bytes of a version are cached, here or on the owner, so that a client's HEAD needs no
-// confirmation by S3. The owner may evict bytes, so an entry in Set.wholes is trusted only for timing.JustConfirmed.
+// isWhole reports whether all bytes of a version are cached, on this node or on the owner. If they are, S3 need not
+// confirm a client's HEAD. The owner may evict bytes, so its answer (kept in Set.wholes) is trusted only for
+// timing.JustConfirmed.
 func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 	c.mu.Lock()
 	w, _ := c.wholes.Get(key.Hash())
@@ -57,8 +58,8 @@ func (c *Set) isPopular(req *object.ReadRequest) bool {
 }
 
 // KeepAbsence copies a 404 that the key's owner has cached into this node's negative cache, if the key is popular. The
-// copy expires with the owner's entry. before is this node's purge index from before the request to the owner, and
-// asked is when that request was sent.
+// copy expires together with the owner's entry. The argument asked is when the request was sent to the owner, and the
+// argument before is this node's purge index from before that request.
 func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.PurgeIndex, asked time.Time) {
 	key := req.Key
 	absent, ok := errors.AsType[*object.OriginError](err)
@@ -69,8 +70,9 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 	c.hasAbsences.Store(true)
 	left := min(absent.Remembered, c.validity.Freshness(key).NotFound) - c.Now().Sub(asked)
 	c.entries.Negative.Put(key, absent, purge.Lower(*absent.PurgeIndex, before), left)
-	// This check must follow Put. A list is recorded in Listed before it is compared with the cache, so either this
-	// check finds a concurrent list, or the list's comparison finds the 404.
+	// Remove the 404 again if a recent listing may have shown that the key exists. This check must follow Put. A
+	// listing is first recorded in Listed and then compared with the cache, so either this check finds a concurrent
+	// listing, or that comparison finds the 404.
 	if c.entries.Listed.MayHave(key, asked) {
 		c.entries.Negative.Remove(key)
 	}

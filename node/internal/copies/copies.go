@@ -3,8 +3,8 @@
 // because a read through another node costs two to three times the CPU of a hit in memory, and because one popular key
 // would overload its owner.
 //
-// A node that owns nothing (weight 0) copies every object at its first read, and keeps the infos in its store instead
-// of only in memory (keep.go).
+// A node that owns nothing (weight 0) copies every object at the first read. It also keeps the objects' infos (sizes
+// and headers) in its store instead of only in memory (keep.go).
 package copies
 
 import (
@@ -23,19 +23,20 @@ import (
 )
 
 const (
-	// maxCopiedInfos limits the number of objects for which the owner's info is kept. maxHeaderBytes limits the size of
-	// such an info's header. These infos need at most 16 MiB, and usually a few MiB.
+	// maxCopiedInfos limits the number of objects whose info (size and headers) this node copies from their owners.
+	// maxHeaderBytes limits the size of the headers in one such info. Together the infos need at most 16 MiB, and
+	// usually a few MiB.
 	maxCopiedInfos = 8192
 	maxHeaderBytes = 2 << 10
 )
 
-// Set manages a node's copies of objects that other nodes own. Copied chunks are in the store like all other chunks,
-// under their version. For each large object, Set keeps the last info that the owner sent. While this info is fresh,
-// the node serves the copy without asking the owner. Once the info is stale, the node asks the owner for a new info,
-// but not for the bytes. Safe for concurrent use.
+// Set manages a node's copies of objects that other nodes own. Copied chunks are stored like all other chunks, under
+// the object's version. For each large object, Set keeps the last info (size and headers) that the owner sent. While
+// this info is fresh, the node serves the copy without asking the owner. Once the info is stale, the node asks the
+// owner for a new info, but not for the bytes. Safe for concurrent use.
 type Set struct {
 	host.Host
-	// Copying has the versions whose chunks are being copied.
+	// Copying tracks the background copies of chunks that are in progress, one for each version of an object.
 	Copying host.Backlog
 	// MaxBytes limits the disk space for copies.
 	MaxBytes atomic.Int64
@@ -44,7 +45,7 @@ type Set struct {
 	entries  *entries.Cache
 	remote   *remote.Nodes
 
-	hotBytes, diskBytes int64 // the store's capacities
+	hotBytes, diskBytes int64 // the capacities of the store's hot set (in memory) and of its disk
 
 	popularKeys   popular // counts reads of objects that may be copied to the hot set
 	popularBlocks popular // counts reads of blocks that may be copied to the disk
@@ -59,7 +60,7 @@ type Set struct {
 	hasAbsences atomic.Bool // true once a 404 from another node has been put in the negative cache
 }
 
-// copiedInfo is the owner's last info of an object. Immutable.
+// copiedInfo is the last info (size and headers) that an object's owner has sent. Immutable.
 type copiedInfo struct {
 	key  object.Key
 	info object.Info
@@ -75,7 +76,8 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Set
 	}
 }
 
-// HasFirstByte reports whether the first requested byte is stored here and not purged, or no byte is needed.
+// HasFirstByte reports whether the first requested byte is stored on this node and is not purged. It also returns true
+// if the request needs no bytes.
 func (c *Set) HasFirstByte(req *object.ReadRequest, info *object.Info) bool {
 	if req.HeadOnly || info.Size == 0 {
 		return true
@@ -95,13 +97,14 @@ func (c *Set) Result(req *object.ReadRequest, info *object.Info) *object.Result 
 	if info.Size <= store.HotMax && !c.Rings.KeepsAll(req.Key) { // only the info is cached, in memory
 		res.Source = object.SourceHot
 	}
-	if req.HeadOnly || info.Size == 0 { // results with a body are counted when it is opened
+	if req.HeadOnly || info.Size == 0 { // a result with a body is counted later, when the body is opened
 		c.validity.Bucket(req.Key).Count.Result(res)
 	}
 	return res
 }
 
-// Info returns the owner's last info of an object that is copied here, or nil.
+// Info returns the last info (size and headers) that the owner has sent for an object that this node has copied. It
+// returns nil if this node has no such info.
 func (c *Set) Info(key object.Key) *object.Info {
 	if c.Rings.KeepsAll(key) {
 		return c.storedInfo(key)
@@ -117,8 +120,9 @@ func (c *Set) Info(key object.Key) *object.Info {
 	return nil
 }
 
-// setInfo keeps the owner's info of an object that is copied here, unless a list may have shown a newer version. asked
-// is when the owner was asked.
+// setInfo keeps the info (size and headers) that the owner has sent for an object that this node copies. The info is
+// not used if a recent listing may have shown a newer version. The argument asked is when the request was sent to the
+// owner.
 func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	if c.Rings.KeepsAll(key) {
 		c.storeInfo(key, info, asked)
@@ -134,8 +138,9 @@ func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	// infoCount must be updated before Listed is checked. ApplyListing records a list in Listed and then reads
-	// infoCount, so either this check finds a concurrent list, or ApplyListing finds this info.
+	// Update infoCount before checking Listed for a listing that contradicts the info. ApplyListing works in the
+	// opposite order: it records a listing in Listed and then reads infoCount. So either the check below finds a
+	// concurrent listing, or ApplyListing finds this info.
 	c.infoCount.Store(int64(c.infos.Len()))
 	if c.entries.Listed.MayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
@@ -166,7 +171,7 @@ func (c *Set) Update(key object.Key, res *object.Result, err error, asked time.T
 	}
 }
 
-// Drop drops the kept info of a key.
+// Drop removes this node's copy of a key's info (size and headers).
 func (c *Set) Drop(key object.Key) {
 	if c.Rings.KeepsAll(key) {
 		c.entries.DropInfo(key, object.Version{})
@@ -178,8 +183,8 @@ func (c *Set) Drop(key object.Key) {
 	c.infoCount.Store(int64(c.infos.Len()))
 }
 
-// isReusable reports whether later readers may use the info of an owner's result. A stale result is not reusable,
-// because its age is unknown. A result without a TTL is reusable only on a node that keeps all objects (see
+// isReusable reports whether later readers may use the info in a result from the key's owner. A stale result is not
+// reusable, because its age is unknown. A result without a TTL is reusable only on a node that keeps all objects (see
 // Rings.KeepsAll). Such a node asks the owner for the info on each read, and serves the bytes from its own copy.
 func (c *Set) isReusable(key object.Key, res *object.Result) bool {
 	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.Info.Strong() &&

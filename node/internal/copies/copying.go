@@ -11,20 +11,21 @@ import (
 	"rookery/store"
 )
 
-// maxCopying limits how many objects are copied at the same time. An object that finds the limit reached is not copied
-// until it is read again.
+// maxCopying limits how many objects are copied at the same time. At the limit, a further object is skipped, and can be
+// copied when it is read again.
 const maxCopying = 4
 
 var errNoRoom = errors.New("the disk has no room for more copies")
 
-// CountRead counts a part that another node sends to a local reader, and starts to copy the chunks that have become
-// popular. p.Info comes from the key's owner, and asked is when the owner was asked.
+// CountRead counts a read of the byte range p, which another node is sending to a reader on this node. It starts to
+// copy the chunks that have become popular. p.Info comes from the key's owner, and the argument asked is when the
+// request was sent to the owner.
 func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	if c.MaxBytes.Load() == 0 || p.Pin.Size <= store.HotMax || c.validity.Bucket(p.Key).Tiers.NoDisk {
 		return
 	}
 	p.Floor = c.validity.PurgeMark(p.Key, p.Info)
-	var wanted []flight.Part // each within one chunk
+	var wanted []flight.Part // the ranges to copy; each lies within one chunk
 	hash, hasCopy := p.Key.Hash(), false
 	for at, read := p.From, p; at < p.To; at = object.ChunkEnd(at, p.To) {
 		read.From, read.To = object.BlockStart(at), object.BlockEnd(object.ChunkEnd(at, p.To)-1, p.Pin.Size)
@@ -38,7 +39,7 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 			wanted = append(wanted, read)
 		}
 	}
-	if hasCopy && c.Info(p.Key) == nil { // the info was evicted
+	if hasCopy && c.Info(p.Key) == nil { // the bytes are still here but the info was evicted, so keep it again
 		c.setInfo(p.Key, p.Info, asked)
 	}
 	if all := wanted; len(all) > 0 {
@@ -46,8 +47,9 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	}
 }
 
-// blockHash returns a hash that identifies the block at offset at of a version. A read is counted under its first block
-// instead of its chunk, so that a single client does not make a chunk popular by reading the chunk in pieces.
+// blockHash returns a hash that identifies one block of a version: the block that contains the given offset. Reads are
+// counted by their first block instead of by their chunk, so that a single client does not make a chunk popular by
+// reading the chunk in pieces.
 func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	block := uint32(at / object.BlockBytes)
 	for i := 0; i < len(h); i += 4 {
@@ -57,8 +59,8 @@ func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	return h
 }
 
-// copyAll copies the whole chunk of each popular read from node. If node has only part of the chunk, copyAll copies
-// just the read's blocks. It stops at the first error.
+// copyAll copies chunks from the given node: for each of the popular reads, the whole chunk that contains the read. If
+// that node has only part of a chunk, copyAll copies just the blocks that were read. It stops at the first error.
 func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	for _, read := range reads {
 		chunk := read
@@ -76,8 +78,9 @@ func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	}
 }
 
-// copyBlocks copies blocks of one chunk from node. It stores them with the purge mark that it sent in the request
-// (p.Floor) as their purge index, so every later purge of the object also invalidates the copy.
+// copyBlocks copies blocks of one chunk from the given node. The request carries p.Floor, the log position of the
+// newest known purge of the object. The blocks are stored with that position as their purge index, so every later purge
+// of the object also invalidates the copy.
 func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	if !c.hasRoom(p, p.To-p.From) {
 		return errNoRoom
@@ -89,7 +92,7 @@ func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	return err
 }
 
-// hasRoom reports whether the disk has room for a copy of the given number of bytes of p.
+// hasRoom reports whether the disk has room to store the given number of further bytes as a copy of p's object.
 func (c *Set) hasRoom(p *flight.Part, bytes int64) bool {
 	return c.Store.Accepts(p.Key, p.Pin.Size) &&
 		(c.Rings.OwnsNothing || c.disk.used(c.Store.Stats())+bytes <= c.MaxBytes.Load())
@@ -107,11 +110,11 @@ type diskShare struct {
 	parts [diskParts]diskPart
 }
 
-// diskPart counts how many bytes of copies were among a sequence of consecutive writes to the disk. Each sequence is
-// 1/diskParts of the disk's capacity long, and number identifies the sequence.
+// diskPart counts the bytes of copies within one period of disk writes. A period lasts until 1/diskParts of the disk's
+// capacity has been written. The field number identifies the period.
 type diskPart struct{ number, bytes int64 }
 
-// currentPart returns the number of the part that is being written.
+// currentPart returns the number of the current period of disk writes (see diskPart).
 func currentPart(s store.Stats) int64 {
 	return int64(s.WrittenBytes+s.ReinsertedBytes) / max(1, s.Capacity/diskParts)
 }

@@ -12,19 +12,19 @@ import (
 // This file stores copies of the bytes that this node is already receiving from other nodes for its own readers. Making
 // these copies needs no extra request.
 
-// Keeper returns a function that stores copies of a part's bytes. Each call of that function must pass whole blocks of
-// a single chunk. Keeper returns nil if the part must not be stored. p.Info comes from the key's owner, and asked is
-// when the owner was asked. The bytes must have been requested with the purge mark p.Floor, which becomes their purge
-// index.
+// Keeper returns a function that stores copies of the bytes in the range p, or nil if these bytes must not be stored.
+// Each call of the function must pass whole blocks of a single chunk. p.Info comes from the key's owner, and the
+// argument asked is when the request was sent to the owner. The bytes must have been requested with the purge mark
+// p.Floor, and are stored with that mark as their purge index.
 //
-// An object that is larger than the disk space for copies is not stored. Its copy would evict bytes that this node
+// An object that is larger than the disk space for copies is not stored. Copying it would evict bytes that this node
 // owns, and part of the object would still have to be read from other nodes.
 func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []byte) error {
 	isTooLarge := !c.Rings.OwnsNothing && p.Pin.Size > c.MaxBytes.Load()
 	if p.Info == nil || isTooLarge || c.validity.Bucket(p.Key).Tiers.NoDisk {
 		return nil
 	}
-	isKnown := c.Rings.KeepsAll(p.Key) // if so, Update has already stored the info
+	isKnown := c.Rings.KeepsAll(p.Key) // if this node keeps all objects, Set.Update has already stored the info
 	return func(offset int64, data []byte) error {
 		length := int64(len(data))
 		switch {
@@ -46,8 +46,8 @@ func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []
 	}
 }
 
-// KeepSmall stores a whole small object from another node, if this node keeps all objects (see Rings.KeepsAll). It
-// reads the whole body before the client gets any bytes. On an error it closes the body.
+// KeepSmall stores a whole small object from another node, if this node keeps all objects (see Rings.KeepsAll).
+// KeepSmall reads the whole body before the client gets any bytes, and closes the body if there is an error.
 func (c *Set) KeepSmall(req *object.ReadRequest, res *object.Result) error {
 	key, info := req.Key, &res.Info
 	isWhole := res.Length == info.Size && res.Length > 0 && res.Length <= store.HotMax
@@ -78,6 +78,6 @@ func (c *Set) storeInfo(key object.Key, info *object.Info, asked time.Time) {
 		own.Validated = time.Time{} // marks the info as suspect, so the next read asks the owner again
 	}
 	if c.entries.PutInfo(key, &own) && c.entries.Listed.MayContradict(key, info, asked) {
-		c.entries.MarkSuspect(key, info.Version) // a list has arrived since the check above
+		c.entries.MarkSuspect(key, info.Version) // a contradicting listing has arrived since the first check
 	}
 }

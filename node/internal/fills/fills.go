@@ -37,7 +37,7 @@ func (c *Cache) BeginFill(key object.Key) object.Fill {
 		info.Note = purgeIndex
 		info.Header = append(slices.Clip(info.Header), object.Field{Name: object.FromClientField, Value: "1"})
 		life := c.validity.Lifetime(key, info)
-		isNeverFresh := life.Strict && life.Fresh <= 0 // each hit would need a revalidation at S3
+		isNeverFresh := life.Strict && life.Fresh <= 0 // every hit would need a revalidation at S3, so do not cache
 		filled := object.Filled{IsCacheable: life.Keep && !isNeverFresh, TTL: life.Fresh}
 		if !filled.IsCacheable || !info.Strong() || c.validity.CheckPurges(key, info) == purge.Dead {
 			return filled
@@ -56,7 +56,8 @@ func (c *Cache) BeginFill(key object.Key) object.Fill {
 	}
 }
 
-// fillBlocks stores the whole blocks of a body on their owners, and returns the number of bytes stored.
+// fillBlocks stores each complete block of a body on the node that owns the block, and returns the number of bytes
+// stored.
 func (c *Cache) fillBlocks(
 	ctx context.Context, key object.Key, info *object.Info, offset int64, body []byte,
 ) (stored int64, err error) {
@@ -76,8 +77,9 @@ func (c *Cache) fillBlocks(
 	return stored, err
 }
 
-// fillInfo stores an info on the key's owner, unless an equally good info is stored already. It never replaces the info
-// of a different version. That is left to a revalidation, which also purges the old version's copies.
+// fillInfo stores an object's info (size and headers) on the key's owner, unless an equally good info is stored
+// already. It never replaces the info of a different version. Only a revalidation does that, because a revalidation
+// also purges the old version's copies.
 func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info) error {
 	if old, ok := c.Store.Info(key); ok && c.validity.CheckPurges(key, &old) != purge.Dead {
 		if completesOld := old.Version == info.Version && old.Partial && !info.Partial; !completesOld {
@@ -90,7 +92,8 @@ func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info)
 	if c.Rings.Owns(key, 0, info.Size) {
 		return nil
 	}
-	// This node must not keep the info, because only the owner learns of newer versions.
+	// Drop the local info after offering it to the owner. Only the owner learns of newer versions, so an info kept here
+	// could become outdated unnoticed.
 	defer c.entries.DropInfo(key, info.Version)
 	return c.remote.Offer(ctx, remote.RecordOf(key, info, store.InfoRecord))
 }

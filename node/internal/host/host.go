@@ -29,7 +29,7 @@ type Host struct {
 
 // Tasks owns the node's goroutines, except those of package flight. Safe for concurrent use.
 type Tasks struct {
-	Context context.Context // ends with Stop
+	Context context.Context // canceled when Stop is called
 	cancel  context.CancelFunc
 
 	// mu serializes Start and Stop, so that no goroutine starts after Stop. Callers of Start may hold their own lock.
@@ -44,7 +44,7 @@ func NewTasks() *Tasks {
 	return t
 }
 
-// Start calls f in a goroutine, unless the node is closed. It reports whether it did.
+// Start calls f in a goroutine, unless Stop has been called. It reports whether it has started the goroutine.
 func (t *Tasks) Start(f func()) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,7 +62,7 @@ func (t *Tasks) Stop() {
 	t.cancel()
 }
 
-// Wait waits until all goroutines have ended. The caller has called Stop.
+// Wait waits until all goroutines have ended. Call Stop first.
 func (t *Tasks) Wait() { t.running.Wait() }
 
 // Backlog limits the concurrency of one kind of optional background work. Safe for concurrent use.
@@ -78,8 +78,8 @@ type work struct {
 	version object.Version
 }
 
-// Start calls f in a goroutine of t, unless the backlog is full or is already running work for this key and version.
-// The version may be zero.
+// Start calls f in a goroutine that t owns. It does nothing if the backlog is full, or is already running work for this
+// key and version. The version may be zero.
 func (l *Backlog) Start(t *Tasks, key object.Key, v object.Version, f func()) {
 	own := work{key.Hash(), v}
 	l.mu.Lock()
@@ -101,7 +101,7 @@ func (l *Backlog) Start(t *Tasks, key object.Key, v object.Version, f func()) {
 	}
 }
 
-// Len returns how much work is in progress.
+// Len returns the number of goroutines that the backlog is running.
 func (l *Backlog) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

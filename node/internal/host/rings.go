@@ -11,27 +11,28 @@ import (
 	"rookery/ring"
 )
 
-// Rings determines which nodes own an object. A cluster without zones has a single ring. With zones, each zone has its
-// own ring, and a further ring contains the nodes of all zones. Small objects may be shared between zones, in which
-// case they have a single owner in that further ring. Safe for concurrent use.
+// Rings determines which nodes own an object, using hash rings. A cluster without zones has a single ring. With zones,
+// each zone has its own ring, and a further ring contains the nodes of all zones. Small objects may be shared between
+// zones. A shared object has a single owner, which the ring of all zones determines. Safe for concurrent use.
 type Rings struct {
 	Near  *ring.Ring // the nodes of this node's zone
 	Far   *ring.Ring // the nodes of all zones; equal to Near without zones
 	InUse []*ring.Ring
-	// SharedSize returns the maximum size of the objects that have a single owner for all zones. 0 means that no object
-	// has such an owner, and math.MaxInt64 means that every object has one.
+	// SharedSize returns the size up to which an object is shared between zones, and so has a single owner for all
+	// zones. 0 means that no object is shared, and math.MaxInt64 means that every object is shared.
 	SharedSize func() int64
 	// OwnsNothing is true if this node has the weight 0. Such a node is in no ring, and caches the objects that its own
 	// clients read.
 	OwnsNothing bool
 
 	self string
-	// large holds the keys of objects that are known to exceed SharedSize, so that reads of these keys do not ask the
-	// owner in the ring Far first. It is nil if no objects are shared between zones.
+	// large holds the keys of objects that are known to exceed SharedSize. Reads of these keys skip the owner in the
+	// ring of all zones (Far), which they would otherwise ask first. large is nil if no objects are shared between
+	// zones.
 	large KeySet
 }
 
-// NewRings returns the rings of the node self. far and sharedSize may be nil.
+// NewRings returns the rings for the node whose name is self. The arguments far and sharedSize may be nil.
 func NewRings(self string, near, far *ring.Ring, sharedSize func() int64) *Rings {
 	s := &Rings{self: self, Near: near, Far: cmp.Or(far, near), SharedSize: sharedSize, InUse: []*ring.Ring{near}}
 	if s.Far == near || sharedSize == nil {
@@ -54,8 +55,8 @@ func (s *Rings) RingOf(size int64) *ring.Ring {
 	return s.Near
 }
 
-// RingFor returns the ring that owns a key. It ignores the size of a variant, whose owner must be chosen before the
-// size is known.
+// RingFor returns the ring that owns a key. For a variant (an object derived from another, such as a resized image) it
+// ignores the size, because a variant's owner must be chosen before the size is known.
 func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
 	if key.Variant != "" {
 		size = 0
@@ -64,8 +65,8 @@ func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
 }
 
 // ActingRing returns the ring on whose behalf this node reads an extent from S3. That is usually the result of RingFor.
-// The exception is an object that is shared between zones and has another owner in the ring Far: if this node is the
-// extent's owner within its own zone, ActingRing returns the ring Near.
+// There is one exception, for an object that is shared between zones. If another node owns the extent in the ring of
+// all zones (Far), but this node owns it in the ring of its own zone (Near), ActingRing returns Near.
 func (s *Rings) ActingRing(key object.Key, extent, size int64) *ring.Ring {
 	r := s.RingFor(key, size)
 	if r == s.Near || isFirst(r.Load().Owners(key, extent), s.self) ||
@@ -75,7 +76,7 @@ func (s *Rings) ActingRing(key object.Key, extent, size int64) *ring.Ring {
 	return s.Near
 }
 
-// Owners returns an extent's owner and its successors.
+// Owners returns the node that owns an extent of an object, followed by that node's successors in the ring.
 func (s *Rings) Owners(key object.Key, extent, size int64) []string {
 	return s.RingFor(key, size).Load().Owners(key, extent)
 }
@@ -94,9 +95,9 @@ func (s *Rings) Stores(key object.Key, size int64) bool {
 	return s.KeepsAll(key) || s.Owns(key, 0, size)
 }
 
-// KeepsAll reports whether this node caches the key's object at its first read, even though the node does not own it.
-// Only a node that owns nothing does so. KeepsAll returns false for variants and for keys with a part number, which
-// every node copies by the usual rules.
+// KeepsAll reports whether this node caches the key's object at the first read, even though the node does not own the
+// object. Only a node that owns nothing does so. Variants and keys with a part number are excluded, because every node
+// copies them by the usual rules.
 func (s *Rings) KeepsAll(key object.Key) bool {
 	return s.OwnsNothing && key.Variant == "" && key.Part == 0
 }
@@ -107,12 +108,12 @@ func isFirst(owners []string, node string) bool { return len(owners) == 0 || own
 // Candidate is a node to ask for an object.
 type Candidate struct {
 	Node string
-	// IfShared is true if the node's ownership depends on the object being small enough to be shared between zones. If
-	// the object turns out to be larger, a later candidate is the owner.
+	// IfShared is true if Node owns the object only on the condition that the object is small enough to be shared
+	// between zones. If the object turns out to be larger, a later candidate is the owner.
 	IfShared bool
 }
 
-// MaxCandidates is how many candidates a read has at most.
+// MaxCandidates is the maximum number of nodes that Candidates returns for one read.
 const MaxCandidates = 3 * ring.Candidates
 
 // Candidates appends the nodes to ask for an extent, in this order:
@@ -121,8 +122,8 @@ const MaxCandidates = 3 * ring.Candidates
 //  2. the owner in this node's zone and its successors
 //  3. owners in other zones, if this zone has none that answers
 //
-// If this node is itself the owner or a successor, the list ends before this node. This node then reads from S3 if all
-// listed nodes fail. size is 0 if it is not known.
+// If this node is itself the owner or a successor, the list has only the nodes that come before this node. If all of
+// those nodes fail, this node reads from S3. Pass 0 as size if the object's size is not known.
 func (s *Rings) Candidates(dst []Candidate, key object.Key, extent, size int64) []Candidate {
 	r := s.RingFor(key, size)
 	owners := r.Load().Owners(key, extent)
@@ -154,20 +155,22 @@ func (s *Rings) Candidates(dst []Candidate, key object.Key, extent, size int64) 
 	return dst
 }
 
-// mayBeShared reports whether an object of unknown size may belong to the owner for all zones.
+// mayBeShared reports whether an object of unknown size may be small enough to be shared between zones, with one owner
+// for all zones.
 func (s *Rings) mayBeShared(key object.Key) bool {
 	return s.SharedSize() > 0 && key.Variant == "" && !s.large.Has(key)
 }
 
-// Learn records from an owner's result whether the object is too large to be shared between zones.
+// Learn takes the object's size from a result that the owner has sent, and records whether the object is too large to
+// be shared between zones.
 func (s *Rings) Learn(key object.Key, res *object.Result) {
 	if s.large != nil && res != nil {
 		s.large.Set(key, res.Info.Size > s.SharedSize())
 	}
 }
 
-// KeySet is a lossy set of keys: a key is dropped when another key hashes to its slot. The set is used on every miss,
-// so it is lock-free, unlike a cache.LRU. Safe for concurrent use.
+// KeySet is a lossy set of keys, stored as a hash table: a key is dropped when another key hashes to the same position.
+// Every cache miss uses the set, so the set is lock-free, unlike a cache.LRU. Safe for concurrent use.
 type KeySet []atomic.Uint64
 
 func (s KeySet) slot(key object.Key) (at *atomic.Uint64, fingerprint uint64) {

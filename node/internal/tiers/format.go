@@ -13,7 +13,7 @@ import (
 	"rookery/internal/object"
 )
 
-// Overhead is the maximum number of bytes that a record adds to the object's size.
+// Overhead is the maximum number of bytes by which an object's record in a tier is larger than the object itself.
 const Overhead = object.MaxInfoBytes + 64
 
 // A record in a Tier has the following fields. Nodes of different releases may share a tier, so a change of the layout
@@ -35,13 +35,15 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// isRecordable reports whether an info may be written to a record. The info needs a strong ETag, so that S3 can confirm
-// it later. It must also come from the first replica, because other replicas may lag behind.
+// isRecordable reports whether an object's info may be written to a tier. The info needs a strong ETag, so that S3 can
+// confirm the info later. The info must also come from the bucket's first replica, because other replicas may lag
+// behind.
 func isRecordable(info *object.Info) bool {
 	return info.Strong() && !info.Replica && !info.Unchanged && info.Version == object.VersionOf(info.ETag, info.Size)
 }
 
-// encodeRecord returns a record. fill copies the object's bytes into it.
+// encodeRecord returns the encoded record of an object. The callback fill must copy the object's bytes into the slice
+// that it is given.
 func encodeRecord(key object.Key, info *object.Info, fill func(body []byte) error) ([]byte, error) {
 	encoded, err := info.Append(nil)
 	if err != nil {
@@ -75,8 +77,8 @@ func decodeRecord(key object.Key, record []byte) (info object.Info, body []byte,
 }
 
 // breaksResponse reports whether an info's headers would inject header lines into the HTTP response to a client, or
-// change that response's framing. Infos from S3 never do. But if a tier is configured without a secret, anyone who can
-// write to the tier can forge a record.
+// change that response's framing. Headers from S3 are always safe. The check is for forged records: if a tier is
+// configured without a secret, anyone who can write to the tier can forge a record.
 func breaksResponse(info *object.Info) bool {
 	return !httpguts.ValidHeaderFieldValue(info.ETag) || slices.ContainsFunc(info.Header, func(f object.Field) bool {
 		switch strings.ToLower(f.Name) {

@@ -14,15 +14,15 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Read asks the bucket's tier for the key's record, which the caller must release. It returns nil if there is no usable
-// record. Several readers may wait for the request, so it is cancelled only when the node closes. ctx is only used for
-// tracing.
+// Read asks the bucket's tier (an external store such as Redis) for the key's record. It returns nil if there is no
+// usable record. The caller must pass the record to Release. ctx is used only for tracing. Several readers may wait for
+// the same request, so the request is cancelled only when the node closes.
 func (t *Records) Read(ctx context.Context, b *buckets.Bucket, key object.Key) *Record {
 	return t.read(ctx, b, key, nil)
 }
 
-// read implements Read. If the caller has already reserved memory for the record, it passes the function that frees
-// this memory as free, and otherwise nil. If read returns a record, the record takes over the reservation.
+// read implements Read. The argument free is nil, unless the caller has already reserved memory for the record. In that
+// case free is the function that frees the memory, and a returned record takes over the reservation.
 func (t *Records) read(ctx context.Context, b *buckets.Bucket, key object.Key, free func()) *Record {
 	before, wasWriting := t.validity.PurgeIndex(), t.isWriting(key)
 	ctx, span := trace.Begin(trace.Detach(t.Tasks.Context, ctx), trace.Unmeasured, "read from redis")
@@ -59,9 +59,9 @@ func (t *Records) isWriting(key object.Key) bool {
 	return t.writing[key.Hash()] > 0
 }
 
-// noteStored records in Records.stored which info a read has found in the tier. info is nil if the read found no usable
-// record. Nothing is recorded if the key is being written now, or was being written when the read began (wasWriting),
-// because the tier may then have a newer record.
+// noteStored remembers in Records.stored which info a read has found in the tier. info is nil if the read found no
+// usable record. noteStored does nothing if the key is being written now, or was being written when the read began
+// (wasWriting), because the tier may then have a newer record.
 func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +76,7 @@ func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool)
 	}
 }
 
-// hold registers a record so that concurrent reads can share it, and returns it.
+// hold registers the record r so that concurrent reads can share it, and returns r.
 func (t *Records) hold(key object.Key, r *Record) *Record {
 	if r.free == nil {
 		r.free = t.readMemory.TryHold(r.Info.Size)
@@ -93,9 +93,9 @@ func (t *Records) hold(key object.Key, r *Record) *Record {
 	return r
 }
 
-// mayBeOutdated reports whether this node may have seen a newer state of the object than a record's info, in a response
-// from S3 or in a list. It also returns true if the record's validation time is in the future. The validation time
-// comes from another node's clock, so it cannot show whether the record is newer than what this node has seen.
+// mayBeOutdated reports whether a record's info may be older than what this node has seen of the object, in a response
+// from S3 or in a listing. The record's validation time cannot settle which is newer, because that time comes from
+// another node's clock. mayBeOutdated also returns true if the validation time is in the future.
 func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	t.mu.Lock()
 	answer, isAnswered := t.answers.Get(key.Hash())
@@ -108,8 +108,8 @@ func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	return differsFromS3 || t.entries.Listed.MayContradict(key, info, confirmed) || info.Validated.After(t.Now())
 }
 
-// OpenHeld opens a part from a record that other reads already hold, without a request to the tier. It returns nil if
-// there is no such record.
+// OpenHeld opens the byte range p from a record that other reads already hold in memory, without a request to the tier.
+// It returns nil if there is no such record.
 func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 	if !t.Takes(t.validity.BucketOfRead(ctx, p.Key), p.Key, p.Pin.Size) {
 		return nil
@@ -117,9 +117,10 @@ func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 	return t.body(t.Retain(p.Key), p)
 }
 
-// Open asks the bucket's tier for the record, and opens a part of the object. The object's size is known, so Open
-// reserves the memory first. It returns nil if there is no memory or no usable record. It also returns nil while this
-// node is writing the record, because the caller may be that write, reading the bytes to put in the record.
+// Open asks the bucket's tier for the object's record, and opens the byte range p. The object's size is known, so Open
+// reserves the record's memory first. It returns nil if there is no memory or no usable record. It also returns nil
+// while this node is writing the record to the tier, because the caller may be that very write, which reads the object
+// to build the record.
 func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 	b := t.validity.BucketOfRead(ctx, p.Key)
 	if !t.Takes(b, p.Key, p.Pin.Size) || t.isWriting(p.Key) {
@@ -136,8 +137,8 @@ func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 	return t.body(r, p)
 }
 
-// body opens the part p from the record r, which may be nil. It takes over the caller's reference to r. It returns nil
-// if the record has another version, or if the purge at p.Floor has invalidated the record.
+// body opens the byte range p from the record r, which may be nil. It takes over the caller's reference to r. It
+// returns nil if the record has another version, or if the record is older than the purge that p.Floor identifies.
 func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	if !r.Has(p.Pin, p.Floor) {
 		t.Release(r)
@@ -151,23 +152,25 @@ func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 	return get
 }
 
-// Has reports whether the record has the bytes of a version, and the purge at mark has not invalidated them. r may be
-// nil.
+// Has reports whether the record holds valid bytes of the version that pin identifies. The bytes are invalid if they
+// are older than the purge that mark identifies. r may be nil.
 func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 	return r != nil && r.body != nil && r.Info.Version == pin.Version && r.Info.Size == pin.Size &&
 		!purge.DeadUnder(r.Info.Note, mark)
 }
 
-// awaitMemory reserves the memory for the record of an object. It returns nil if that takes too long.
+// awaitMemory reserves the memory for the record of an object. It returns nil if the memory does not become free within
+// timing.RecordMemoryWait.
 func (t *Records) awaitMemory(m *flight.RecordMemory, size int64) (free func()) {
 	ctx, cancel := context.WithTimeout(t.Tasks.Context, timing.RecordMemoryWait)
 	defer cancel()
 	return m.Hold(ctx, size)
 }
 
-// storeChunks writes to the local store the chunks of a record that are not entirely within p. The fetch of p stores
-// the other chunks. Without this, each read of a further range would get the whole record from the tier again. The
-// chunks get p's purge mark as their purge index, like bytes from a former owner.
+// storeChunks writes the rest of a record to the local store: the chunks that are not entirely within the byte range p.
+// The fetch of p itself stores the chunks within p. Without storeChunks, each read of a further range would get the
+// whole record from the tier again. The chunks are stored with p's purge mark as their purge index, as are bytes that
+// come from a key's former owner.
 func (t *Records) storeChunks(r *Record, p *flight.Part) {
 	key, info, mark := p.Key, &r.Info, p.Floor
 	if r.isOffered.Swap(true) || !t.Store.Accepts(key, info.Size) {

@@ -1,10 +1,11 @@
-// Package tiers reads and writes the records of objects in a store outside the cluster, such as Redis. A record has an
-// object's info and all its bytes (format.go).
+// Package tiers reads and writes the records of objects in a tier, which is a store outside the cluster, such as Redis.
+// A record has an object's info (size and headers) and all of the object's bytes (format.go).
 //
-// An info fetch reads a record from the tier, and keeps the record in memory for the readers that wait for the fetch
-// (read.go). The readers validate the record's info like a stored info, and their chunk fetch reads the record's bytes
-// as if they came from a former owner. Objects that S3 sends are written to the tier in the background (write.go).
-// Package node, not this package, decides when a tier is asked.
+// A fetch of an object's info reads the record from the tier, and keeps the record in memory for the readers that wait
+// for the fetch (read.go). The readers validate the record's info as they would a locally stored info. Their fetch of
+// the object's chunks then takes the bytes from the record, as if the bytes came from the key's former owner. Objects
+// that S3 sends are written to the tier in the background (write.go). Package node, not this package, decides when a
+// tier is asked.
 package tiers
 
 import (
@@ -38,14 +39,15 @@ type Records struct {
 	readMemory, writeMemory *flight.RecordMemory
 
 	mu sync.Mutex
-	// held maps each key to the newest of its records that reads are using, so that one read asks the tier only once
-	// for both the info and the bytes.
+	// held has the records that reads are currently using, the newest for each key. Keeping a record here lets a read
+	// get both the info and the bytes with a single request to the tier.
 	held map[object.Hash]*Record
-	// answers records S3's last response about each key. A zero stamp stands for a 404 or 403.
+	// answers records which version S3 last returned for each key. A zero value means that S3 responded with 404 or
+	// 403.
 	answers cache.LRU[object.Hash, stamp]
 	// stored identifies, for each key, the record that this node has last read, written or begun to write.
 	stored  cache.LRU[object.Hash, stamp]
-	writing map[object.Hash]int // the number of writes in progress
+	writing map[object.Hash]int // the number of writes in progress for each key
 	failed  time.Time           // when a tier last returned an error
 }
 
@@ -89,22 +91,23 @@ func (t *Records) Takes(b *buckets.Bucket, key object.Key, size int64) bool {
 	return b.HasTier(key) && size <= min(b.Tier.MaxSize(), t.readMemory.Max())
 }
 
-// Record is a record that was read from a tier. No hard purge covered it at the time of the read.
+// Record is an object's info and bytes, as read from a tier. At the time of the read, no hard purge had invalidated the
+// record.
 type Record struct {
 	key object.Hash
-	// Info is the record's info. Its purge index either is no higher than this node's own, or belongs to another
-	// council. Info.Validated is zero if the info may be outdated for a reason other than a purge, so that S3 must
-	// confirm it.
+	// Info is the object's info from the record. Its purge index is capped at this node's own purge index, unless the
+	// two belong to different councils. Info.Validated is set to zero if the info may be outdated for a reason other
+	// than a purge. S3 must then confirm the info.
 	Info object.Info
-	body []byte // nil if the memory was short, or the object is empty
+	body []byte // the object's bytes; nil if no memory was available, or if the object is empty
 	free func() // frees the memory of body; nil if none is reserved
-	refs int    // guarded by Records.mu
+	refs int    // the number of references to the record; guarded by Records.mu
 	// isOffered is set once storeChunks has tried to write the record's chunks to the local store.
 	isOffered atomic.Bool
 }
 
-// Retain adds a reference to the key's record and returns the record, if other reads are using one. Otherwise it
-// returns nil. The caller passes the record to Release.
+// Retain returns the key's record if other reads are using one, and adds a reference to that record. Otherwise it
+// returns nil. The caller must pass the record to Release.
 func (t *Records) Retain(key object.Key) *Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -171,9 +174,9 @@ func (t *Records) beginWrite(w *Write, life object.Lifetime) bool {
 	return true
 }
 
-// isAsGood reports whether the record that is already in the tier makes a write of info unnecessary. Every write sends
-// all of the object's bytes again, so an unchanged object is rewritten only after half of its freshness lifetime has
-// passed.
+// isAsGood reports whether the record that is already in the tier (described by the argument stored) is good enough, so
+// that the new info need not be written. Every write sends all of the object's bytes again, so an unchanged object is
+// rewritten only after half of its freshness lifetime has passed.
 func (t *Records) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
 	renewAfter := life.Fresh / 2
 	if life.Fresh == 0 {

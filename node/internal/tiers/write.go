@@ -9,7 +9,7 @@ import (
 	"rookery/store"
 )
 
-// maxWrites limits the keys whose records are being written or wait for memory.
+// maxWrites limits the number of keys that have a write to a tier in progress, including writes that wait for memory.
 const maxWrites = 1024
 
 // Write describes an object to write to a tier. The write reads the object's bytes as a client would, so it can share
@@ -18,11 +18,12 @@ type Write struct {
 	Bucket *buckets.Bucket
 	Key    object.Key
 	Info   *object.Info
-	// Chunks and Record are the chunk fetch and the tier's record that the info fetch returned with Info. Either may be
-	// nil. The write calls Retain to keep both available, and Release once it has read the bytes.
+	// Chunks and Record are the possible sources of the object's bytes that were returned together with Info: a GET to
+	// S3, and a record from the tier. Either may be nil. The write calls Retain to keep both available, and calls
+	// Release once it has read the bytes.
 	Chunks          *flight.ChunkFetch
 	Record          *Record
-	Retain, Release func() // nil if no info fetch was involved
+	Retain, Release func() // nil if Info does not come from a fetch
 	// IsFetched is true if S3 has just sent some of the object's bytes. Only then may the write fetch the remaining
 	// bytes from S3.
 	IsFetched bool
@@ -36,8 +37,8 @@ type Write struct {
 // Write writes a record in the background, unless the object must not be stored or the tier's record is good enough.
 func (t *Records) Write(w Write) {
 	life := t.validity.Lifetime(w.Key, w.Info)
-	// The purge mark is read before IsTrusted checks the info against the purges. If that check passes, the mark is
-	// therefore no higher than the info's purge index.
+	// Read the purge mark (the log position of the object's newest purge) before IsTrusted checks the info against the
+	// purges. With this order, a passed check proves that the mark is no higher than the info's purge index.
 	mark := t.validity.PurgeMark(w.Key, w.Info)
 	if !isRecordable(w.Info) || !life.Keep || !t.validity.IsTrusted(w.Key, w.Info) {
 		return
@@ -65,7 +66,8 @@ func (w *Write) run() {
 		encoded, _ = encodeRecord(w.Key, w.Info, w.fill)
 	}
 	w.Release()
-	// A reload may have removed the bucket's tier, for example because the bucket is no longer public.
+	// Check again that the bucket has a tier. A configuration reload may have removed the tier, for example because the
+	// bucket is no longer public.
 	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil {
 		outcome = count.Written
 		if err := w.Bucket.Tier.Put(t.Tasks.Context, w.Key, encoded); err != nil {
@@ -77,9 +79,9 @@ func (w *Write) run() {
 	t.endWrite(w.Key, outcome == count.Written)
 }
 
-// holdMemory reserves the memory for the record, or returns nil. A write that only renews a record does not wait for
-// memory. Such a write may hold the old record, and waiting would keep that record's share of readMemory from other
-// reads.
+// holdMemory reserves the memory for the record, and returns nil if it gets none. A write of bytes that S3 has just
+// sent waits for memory. A write that only renews a record does not wait. Such a write may hold the old record, and
+// other reads could not use the old record's memory (readMemory) during the wait.
 func (w *Write) holdMemory() (free func()) {
 	if w.IsFetched {
 		return w.records.awaitMemory(w.records.writeMemory, w.Info.Size)
@@ -87,8 +89,8 @@ func (w *Write) holdMemory() (free func()) {
 	return w.records.writeMemory.TryHold(w.Info.Size)
 }
 
-// fill reads all bytes of the object into body. It uses only bytes that the purge at w.mark has not invalidated, so it
-// is safe to write them to the record under the info's purge index.
+// fill reads all bytes of the object into body. It uses only bytes that are at least as new as the purge that w.mark
+// identifies. These bytes can therefore safely be written to the record under the info's purge index.
 func (w *Write) fill(body []byte) error {
 	if known := w.inMemory(); known != nil || len(body) == 0 {
 		copy(body, known)
@@ -106,7 +108,7 @@ func (w *Write) fill(body []byte) error {
 	return err
 }
 
-// inMemory returns the object's bytes if the info fetch has them, or nil.
+// inMemory returns the object's bytes if w.Chunks or w.Record already has them in memory, and otherwise nil.
 func (w *Write) inMemory() []byte {
 	switch {
 	case w.Chunks != nil && w.Info.Size <= store.HotMax:

@@ -1,6 +1,7 @@
-// Package uploads keeps the bytes that clients upload to a bucket with cache.on_write: lazy. It sends no request to S3,
-// and stores no info, because only S3 knows an object's headers. The first read gets the headers with a HEAD. If the
-// HEAD returns the ETag and the size of the upload, the stored bytes belong to the current version.
+// Package uploads keeps the bytes that clients upload to a bucket that is configured with "cache.on_write: lazy". The
+// package sends no request to S3. It stores no headers, because only S3 has an object's actual headers. The first read
+// gets the headers with a HEAD. If the HEAD returns the ETag and the size of the upload, the stored bytes belong to the
+// current version.
 package uploads
 
 import (
@@ -50,16 +51,17 @@ func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []
 	return u.remote.GiveChunksToOwner(ctx, key, info)
 }
 
-// savesGet reports whether storing an upload's bytes would let a later read be served with just a HEAD to S3. Otherwise
-// each read would need a GET in addition to the HEAD. It returns false for the archive storage classes, because S3
-// answers a HEAD for an archived object but refuses a GET.
+// savesGet reports whether storing an upload's bytes would spare a later read its GET, so that the read needs only a
+// HEAD to S3. If the stored bytes cannot be used, each read would need a GET in addition to that HEAD. savesGet returns
+// false for the archive storage classes, because S3 answers a HEAD for an archived object but refuses a GET.
 func (u *Bytes) savesGet(key object.Key, upload *object.Info) bool {
 	class := upload.Get("X-Amz-Storage-Class")
 	return upload.Strong() && u.validity.Lifetime(key, upload).Keep && class != "GLACIER" && class != "DEEP_ARCHIVE" &&
 		!u.validity.Bucket(key).Tiers.NoDisk
 }
 
-// Find returns the version of the key's upload, if all its bytes are stored and no purge covers it.
+// Find returns the version that was uploaded for the key. ok is true only if all bytes of the upload are stored and no
+// purge has invalidated them.
 func (u *Bytes) Find(key object.Key) (v object.Version, ok bool) {
 	if !u.validity.Bucket(key).Writes.KeepsUploads || key.Part != 0 || u.entries.Unstorable.Has(key) {
 		return v, false
