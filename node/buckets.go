@@ -18,28 +18,29 @@ import (
 // Bucket is the part of a bucket's configuration that a node needs.
 type Bucket struct {
 	Origin Origin
-	// Place is the origin ID, which identifies the S3 bucket; see object.Key. Cached data and requests in progress are
-	// never shared between origin IDs.
+	// Place is the origin ID, a number that identifies the bucket at S3; see object.Key. Keys with different origin IDs
+	// never share cached data or requests in progress.
 	Place     uint64
 	Freshness object.Freshness
-	Rules     object.FreshnessRules // override Freshness for the names that they match
-	Retry     Retry
+	// Rules override Freshness for the object names that the rules match.
+	Rules object.FreshnessRules
+	Retry Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
 	Parallel int
 	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
 	TagHeaders []string
-	// StaleWithoutLease allows stored objects to be served without a lease, even if they were
-	// purged.
+	// StaleWithoutLease lets the node serve stored objects while it has no lease from the cluster's leader. The node
+	// may then have missed a purge, and so may serve purged objects.
 	StaleWithoutLease bool
-	// Lists is how long a list of names is cached; 0 means not at all.
+	// Lists is how long the node caches a listing of object names. 0 means that listings are not cached.
 	Lists time.Duration
 	// Tier is an external cache, or nil. The node looks there before it asks S3, and stores there the objects that S3
 	// sends.
 	Tier Tier
-	// Tiers says where objects may be cached. If it excludes the disk, an object that is too large for the other tiers
-	// is not cached.
+	// Tiers says which storage (memory, disk or Redis) may cache the objects. If Tiers excludes the disk, an object
+	// that is too large for the remaining storage is not cached.
 	Tiers object.Tiers
-	// Writes says how the cache uses the writes that go through the cluster.
+	// Writes says how the cache uses the objects that clients write to S3 through the cluster.
 	Writes object.WritePolicy
 }
 
@@ -114,11 +115,13 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 	return own
 }
 
-// limitedToTiers adjusts the bucket's settings so that an object that fits none of its tiers is not cacheable.
+// limitedToTiers adjusts the bucket's settings so that an object is not cacheable if it fits in none of the storage
+// tiers (memory, disk, Redis) that the bucket allows.
 //
-// Each reader of such an object then gets its own GET, which needs no memory and works at any reading speed. Treating
-// the object as if the disk were full would let readers share the GET. But these readers would have only a sixteenth of
-// cache.memory in total, and chunks would be fetched again if several readers were slow.
+// Each reader of an uncacheable object gets its own GET, which needs no memory and works at any reading speed. The
+// alternative is to treat the object as if the disk were full, which would let readers share one GET. But all such
+// readers together would have only a sixteenth of cache.memory, so chunks would be fetched again if several readers
+// were slow.
 func (n *Node) limitedToTiers(b Bucket) Bucket {
 	if b.Tiers.NoRedis {
 		b.Tier = nil
@@ -147,13 +150,13 @@ func (n *Node) limitedToTiers(b Bucket) Bucket {
 	return b
 }
 
-// Use replaces the buckets for new reads, for other nodes, and for background work. Reads in progress keep the previous
-// buckets. Cached 404s and 403s are dropped if a bucket's lifetimes have changed, or if its Origin has changed and may
-// therefore have different credentials.
+// Use makes b the configuration for new reads, for requests from other nodes, and for background work. Reads in
+// progress keep the previous buckets. Use drops all cached 404s and 403s if any bucket's lifetimes have changed. It
+// also drops them if any bucket's Origin has changed, because the new Origin may have different credentials.
 func (n *Node) Use(b *Buckets) {
 	n.using.Lock()
 	defer n.using.Unlock()
-	// The store must have the tiers of a new bucket before any read can use that bucket.
+	// Tell the store which storage tiers each bucket allows, before any read can use a new bucket.
 	n.parts.Store.UseTiers(b.set.TiersForStore())
 	before := n.parts.validity.Buckets.Swap(&b.set)
 	n.inUse.Store(b)
@@ -184,8 +187,10 @@ func (n *Node) Placed(key object.Key) object.Key {
 
 // Reads counts the reads of one bucket since the node started.
 type Reads struct {
-	Hot, Disk, Misses, Bypassed, Collapsed uint64 // answered by this node, for clients and other nodes
-	PeerHits, PeerMisses                   uint64 // answered by other nodes, for this node's clients
+	// These fields count the reads that this node has answered, for its own clients and for other nodes.
+	Hot, Disk, Misses, Bypassed, Collapsed uint64
+	// PeerHits and PeerMisses count the reads of this node's clients that other nodes have answered.
+	PeerHits, PeerMisses uint64
 	// Redis counts the hits in the Tier. RedisMisses equals Misses if the bucket has a Tier, and is 0 otherwise.
 	Redis, RedisMisses uint64
 }

@@ -11,8 +11,8 @@ import (
 	"rookery/node/internal/buckets"
 )
 
-// readBypass serves an object that a shared cache must not store. One reader gets the body of the GET that returned the
-// info. Each other reader sends its own GET.
+// readBypass serves an object that a shared cache must not store. The GET that returned the object's info has a body
+// too, and one of the readers gets that body. Every other reader sends its own GET.
 func (o *owner) readBypass(
 	ctx context.Context, req *object.ReadRequest, f found, res *object.Result,
 ) (*object.Result, error) {
@@ -43,8 +43,9 @@ func (o *owner) readBypass(
 	return res, nil
 }
 
-// getBypass takes over the GET of the reader's info fetch, or starts a new GET. If the object has no strong ETag, a new
-// GET requests the whole object, because a range could belong to a different version.
+// getBypass returns a GET for the reader's bytes of an uncacheable object. It takes over the GET that fetched the
+// object's info if possible, and otherwise starts a new GET. If the object has no strong ETag, the new GET requests the
+// whole object, because the node could not tell which version a range belongs to.
 func (o *owner) getBypass(
 	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found,
 ) (get *flight.Get, err error) {
@@ -94,9 +95,10 @@ func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 	return nil
 }
 
-// resumeBypass wraps an uncached body so that this node fetches the rest from S3 if the body breaks off, whichever node
-// was sending it. It does not wrap the body of an object without a strong ETag, because the rest could belong to a
-// different version. Nor does it wrap the body of a variant, because variants do not exist at S3.
+// resumeBypass wraps the body of an uncached object, which may come from this node or from another node. If the body
+// breaks off, this node fetches the rest from S3. Two kinds of body are not wrapped. For an object without a strong
+// ETag, the rest could belong to a different version. A variant (an object derived from another, such as a resized
+// image) does not exist at S3.
 func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res *object.Result) {
 	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
 		return
@@ -123,11 +125,11 @@ func (b *bypassBody) Read(p []byte) (int, error) {
 	if b.left -= int64(n); b.left == 0 || errors.Is(err, context.Canceled) {
 		return n, err
 	}
-	return n, flight.AsOrigin(err) // so that a peer blames S3 and not this node
+	return n, flight.AsOrigin(err) // the wrapped error makes another node blame S3, and not this node
 }
 
-// Close implements io.Closer. It reads the rest of the reader's last block, so that the connection to S3
-// can be used again.
+// Close implements io.Closer. If the reader has all its bytes and less than a block of the GET remains, Close reads
+// that remainder, so that the connection to S3 can be used again.
 func (b *bypassBody) Close() error {
 	if b.left == 0 && b.rest < object.BlockBytes {
 		_, _ = io.Copy(io.Discard, b.Body) // an error is harmless, as the reader has all its bytes

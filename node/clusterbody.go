@@ -17,8 +17,8 @@ import (
 
 // clusterBody reads one version of an object from the owners of its extents, one after the other. The bytes that one
 // node sends in one response are called a part. If a part breaks off, the body requests the remaining bytes from the
-// next successor of the extent's owner, and finally from this node. An owner may also refer the body to another node.
-// Only one goroutine at a time may use it.
+// next successor of the extent's owner, and finally from this node. Instead of sending bytes, an owner may also name
+// another node that has them (a referral). Only one goroutine at a time may use a clusterBody.
 type clusterBody struct {
 	router *router
 	ctx    context.Context
@@ -26,20 +26,25 @@ type clusterBody struct {
 	pin    object.Pin
 	// versionID is S3's ID of the pinned version. It is "" if the body cannot be resumed by version ID.
 	versionID string
-	mark      object.PurgeIndex // the object's purge mark when the read began
-	leased    bool              // the node had a lease when the read began, so it may use its own copies
-	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
-	asked     time.Time         // when the key's owner was asked
+	// mark is the position of the newest purge that covered the object when the read began.
+	mark object.PurgeIndex
+	// leased is true if the node had a lease when the read began. Only then may the body use this node's copies of
+	// other nodes' bytes.
+	leased bool
+	// info is the info that the key's owner has sent. It is nil if this node must not keep a copy of the bytes.
+	info  *object.Info
+	asked time.Time // the time at which this node sent the request to the key's owner
 	passedOn
-	hasBegun bool // the status has been sent to the client, or is about to be
+	hasBegun bool // true if the HTTP status has been sent to the client, or is about to be sent
 
-	start     int64 // the reader's first byte
+	start     int64 // the offset of the reader's first byte
 	pos, end  int64
 	part      io.ReadCloser // the bytes [pos, partEnd); nil between two parts
 	partEnd   int64
-	partFrom  string // the node that sends part
+	partFrom  string // the name of the node that sends the current part
 	partBegan time.Time
-	// isFetching is true if partFrom fetches some of the part's bytes from S3 and stores them.
+	// isFetching is true if the node that sends the current part is fetching some of the part's bytes from S3 and
+	// storing them.
 	isFetching bool
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
@@ -63,7 +68,7 @@ func (r *router) extend(
 		res.CloseBody()
 		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, res.Offset, from, object.ErrUnreachable)
 	}
-	leased := r.validity.IsLeased(req.Key) // checked before the purge marks are read
+	leased := r.validity.IsLeased(req.Key) // the lease must be checked before ReaderMark looks up the purges
 	b := &clusterBody{
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
@@ -92,8 +97,8 @@ func (r *router) extend(
 	return nil
 }
 
-// begin opens the first part, unless the result already contains it. If necessary, it then confirms that S3 still has
-// the first bytes that are not cached.
+// begin opens the body's first part, unless res already contains that part. If necessary, begin then confirms that S3
+// still has the first bytes of the body that are not cached.
 func (b *clusterBody) begin(req *object.ReadRequest, res *object.Result, node string) (err error) {
 	first := res
 	if res.Length > 0 {
@@ -169,7 +174,7 @@ func (b *clusterBody) Span(most int64) object.Span {
 	return object.Span{}
 }
 
-// Skip implements object.SpanReader. It moves the body past n bytes of the last Span.
+// Skip implements object.SpanReader. It moves the body past n bytes of the range that Span last returned.
 func (b *clusterBody) Skip(n int64) {
 	part, ok := b.part.(object.SpanReader)
 	if !ok || n <= 0 {
@@ -182,7 +187,8 @@ func (b *clusterBody) Skip(n int64) {
 	b.fetchAhead()
 }
 
-// dropPart drops a part that broke off. It returns nil if the same node or another one may continue.
+// dropPart closes a part whose transfer broke off with err. It returns nil if the body may request the remaining bytes,
+// from the same node or from another node.
 func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
 	b.closePart()
@@ -196,7 +202,7 @@ func (b *clusterBody) dropPart(err error) error {
 		b.setFailed(from)
 		return nil
 	}
-	if errors.Is(err, io.EOF) { // the part is shorter than promised
+	if errors.Is(err, io.EOF) { // the part has ended before its announced length
 		return io.ErrUnexpectedEOF
 	}
 	return err
@@ -222,8 +228,9 @@ func (b *clusterBody) setFailed(node string) {
 	}
 }
 
-// openNext opens the part at pos. It tries this node's disk first. Then it asks the owners repeatedly, until an owner
-// returns the bytes, or refers the body to a node that sends them.
+// openNext opens the part that begins at b.pos. It tries this node's disk first, and then asks the extent's owners. An
+// owner either returns the bytes or names another node that has them. If the named node does not send the bytes,
+// openNext asks the owners again.
 func (b *clusterBody) openNext() (*object.Result, error) {
 	req := b.requestFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if res, err := b.openStored(req); err == nil {
@@ -245,8 +252,8 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	}
 }
 
-// follow opens the bytes at the node that an owner has referred to, and makes them the current part. It returns false
-// if the result has no referral, or if opening fails.
+// follow handles a referral, in which an owner names another node that has the bytes. It opens the bytes at the named
+// node, and makes them the current part. It returns false if res has no referral, or if opening fails.
 func (b *clusterBody) follow(res *object.Result, owner string) bool {
 	if res.Referral.Node == "" {
 		return false
@@ -263,7 +270,7 @@ func (b *clusterBody) follow(res *object.Result, owner string) bool {
 }
 
 // askOwners requests the bytes at pos from the extent's owner, then from its successors, and finally from this node,
-// which can use S3. The result contains bytes or a referral.
+// which can use S3. The result contains either the bytes or a referral (the name of another node that has them).
 func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, node string, err error) {
 	patience := timing.ShortBusyWait
 	if b.hasBegun {
@@ -314,13 +321,13 @@ func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	req.NoReadAhead, req.Relayed, req.Consumed = b.noReadAhead, b.relayed, b.pos-b.start
 	req.Prewarm = b.prewarm
 	if b.hasBegun {
-		req.Consumed = max(req.Consumed, 1) // so the owner treats the request as the rest of a body
+		req.Consumed = max(req.Consumed, 1) // a positive value tells the owner that the client's response has begun
 	}
 	return req
 }
 
-// openStored opens the bytes that this node has stored of an extent that another node owns. It never fetches missing
-// bytes from S3, because only the owner should do so.
+// openStored opens this node's stored copy of bytes in an extent that another node owns. It never fetches missing bytes
+// from S3, because only the extent's owner should fetch them.
 func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error) {
 	if !b.leased || b.failed[b.router.Name] || b.router.Rings.Owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		return nil, object.ErrNotHeld
@@ -330,7 +337,7 @@ func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error
 	return b.router.owner.read(b.ctx, &only)
 }
 
-// use makes a result the part to read next.
+// use makes the body of res the current part. from is the name of the node that sends that body.
 func (b *clusterBody) use(res *object.Result, from string) *object.Result {
 	b.part, b.partEnd, b.partFrom = res.Body, b.pos+res.Length, from
 	b.isFetching, b.partBegan = res.Stored, b.router.Now()

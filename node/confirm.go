@@ -10,9 +10,10 @@ import (
 )
 
 // This file protects a clusterBody against an overwrite of its object. The node must not begin to send a client the
-// stored bytes of a version if S3 no longer has the version's other bytes. The body would be truncated, and a client
-// that resumes the download would mix two versions. Before the body returns its first byte, the node therefore confirms
-// that S3 still has the first missing bytes. clusterBody.fail handles a later overwrite.
+// stored bytes of a version if S3 no longer has the version's other bytes. Otherwise the body would be truncated, and a
+// client that resumes the download would mix two versions. Before the body returns its first byte, the node therefore
+// confirms that S3 still has the first missing bytes. clusterBody.fail handles an overwrite that happens after this
+// confirmation.
 
 // isUnconfirmed reports whether a result's info was served from the cache without any response from S3.
 func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
@@ -20,10 +21,10 @@ func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
 	return outcome == object.Hit || isStaleWithoutS3
 }
 
-// firstUnconfirmed returns the offset from which the node must confirm that S3 still has a new body's bytes. This is
-// the first byte that may be missing from the cache, unless S3 has just confirmed the version. It returns b.end if no
-// confirmation is needed. The parameter owners is the result from the key's owner, and first is the result for the
-// first part. They may be the same result.
+// firstUnconfirmed returns the offset of the first byte that may be missing from the cache. The node must confirm that
+// S3 still has the bytes from there on. firstUnconfirmed returns b.end if no confirmation is needed, for example
+// because S3 has just confirmed the version. The parameter owners is the result from the key's owner, and the parameter
+// first is the result for the body's first part. The two may be the same result.
 func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 	isJoined := owners.Outcome == object.Miss && owners.Collapsed &&
 		b.asked.Sub(owners.Info.Validated) >= timing.JustConfirmed
@@ -64,7 +65,8 @@ func (b *clusterBody) confirmFrom(from int64) error {
 	return nil
 }
 
-// versionIDOf returns the id under which S3 keeps the current version of an object after an overwrite, or "".
+// versionIDOf returns the S3 version ID by which the version that info describes can still be read after the object is
+// overwritten. It returns "" if there is no usable ID.
 func versionIDOf(key object.Key, info *object.Info) string {
 	id := info.Get("X-Amz-Version-Id")
 	if validity.IsVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
@@ -77,8 +79,9 @@ func versionIDOf(key object.Key, info *object.Info) string {
 // continue.
 //
 // If S3 no longer has the version, fail reports this to the key's owner. Without the report, later readers would fail
-// at the same byte until the owner's info is stale. If the version has an S3 version ID, the body then reads its
-// remaining bytes by that ID, and keeps the same pin. The body does not continue if the object is deleted or forbidden.
+// at the same byte for as long as the owner's cached info is fresh. If the version has an S3 version ID, the body then
+// reads its remaining bytes by that ID, and still expects the same ETag and size. The body does not continue if the
+// object is deleted or forbidden.
 func (b *clusterBody) fail(err error) error {
 	isByVersion := b.versionID != "" && b.key.Version == b.versionID
 	if !errors.Is(err, object.ErrGone) || isByVersion {

@@ -25,15 +25,16 @@
 // and this node's copies, and then calls router.askOwner. On the owner, Node.OpenLocal decodes the request, and
 // owner.perform passes a read on to owner.readCurrent. There finder.find returns the stored info, or waits in
 // infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the
-// client's node, a clusterBody reads further extents from their owners, or from the nodes to which the owners refer it.
-// Every read checks the lease before it reads the purge marks. The other operations between nodes are in operations.go.
+// client's node, a clusterBody reads further extents from their owners, or from other nodes that the owners name. Every
+// read checks the lease before it reads the purge marks (see Terms below). The other operations between nodes are in
+// operations.go.
 //
 // # A new source of bytes
 //
 // For bytes that are not stored, a chunk fetch tries each byteSource (parts.go) before S3. Former owners and tiers are
 // such sources. To add a source, write a byteSource function, and add it to the list in assemble. A source is used only
-// for a version whose info is known. It is therefore not used for the bytes that come with the GET of an info fetch. A
-// store that keeps whole objects with their infos implements Tier instead, and needs no change here.
+// for a version whose info is known. The GET of an info fetch is sent to learn the info, so no source replaces that
+// GET. A store that keeps whole objects with their infos implements Tier instead, and needs no change here.
 //
 // # Partial infos
 //

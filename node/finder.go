@@ -24,10 +24,12 @@ type finder struct {
 // found is the result of a lookup.
 type found struct {
 	validity.Found
-	fetch *infoFetch // the fetch that got the info, or nil; the reader must release it
+	// fetch is the info fetch that got the info, or nil if there was none. The reader must release the fetch.
+	fetch *infoFetch
 }
 
-// chunks returns the chunk fetch that came with the info, or nil.
+// chunks returns the chunk fetch that reads the body of the GET that returned the info. It returns nil if there is no
+// such fetch.
 func (f *found) chunks() *flight.ChunkFetch {
 	if f.fetch == nil {
 		return nil
@@ -39,8 +41,10 @@ func (f *found) chunks() *flight.ChunkFetch {
 // key's owner, or the node that acts as the owner, calls find.
 func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, error) {
 	f, err := fd.findShared(ctx, req)
-	if refusesOnlyBytes(req, err) { // the error is from another reader's GET, and a retry might join such a GET again
-		fd.entries.Negative.Remove(req.Key) // the HEAD may say that the object is restored
+	if refusesOnlyBytes(req, err) {
+		// The reader needs only the info, but got the error of another reader's GET of an archived object. Send an
+		// unshared HEAD, because a shared retry might join such a GET again.
+		fd.entries.Negative.Remove(req.Key) // drop the cached error: the HEAD may show that the object is restored
 		return fd.findNoStore(ctx, req)
 	}
 	return f, err
@@ -48,7 +52,8 @@ func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, err
 
 // findShared looks up the info. It may use a response from S3 that other readers have received or are waiting for.
 func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (found, error) {
-	// The order matters: the node must check its lease after the read has arrived, and before it reads the purge marks.
+	// The order matters. The node must check its lease after the read has arrived, and before it checks for purges.
+	// Only then does the read see every purge that completed before the read began.
 	need := infoNeed{
 		arrived: fd.fetches.requests.now(), afterArrival: !fd.validity.IsLeased(req.Key), complete: !req.AcceptsPartial,
 	}
@@ -95,10 +100,10 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 	return found{}, false, nil
 }
 
-// findSmall replaces find when this node is asked as the owner that all zones share for a small object, and the
-// requesting node does not know the object's size. findSmall serves only small objects whose info is stored, and
-// returns ErrNotHeld for all other objects. The requesting node's zone then fetches the object and, if the object is
-// small, hands it to this node (ShareLater).
+// findSmall is used instead of find if the requesting node does not know the object's size, and asks this node as the
+// single owner that all zones share for small objects. findSmall serves the object only if it is small and its info is
+// stored here. Otherwise findSmall returns ErrNotHeld. The requesting node's zone then fetches the object itself, and
+// hands it to this node if it is small (see ShareLater).
 func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
 	info, ok := fd.Store.Info(req.Key)
 	if !ok && fd.copyFormerInfo(ctx, req.Key) {
@@ -108,7 +113,7 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 		return found{}, object.ErrNotHeld
 	}
 	f, err := fd.find(ctx, req)
-	if err == nil && f.Info.Size > req.MaxSize { // S3 has another version by now
+	if err == nil && f.Info.Size > req.MaxSize { // S3 has replaced the stored version with a larger one
 		if f.fetch != nil {
 			f.fetch.release()
 		}
@@ -124,9 +129,9 @@ func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 	return name != "" && fd.fetches.acceptInfo(ctx, &peerop.Offer{From: name, Key: key}) == nil
 }
 
-// useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the info
-// with S3. Without a lease (need.afterArrival) this node may have missed a purge, so useInfo then revalidates the info
-// on every read.
+// useInfo serves a stored info if the info is fresh, or is stale within the limits of RFC 5861. Otherwise it
+// revalidates the info with S3. The caller sets need.afterArrival if this node has no lease. The node may then have
+// missed a purge, so useInfo revalidates the info on every read.
 func (fd *finder) useInfo(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (found, error) {
@@ -171,9 +176,9 @@ func (fd *finder) useInfo(
 	return fd.revalidated(req.Key, s.Found, shared), nil
 }
 
-// handOver returns a stored info for another node, which checks the info's age and the purges itself. It returns
-// ErrNotHeld for a suspect info (one that must be revalidated before use), because a result has no way to mark an info
-// as suspect.
+// handOver returns a stored info to another node, which checks the info's age and the purges itself. For a suspect info
+// (an info that must be revalidated before use), handOver returns ErrNotHeld, because a result has no field that could
+// tell the other node that the info is suspect.
 func handOver(req *object.ReadRequest, f validity.Found) (found, error) {
 	if !req.Accepts(f.Info) || validity.IsSuspect(f.Info) {
 		return found{}, object.ErrNotHeld
@@ -192,11 +197,13 @@ func (fd *finder) revalidated(key object.Key, f validity.Found, shared share) fo
 	return found{f, shared.infoFetch}
 }
 
-// useRecord checks the freshness of an info that came from a tier's record. It takes ownership of f, so the caller must
-// not release f.
+// useRecord checks the freshness of an info that was read from the external cache (the Tier), as useInfo does for a
+// stored info. It takes ownership of f, so the caller must not release f.
 func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f share, need infoNeed) (found, error) {
 	used, err := fd.useInfo(ctx, req, f.info, need)
-	if err != nil || used.fetch != nil { // a revalidation's info fetch has its own reference to the record
+	if err != nil || used.fetch != nil {
+		// Release f, which is no longer needed. If the info was revalidated, the revalidating fetch holds its own
+		// reference to the tier's record.
 		f.release()
 		return used, err
 	}
@@ -205,8 +212,8 @@ func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f shar
 }
 
 // refusesOnlyBytes reports whether the reader needs only the info, and err is S3's refusal to GET an archived object.
-// S3 responds to a HEAD of such an object with 200, and clients poll with HEADs while they wait for a restore (S3 API
-// reference, RestoreObject).
+// Such a reader must not get this error, because S3 responds to a HEAD of an archived object with 200, and clients poll
+// with HEADs while they wait for a restore (S3 API reference, RestoreObject).
 func refusesOnlyBytes(req *object.ReadRequest, err error) bool {
 	if !req.HeadOnly {
 		return false

@@ -13,8 +13,9 @@ import (
 
 // This file asks S3 for an object's info if the info is not cached, is not cacheable, or is stale.
 
-// findAtS3 asks S3 for an object whose info is not stored. The reader takes part in at most three info fetches: the
-// initial fetch, a GET if a HEAD was not enough, and a fetch that is sent after the reader arrived.
+// findAtS3 asks S3 for an object whose info is not stored. The reader takes part in at most three info fetches. After
+// the first fetch, it may need a GET because a HEAD was not enough. It may also need a new request because the last
+// request was sent before the reader arrived.
 func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first infoNeed) (found, error) {
 	need := fd.coldNeed(req, first)
 	uploaded, hasUpload := fd.uploads.Find(req.Key)
@@ -33,14 +34,16 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 		life := fd.validity.Lifetime(req.Key, f.info)
 		switch {
 		case life.Keep && !req.HeadOnly && f.isWeakHead():
-			// Without a strong ETag, an info is only known to describe the bytes if both come from one GET of the whole
-			// object.
+			// The object has no strong ETag, so its info is only known to match its bytes if both come from one GET of
+			// the whole object. Ask again with such a GET.
 			need.request = getOnly
-		case f.predates && !life.Keep && f.from != fromFormer: // an uncacheable response is not for later readers
+		case f.predates && !life.Keep && f.from != fromFormer:
+			// The response is uncacheable and was requested before this reader arrived, so the reader must not use it.
+			// Ask S3 again.
 			need.afterArrival = true
 		case f.from == fromFormer, fd.isOutdated(f, life):
 			f.release()
-			return fd.useInfo(ctx, req, f.info, first) // the info may be stale, like one from the store
+			return fd.useInfo(ctx, req, f.info, first) // the info may be stale, so check it like a stored info
 		case hasUpload && f.info.Version == uploaded && f.chunks == nil:
 			return fd.revalidated(req.Key, validity.Found{Info: f.info, Source: object.SourceDisk}, f), nil
 		default:
@@ -76,10 +79,10 @@ func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 // the node sends S3 a HEAD instead of a GET, and then responds to the client with 416.
 const maxColdOffset = 1 << 46
 
-// coldRange returns the range of the first GET for an uncached object: the blocks that the reader needs within its
-// first extent. This GET returns both the bytes and the info, because a 206 includes the size, the ETag and all headers
-// except the checksums of the whole object. coldRange returns the zero Range if the reader needs a different kind of
-// request.
+// coldRange returns the range of the first GET for an uncached object. The range has the blocks that the reader needs,
+// up to the end of the extent in which the read begins. This GET returns both the bytes and the info, because a 206
+// response includes the size, the ETag and all headers except the checksums of the whole object. coldRange returns the
+// zero Range if the reader needs a different kind of request.
 func coldRange(req *object.ReadRequest) object.Range {
 	if req.HeadOnly || !req.AcceptsPartial {
 		return object.Range{}
@@ -107,7 +110,7 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 	b, purgeIndex := fd.validity.BucketOfRead(ctx, req.Key), fd.validity.PurgeIndex()
 	ctx = object.WithMotive(ctx, new(fd.validity.Motive(req.Key, object.CauseRequested, nil)))
 	info, get, err := requestAlone(ctx, b, req)
-	f := &infoFetch{ // not in the table, so no other reader can join it
+	f := &infoFetch{ // f is not registered in the table of fetches, so no other reader can join it
 		table: fd.fetches, ctx: ctx, state: published, answer: answer{info: info, bypass: get},
 		infoNeed: infoNeed{bucket: b}, purgeIndex: purgeIndex, refs: 1,
 	}
@@ -151,13 +154,14 @@ func requestAlone(
 // A revalidation asks S3 whether a stored version is still current. A HEAD returns all headers. A conditional GET has
 // the same price as a HEAD. The GET returns no headers if the version is unchanged, and the new version otherwise.
 //
-// A reader of the whole object therefore sends a GET. A reader of a range or of the info sends a HEAD, because it would
-// discard a new body. A HEAD is also used if the object has headers that can change without a new Last-Modified, or if
-// the info is partial and the reader needs a complete info. If some of the reader's bytes are not cached, the GET for
-// these bytes is sent instead of the HEAD or the conditional GET (see confirmWithGet).
+// A reader of the whole object therefore sends a conditional GET. A reader of a range or of only the info sends a HEAD,
+// because that reader would discard the body of a new version. A HEAD is used in two more cases: the object has headers
+// that can change without a new Last-Modified, or the stored info is partial and the reader needs a complete info. If
+// some of the reader's bytes are not cached, the GET for these bytes replaces the HEAD or the conditional GET (see
+// confirmWithGet).
 
-// revalidationRequest returns the kind of request with which a reader revalidates an info. Bytes without a strong ETag
-// cannot be revalidated, so a reader that needs them fetches them again.
+// revalidationRequest returns the kind of request with which a reader revalidates an info. The bytes of an object
+// without a strong ETag cannot be revalidated, so a reader of these bytes sends a GET that fetches them again.
 func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind {
 	switch {
 	case req.HeadOnly:
@@ -182,7 +186,9 @@ func (fd *finder) revalidate(
 	sentNoCache := req.Wish != nil && req.Wish.NoCache
 	need.afterArrival = need.afterArrival || sentNoCache
 	f, err := fd.fetches.fetch(ctx, req.Key, need)
-	if err == nil && f.isWeakHead() && !req.HeadOnly { // the stored version had a strong ETag, the new one has none
+	if err == nil && f.isWeakHead() && !req.HeadOnly {
+		// The HEAD has found a new version without a strong ETag. The info and the bytes of such a version must come
+		// from the same GET, so ask again with a GET.
 		f.release()
 		need.request, need.seen = getOnly, f.info.Validated
 		f, err = fd.fetches.fetch(ctx, req.Key, need)
@@ -190,9 +196,10 @@ func (fd *finder) revalidate(
 	return f, err
 }
 
-// revalidateLater revalidates an info in the background while the stale one is served. It starts one info fetch,
-// however many readers there are. For an object of a single chunk, it also fetches the new bytes. A key with a part
-// number always gets a HEAD, because only its info is stored, and a GET would describe the whole object.
+// revalidateLater revalidates a stale info in the background, while readers are still served the stale info. It starts
+// one info fetch, however many readers there are. For an object of a single chunk, it also fetches the new bytes. A key
+// with a part number always gets a HEAD, because the node stores only the info of such a key, and a GET would describe
+// the whole object.
 func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
 	need := infoNeed{bucket: fd.validity.BucketOfRead(ctx, key), seen: info.Validated}
 	need.motive = fd.validity.Motive(key, object.CauseExpired, info)
@@ -202,9 +209,9 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 	fd.fetches.startInBackground(ctx, key, need)
 }
 
-// confirmWithGet saves a HEAD by revalidating with the GET for the reader's first missing bytes, provided that no node
-// has these bytes. The GET is not pinned to a version, so it goes to the bucket's first replica, and S3's response has
-// the headers of the current version.
+// confirmWithGet changes need so that the GET for the reader's first missing bytes also revalidates the info, which
+// saves a HEAD. It does so only if no node has these bytes. The GET names no version, so it goes to the bucket's first
+// replica, and S3's response has the headers of the current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
 	if err != nil || from == to || !canConfirmWithGet(fd.validity.BucketOfRead(ctx, req.Key), req, info) {
@@ -220,7 +227,9 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 	if !wantsGap(req, &part, gap) || !acceptsInfo {
 		return
 	}
-	isGetAlready := isWholeGet && need.request == getRequest // infoToConfirm checks for stored bytes
+	// If the request is a GET of the whole object already, leave it as it is. infoToConfirm checks later whether some
+	// bytes are stored.
+	isGetAlready := isWholeGet && need.request == getRequest
 	if isGetAlready || fd.remote.IsElsewhere(ctx, req.Key, info, gap) {
 		return
 	}
@@ -242,8 +251,8 @@ func wantsGap(req *object.ReadRequest, part *flight.Part, gap int64) bool {
 	return gap != part.To && !isOpenWithLaterGap
 }
 
-// canConfirmWithGet reports whether the missing bytes of a read would be fetched from S3's first replica, with a GET
-// that is pinned to the version.
+// canConfirmWithGet reports whether the GET for a read's missing bytes can also revalidate the info. This requires that
+// the bytes would be fetched from the bucket's first replica at S3 anyway, with a GET that names the version's ETag.
 func canConfirmWithGet(b *buckets.Bucket, req *object.ReadRequest, info *object.Info) bool {
 	routed, ok := b.Origin.(interface{ ChoosesReplicas() bool })
 	return !req.HeadOnly && info.Strong() && !b.HasTier(req.Key) && (!ok || !routed.ChoosesReplicas())

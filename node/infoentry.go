@@ -25,37 +25,38 @@ const (
 	// the bytes afterwards.
 	getRequest
 	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD is not enough if the version
-	// has no strong ETag, because a later GET cannot be pinned to that version.
+	// has no strong ETag, because a later GET cannot use If-Match to ask for that same version.
 	getOnly
 )
 
 // infoNeed describes a reader's requirements for an info fetch.
 type infoNeed struct {
-	bucket  *buckets.Bucket // an info fetch uses the bucket of its first reader
+	bucket  *buckets.Bucket // the reader's bucket; a shared fetch uses the bucket of its first reader
 	request requestKind
-	motive  object.Motive // only the first reader's motive is counted
-	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
+	motive  object.Motive // why the reader asks S3; a shared fetch counts only its first reader's reason
+	// part is a byte range that the fetch may request with a GET instead of sending a HEAD (see coldRange). It is the
+	// zero Range if there is no such range.
 	part object.Range
-	// isExact is true if part is exactly the reader's range, and is not rounded to blocks, because the object will
-	// probably not be stored.
+	// isExact is true if the field part is exactly the reader's range, without rounding to whole blocks. The range is
+	// not rounded if the object will probably not be stored.
 	isExact bool
-	// complete: the reader does not accept a partial info.
+	// complete is true if the reader does not accept a partial info, which lacks the whole object's checksums.
 	complete bool
-	arrived  uint64 // requestClock when the reader arrived
+	arrived  uint64 // the value of the requestClock when the reader arrived
 	// seen is the last validation time of the stored info that the reader found but could not use. It is zero if no
 	// info was stored.
 	seen time.Time
-	// absentAt is the key's change count, read just before the reader found no info in the store. It is 0 if the reader
-	// found an info or did not look.
+	// absentAt is the key's change count (which rises whenever the key's info is stored or dropped), read just before
+	// the reader found no info in the store. It is 0 if the reader found an info or did not look.
 	absentAt uint64
-	// offeredBy is the name of a leaving node that offers its info. Such a fetch has no reader, and sends no request to
-	// S3.
+	// offeredBy is the name of a node that has offered its info to this node, for example because that node is leaving
+	// the cluster. A fetch that only copies an offered info has no reader, and sends no request to S3.
 	offeredBy string
 	// afterArrival is true if the reader needs an answer that S3 gives after the reader arrived, either because this
 	// node may have missed a purge, or because the client demands it.
 	afterArrival bool
-	// takesRecord is true if the reader has no info, and accepts the info that a tier (such as Redis) has stored in its
-	// record. The reader then checks the freshness of that info itself (see useRecord).
+	// takesRecord is true if the reader has found no stored info, and accepts an info from the external cache (a Tier,
+	// such as Redis). The reader then checks the freshness of that info itself (see useRecord).
 	takesRecord bool
 }
 
@@ -69,8 +70,9 @@ type requestClock struct{ sent atomic.Uint64 }
 func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
 func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
-// fetch returns an info fetch that S3 or a former owner has answered. It joins the fetch in progress if possible. The
-// reader releases the info fetch when it no longer needs the chunk fetch that came with it.
+// fetch joins the key's info fetch in progress or starts a new one, and returns that fetch once S3 or a former owner
+// has answered it. The returned fetch may hold a chunk fetch, which reads the body of a GET. The reader releases the
+// returned fetch when it no longer needs these bytes.
 func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
 	if err := t.Gate.Enter(); err != nil {
 		return share{}, err
@@ -92,7 +94,9 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 			continue
 		}
 		switch {
-		case f.joined && f.beside != nil: // another reader's aside (see maxAsides) is now fetching this reader's bytes
+		case f.joined && f.beside != nil:
+			// The reader has waited for another reader's parallel GET (an aside; see maxAsides), which is now fetching
+			// this reader's bytes. Try again, and ask only for the info.
 			need.part = object.Range{}
 		case t.isOldAbsence(key, f), f.joined && t.isOlderThanList(f.infoFetch, need.arrived):
 			need.afterArrival = true
@@ -106,15 +110,15 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 	}
 }
 
-// fits reports whether a reader can use the info of an answered fetch. arrival is the purge index that this node had
-// when the reader arrived.
+// fits reports whether a reader can use the info of an answered fetch. The parameter arrival is this node's position in
+// the purge log when the reader arrived.
 func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
 	switch {
 	case f.from == fromTier:
 		return need.takesRecord && t.validity.CheckPurges(key, f.info) != purge.Dead
 	case need.complete && f.info.Partial:
 		return false
-	case f.from == fromFormer && need.isNewer(): // the reader has seen this info already
+	case f.from == fromFormer && need.isNewer(): // the reader needs a newer info than a former owner has
 		return false
 	}
 	// Purges by tag can be checked only now, because the tags arrive with the info.
@@ -122,10 +126,10 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 	return !isPurged
 }
 
-// isOldAbsence reports whether the fetch got a 404 or 403 that may be too old for the reader. This is the case if the
-// request was sent before the reader arrived, and either the error is not in the negative cache or the key has a part
-// number. Keys with a part number are included because markListed does not record list entries in their info fetches,
-// so a list cannot reveal that the error is outdated.
+// isOldAbsence reports whether the fetch got a 404 or 403 that may be too old for the reader. Only a request that was
+// sent before the reader arrived can be too old. Its error is still accepted if the negative cache holds it, except for
+// a key with a part number. For such a key, a newer listing could not reveal that the error is outdated, because
+// markListed does not record listings in the key's info fetches.
 func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 	if !f.predates || !validity.IsAbsent(f.err) {
 		return false
@@ -138,14 +142,15 @@ func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 type fetchEntry uint8
 
 const (
-	// startNew: there is no info fetch that can serve the reader. It starts one.
+	// startNew: no info fetch can serve the reader, so the reader starts a new fetch.
 	startNew fetchEntry = iota
 	// startNext: the current info fetch was sent before the reader arrived, and the reader needs a later answer. The
 	// reader starts the next fetch, which waits for the current fetch.
 	startNext
-	// joinWaiting: the info fetch has not been sent yet. The reader joins it, and adds its own needs.
+	// joinWaiting: the info fetch has not sent its request yet. The reader joins the fetch, and adjusts the request to
+	// the reader's needs.
 	joinWaiting
-	// joinSent: the fetch is sent, and the reader can use its answer.
+	// joinSent: the info fetch has sent its request, and the reader can use the answer. The reader joins the fetch.
 	joinSent
 )
 
@@ -195,8 +200,9 @@ func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) 
 	return f.join(&need), nil
 }
 
-// isOver reports whether an info fetch can serve no more readers, because its chunk fetch has ended, has been
-// abandoned, or has taken so long that the info is stale. The caller holds infoFetches.mu.
+// isOver reports whether an answered info fetch can serve no more readers. This depends on the chunk fetch that reads
+// the body of its GET: that chunk fetch has ended, was given up as too slow, or has taken so long that the info is
+// stale. The caller holds infoFetches.mu.
 func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
 	return f.isPublished() && f.chunks != nil &&
 		(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.IsFresh(key, f.info))
@@ -205,14 +211,15 @@ func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
 // isPurgedSince reports whether a purge that covers the key has been applied, or may have been applied, since the info
 // fetch was sent. The caller holds infoFetches.mu.
 func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
-	if f.isPublished() && f.info != nil { // with the info, purges by tag can be checked too
+	if f.isPublished() && f.info != nil { // the info has the object's tags, so purges by tag can be checked too
 		return t.validity.CheckPurges(key, f.info) >= purge.Suspect
 	}
 	return t.validity.CheckKey(key, f.purgeIndex) >= purge.Suspect
 }
 
-// acceptInfo uses an info fetch to copy an offered info, unless this node already has the offered version. The store
-// may hold another version from an earlier time when this node owned the key.
+// acceptInfo copies the info that another node has offered, by means of an info fetch. It does nothing if this node
+// already has the offered version. It compares the versions because the store may hold a different version, from an
+// earlier time when this node owned the key.
 func (t *infoFetches) acceptInfo(ctx context.Context, offered *peerop.Offer) error {
 	info, ok := t.Store.Info(offered.Key)
 	if ok && info.Version == offered.Pin.Version && t.validity.CheckPurges(offered.Key, &info) == purge.Alive {

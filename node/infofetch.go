@@ -13,17 +13,19 @@ import (
 // infoFetch is one request to S3 for a key's info, shared by several readers. It is a HEAD, or a GET whose
 // body becomes a chunk fetch. Only its own methods assign its fields. Its states are in infostate.go.
 type infoFetch struct {
-	table  *infoFetches
-	ctx    context.Context // the node's context, with span as the parent of new spans
-	span   *trace.Fetch
-	done   chan struct{} // closed when the fetch is published
-	beside *infoFetch    // for an aside, the key's main info fetch; see maxAsides
-	// inBackground: no reader waits for the info fetch. A small object is still fetched completely.
+	table *infoFetches
+	ctx   context.Context // the node's context; new trace spans become children of the field span
+	span  *trace.Fetch
+	done  chan struct{} // closed when the readers may use the answer (the state published)
+	// beside is set only if this fetch is an aside, an additional fetch for a different range (see maxAsides). It
+	// points to the key's main info fetch.
+	beside *infoFetch
+	// inBackground is true if no reader waits for the info fetch. The fetch still downloads a small object completely.
 	inBackground bool
 	watch        flight.Watch
-	record       *tiers.Record // read from a tier and held for the readers; may be nil
-	// storing is held while the fetch compares its answer with the list entry in the field listed, and then stores the
-	// answer.
+	record       *tiers.Record // the object's record from the external cache, kept for the readers; may be nil
+	// storing is locked while the fetch compares its answer with the object's entry in a listing (the field listed),
+	// and then stores the answer.
 	storing sync.Mutex
 
 	// The following fields are guarded by infoFetches.mu. Once the fetch is published, readers may read the answer
@@ -31,19 +33,21 @@ type infoFetch struct {
 
 	state infoState
 	answer
-	prev     *infoFetch   // the fetch to wait for; nil if there is none
-	listed   *listedEntry // nil if no list has named the key since the last request was sent
-	infoNeed              // the combined needs of the readers that joined in the state waiting
+	prev *infoFetch // the key's earlier fetch, which must finish first; nil if there is none
+	// listed is the key's entry in listings that have arrived since the last request was sent. It is nil if no such
+	// listing has named the key.
+	listed   *listedEntry
+	infoNeed // the combined needs of the readers that joined before the request was sent
 	isGet    bool
-	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 while the fetch is
-	// waiting, and 1 if it was resolved without S3.
+	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 until the fetch sends a request,
+	// and 1 if the fetch got its answer without S3.
 	sent       uint64
-	purgeIndex object.PurgeIndex // read before the last request to S3
-	refs       int               // held by the readers and by the fetch's goroutine
+	purgeIndex object.PurgeIndex // this node's position in the purge log before the last request to S3
+	refs       int               // the reference count: one for each reader, and one for the fetch's goroutine
 	hasAside   bool
-	isLatest   bool // new readers join this fetch, or queue a new fetch behind it
-	// handOver is an open channel while the GET's bytes are being handed to the owner of their extent. Otherwise it is
-	// nil.
+	isLatest   bool // true for the key's newest fetch: new readers join it, or queue a new fetch behind it
+	// handOver is set while this node is handing the GET's bytes to the node that owns their extent. The channel is
+	// closed and the field is reset to nil when readers need no longer wait for that transfer.
 	handOver chan struct{}
 }
 
@@ -52,13 +56,15 @@ type answer struct {
 	info   *object.Info
 	err    error
 	from   infoSource
-	status int                // S3's answer to a revalidation, 304 or 200; 0 otherwise
-	chunks *flight.ChunkFetch // reads the body of a GET; the info fetch counts as one of its readers
-	bypass *flight.Get        // a GET whose bytes must not be stored
-	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
+	status int // S3's answer to a revalidation, 304 or 200; 0 otherwise
+	// chunks is the chunk fetch that reads the body of the GET. The info fetch counts as one reader of the chunk fetch.
+	chunks *flight.ChunkFetch
+	bypass *flight.Get // a GET whose bytes must not be stored
+	// readsInline is true if the object is small, so that the goroutine of the info fetch also executes the chunk
+	// fetch.
 	readsInline bool
-	// isUnstored: the info is not in the store before the chunk fetch has ended. Until then the info fetch remains the
-	// key's latest info fetch, so that new readers can join it.
+	// isUnstored is true if the info will not be in the store before the chunk fetch has ended. Until the chunk fetch
+	// ends, this info fetch remains the key's latest info fetch, so that new readers can join it and get the info.
 	isUnstored bool
 }
 
@@ -72,11 +78,12 @@ const (
 	fromS3 infoSource = iota
 	// fromFormer: a former owner has sent the info, which may be stale. S3 was not asked.
 	fromFormer
-	// fromTier: the info comes from a tier's record, and may be stale or suspect. S3 was not asked.
+	// fromTier: the info comes from the external cache (the Tier). It may be stale, or need revalidation because of a
+	// possible purge. S3 was not asked.
 	fromTier
 )
 
-// begin prepares a new fetch for the reader of ctx.
+// begin initializes a new fetch. ctx is the context of the reader that starts the fetch.
 func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 	f.table, f.done, f.isGet, f.refs = t, make(chan struct{}), f.request != headRequest, 1
 	if !f.inBackground {
@@ -84,13 +91,14 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 	}
 	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
-	if f.motive.Rules != nil { // a fetch for an offered info has no motive
+	if f.motive.Rules != nil { // a fetch that only copies another node's info has no reason (motive) to count
 		f.ctx = object.WithMotive(f.ctx, &f.motive)
 	}
 }
 
-// follow makes the new fetch f the key's latest fetch, unless f is an aside (see maxAsides). latest is the previous
-// latest fetch, or nil. The caller holds infoFetches.mu.
+// follow makes the new fetch f the key's latest fetch, in place of the argument latest, which may be nil. If f is an
+// aside (an additional fetch for a different range; see maxAsides), latest keeps its role and only records that it has
+// an aside. The caller holds infoFetches.mu.
 func (f *infoFetch) follow(latest *infoFetch) {
 	if f.isLatest = f.beside == nil; latest != nil {
 		latest.isLatest, latest.hasAside = !f.isLatest, latest.hasAside || !f.isLatest
@@ -119,21 +127,22 @@ func (f *infoFetch) join(need *infoNeed) share {
 	return share{infoFetch: f, joined: true}
 }
 
-// joinAside adds a reader to an aside (see maxAsides). The reader waits for the aside to finish, and then repeats its
-// lookup. The caller holds infoFetches.mu.
+// joinAside adds a reader to an aside, which is another reader's parallel GET for a range (see maxAsides). The added
+// reader waits for the aside to finish, and then repeats its lookup. The caller holds infoFetches.mu.
 func (f *infoFetch) joinAside(kind object.RequestKind) share {
 	f.refs++
 	f.watch.Priority.Raise(kind)
 	return share{infoFetch: f, joined: true}
 }
 
-// isOpenAside reports whether the fetch is an aside (see maxAsides) whose answer is not published yet. The caller holds
-// infoFetches.mu.
+// isOpenAside reports whether the fetch is an aside (a parallel GET for a range; see maxAsides) whose readers still
+// wait for the answer. The caller holds infoFetches.mu.
 func (f *infoFetch) isOpenAside() bool { return f.beside != nil && !f.isPublished() }
 
-// Hides implements flight.InfoFetch. It also returns a channel while this node is handing the GET's bytes to the owner
-// of their extent, if the reader would reach these bytes soon after its own first byte. A reader that begins within
-// these bytes does not wait, because this node serves that reader directly.
+// Hides implements flight.InfoFetch: it returns a channel to wait on if this fetch will deliver some of the bytes
+// [from, to), but readers cannot find these bytes yet. That includes the time in which this node hands the GET's bytes
+// to the owner of their extent. During the hand-over, a reader waits only if it begins shortly before the GET's bytes.
+// A reader that begins within the GET's bytes does not wait, because this node serves that reader directly.
 func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -150,9 +159,9 @@ func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside 
 	return nil, isAside
 }
 
-// gets reports whether the GET of this fetch, or of an earlier fetch that it waits for, may overlap the range r. The
-// object's size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller holds
-// infoFetches.mu.
+// gets reports whether the GET of this fetch, or the GET of an earlier fetch that this fetch waits for, may overlap the
+// range r. The object's size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller
+// holds infoFetches.mu.
 func (f *infoFetch) gets(r object.Range) bool {
 	switch own := f.part; {
 	case r.Kind == object.Whole:
@@ -164,10 +173,12 @@ func (f *infoFetch) gets(r object.Range) bool {
 	return f.prev != nil && f.prev.gets(r)
 }
 
-// s3 returns the bucket's S3 client, with this fetch's flight.Watch attached, which hedges slow requests.
+// s3 returns the bucket's S3 client with this fetch's flight.Watch attached. The Watch sends a second request if the
+// first is far slower than usual.
 func (f *infoFetch) s3() *flight.S3 { return f.bucket.S3.Under(&f.watch) }
 
-// isPartial reports whether an info fetch is published, with a partial info. The caller holds infoFetches.mu.
+// isPartial reports whether the fetch has published its answer, and the answer is a partial info (one without the whole
+// object's checksums). The caller holds infoFetches.mu.
 func (f *infoFetch) isPartial() bool { return f.isPublished() && f.info != nil && f.info.Partial }
 
 // isWeakHead reports whether the fetch was a HEAD that found a non-empty version without a strong ETag.
@@ -178,11 +189,11 @@ func (f *infoFetch) isWeakHead() bool {
 // share is one reader's reference to an info fetch.
 type share struct {
 	*infoFetch
-	joined   bool // another reader started the info fetch
-	predates bool // the info fetch was sent before the reader arrived
+	joined   bool // true if another reader started the info fetch
+	predates bool // true if the info fetch sent its request before this reader arrived
 }
 
-// await waits until the info fetch is published.
+// await waits until the info fetch has published its answer, or until ctx ends.
 func (f share) await(ctx context.Context) error {
 	wait := f.span.Await(ctx, f.joined)
 	defer wait.End()

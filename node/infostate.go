@@ -14,20 +14,22 @@ type infoState uint8
 
 const (
 	// waiting: no request is sent yet, for example because the previous fetch has not finished. Every reader can join,
-	// and the fetch is adjusted to meet its needs too.
+	// and the request is adjusted to meet that reader's needs too.
 	waiting infoState = iota
-	// askingFormer: the fetch is asking former owners. In this state and in all later states, a reader that needs a
-	// response from after its own arrival does not join. That reader starts the next fetch, which waits for this fetch.
+	// askingFormer: the fetch is asking the nodes that used to own the key. In this state and in all later states, a
+	// reader that needs a request that is sent after its own arrival does not join. That reader starts the next fetch,
+	// which waits for this fetch.
 	askingFormer
-	// asking: a tier or S3 is asked, with retries.
+	// asking: the fetch is asking the external cache (the Tier) or S3, and retries failed requests.
 	asking
 	// adopting: S3 has answered a GET. The fetch stores the response's info, and then the response's body becomes a
 	// chunk fetch. Readers that find the stored info wait for the chunk fetch.
 	adopting
-	// resolved: the answer is set, but the readers still wait. The body of a small object is read now.
+	// resolved: the answer is set, but the readers have not been woken yet. If the object is small, the fetch reads its
+	// body in this state.
 	resolved
-	// published: done is closed. More readers can join only while the info is not stored and the chunk fetch is
-	// running.
+	// published: the channel done is closed, and the readers may use the answer. New readers can still join, but only
+	// while the info is not stored and the chunk fetch is running.
 	published
 	// released: the reference count has reached zero, and the info fetch is no longer a reader of its chunk fetch.
 	released
@@ -49,8 +51,9 @@ func (f *infoFetch) enter(next infoState) { infoStates.Move(&f.state, next, f.ta
 // isPublished reports whether readers may use the answer. The caller holds infoFetches.mu.
 func (f *infoFetch) isPublished() bool { return f.state >= published }
 
-// markSent must be called before each request. next is askingFormer or asking. It returns the purge index to store with
-// the response.
+// markSent records that the fetch is about to send a request, and must be called before each request. next is the state
+// to enter, askingFormer or asking. markSent returns this node's position in the purge log (the purge index), which the
+// caller stores with the response.
 func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 	t := f.table
 	t.mu.Lock()
@@ -60,9 +63,9 @@ func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 	return f.purgeIndex
 }
 
-// resolveEarly resolves the fetch with an answer that was found without S3, if the answer is not empty and suits all
-// readers. Otherwise it enters the state asking and returns false. wasGet is the value that f.isGet had before the
-// answer was looked up.
+// resolveEarly tries to resolve the fetch with the answer a, which was found without S3. If a is not empty and suits
+// all readers, resolveEarly sets it and returns true. Otherwise the fetch enters the state asking, and resolveEarly
+// returns false. wasGet is the value that f.isGet had before the answer was looked up.
 func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	t := f.table
 	t.mu.Lock()
@@ -116,15 +119,15 @@ func (f *infoFetch) publish() {
 	}
 }
 
-// retire makes the next reader start a new info fetch.
+// retire stops new readers from joining the fetch, so that the next reader starts a new info fetch.
 func (f *infoFetch) retire() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.isLatest = false
 }
 
-// setHandOver sets whether readers of earlier bytes should wait until the GET's bytes have been handed to the owner of
-// their extent.
+// setHandOver starts or ends the period in which this node hands the GET's bytes to the owner of their extent. While
+// isAwaited is true, readers that begin before these bytes wait for the hand-over (see Hides).
 func (f *infoFetch) setHandOver(isAwaited bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -167,10 +170,10 @@ func (f *infoFetch) release() {
 	}
 }
 
-// takeBypass hands an uncacheable body to the first reader whose fits function accepts it. It returns nil to all other
-// readers, and if f is nil.
+// takeBypass hands the GET of an uncacheable object to the first caller for which the callback fits returns true. It
+// returns nil to all other callers. f may be nil, and the result is then nil too.
 func (f *infoFetch) takeBypass(fits func(*flight.Get) bool) *flight.Get {
-	if f == nil { // the info came from the store, but a reload has made the object uncacheable
+	if f == nil { // there was no fetch: the info was stored, but a new configuration makes the object uncacheable
 		return nil
 	}
 	f.table.mu.Lock()
@@ -190,8 +193,8 @@ func (f *infoFetch) needs() (need infoNeed, isGet bool) {
 	return f.infoNeed, f.isGet
 }
 
-// renewPurgeIndex gives the fetch this node's current purge index, and returns that index. Readers may then join the
-// fetch again, although a purge has covered the key since the fetch began.
+// renewPurgeIndex sets the fetch's purge index to this node's current position in the purge log, and returns that
+// index. A purge that has covered the key since the fetch began then no longer keeps readers from joining the fetch.
 func (f *infoFetch) renewPurgeIndex() object.PurgeIndex {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -206,6 +209,6 @@ func (f *infoFetch) dropRange() {
 	f.part = object.Range{}
 }
 
-// hold attaches a tier's record, which may be nil, to the fetch. The fetch releases the record later. Only the fetch's
-// goroutine calls hold, before the fetch is resolved.
+// hold attaches r, the object's record from the external cache, to the fetch. r may be nil. The fetch releases the
+// record later. Only the fetch's goroutine calls hold, and only before the fetch has its answer.
 func (f *infoFetch) hold(r *tiers.Record) { f.record = r }

@@ -15,16 +15,17 @@ import (
 // flight.Table, next to the key's chunk fetches. The callback resolve sends their requests. Safe for concurrent use.
 type infoFetches struct {
 	base
-	transitions *machine.Counts // may be nil
-	// resolve is the goroutine of each fetch. It publishes the fetch, and releases one reference.
+	transitions *machine.Counts // counts the state transitions of info fetches, for tests; may be nil
+	// resolve runs as the goroutine of each fetch. It gets the answer, publishes it to the readers, and releases the
+	// goroutine's reference to the fetch.
 	resolve func(f *infoFetch, key object.Key)
 
 	requests requestClock
-	mu       sync.Mutex // guards the fields of infoFetch that are documented as guarded by it
+	mu       sync.Mutex // guards the fields of infoFetch that name infoFetches.mu as their guard
 }
 
-// underWay returns the key's latest info fetch, which may be nil, and the key's asides (see maxAsides) that are not
-// published yet. The caller holds mu.
+// underWay returns the key's latest info fetch, which may be nil. It also returns the key's asides (parallel GETs for
+// ranges; see maxAsides) that have not published an answer yet. The caller holds mu.
 func (t *infoFetches) underWay(key object.Key) (latest *infoFetch, asides []*infoFetch) {
 	for _, entry := range t.flights.InfoFetches(key) {
 		if f := entry.(*infoFetch); f.isLatest {
@@ -57,9 +58,10 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 // same bytes wait for the aside, and then repeat their lookup.
 const maxAsides = 256
 
-// goesAside reports whether a reader starts an aside (a parallel GET for its own range) instead of waiting for the
-// key's info fetch. A range that will not be stored may overlap other GETs, because each reader needs its own GET
-// anyway. Keys with a tier get no asides, because the tier's record has all bytes. The caller holds infoFetches.mu.
+// goesAside reports whether a reader should start an aside (a parallel GET for its own range) instead of waiting for
+// the key's info fetch f. Normally a reader waits if f may fetch the same bytes. A reader of a range that will not be
+// stored does not wait, because it needs its own GET anyway. Keys with an external cache (a Tier) get no asides,
+// because the record in that cache has all of the object's bytes. The caller holds infoFetches.mu.
 func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bool {
 	needsOnlyPart := need.part.Kind != object.Whole && need.request == headRequest && !need.complete
 	if f.isPublished() || !needsOnlyPart {
@@ -69,24 +71,25 @@ func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bo
 	return !isLeftToOthers && !need.bucket.HasTier(key)
 }
 
-// isLongAndForeign reports whether a range is longer than a chunk and lies in an extent that another node owns. The
-// extent's owner should fetch such a range. Otherwise, under load, the owner would fetch the same bytes for other
-// readers before this node has handed them over.
+// isLongAndForeign reports whether a range is longer than a chunk and lies in an extent that another node owns. Such a
+// range is left to the extent's owner. If this node fetched the range under load, the owner would fetch the same bytes
+// for other readers before this node had handed them over.
 func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 	isLong := r.Kind == object.FromTo && r.Last-r.First >= object.ChunkBytes+object.BlockBytes
 	return isLong && r.First >= object.ExtentBytes && !t.Rings.Owns(key, object.ExtentOf(r.First), r.First+1)
 }
 
-// listedEntry records what S3's object listings said about a key, if they arrived while the key's info fetch was in
-// progress.
+// listedEntry records what S3's object listings said about a key. It covers only the listings that arrived while the
+// key's info fetch was in progress.
 type listedEntry struct {
 	object.ListEntry
 	at     uint64 // the requestClock's value when the first list arrived
-	varies bool   // the lists differ from each other
+	varies bool   // true if the listings disagree with each other about the key
 }
 
-// markListed records a list entry in the key's info fetches, whose answers may be older than the list. If one of these
-// fetches is storing its answer right now, markListed waits until the answer is stored.
+// markListed records the key's entry from an object listing in the key's running info fetches, because their answers
+// may be older than the listing. If one of these fetches is storing its answer right now, markListed waits until the
+// answer is stored.
 func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
 	var marked []*infoFetch
 	t.mu.Lock()
@@ -109,15 +112,16 @@ func (f *infoFetch) addListed(e *object.ListEntry) {
 	f.listed.varies = f.listed.varies || f.listed.ListEntry != *e
 }
 
-// contradictsList reports whether the fetch's answer may be older than a list that this node got before the
-// reader arrived. arrived is a value of requestClock, and info is nil for a 404. The caller holds infoFetches.mu.
+// contradictsList reports whether the fetch's answer disagrees with an object listing that this node got before the
+// reader arrived. The answer may then be older than the listing. info is the answer's info, or nil for a 404. arrived
+// is the requestClock's value when the reader arrived. The caller holds infoFetches.mu.
 func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
 	l := f.listed
 	return l != nil && l.at <= arrived && (l.varies || info == nil || entries.Differs(info, &l.ListEntry))
 }
 
-// isOlderThanList reports whether the fetch is published, and its answer contradicts a list (see
-// contradictsList). The caller holds infoFetches.mu.
+// isOlderThanList reports whether the fetch has published an answer that disagrees with an object listing, and so may
+// be outdated (see contradictsList). The caller holds infoFetches.mu.
 func (f *infoFetch) isOlderThanList(arrived uint64) bool {
 	return f.isPublished() && (f.err == nil || validity.IsAbsent(f.err)) && f.contradictsList(f.info, arrived)
 }
@@ -137,8 +141,9 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 	return f.contradictsList(info, f.table.requests.now())
 }
 
-// start starts an info fetch for the reader of ctx. The caller sets the infoNeed of f, and optionally prev, beside or
-// inBackground. latest is the key's latest fetch so far, or nil. The caller holds infoFetches.mu.
+// start starts the info fetch f for the reader whose context is ctx. Before the call, the caller sets f.infoNeed, and
+// optionally f.prev, f.beside or f.inBackground. latest is the key's latest fetch so far, or nil. The caller holds
+// infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
 	f.begin(ctx, t)
 	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished

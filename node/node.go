@@ -32,16 +32,16 @@ type Origin interface {
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
 }
 
-// Peers reads from other nodes. If errors.Is(err, object.ErrUnreachable), the node did not
-// answer, and the caller may ask another one. Safe for concurrent use.
+// Peers reads from other nodes. An error that matches object.ErrUnreachable means that the other node did not answer,
+// and the caller may ask a different node. Safe for concurrent use.
 type Peers interface {
 	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
 }
 
-// Announcer passes lists to the other nodes. Safe for concurrent use.
+// Announcer passes S3's object listings to the other nodes. Safe for concurrent use.
 type Announcer interface {
-	// Announce makes every other node call ApplyListing, with Sent converted to that node's clock. It
-	// returns when all have done so, or after a short wait. It does not modify the listing.
+	// Announce makes every other node call ApplyListing with l, after converting l.Sent to that node's clock. Announce
+	// returns when all nodes have applied the listing, or after a short wait. It does not modify the listing.
 	Announce(ctx context.Context, l *object.Listing)
 }
 
@@ -52,12 +52,13 @@ type ListOwners interface {
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// Deriver makes variants. Safe for concurrent use.
+// Deriver makes variants, which are objects derived from another object, such as resized images. Safe for concurrent
+// use.
 type Deriver interface {
-	// Derive makes the variant that key.Variant describes. Several readers may wait for it, so ctx does not belong to
-	// any reader, and Derive must limit its own time, memory and concurrency. Errors are *object.DeriveError,
-	// object.ErrCannotDerive, object.ErrBusy, or errors from source.Open and its bodies. Any other error reaches
-	// clients as a 500.
+	// Derive makes the variant that key.Variant describes. Several readers may wait for the variant, so ctx does not
+	// belong to any one reader. Derive must therefore limit its own time, memory and concurrency. Errors are
+	// *object.DeriveError, object.ErrCannotDerive, object.ErrBusy, or errors from source.Open and from the bodies that
+	// it returns. Any other error reaches clients as a 500.
 	Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error)
 }
 
@@ -65,51 +66,53 @@ type Deriver interface {
 // nil for a single node.
 type Options struct {
 	Name  string // this node's name in the ring
-	Zone  string // may be empty
+	Zone  string // this node's zone; may be empty
 	Store *store.Store
 	// OwnsNothing says that the node is in no ring. It then uses its whole disk to cache the objects that its own
 	// clients read.
 	OwnsNothing bool
-	// Outsiders returns how many running nodes own nothing. If it is nil, the number is 0.
+	// Outsiders returns how many running nodes are in no ring, and so own no objects. A nil function stands for 0.
 	Outsiders func() int
 	// Ring assigns objects to their owners. If each zone has its own owners, then Ring has the nodes of this zone and
 	// AllZones has the nodes of all zones. Otherwise AllZones is nil.
 	Ring, AllZones *ring.Ring
-	// SharedSize returns the size up to which an object has one owner for all zones, or math.MaxInt64 if all objects
-	// do. If SharedSize is nil, each object has an owner in each zone.
+	// SharedSize returns the largest size at which an object has a single owner that all zones share. It returns
+	// math.MaxInt64 if all objects have a single owner. If SharedSize is nil, each object has an owner in each zone.
 	SharedSize func() int64
-	// Purges is this node's copy of the purges and its lease. The council updates it.
+	// Purges holds this node's copy of the purge log, and this node's lease. The council (the nodes that agree on the
+	// purge log) updates Purges.
 	Purges *purge.State
 	Peers  Peers
-	// LacksS3 reports whether a node, which may be this one, cannot use a bucket's S3 or has a slow path to it. That
-	// node's misses are then fetched by its successors for which OffersS3 returns true. The functions must not block.
-	// Set both or neither.
+	// LacksS3 reports whether a node, which may be this node, cannot use a bucket's S3 or has a slow path to S3.
+	// OffersS3 reports whether a node can fetch from the bucket's S3 for other nodes. The misses of a node that lacks
+	// S3 are fetched by those of its successors that offer S3. The functions must not block. Set both or neither.
 	LacksS3, OffersS3 func(node, bucket string) bool
-	// Announcer may be nil for a single node.
+	// Announcer passes object listings to the other nodes. It may be nil for a single node.
 	Announcer Announcer
-	// ListOwners may be nil. Then this node fetches all its lists itself.
+	// ListOwners reads cached object listings from other nodes. If it is nil, this node fetches all listings itself.
 	ListOwners ListOwners
-	// Purge requests a cluster-wide purge, and returns when the purge is complete or wait has passed. The node calls it
-	// when S3 has replaced a stored version. If Purge is nil, the node only drops that version locally.
+	// Purge requests a cluster-wide purge, and returns when the purge is complete or the duration wait has passed. The
+	// node calls Purge when S3 has replaced a stored version. If Purge is nil, the node only drops that version
+	// locally.
 	Purge func(ctx context.Context, o purge.Order, wait time.Duration) error
-	// Changed is called when a response from S3 shows that a cached version is gone although no purge covers it. It is
-	// not called if the version has merely reached the expiration date that S3 had announced. A zero version stands for
-	// a cached 404. Changed must not block, and may be nil.
+	// Changed is called when a response from S3 shows that the cached version old is gone, although no purge covers
+	// that version. Changed is not called if the version has merely reached the expiration date that S3 had announced.
+	// If old is zero, the node had cached a 404. Changed must not block, and may be nil.
 	Changed func(key object.Key, old object.Version)
 	// Deprecated: Renewed is never called.
 	Renewed func(object.Key)
 	Buckets map[string]Bucket
-	// Deriver may be nil. Then other nodes make the variants.
+	// Deriver makes variants, such as resized images. If it is nil, other nodes make the variants.
 	Deriver Deriver
 	// FlightBytes limits the memory of fetches from S3. It must be at least one chunk.
 	FlightBytes int64
 	// DocumentBytes limits the memory of documents, which are S3's responses to queries such as lists. Half of this
 	// memory is for cached lists. 0 means no limit, and no cached lists.
 	DocumentBytes int64
-	// FinishBytes is how much a fetch may still read after its last reader has left.
+	// FinishBytes is how many more bytes a fetch from S3 may read after its last reader has left.
 	FinishBytes int64
-	// MaxWaiting limits how many reads wait for S3 or another node before their first byte.
-	// Further ones get object.ErrBusy. 0 means no limit.
+	// MaxWaiting limits how many reads may wait for S3 or another node before their first byte. Further reads fail with
+	// object.ErrBusy. 0 means no limit.
 	MaxWaiting int
 	Now        func() time.Time
 	Log        *slog.Logger
@@ -165,14 +168,14 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// Bound changes Options.MaxWaiting.
+// Bound changes Options.MaxWaiting, the limit on the number of reads that wait for S3 or another node.
 func (n *Node) Bound(maxWaiting int) { n.parts.Gate.SetLimit(maxWaiting) }
 
 // KeepCopies limits the disk space for copies of other nodes' large objects, in bytes. This node makes no
 // copies until KeepCopies is called.
 func (n *Node) KeepCopies(bytes int64) { n.parts.copies.MaxBytes.Store(bytes) }
 
-// UseDeriver replaces Options.Deriver for new jobs. d may be nil.
+// UseDeriver replaces Options.Deriver for the variants that are made from now on. d may be nil.
 func (n *Node) UseDeriver(d Deriver) { n.variants.UseDeriver(d) }
 
 // Flights returns how many fetches from S3 are in progress, and the memory that they use.
@@ -181,11 +184,11 @@ func (n *Node) Flights() (count int, bytes int64) {
 	return l.Runs, l.Bytes
 }
 
-// HalfFree reports whether at least half of the memory for fetches and at least half of the slots for waiting reads are
-// free. Background work should pause while it returns false.
+// HalfFree reports whether the node has capacity to spare: at least half of the memory for fetches is free, and at most
+// half of Options.MaxWaiting reads are waiting. Background work should pause while HalfFree returns false.
 func (n *Node) HalfFree() bool { return n.parts.flights.HalfFree() && n.parts.Gate.HalfFree() }
 
-// HandOver is called after this node has left the ring. It offers the objects that the node used to own to their new
-// owners. It offers the most useful ones first, in the order of store.Records. It returns when it has offered all of
-// them, or soon after ctx has ended.
+// HandOver offers the objects that this node used to own to their new owners, which may copy them. Call it after this
+// node has left the ring. It offers the most useful objects first, in the order of store.Records. It returns when it
+// has offered all objects, or soon after ctx has ended.
 func (n *Node) HandOver(ctx context.Context) { n.parts.remote.HandOver(ctx) }

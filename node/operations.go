@@ -12,13 +12,13 @@ import (
 	"rookery/node/flight"
 )
 
-// This file has the owner's method for each operation of package peerop, other than a read.
+// This file has the owner's methods for the operations between nodes that package peerop defines, except for reads.
 
 // serve implements Node.OpenLocal. It is the only place where a request from another node is decoded.
 func (o *owner) serve(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	// PassedOver means that this node was recently skipped, so its successors may have stored its objects. The node
-	// does not record this if it lacks the request's bucket. It was then skipped only for that bucket, so its
-	// successors have none of its other objects.
+	// PassedOver means that other nodes recently skipped this node, so its successors may have stored its objects.
+	// Record that fact, but only if this node knows the request's bucket. A node that lacks the bucket was skipped only
+	// for that bucket, so its successors have none of its objects from other buckets.
 	if req.PassedOver && o.validity.BucketOfRead(ctx, req.Key) != nil {
 		o.remote.NoteSelfSkipped()
 	}
@@ -29,7 +29,7 @@ func (o *owner) serve(ctx context.Context, req *object.ReadRequest) (*object.Res
 	return o.perform(ctx, op)
 }
 
-// perform executes an operation for this node or for another one, and records a span.
+// perform executes an operation for this node or for another node, and records a trace span.
 func (o *owner) perform(ctx context.Context, op peerop.Operation) (res *object.Result, err error) {
 	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
 	switch op := op.(type) {
@@ -61,7 +61,8 @@ func (o *owner) perform(ctx context.Context, op peerop.Operation) (res *object.R
 }
 
 // accept copies an info or a chunk that another node offers, unless this node has it already. It sends no request to
-// S3. The copy keeps the original's purge index, so the same purges cover it on both nodes.
+// S3. The copy keeps the original's purge index (its position in the purge log), so the same purges cover it on both
+// nodes.
 func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Result, error) {
 	b := o.validity.BucketOfRead(ctx, offered.Key)
 	if b == nil {
@@ -73,15 +74,16 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	if o.remote.IsAlone() || !o.Store.Accepts(offered.Key, offered.Pin.Size) {
 		return nil, object.ErrNotHeld
 	}
-	if offered.IsSpare && !o.Store.Filling() { // a spare copy must not displace other objects
+	if offered.IsSpare && !o.Store.Filling() { // no client has read these bytes, so they must not evict others
 		return nil, object.ErrNotHeld
 	}
-	refusal := object.ErrNotHeld // stops the other node from trying the successors
+	refusal := object.ErrNotHeld // this error stops the offering node from trying this node's successors
 	isHandOver, isEarly := o.remote.IsHandOver(offered)
 	if isEarly {
-		// The offer has arrived before this node has become the owner. Until then, this node's disk reserves do not
-		// apply to the object, and the node waits only briefly for the bytes. The offer may therefore succeed later.
-		refusal = object.ErrBusy // the other node tries again
+		// The offer has arrived before this node has learned that it is the new owner. Until the node learns that, its
+		// reserved disk space does not apply to the object, and it waits only briefly for the bytes. An offer that
+		// fails now may therefore succeed later.
+		refusal = object.ErrBusy // this error makes the offering node try again
 	}
 	chunk := object.ChunkOf(offered.Bytes.First)
 	if isHandOver && !o.Store.AdmitsHandOver(offered.Key, chunk, offered.Pin.Size) {
@@ -94,13 +96,14 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	switch err := accept(b.Within(ctx), offered); {
 	case errors.Is(err, object.ErrBusy):
 		return nil, err
-	case err != nil: // only refusal is wrapped, because the other node receives just one kind of error
+	case err != nil:
+		// Wrap only refusal and keep err as text, because the offering node receives just one kind of error.
 		return nil, fmt.Errorf("%w: %s", refusal, err.Error())
 	}
 	return pinnedResult(&offered.Pin), nil
 }
 
-// fetchAhead starts parallel fetches of a part, and does not wait for them.
+// fetchAhead starts parallel fetches from S3 for the byte range op.Part, and does not wait for them.
 func (o *owner) fetchAhead(ctx context.Context, op *peerop.FetchAhead) (*object.Result, error) {
 	ctx, p, err := o.resolvePart(ctx, &op.Part)
 	if err != nil {
@@ -122,8 +125,8 @@ func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Re
 	return new(object.Result), nil
 }
 
-// confirm checks that S3 still has a version, by sending the GET for the first missing bytes of a part. It looks for
-// missing bytes in the part's first extent, and then in the later extents that this node owns.
+// confirm checks that S3 still has a version, by sending the GET for the first missing bytes of the range op.Part. It
+// looks for missing bytes in the range's first extent, and then in the later extents that this node owns.
 func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.Result, error) {
 	ctx, p, err := o.resolvePart(ctx, &op.Part)
 	if err != nil {
@@ -145,7 +148,8 @@ func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.R
 	return hitOrMiss(&p.Pin, true), nil
 }
 
-// holds returns a hit if this node has stored a part, or is fetching it.
+// holds answers another node's question whether this node has the byte range op.Part. The result is a hit if all these
+// bytes are stored or are being fetched, and a miss otherwise.
 func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result, error) {
 	_, p, err := o.resolvePart(ctx, &op.Part)
 	if err != nil {
@@ -154,8 +158,8 @@ func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result,
 	return hitOrMiss(&p.Pin, o.flights.HeldEnd(p.Key, p.Pin, p.Floor, p.From, p.To) >= p.To), nil
 }
 
-// resolvePart waits until this node has applied the purge log up to the part's purge mark, and converts the part to a
-// flight.Part. The returned context carries the part's bucket.
+// resolvePart converts another node's description of a byte range to a flight.Part. It first waits until this node has
+// applied the purge log up to the position part.Mark. The returned context carries the bucket of the part's key.
 func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Context, *flight.Part, error) {
 	b := o.validity.BucketOfRead(ctx, part.Key)
 	if b == nil {
@@ -174,7 +178,7 @@ func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Con
 	}, nil
 }
 
-// pinnedResult returns a result that describes the pinned version and has no body. Its outcome is object.Miss.
+// pinnedResult returns a result that describes the version that pin names, and has no body. Its outcome is object.Miss.
 func pinnedResult(pin *object.Pin) *object.Result {
 	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}
 }

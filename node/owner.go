@@ -23,9 +23,9 @@ type owner struct {
 	rechecks rechecks
 }
 
-// variantOwner serves a read of a variant if the read cannot be answered at once from the hot set or the disk. Its
-// implementation is in a higher layer than owner, because it reads each variant's source object through the router, as
-// a client does.
+// variantOwner serves a read of a variant (an object derived from another, such as a resized image) if the hot set or
+// the disk cannot answer the read at once. The implementation is in a higher layer than owner, because it reads each
+// variant's source object through the router, like a client.
 type variantOwner interface {
 	ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	ReadPinned(context.Context, *object.ReadRequest, object.PurgeIndex, *object.Result) (*object.Result, error)
@@ -106,7 +106,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	if !req.HeadOnly {
 		err := o.addBody(ctx, req, f, res)
 		if errors.Is(err, object.ErrGone) && f.fetch != nil {
-			f.fetch.retire() // the version was replaced, so the next reader must ask S3 again
+			f.fetch.retire() // the version was replaced: keep new readers from joining this fetch, so that they ask S3
 		}
 		if err != nil {
 			return nil, err
@@ -131,7 +131,9 @@ func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*objec
 		return o.trees.OpenForChild(ctx, p, storedResult(p))
 	case req.Tree.Role == object.TreeReport:
 		return hitOrMiss(req.Pin, !o.trees.ShouldLeave(req, p)), nil
-	case req.Key.Variant != "" && !req.OnlyIfHave: // with OnlyIfHave, a variant is read like any other object
+	case req.Key.Variant != "" && !req.OnlyIfHave:
+		// The variant (a derived object) may have to be made first. A request with OnlyIfHave wants only stored bytes,
+		// so it skips this case and is served like a read of any other object.
 		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
 	}
 	return o.readPart(ctx, req, p)
@@ -164,8 +166,8 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 	return res, nil
 }
 
-// Resume implements entries.Resumer. It opens the object's bytes from the offset from to the end. The read uses the
-// node's context and not the client's, because the gateway reuses the client's request after a hit.
+// Resume implements entries.Resumer. It opens the rest of the object, starting at the offset in the parameter from. The
+// read uses the node's context and not the client's, because the gateway reuses the client's request after a hit.
 func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
 	res, err := o.readUntraced(o.Tasks.Context, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), Floor: o.validity.ReaderMark(key, info), Consumed: max(from, 1),

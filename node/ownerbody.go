@@ -8,8 +8,9 @@ import (
 	"rookery/node/flight"
 )
 
-// addBody adds the requested bytes to the result, as far as this node owns them. The bytes are unaffected by all purges
-// up to the info's purge index, but a later purge may cover the bytes.
+// addBody adds the requested bytes to res, as far as this node owns them. The caller has checked the info against the
+// purges. Purges up to the info's purge index (its position in the purge log) do not affect the bytes, but a later
+// purge may cover them.
 func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -19,7 +20,7 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 	mark := o.validity.ReaderMark(req.Key, f.Info)
 	if req.OnlyStored() && !req.OnlyIfHave &&
 		(res.Length != to-from || !o.entries.IsStored(req.Key, f.Info.Pin(), from, to, mark)) {
-		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
+		return object.ErrNotHeld // the client allows no request to S3, but this node does not have all of the bytes
 	}
 	if res.Length == 0 {
 		return nil
@@ -30,36 +31,41 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 		}
 	}
 	if f.chunks() != nil && f.chunks().Overlaps(from, to) {
-		// The bytes may be stored by now, but they were fetched for this read.
+		// The reader's info fetch has downloaded these bytes. Report S3 as their source, even if they are stored by
+		// now.
 		if res.Outcome == object.Revalidated {
 			res.Outcome = object.Miss
 		}
 		res.Source, res.Stored = object.SourceOrigin, o.Store.Accepts(req.Key, f.Info.Size)
-		res.Collapsed = f.Collapsed // the reader's own info fetch started this chunk fetch
+		res.Collapsed = f.Collapsed // the bytes count as shared only if the reader's info fetch was shared
 	}
 	return nil
 }
 
 // servedEnd returns the offset up to which this node, as the key's owner, serves a read of [from, to). For an uncached
 // object, the key's owner sends the first GET even if the range is in another node's extent. The key's owner therefore
-// also serves the bytes that it has stored or is fetching of such an extent.
+// also serves bytes of another node's extent, if it has stored them or is fetching them.
 func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found, from, to int64) int64 {
 	key, end := req.Key, o.ownedEnd(req.Key, f.Info, from, to)
-	if end < to && !req.OnlyStored() { // the owners of other extents cannot join this node's GETs
+	if end < to && !req.OnlyStored() {
+		// The owners of other extents cannot join this node's GETs, and would fetch the same bytes again. So wait for
+		// any info fetch that is about to deliver some of the bytes.
 		o.flights.AwaitInfoFetches(ctx, key, f.Info.Size, from, to)
 	}
 	if end > from {
 		return end
 	}
-	if f.chunks() == nil && !o.validity.IsLeased(key) { // these bytes are a copy, and copies need a lease
+	if f.chunks() == nil && !o.validity.IsLeased(key) {
+		// Any stored bytes here are a copy of another node's extent. A copy may be served only with a lease, so serve
+		// nothing.
 		return from
 	}
 	return o.flights.HeldEnd(key, f.Info.Pin(), o.validity.PurgeMark(key, f.Info), from, object.ExtentEnd(from, to))
 }
 
-// ownedEnd returns the offset at which the range [from, to) first enters an extent that another node owns, or to if it
-// never does. Extent 0 always counts as this node's, because this node acts as the key's owner. A version without a
-// strong ETag is never split over nodes.
+// ownedEnd returns the offset at which the range [from, to) first enters an extent that another node owns, or the
+// parameter to if the range enters no such extent. Extent 0 always counts as owned by this node, because this node acts
+// as the key's owner. A version without a strong ETag is never split over nodes.
 func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int64 {
 	isAlone := len(o.Rings.RingOf(info.Size).Load().Members()) < 2 && o.Rings.Owns(key, 0, info.Size)
 	if !info.Strong() || isAlone {
@@ -88,8 +94,9 @@ func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Re
 	return body != nil
 }
 
-// openBody opens a body for the result's Offset and Length, from the store or from S3, and waits for its
-// first bytes. Bytes with a purge index below mark are dead.
+// openBody opens a body for the bytes that res.Offset and res.Length describe, from the store or from S3, and waits for
+// the first bytes. mark is the position of the newest purge that covers the object; openBody does not use bytes that
+// were fetched before that purge.
 func (o *owner) openBody(
 	ctx context.Context, req *object.ReadRequest, f found, pin object.Pin, mark object.PurgeIndex, res *object.Result,
 ) error {
@@ -116,8 +123,8 @@ func (o *owner) openBody(
 // body's bytes.
 func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *object.Result) {
 	res.Body, res.Source, res.Stored = b, b.Source(), false
-	// These bytes were still in memory, because the store had refused them. In a bucket with a tier, which has the
-	// bytes too, this counts as a hit in memory.
+	// WasKept means that the bytes were still in memory, because the store had refused to write them. If the bucket has
+	// an external cache (a Tier), that cache has the bytes too, so count the read as a hit in memory.
 	if b.WasKept() && o.validity.Bucket(key).HasTier(key) {
 		res.Source = object.SourceHot
 	}
@@ -133,14 +140,15 @@ func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *
 	}
 }
 
-// confirmBody confirms with S3 that the first missing bytes of a local body still exist, and updates the result. The
-// only error is object.ErrGone.
+// confirmBody checks that S3 still has the first bytes of b that are not cached, and updates res. The only error that
+// it returns is object.ErrGone.
 func confirmBody(ctx context.Context, b *flight.Body, res *object.Result) error {
 	asked, err := b.Confirm(ctx)
 	if asked && res.Outcome == object.Hit {
 		res.Outcome = object.Miss
 	}
-	// If Collapsed is cleared, the client's node asks no further owner for a confirmation.
+	// Clear Collapsed if this reader has sent its own GET for the confirmation. The client's node then treats the
+	// version as confirmed, and asks no further owner to confirm it.
 	res.Collapsed = res.Collapsed && (!asked || b.IsShared())
 	if errors.Is(err, object.ErrGone) {
 		return err

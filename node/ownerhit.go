@@ -21,7 +21,8 @@ func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
 	return o.entries.ReadDiskHit(&short)
 }
 
-// largestFor returns the MaxSize to set on a request so that the length of its result does not exceed most.
+// largestFor returns the value for req.MaxSize (a limit on the object's size) that keeps the result's body from being
+// longer than the parameter most.
 func largestFor(req *object.ReadRequest, most int64) int64 {
 	isShortRange := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First < most
 	isShortSuffix := req.Range.Kind == object.Suffix && req.Range.Last <= most

@@ -28,18 +28,19 @@ const (
 // parallel decides when to fetch an object's parts in parallel. It compares the speed of a reader with the speed of one
 // connection to S3, once for every lapBytes that the reader reads (a lap).
 type parallel struct {
-	parts  int           // the maximum number of concurrent parts, including the current part
-	from   int64         // the lap's first byte
-	began  time.Time     // when the lap began
-	waited time.Duration // the wait for S3 in this lap
-	// s3Lap estimates how long one connection to S3 takes to deliver lapBytes. It is the longest wait of the recent
-	// laps and not the last wait, because a lap whose parts were prefetched has no wait.
+	// parts is the maximum number of parts that are fetched at once, including the part that is being read.
+	parts  int
+	from   int64         // the offset at which the current measuring interval (lap) began
+	began  time.Time     // the time at which the current lap began
+	waited time.Duration // how long the reader has waited for S3 in the current lap
+	// s3Lap estimates how long one connection to S3 takes to deliver lapBytes. The estimate is the longest wait for S3
+	// in the recent laps. The last lap's wait would not do, because a lap whose bytes were prefetched has no wait.
 	s3Lap      time.Duration
-	inProgress atomic.Bool // the owners have not answered the last lap's requests
+	inProgress atomic.Bool // true while the owners have not answered the last requests to prefetch
 	// isOpenEnded is true if the range reaches the object's end. Many clients send such ranges and read little, so the
 	// node prefetches at most as many bytes as the reader has consumed.
 	isOpenEnded bool
-	// kept limits the prefetched parts to the bytes that a disk can hold until the reader reaches them. It is nil until
+	// kept limits the prefetching to as many bytes as a disk can hold until the reader reaches them. kept is nil until
 	// the first prefetch.
 	kept *store.Window
 }
@@ -87,7 +88,7 @@ func (b *clusterBody) fetchAhead() {
 	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
 		for i, node := range nodes {
-			// If this request fails, the reader fetches the bytes when it reaches them.
+			// Ignore the error. If the prefetch fails, the reader fetches the bytes when it reaches them.
 			_ = b.router.remote.FetchAhead(ctx, node, parts[i], b.requestID)
 		}
 	})

@@ -94,7 +94,7 @@ type byteSource func(ctx context.Context, p *flight.Part) *flight.Get
 type flightNode struct {
 	base
 	replaced *replacements
-	sources  []byteSource // in the order in which they are asked
+	sources  []byteSource // tried in this order, before S3
 }
 
 // Floor implements flight.Node.
@@ -130,7 +130,8 @@ func (f *flightNode) FormerOwner(
 }
 
 // growStack grows a new goroutine's stack to the 16 KiB that a request to S3 needs. Go would otherwise grow the stack
-// in the middle of the request, when many frames must be copied. That copy takes 2 % of the time of a small miss.
+// in the middle of the request, when many frames must be copied. That copying takes 2 % of the time of a cache miss for
+// a small object.
 //
 //go:noinline
 func growStack() {

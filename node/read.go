@@ -43,9 +43,10 @@ func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 }
 
 // OpenLocal serves a request from this node's store or from S3. It never forwards the request to another node, so a
-// read makes at most one hop, and one more hop if a variant's source object must be read. If the request has no Pin,
-// this node acts as the key's owner. The result may end before the range does, at the first extent that another node
-// owns. If the request allows referrals, the result may contain a referral to another node instead of the bytes.
+// read makes at most one hop between nodes. A variant needs one more hop if its source object must be read. If the
+// request has no Pin, this node acts as the key's owner. The result may end before the range does, at the first extent
+// that another node owns. If the request allows referrals, the result may name another node that has the bytes, instead
+// of containing them.
 func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	res, err := n.owner.serve(ctx, req)
 	if err == nil && req.Tree.Role != object.NoTree {
@@ -54,17 +55,17 @@ func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	return res, err
 }
 
-// OpenHit serves another node's request without waiting. It returns a result only for a hit that is served from memory
-// or with one read of the disk, and that has no more bytes than the argument most. Otherwise it returns nil, and the
-// caller uses OpenLocal.
+// OpenHit serves another node's request without waiting. It returns a result only for a hit that comes from memory or
+// needs one read of the disk. The argument most limits the result's length in bytes. In all other cases OpenHit returns
+// nil, and the caller uses OpenLocal.
 func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 	return n.owner.readHit(req, most)
 }
 
 // Query returns a document from S3: a list of names, or data about one object. Clients that send the same query at the
-// same time share the result. If the bucket allows it, lists are cached, and each list's owner fetches it for all
-// nodes. A cached list is used only while the node holds a lease, and only until a purge covers a name that has the
-// list's prefix.
+// same time share the result. If the bucket's configuration allows it, lists are cached, and the node that owns a list
+// fetches that list for all nodes. A cached list is used only while the node holds a lease, and only until a purge
+// covers a name that has the list's prefix.
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
@@ -79,7 +80,7 @@ func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.Cac
 	return res, err
 }
 
-// placeQuery sets the origin id of a query, and returns its bucket.
+// placeQuery sets q.Key.Place to the origin ID of the query's bucket, and returns that bucket.
 func (s *Buckets) placeQuery(q *object.Query) (*buckets.Bucket, error) {
 	b := s.set.Configured(q.Key.Bucket)
 	if b == nil {
@@ -94,9 +95,9 @@ func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheC
 	return n.inUse.Load().Query(ctx, q, control)
 }
 
-// OwnQuery works like Query, but serves the node's own work, such as prewarming. The metrics do not count it as a
-// client's query, and a list that it fetches does not extend the freshness of cached objects, unless a client shares
-// the request to S3.
+// OwnQuery works like Query, but serves the node's own work, such as prewarming. The metrics do not count the query as
+// a client's query. A list that OwnQuery fetches extends the freshness of cached objects only if a client shares the
+// request to S3.
 func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	b, err := n.inUse.Load().placeQuery(&q)
 	if err != nil {
@@ -116,20 +117,21 @@ func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached boo
 }
 
 // Announce makes all nodes compare a list with their caches (see ApplyListing). Call it right after S3 has returned the
-// list. No client may get the list before Announce returns. Callers of Query need not call Announce, because Query does
-// so.
+// list. No client may get the list before Announce returns. Callers of Query need not call Announce, because Query
+// calls it.
 func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
 // ApplyListing compares a list with the objects that this node has cached or is fetching, partly in the background.
 // After ApplyListing returns, no new read gets an object that is older than the list, because the node first
-// revalidates any object that differs from its list entry. A list that a client has requested also extends the
-// freshness of the infos that match their entries. The caller must not change the entries afterwards. Safe for
-// concurrent use.
+// revalidates any object that differs from its list entry. If a client has requested the list, ApplyListing also
+// extends the freshness of each cached info that matches its list entry. The caller must not change the list's entries
+// afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
 // Keeps reports whether this node should store a chunk of an object that has the given size. It returns true if this
-// node owns the chunk. It also returns true if this node is outside the ring, because such a node either caches what
-// its own clients read (Options.OwnsNothing), or is leaving and still has to hand its objects over.
+// node owns the chunk. It also returns true if this node is outside the ring. A node outside the ring either caches the
+// objects that its own clients read (Options.OwnsNothing), or is leaving the cluster and still has to hand its objects
+// to their new owners.
 func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
 	return !n.parts.Rings.Near.Load().Has(n.parts.Name) || n.parts.Rings.Owns(key, chunk/object.ExtentChunks, size)
 }
@@ -156,5 +158,5 @@ func (n *Node) Inventory() remote.Inventory { return n.parts.remote.Inventory() 
 // origin ID set.
 func (n *Node) CopiedInfo(key object.Key) *object.Info { return n.parts.copies.Info(key) }
 
-// ForgetAbsence drops the 403 or 404 that this node has cached as a key's owner.
+// ForgetAbsence drops the 403 or 404 that this node, as the key's owner, has cached for the key.
 func (n *Node) ForgetAbsence(key object.Key) { n.parts.entries.Negative.Remove(n.Placed(key)) }

@@ -10,10 +10,12 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// maxRechecks limits the number of keys whose last recheck is recorded. Each entry needs about 250 bytes.
+// maxRechecks limits the number of keys for which the node records the last recheck (a revalidation of an object that
+// seems to have changed). Each entry needs about 250 bytes.
 const maxRechecks = 10_000
 
-// rechecks limits how often requests with object.ToRecheck reach S3. Safe for concurrent use.
+// rechecks limits how often rechecks reach S3. A recheck is a request with the purpose object.ToRecheck, which
+// revalidates an object that seems to have changed. Safe for concurrent use.
 type rechecks struct {
 	mu   sync.Mutex
 	last cache.LRU[object.Hash, recheck]
@@ -24,8 +26,9 @@ type recheck struct {
 	done  chan struct{}
 }
 
-// begin returns the done channel of the key's last recheck, if that recheck began less than timing.RecheckEvery ago.
-// Otherwise it registers a new recheck and sets isNew, and the caller must close done.
+// begin registers a new recheck of the key and sets isNew. The caller must then close done when the recheck has
+// finished. But if the key's last recheck began less than timing.RecheckEvery ago, begin only returns the done channel
+// of that recheck.
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -17,20 +17,22 @@ import (
 // This file purges a version on all nodes when one node finds that S3 has replaced or deleted it. Otherwise other nodes
 // could serve their copies of the old version after a client has seen the new version.
 
-// maxEnded limits the keys in replacements.ended. A small limit is enough, because an entry is needed only by the
-// requests to S3 that are in progress when the entry is added.
+// maxEnded limits the number of keys in replacements.ended. A small limit is enough, because an entry is needed only by
+// the requests to S3 that are in progress when the entry is added.
 const maxEnded = 1000
 
 // replacements requests the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
 // Safe for concurrent use.
 type replacements struct {
 	base
-	purge   purgeFunc                                // nil: a replaced version is only dropped
-	changed func(key object.Key, old object.Version) // Options.Changed
+	// purge requests a cluster-wide purge. If it is nil, this node only drops a replaced version from its own cache.
+	purge   purgeFunc
+	changed func(key object.Key, old object.Version) // see Options.Changed
 
 	mu      sync.Mutex
-	pending map[object.Hash]*replacement // by key
-	// ended records each key's purge mark at the time when the wait for the key's last purge ended.
+	pending map[object.Hash]*replacement // the purges that reads still wait for, by the hash of the key
+	// ended records, for each key, the position of the newest purge that covered the key when this node stopped waiting
+	// for its own last purge of that key.
 	ended cache.LRU[object.Hash, object.PurgeIndex]
 }
 
@@ -49,8 +51,8 @@ func newReplacements(b base, order purgeFunc, changed func(object.Key, object.Ve
 	}
 }
 
-// begin records that a version is being purged, and returns the function to call when the wait for the purge is over.
-// end is nil if the version is being purged already.
+// begin records that the version v is being purged. The caller calls end when it stops waiting for the purge. If v is
+// being purged already, begin records nothing and end is nil.
 func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 	key := k.Hash()
 	r.mu.Lock()
@@ -72,8 +74,8 @@ func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 	})
 }
 
-// isLastToCover reports whether an info is dead, and the newest purge that covers it was requested by this node for a
-// replaced version.
+// isLastToCover reports whether a purge has invalidated info, and the newest such purge is one that this node requested
+// itself because S3 had replaced a version.
 func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
 	mark := r.validity.PurgeMark(key, info)
 	if !purge.DeadUnder(info.Note, mark) {
@@ -85,7 +87,7 @@ func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
 	return own == mark
 }
 
-// await waits for the key's purge, if there is one.
+// await waits until the key's pending purge of a replaced version is over. It returns at once if no purge is pending.
 func (r *replacements) await(ctx context.Context, key object.Hash) {
 	r.mu.Lock()
 	p := r.pending[key]
@@ -99,9 +101,10 @@ func (r *replacements) await(ctx context.Context, key object.Hash) {
 	}
 }
 
-// endCopy purges the version of this node's copy if a result from the key's owner shows that S3 has replaced it. The
-// owner cannot detect the change if the owner has evicted the old version. A copy that was validated after the owner
-// was asked is left alone, because it may be newer than the result.
+// endCopy compares this node's copy of an object with the result from the key's owner. If the result shows that S3 has
+// replaced the copy's version, endCopy purges that version. The owner cannot detect this change itself if it has
+// evicted the old version. A copy that was validated after the owner was asked is left alone, because the copy may be
+// newer than the result.
 func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
 	old := r.copies.AnyInfo(key)
 	if old == nil || old.Validated.After(asked) {
@@ -114,14 +117,15 @@ func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.
 	if err == nil {
 		now = &res.Info
 	}
-	if isReplaced(old, now, err) && r.validity.IsFresh(key, old) { // stale copies are not served
+	if isReplaced(old, now, err) && r.validity.IsFresh(key, old) { // a stale copy is not served, so it needs no purge
 		r.purgeIfReplaced(key, old, now, err)
 		r.await(ctx, key.Hash())
 	}
 }
 
-// needsPurge reports whether a version is replaced, and no purge has covered it yet. Variants are never purged here,
-// because making a variant again may produce different bytes even if its source is unchanged.
+// needsPurge reports whether S3 has replaced the version old, and no purge has covered that version yet. Variants
+// (objects derived from a source object) are never purged here, because making a variant again may produce different
+// bytes even if its source is unchanged.
 func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err error) bool {
 	return r.purge != nil && key.Variant == "" && isReplaced(old, now, err) &&
 		!r.validity.Freshness(key).ExpiresOnly && r.validity.CheckPurges(key, old) != purge.Dead
@@ -142,8 +146,9 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 		r.changed(key, old.Version)
 	}
 	r.entries.DropInfo(key, old.Version)
-	// The copy is dropped here, because the purge may not remove it. A purge does not mark a copy as dead if the copy
-	// was made under an earlier council, so such a copy would remain and trigger another purge.
+	// Drop this node's copy here, because the purge may miss it. A purge invalidates only copies that were made under
+	// the current council (the group of nodes that keeps the purge log). An older copy would remain, and would trigger
+	// another purge.
 	r.copies.Drop(key)
 	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
 	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
@@ -158,9 +163,10 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 	})
 }
 
-// handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica, so the info
-// only becomes suspect: the next read revalidates the info at the first replica, and purges the version if S3 has
-// replaced it. An info without a strong ETag cannot be confirmed, and is dropped.
+// handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica, so
+// handleGone only marks the stored info as suspect. The next read then revalidates the info at the first replica, and
+// purges the version if S3 has replaced it. An info without a strong ETag cannot be revalidated, so handleGone drops
+// it.
 func (r *replacements) handleGone(key object.Key, v object.Version) {
 	info, ok := r.Store.Info(key)
 	if !ok || info.Version != v || !info.Strong() || r.purge == nil {

@@ -11,20 +11,21 @@ import (
 	"rookery/store"
 )
 
-// resolver executes info fetches. It takes the info from the store, a former owner, a tier or S3, stores it, and hands
-// the body of a GET to package flight. It has no state of its own: each call works on one infoFetch, in that fetch's
-// goroutine. Safe for concurrent use.
+// resolver executes info fetches. It takes the info from the store, a former owner, the external cache (the Tier) or
+// S3, stores the info, and hands the body of a GET to package flight. It has no state of its own: each call works on
+// one infoFetch, in that fetch's goroutine. Safe for concurrent use.
 type resolver struct {
 	base
 	replaced *replacements
 	fetches  *infoFetches
 }
 
-// errNoOffer fails an info fetch that a leaving node's offer has started, if that node does not send the info.
+// errNoOffer means that another node offered an info, but did not send it when this node asked for it. The info fetch
+// that was started for the offer fails with this error.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
-// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It stops new readers
-// from joining the fetch as soon as later readers can find the outcome in the store.
+// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. As soon as the
+// outcome can be found in the store, resolve stops new readers from joining the fetch.
 func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	defer r.flights.RemoveInfoFetch(key, f)
 	if f.prev != nil {
@@ -34,8 +35,9 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
-		// Other readers wait for the hand-over to the extent's owner only if the range is short, because a longer range
-		// is fetched only as fast as its own reader reads it.
+		// The GET's bytes will be handed to the node that owns their extent. Make other readers wait for this hand-over
+		// only if the range is short. A longer range is fetched only as fast as its own reader reads it, so the wait
+		// could be long.
 		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes)
 		defer f.setHandOver(false)
 	}
@@ -60,7 +62,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	}
 }
 
-// findAnswer resolves an info fetch from the first source that has an answer. S3 is the last one.
+// findAnswer resolves an info fetch from the first source that has an answer. S3 is the last source that it tries.
 func (r *resolver) findAnswer(f *infoFetch, key object.Key) {
 	if r.withoutS3(f, key) {
 		return
@@ -104,8 +106,8 @@ func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	return f.resolveEarly(a, isGet)
 }
 
-// previousError returns the error of the previous info fetch if the error is temporary, or is a 404 or 403 that is
-// still cached. Otherwise it returns nil.
+// previousError returns an error that f can reuse from the key's previous info fetch: a 404 or 403 that is still
+// cached, or a temporary error. It returns nil if there is no such error.
 func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 	cached, purgeIndex := r.entries.Negative.Get(key)
 	if cached != nil && r.validity.CheckKey(key, purgeIndex) == purge.Alive {
@@ -132,8 +134,9 @@ func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) 
 	return &info
 }
 
-// askFormerOwner gets the key's info from a former owner, stores it and returns it. It does so if this node has no
-// info, or if a leaving node offers a newer info than the stored one. Otherwise it returns nil.
+// askFormerOwner gets the key's info from a node that used to own the key, stores the info and returns it. It does so
+// in two cases: this node has no info, or a leaving node offers a newer info than the stored one. Otherwise it returns
+// nil.
 func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *object.Info {
 	need, _ := f.needs()
 	stored, ok := r.entries.CurrentInfo(key, f.absentAt)
@@ -166,8 +169,9 @@ func (r *resolver) isInForeignExtent(f *infoFetch, key object.Key) bool {
 	return object.ExtentOf(from) != 0 && !r.Rings.Owns(key, object.ExtentOf(from), f.info.Size)
 }
 
-// offerToExtentOwner offers the bytes that an info fetch's ranged GET has stored to the owner of their extent.
-// Otherwise that owner would fetch them again for a reader that begins at an earlier offset.
+// offerToExtentOwner offers the bytes that the info fetch's GET of a range has stored here to the node that owns their
+// extent, so that this owner can copy them. Otherwise the owner would fetch the same bytes from S3 again for a reader
+// that begins at an earlier offset.
 func (r *resolver) offerToExtentOwner(f *infoFetch, key object.Key) {
 	f.chunks.Wait()
 	for from, to := f.chunks.Covered(); from < to; from = object.ChunkEnd(from, to) {

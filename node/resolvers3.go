@@ -102,8 +102,8 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	return r.useGet(f, key, get)
 }
 
-// useGet builds the info fetch's answer from a GET's response. The body becomes a chunk fetch, which stops at the end
-// of its first extent, because another node may own the next extent.
+// useGet builds the info fetch's answer from a GET's response. A chunk fetch takes over reading the body. That chunk
+// fetch stops at the end of the extent in which it begins, because another node may own the next extent.
 func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answer, err error) {
 	r.endReplaced(f, key, get.Info, nil)
 	get.Info = r.keepAfterPurge(f, key, get.Info)
@@ -125,7 +125,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 		Complete: func() { r.storeInfo(f, key, info) },
 	}
 	var isStored bool
-	if info.Strong() { // an info without a strong ETag is stored after its last chunk
+	if info.Strong() { // without a strong ETag, whole.Complete stores the info once all chunks are stored
 		whole.Changes, isStored = r.storeInfo(f, key, info)
 	}
 	a.isUnstored = !isStored
@@ -133,8 +133,9 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	return a, err
 }
 
-// isWorthStoring reports whether the body of a GET should be stored. Without a strong ETag, only a whole object is
-// stored. With a strong ETag, the body is dropped if its bytes in the first chunk are stored already.
+// isWorthStoring reports whether the body of a GET should be stored. If the object has no strong ETag, the body is
+// stored only if it is the whole object. If the object has a strong ETag, the body is stored unless the store already
+// has the body's bytes up to the end of the first chunk.
 func (r *resolver) isWorthStoring(key object.Key, get *flight.Get) bool {
 	info, from := get.Info, get.Offset
 	if !info.Strong() {
@@ -144,9 +145,9 @@ func (r *resolver) isWorthStoring(key object.Key, get *flight.Get) bool {
 	return !r.entries.HasBytes(key, info, from, to)
 }
 
-// infoToConfirm returns the stored info for a conditional GET, or nil if the GET must not be
-// conditional. A 304 is only useful if some of the bytes are stored: here, in the fetch's record, or on a former
-// owner.
+// infoToConfirm returns the stored info whose ETag a conditional GET should send, or nil if the GET must not be
+// conditional. A 304 has no body, so it is only useful if some of the bytes are stored already: on this node, in the
+// record that the fetch has read from the external cache, or on a former owner.
 func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 	if !f.isNewer() && f.record == nil {
 		return nil
@@ -166,8 +167,8 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 	return &info
 }
 
-// knownInfo returns the key's stored info. If the stored info is missing or dead, it returns the info from the tier's
-// record that the fetch holds.
+// knownInfo returns the key's stored info. If the stored info is missing or purged, and the fetch holds the object's
+// record from the external cache, knownInfo returns the info from that record instead.
 func (r *resolver) knownInfo(f *infoFetch, key object.Key) (object.Info, bool) {
 	info, ok := r.Store.Info(key)
 	if f.record != nil && (!ok || r.validity.CheckPurges(key, &info) == purge.Dead) {
@@ -182,9 +183,9 @@ func (r *resolver) mayHaveBytes(ctx context.Context, key object.Key, info *objec
 		r.remote.IsElsewhere(ctx, key, info, 0)
 }
 
-// renewInfo makes the stored info fresh again after a 304 whose ETag and Last-Modified match that info. After any other
-// 304 it sends a HEAD, because the headers may have changed: copying an object onto itself changes its headers and
-// date, but not its ETag.
+// renewInfo handles a 304 response. If the response's ETag and Last-Modified match the stored info, renewInfo makes
+// that info fresh again. Otherwise it sends a HEAD, because the headers may have changed: copying an object onto itself
+// changes the object's headers and date, but not its ETag.
 func (r *resolver) renewInfo(
 	f *infoFetch, key object.Key, stored *object.Info, same *object.NotModified, purgeIndex object.PurgeIndex,
 ) (answer, error) {

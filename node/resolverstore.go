@@ -25,8 +25,9 @@ func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (c
 	return r.putInfo(f, key, info)
 }
 
-// putInfo replaces the key's stored info with an info fetch's info. The info is stored as suspect if it contradicts a
-// list that arrived during the fetch. putInfo returns the results of entries.ReplaceInfo.
+// putInfo replaces the key's stored info with an info fetch's info. If the new info contradicts an object listing that
+// arrived during the fetch, it is stored as suspect, so that the next read revalidates it. putInfo returns the results
+// of entries.ReplaceInfo.
 func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	if !r.entries.AdmitInfo(key, info) {
 		return 0, false
@@ -58,18 +59,21 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	}
 }
 
-// endReplaced purges the version that this node has cached if S3's response (now or err) shows that S3 has replaced it.
-// It waits for this purge, or for a purge that another read has begun. It must be called before S3's response is stored
-// or returned.
+// endReplaced purges this node's cached version of the object if S3's response shows that S3 has replaced that version.
+// The response is the info in the parameter now, or the error err. endReplaced waits for its own purge, or for a purge
+// that another read has begun. Call it before S3's response is stored or returned.
 func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) {
 	hasWaited := r.awaitMain(f, key, now)
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
-	// The cached version may be newer than this response if that version was requested later, or if f is an aside and
-	// the version was requested in parallel with f. In these cases S3 is asked again.
+	// A cached version that differs from this response may be the newer of the two. That can happen if the cached
+	// version was requested after f, or in parallel with f (when f is an aside; see maxAsides). In these cases, ask S3
+	// again before purging.
 	for old != nil && (hasWaited || r.validity.IsLater(old.Note, purgeIndex)) &&
 		r.replaced.needsPurge(key, old, now, err) {
 		hasWaited = false
-		purgeIndex = old.Note // the HEAD is sent after these purges, even if this node has not applied them all
+		// The next HEAD is sent after all purges up to old.Note, so it gets at least that purge index, even if this
+		// node has not applied all of these purges yet.
+		purgeIndex = old.Note
 		if own := r.validity.PurgeIndex(); r.validity.IsLater(own, purgeIndex) {
 			purgeIndex = own
 		}
@@ -85,10 +89,10 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	r.replaced.await(r.Tasks.Context, key.Hash())
 }
 
-// awaitMain makes an aside (see maxAsides) wait for the key's main info fetch, and reports whether the aside has
-// waited. The main fetch could otherwise store an older version after the aside's reader has seen a newer version. The
-// aside does not wait if its response shows the stored version, or is not cacheable. now is the aside's info, or nil
-// for a 404.
+// awaitMain makes an aside (a parallel GET for a range; see maxAsides) wait for the key's main info fetch, and reports
+// whether the aside has waited. Without the wait, the main fetch could store an older version after the aside's reader
+// has seen a newer version. The aside does not wait if its response shows the stored version, or is not cacheable. The
+// parameter now is the info in the aside's response, or nil for a 404.
 func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) bool {
 	if f.beside == nil {
 		return false
@@ -103,11 +107,11 @@ func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) boo
 	return true
 }
 
-// cachedInfo returns the key's info from the store, from the tier's record that the fetch holds, or from a copy, in
-// this order. It returns nil if there is none.
+// cachedInfo returns the key's info from the first of these sources that has it: the store, the external cache's record
+// that the fetch holds, or this node's copies of other nodes' objects. It returns nil if none has the info.
 func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	if info, ok := r.entries.CurrentInfo(key, f.absentAt); ok {
-		stored := info // copied so that only a hit allocates on the heap
+		stored := info // copied here, so that the heap allocation happens only if an info was found
 		return &stored
 	}
 	if f.record != nil && r.validity.IsTrusted(key, &f.record.Info) {
@@ -124,10 +128,11 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// keepAfterPurge lets the node store got, the info of a new version, although this node has just purged the version
-// that got replaces. That purge, whichever read began it, covers the whole key, and so also covers got. keepAfterPurge
-// therefore sends a HEAD after the purge. If the HEAD returns the same version as got, keepAfterPurge returns the
-// HEAD's info, whose new purge index lets the info and the bytes of a GET be stored. Otherwise it returns got.
+// keepAfterPurge makes a new version storable after this node has purged the version that it replaces. The parameter
+// got is the new version's info. The purge, whichever read began it, covers the whole key, and so also invalidates got.
+// keepAfterPurge therefore sends a HEAD after the purge. If the HEAD shows the same version as got, keepAfterPurge
+// returns the HEAD's info. That info is newer than the purge, so the node may store it and the bytes of a GET. In all
+// other cases keepAfterPurge returns got.
 func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info) *object.Info {
 	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.Lifetime(key, got).Keep {
 		return got
@@ -141,7 +146,7 @@ func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info
 	if err != nil || info.Replica || !got.IsConfirmedBy(info) {
 		return got
 	}
-	r.replaced.await(r.Tasks.Context, key.Hash()) // the HEAD may have begun another purge
+	r.replaced.await(r.Tasks.Context, key.Hash()) // wait again: the HEAD may have begun another purge
 	info.Note = purgeIndex
 	return info
 }

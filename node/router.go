@@ -27,7 +27,8 @@ type router struct {
 	offersS3 func(node, bucket string) bool
 }
 
-// read implements Buckets.Open. The key must have the origin ID of b. read treats a variant like any other object.
+// read implements Buckets.Open. req.Key.Place must be set to the origin ID of the bucket b. read treats a variant (a
+// derived object, such as a resized image) like any other object.
 func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	r.lists.CompareKey(&req.Key)
 	if r.validity.Purges.IsPending(req.Key) {
@@ -44,12 +45,13 @@ func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if err := r.copies.Absence(req); err != nil {
 		return nil, err
 	}
-	req.Key = req.Key.Clone() // the caches retain the key
+	req.Key = req.Key.Clone() // clone the key's strings, because the caches keep the key after the request has ended
 	req.Tree = r.trees.Ask(req)
 	return r.readWithRestarts(b.Within(ctx), req)
 }
 
-// readWithRestarts reads from a copy or from the owner. It starts again if S3 has replaced the version meanwhile.
+// readWithRestarts reads from this node's copy of the object, or else from the key's owner. It starts again if S3 has
+// replaced the version meanwhile.
 func (r *router) readWithRestarts(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	for restarts := 0; ; restarts++ {
 		asked := r.Now()
@@ -73,9 +75,10 @@ func (r *router) readWithRestarts(ctx context.Context, req *object.ReadRequest) 
 	}
 }
 
-// readOwnDiskHit serves a client from this node's disk with entries.OpenDiskHit, if this node would ask no other node
-// first, or if it owns nothing and caches the object for its own clients. A traced read is left to owner.read, which
-// records a span.
+// readOwnDiskHit serves a client from this node's disk with entries.OpenDiskHit. It does so in two cases: the read
+// would go to this node before any other node, or this node owns nothing and caches the object for its own clients.
+// Otherwise it returns nil. It also returns nil for a traced read, so that owner.read serves the read and records a
+// span.
 func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
 	var room [host.MaxCandidates]host.Candidate
 	asksOthersFirst := !r.Rings.KeepsAll(req.Key) && len(r.Rings.Candidates(room[:0], req.Key, 0, 0)) > 0
@@ -87,11 +90,13 @@ func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *o
 	return res
 }
 
-// readCopy returns the object's info if this node has a copy of the first requested byte. The result may have no body;
-// extend then reads the copy. res is nil if both the info and the bytes must come from the key's owner.
+// readCopy returns a result with the object's info if this node has a copy of the first requested byte. The result may
+// have no body, in which case router.extend later reads the bytes from the copy. res is nil if both the info and the
+// bytes must come from the key's owner.
 func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	info := r.copies.Info(req.Key)
-	// The order matters: the node must check its lease before it reads the purge marks.
+	// The order matters. The node must check its lease before it checks the copy against the purges. Only then does the
+	// read see every purge that completed before the read began.
 	if info == nil || r.Rings.Owns(req.Key, 0, info.Size) || !r.validity.IsLeased(req.Key) ||
 		!r.copies.HasFirstByte(req, info) {
 		return nil, "", nil
@@ -112,11 +117,13 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 	return res, node, nil
 }
 
-// askOwner asks the key's owner. It asks the successors of owners that do not answer, and
-// this node last. node is the name of the node that answered.
+// askOwner sends req to the key's owner. If the owner does not answer, askOwner tries the owner's successors, and
+// finally this node. The return value node is the name of the node that answered.
 func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
 	var room [host.MaxCandidates]host.Candidate
-	notShared := false // set when the owner that all zones share has replied that it has no such small object
+	// notShared becomes true when the single owner that all zones share for small objects has replied that it does not
+	// have this object.
+	notShared := false
 	for _, c := range r.Rings.Candidates(room[:0], req.Key, 0, 0) {
 		own := req
 		if c.IfShared {
@@ -131,7 +138,9 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 		switch {
 		case c.IfShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
-		case refusesOnlyBytes(req, err): // a node of release 0.2.0 returns its cached refusal of a GET
+		case refusesOnlyBytes(req, err):
+			// A node of release 0.2.0 answers a request for only the info with its cached error from a GET of an
+			// archived object. Ask the next node instead.
 			continue
 		case errors.Is(err, object.ErrCannotDerive):
 			continue
@@ -147,16 +156,17 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 	return res, node, err
 }
 
-// askNode sends a request to one node, which may be this one, and counts the result. If another node returns a result
-// that this node has already purged, askNode repeats the request once, and includes the purge mark so that the other
-// node applies the purge first.
+// askNode sends a request to one node, which may be this node, and counts the result in the metrics. Another node may
+// return a version that this node has already purged. askNode then repeats the request once, and includes the position
+// of that purge, so that the other node applies the purge first.
 func (r *router) askNode(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	switch {
 	case node == r.Name:
 		return r.owner.read(ctx, req)
 	case r.remote.IsAlone():
 		return nil, object.ErrUnreachable
-	case req.Pin == nil: // a pinned read continues a client's download, so it is exempt from MaxWaiting
+	case req.Pin == nil:
+		// Only a new read counts against MaxWaiting. A read with a Pin continues a client's download, and is exempt.
 		if err := r.Gate.Enter(); err != nil {
 			return nil, err
 		}
@@ -188,14 +198,15 @@ func (r *router) askNode(ctx context.Context, node string, req *object.ReadReque
 	return res, nil
 }
 
-// repeatRequest returns the request to send again if a purge that this node has applied covers another node's
-// result. It returns nil if res is usable or nil. The new request has the purge mark, so that the other node
-// applies the purge first. If the object is only suspect, the request also makes that node revalidate it with
-// S3. before is this node's purge index from before the first request.
+// repeatRequest checks another node's result res against the purges that this node has applied. If a purge covers res,
+// repeatRequest returns the request to send again. It returns nil if res is usable or nil. The new request carries the
+// position of the purge, so that the other node applies the purge first. If res is only suspect (a purge may or may not
+// cover it), the request also makes the other node revalidate the object with S3. The parameter before is this node's
+// position in the purge log before the first request.
 func (r *router) repeatRequest(
 	req *object.ReadRequest, res *object.Result, before object.PurgeIndex,
 ) *object.ReadRequest {
-	if res == nil || req.Pin != nil { // a pinned request already carries the purge mark
+	if res == nil || req.Pin != nil { // a request with a Pin already tells the node which purges to apply
 		return nil
 	}
 	isCached := res.Outcome == object.Hit || res.Outcome == object.Stale
@@ -214,7 +225,7 @@ func (r *router) repeatRequest(
 // responder says where a result came from.
 type responder struct {
 	node  string
-	asked time.Time // when that node was asked, or earlier
+	asked time.Time // the time at which the node was asked, or an earlier time
 }
 
 // complete extends a node's result to the whole range, and keeps a copy of a popular small object in the hot
@@ -245,7 +256,9 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	if hasAll && by.node == r.Name && !r.mayNeedHelp(ctx, req, res) {
 		return nil
 	}
-	if !hasAll || !res.InMemory() || res.Info.Size > store.HotMax { // another node may have to send the rest
+	if !hasAll || !res.InMemory() || res.Info.Size > store.HotMax {
+		// Another node may have to send some of the bytes, so wrap the body in a clusterBody, which can ask other
+		// nodes.
 		if err := r.extend(ctx, req, res, by, from, to); err != nil {
 			return err
 		}
@@ -253,8 +266,9 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	return r.keep(req, res, by)
 }
 
-// keep copies a whole object into the hot set if it is popular. A node that owns nothing and caches objects for its own
-// clients (Rings.KeepsAll) stores a small object on its disk instead. On an error the result's body is closed.
+// keep copies a whole object into the hot set (the cache in memory) if the object is popular. A node that owns nothing
+// and caches objects for its own clients (Rings.KeepsAll) stores a small object on its disk instead. On an error the
+// result's body is closed.
 func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder) error {
 	if r.Rings.KeepsAll(req.Key) && res.Info.Size <= store.HotMax {
 		return r.copies.KeepSmall(req, res)
@@ -262,8 +276,8 @@ func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder)
 	return r.copies.KeepHot(req, res, by.asked)
 }
 
-// mayNeedHelp reports whether a local body needs a clusterBody, because it may be fetched in parallel or resumed by
-// version ID after an overwrite.
+// mayNeedHelp reports whether a body from this node must be wrapped in a clusterBody. Only a clusterBody can fetch the
+// bytes in parallel, or resume the read by version ID after the object was overwritten.
 func (r *router) mayNeedHelp(ctx context.Context, req *object.ReadRequest, res *object.Result) bool {
 	if res.Stored && r.mayFetchInParallel(ctx, req, res, res.Length) {
 		return true

@@ -13,9 +13,10 @@ import (
 // This file sends an owner's misses to its successors if the owner cannot use S3, or has a slow path to it. These
 // successors are called stand-ins. The owner still serves its hits.
 
-// askOrStandIn sends a request to node with askNode. If that node would need S3 for the request but cannot use S3, the
-// request goes to a stand-in: the first successor that can use S3, responds, and is not listed in failed. from is the
-// node whose result or error is returned.
+// askOrStandIn sends a request to the given node with askNode. If that node would need S3 for the request but cannot
+// use S3, the request goes to a stand-in instead. The stand-in is the first of the node's successors that can use S3,
+// responds, and is not in the map failed. The return value from is the name of the node whose result or error is
+// returned.
 func (r *router) askOrStandIn(
 	ctx context.Context, node string, req *object.ReadRequest, failed map[string]bool,
 ) (res *object.Result, from string, err error) {
@@ -25,7 +26,8 @@ func (r *router) askOrStandIn(
 	}
 	res, err = r.askNode(ctx, node, sent)
 	isMiss := sent != req && errors.Is(err, object.ErrNotHeld)
-	if sent != req && err == nil && res.Outcome == object.Stale { // without S3, the node would never refresh the result
+	if sent != req && err == nil && res.Outcome == object.Stale {
+		// The node cannot use S3, so it would never refresh its stale result. Treat the result as a miss.
 		res.CloseBody()
 		isMiss = true
 	}
@@ -47,9 +49,10 @@ func (r *router) askOrStandIn(
 	return res, node, err
 }
 
-// standIns returns the successors that can fetch a request's object from S3, if the given node cannot use S3. It
-// returns none if S3 merely refuses one object, or if S3 is down for all nodes. A variant needs no stand-ins, because
-// its source is read like any other object.
+// standIns returns the successors that can fetch a request's object from S3 in place of the given node, if that node
+// cannot use S3. The list is empty if S3 merely refuses one object, or if S3 is down for all nodes. It is also empty
+// for a variant (a derived object), because the variant's source object is read like any other object, with its own
+// stand-ins.
 func (r *router) standIns(node string, req *object.ReadRequest) (names []string) {
 	if r.lacksS3 == nil || !r.lacksS3(node, req.Key.Bucket) || req.Key.Variant != "" || req.OnlyStored() {
 		return nil
@@ -71,7 +74,9 @@ func (r *router) standIns(node string, req *object.ReadRequest) (names []string)
 func withoutS3(req *object.ReadRequest) *object.ReadRequest {
 	own := *req
 	if req.Pin != nil {
-		own.OnlyIfHave, own.Tree = true, object.TreeRequest{} // a referral would include the missing bytes
+		// Ask only for stored bytes. Also forbid a referral to another node, because a referral would cover the missing
+		// bytes too.
+		own.OnlyIfHave, own.Tree = true, object.TreeRequest{}
 		return &own
 	}
 	wish := *cmp.Or(req.Wish, &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit})

@@ -12,8 +12,9 @@ import (
 
 // This file decides which objects are written to a bucket's Tier, and which results are attributed to the Tier.
 
-// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the object's record to
-// the tier if S3 sends bytes, and renews that record if S3 has confirmed bytes that this node has.
+// recordAnswer updates the external cache (the Tier) when S3 has answered an info fetch, before the fetch's readers
+// wake. If S3 is sending bytes, recordAnswer writes the object's record to the tier. If S3 has confirmed bytes that
+// this node already has, recordAnswer renews the record.
 func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	if !f.bucket.HasTier(key) {
 		return
@@ -36,9 +37,9 @@ func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 	}
 }
 
-// applyTier marks a result as served by the tier if the result comes from the tier's record, even if S3 has revalidated
-// the record. If instead the bytes come from S3, in another request than the info, applyTier writes the object's record
-// to the tier.
+// applyTier handles the external cache (the Tier) for a result whose bytes did not come with its info fetch. If the
+// result comes from the tier's record, applyTier reports the tier as the source, even if S3 has revalidated the record.
+// If the bytes come from a separate request to S3, applyTier writes the object's record to the tier.
 func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *object.Result) {
 	if f.chunks() != nil {
 		return
@@ -46,7 +47,9 @@ func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *ob
 	isFromRecord := f.fetch != nil && f.fetch.record != nil && !f.Changed && f.fetch.record.Info.IsConfirmedBy(f.Info)
 	if isFromRecord {
 		res.Source, res.Outcome, res.Stored, res.Collapsed = object.SourceRedis, f.Outcome, false, f.Collapsed
-		if f.Outcome == object.Miss { // the reader has joined another reader's revalidation
+		if f.Outcome == object.Miss {
+			// The outcome is a miss only because the reader has joined another reader's revalidation. Report a
+			// revalidation.
 			res.Outcome, res.ForwardStatus = object.Revalidated, f.fetch.status
 		}
 		return
@@ -62,9 +65,9 @@ func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *ob
 	}
 }
 
-// askTier reads the key's record from the tier and attaches the record to an info fetch, if the store lacks the info or
-// the bytes. If all readers accept the record's info, askTier resolves the fetch and returns true. Otherwise the caller
-// asks S3, which then need not send the record's bytes again.
+// askTier reads the key's record from the external cache (the Tier) if the store lacks the info or the bytes, and
+// attaches the record to the info fetch. If all readers accept the record's info, askTier resolves the fetch with that
+// info and returns true. Otherwise the caller asks S3, and S3 need not send the bytes that the record already has.
 func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	if f.bucket.IsUpload || !f.bucket.HasTier(key) {
 		return false
@@ -83,7 +86,9 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 		return false
 	}
 	info := f.record.Info
-	if isStored { // a purge by tag may cover the stored version, but miss the record's older version
+	if isStored {
+		// The stored version was purged. A purge by tag may have covered that version but missed the record's older
+		// version, so force a revalidation of the record's info.
 		info.Validated = time.Time{}
 	}
 	if r.validity.IsTrusted(key, &info) && r.fetches.mayStore(f, key) {
@@ -93,8 +98,8 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	return true
 }
 
-// lacksBytes reports whether the info fetch is a GET for a version that is not completely stored, and whose missing
-// bytes the tier may have.
+// lacksBytes reports whether the external cache (the Tier) may have bytes that the info fetch needs. This requires that
+// the fetch is a GET, and that the stored version is not completely stored on this node.
 func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
 	return f.isGet && r.tiers.Takes(f.bucket, key, stored.Size) && stored.Strong() &&
 		!r.entries.IsWhollyStored(key, stored)

@@ -12,8 +12,8 @@ import (
 // MaxUpload is the size of the largest object that StoreUpload accepts. The whole object is held in memory.
 const MaxUpload = 16 << 20
 
-// ReserveUpload reserves the memory for the copy of an upload. It returns false while clients need
-// the memory for reads. The caller calls free when it has stored or dropped the copy.
+// ReserveUpload reserves memory for keeping a copy of an upload's bytes. It returns false while clients need the memory
+// for reads. The caller calls free when it has stored or dropped the copy.
 func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
 	return n.parts.flights.Reserve(bucket, size)
 }
@@ -22,8 +22,8 @@ func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
 // to the write. All nodes must already have purged the object.
 //
 // StoreUpload reads the object as a client would, except that the GET is replaced with a HEAD. If the HEAD still
-// returns etag, body is used as the object's bytes. The bytes thus get the purge index from before the HEAD, and every
-// later purge covers them.
+// returns etag, body is used as the object's bytes. The bytes are thus stored with this node's position in the purge
+// log from just before the HEAD, so every later purge covers them.
 func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, body []byte) error {
 	b := n.Buckets().set.Configured(key.Bucket)
 	if b == nil {
@@ -42,12 +42,15 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	if isUpload && res.Body != nil {
 		_, err = io.Copy(io.Discard, res.Body)
 	}
-	res.CloseBody() // before GiveToOwner, because a fetch whose chunks the disk refuses waits for its readers
+	// Close the body before GiveToOwner, which waits for the object's fetches to finish. If the disk refuses a fetch's
+	// chunks, that fetch waits for its readers, and so would wait for this body.
+	res.CloseBody()
 	if err != nil || !isUpload || n.parts.Rings.Owns(key, 0, res.Info.Size) {
 		return err
 	}
 	err = n.parts.remote.GiveToOwner(ctx, key, &res.Info)
-	n.parts.entries.DropInfo(key, res.Info.Version) // only the owner learns of newer versions
+	// Drop this node's info, because only the key's owner learns of newer versions.
+	n.parts.entries.DropInfo(key, res.Info.Version)
 	return err
 }
 
@@ -62,8 +65,8 @@ func (n *Node) KeepUpload(ctx context.Context, key object.Key, etag string, head
 }
 
 // BeginFill returns the function that caches S3's response to a request that a client has signed with its own S3
-// credentials. BeginFill returns nil for an unknown bucket. Call it before the request is sent, because the response
-// gets the purge index from the time of this call.
+// credentials. BeginFill returns nil for an unknown bucket. Call it before the request is sent, because the response is
+// stored with this node's position in the purge log at the time of this call.
 func (s *Buckets) BeginFill(key object.Key) object.Fill {
 	b := s.set.Configured(key.Bucket)
 	if b == nil {

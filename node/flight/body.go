@@ -11,17 +11,19 @@ import (
 	"rookery/store"
 )
 
-// maxDiskAhead limits the stored bytes that a body requests from the disk at once.
+// maxDiskAhead limits how many stored bytes a body requests from the disk at once.
 const maxDiskAhead = 8 << 20
 
-// Part is the bytes that a reader needs of one version of an object.
+// Part describes the byte range that a reader needs from one version of an object.
 type Part struct {
-	S3       *S3
-	Key      object.Key
-	Info     *object.Info // nil except on the key's owner
-	Pin      object.Pin
-	Floor    object.PurgeIndex // the purge mark: bytes with a lower purge index are dead
-	From, To int64             // the byte range [From, To)
+	S3   *S3
+	Key  object.Key
+	Info *object.Info // the object's info; set only on the node that owns the key
+	Pin  object.Pin
+	// Floor is the purge mark: the position of the newest purge that covers the object. Bytes that were fetched before
+	// that purge must not be used.
+	Floor    object.PurgeIndex
+	From, To int64 // the byte range [From, To)
 	// Consumed is how many bytes the reader has received before From. If it is positive, the response to the client has
 	// begun.
 	Consumed int64
@@ -29,12 +31,12 @@ type Part struct {
 	OnlyStored bool
 	// NoReadAhead excludes the part from the detection of sequential reads.
 	NoReadAhead bool
-	// Exact limits fetches to the part's own blocks. Open sets it while GETs for other ranges of the object (asides)
-	// are running in parallel with the key's info fetch.
+	// Exact limits fetches to the blocks that the part itself needs. Open sets Exact while parallel GETs for other
+	// ranges of the object are pending, because a wider fetch would download their bytes again.
 	Exact bool
-	// CallRun is the chunk fetch that the reader's info fetch started, or nil. If CallRun covered the reader's first
-	// byte and failed before it stored anything, the reader fails too, because CallRun has used up the attempts that
-	// the retry policy allows.
+	// CallRun is the chunk fetch that the reader's info fetch started, or nil. If CallRun was to deliver the reader's
+	// first byte but failed before it stored anything, the reader fails too. The reader starts no new fetch, because
+	// CallRun has used up the attempts that the retry policy allows.
 	CallRun *ChunkFetch
 }
 
@@ -50,34 +52,36 @@ type Body struct {
 	arrived time.Time
 	kind    object.RequestKind // the priority of the reader's requests
 
-	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
-	fill       *fill         // the bytes at pos if they are being fetched
-	direct     io.ReadCloser // the bytes at pos if they cannot be kept (direct.go)
-	start, end int64         // the object's byte range that the field chunk, fill or direct covers
+	chunk  *store.Chunk  // the stored chunk, or stored part of a chunk, that contains pos; may be nil
+	fill   *fill         // the memory buffer that contains pos, if the bytes are being fetched
+	direct io.ReadCloser // reads from S3 at pos, if fetched bytes cannot be stored (direct.go)
+	// start and end are the byte range in the object that the field chunk, fill or direct covers, whichever is set.
+	start, end int64
 	fetch      *ChunkFetch   // the last fetch that the reader waited for
-	joined     bool          // another reader started the fetch
+	joined     bool          // true if another reader started that fetch
 	source     object.Source // where the first bytes came from
-	tries      int           // attempts to find the chunk at pos
+	tries      int           // how many attempts the reader has made to find the chunk at pos
 	window     window
-	stall      stall // counts the waits for fetches
-	// admitted: the limit on waiting reads (Gate) no longer applies, because the read has passed it, or because its
-	// first bytes were stored.
+	stall      stall // how long the reader has waited for fetches without progress
+	// admitted is true if the limit on waiting reads (the Gate) no longer applies to this read. Either the read has
+	// passed the Gate, or its first bytes were stored.
 	admitted bool
-	// unreadable: the store can open the chunk at pos, but not read it.
+	// unreadable is true if the store can open the chunk at pos, but cannot read it.
 	unreadable bool
 	diskEnd    int64 // the end of the bytes requested from the disk so far
-	// isFillFreed: the fill at pos was freed while the reader was reading it.
+	// isFillFreed is true if the memory buffer (fill) at pos was freed while the reader was reading it.
 	isFillFreed bool
-	// sequential: the reader has read the ranges before this one in order.
+	// sequential is true if the reader has read the preceding ranges of the object in order.
 	sequential bool
 	// openedBy records whether the reader started or joined the fetch of its first bytes. confirmedBy records whether
 	// the reader started or joined the last fetch that Confirm used.
 	openedBy, confirmedBy entry
-	onClose               *func() // may be nil; a pointer keeps the type comparable
+	// onClose is the function that OnClose has registered, or nil. It is a pointer so that Body stays comparable.
+	onClose *func()
 }
 
-// Open returns a body when its first bytes are available. If the reader has read earlier
-// parts of the version in order, Open also starts to fetch what follows this part.
+// Open returns a body when its first bytes are available. If the reader has read the preceding ranges of the version in
+// order, Open also starts to prefetch the bytes after p.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	if !p.OnlyStored && t.AwaitInfoFetches(ctx, p.Key, p.Pin.Size, p.From, p.To) {
 		p.Exact = true
@@ -123,7 +127,8 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 // to the reader. If the reader is a client, its fetches also have priority, and are retried until they have made no
 // progress for Retry.StallLimit.
 func (b *Body) begin() {
-	b.admitted, b.part.CallRun = true, nil // for later chunks the reader gets its own attempts
+	// Forget the info fetch's chunk fetch (CallRun), so that the reader gets its own attempts for later chunks.
+	b.admitted, b.part.CallRun = true, nil
 	if b.kind == object.KindFirst {
 		b.kind = object.KindRest
 	}
@@ -132,9 +137,10 @@ func (b *Body) begin() {
 	}
 }
 
-// isFinal reports whether the error of a fetch also fails the reader's body. The reader starts another fetch instead in
-// two cases: the fetch gave up under the retry rules of a less urgent request kind than the reader now has, or the
-// fetch reached Retry.StallLimit but the reader itself has waited for less than that.
+// isFinal reports whether the error of a fetch also fails the reader's body. It normally does. In two cases the reader
+// starts another fetch instead. In the first, the reader is now more urgent than the fetch was, and so has more
+// generous retry rules. In the second, the fetch has reached Retry.StallLimit, but the reader itself has waited for
+// less than that limit.
 func (b *Body) isFinal(err error) bool {
 	if err == nil {
 		return false
@@ -159,14 +165,15 @@ func (b *Body) startedAtS3() bool {
 	return b.source == object.SourceOrigin && b.openedBy == startedFetch
 }
 
-// IsShared reports whether another reader's fetch covers some of the bytes, and Confirm did not send its own GET.
+// IsShared reports whether the body gets some of its bytes from a fetch that another reader started. It returns false
+// if Confirm has sent a GET for this reader.
 func (b *Body) IsShared() bool {
 	followsFetchOnDisk := b.source == object.SourceDisk && b.fetch != nil
 	return b.confirmedBy != startedFetch && (b.joined || followsFetchOnDisk)
 }
 
-// RestIsStored reports whether the store's index lists all bytes after the open chunk. It does not read the chunks'
-// headers, which hold their purge indexes, so it also counts purged bytes as stored.
+// RestIsStored reports whether the store's index lists all bytes after the open chunk. It counts purged bytes as stored
+// too, because only a chunk's header shows whether the chunk is purged, and RestIsStored reads no headers.
 func (b *Body) RestIsStored() bool {
 	return b.table.storedEnd(&target{key: b.part.Key, pin: b.part.Pin}, b.end, b.part.To) == b.part.To
 }
@@ -198,7 +205,7 @@ func (b *Body) Read(p []byte) (n int, err error) {
 		if n > 0 {
 			b.advance(int64(n))
 		} else {
-			b.release() // the chunk must be located again
+			b.release() // nothing was read, so close the chunk and locate it again
 		}
 	}
 	return n, nil
@@ -216,8 +223,8 @@ func (b *Body) readFill(p []byte, off int64) (int, error) {
 // maxTries limits a reader's attempts to open a chunk that keeps being evicted before the reader reaches it.
 const maxTries = 8
 
-// locate finds the chunk at pos: in the store, among the memory buffers (fills) that could not be stored, or in a
-// fetch. It waits for the first byte that the reader needs.
+// locate finds the chunk that contains the byte at b.pos. It looks in the store, then among the memory buffers (fills)
+// whose bytes could not be stored, and then joins or starts a fetch. It waits until the byte has arrived.
 func (b *Body) locate() error {
 	if b.chunk != nil || b.fill != nil || b.direct != nil {
 		return nil
@@ -258,7 +265,8 @@ func (b *Body) locate() error {
 		object.ChunkOf(b.pos), b.part.Key, object.ErrBusy)
 }
 
-// openStored opens the chunk or block run at pos if it is stored, readable and not dead.
+// openStored opens the stored chunk, or stored part of a chunk, that contains the byte at b.pos. It returns false if
+// these bytes are missing, unreadable or purged.
 func (b *Body) openStored() bool {
 	if b.unreadable {
 		return false
@@ -283,8 +291,8 @@ func (b *Body) readDiskAhead() {
 	}
 }
 
-// awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none, and returns the fill that
-// contains the byte. If the fill is nil, the reader must look into the store again.
+// awaitFetch waits until the byte at b.pos has arrived, and returns the memory buffer (fill) that contains the byte. It
+// starts a fetch if no fetch covers the byte. If the returned fill is nil, the reader must look in the store again.
 func (b *Body) awaitFetch() (*fill, error) {
 	defer b.stall.waitedSince(time.Now())
 	p, m := &b.part, b.missingFrom(b.pos)
@@ -342,8 +350,7 @@ func (b *Body) inFile() bool {
 	return b.pos < b.part.To && b.fill == nil && b.direct == nil && (b.chunk != nil || b.openStored())
 }
 
-// Skip implements object.SpanReader. It moves the body past n bytes of the last Span or
-// Blocks.
+// Skip implements object.SpanReader. It moves the body past n bytes of the range that Span or Blocks last returned.
 func (b *Body) Skip(n int64) {
 	if n > 0 {
 		b.advance(n)
@@ -379,7 +386,8 @@ func (b *Body) OnClose(f func()) { b.onClose = &f }
 // Offset returns the offset in the object of the body's next byte.
 func (b *Body) Offset() int64 { return b.pos }
 
-// Close closes the open chunk and leaves the fetches. It may be called more than once.
+// Close closes the open chunk and removes the body as a reader from the fetches that it has joined. It may be called
+// more than once.
 func (b *Body) Close() error {
 	b.release()
 	b.window.close()

@@ -15,23 +15,23 @@ import (
 // the dynamic threshold of switch buffers (Choudhury and Hahne, 1998).
 const maxRatio = 4
 
-// Budget limits how many bytes all buckets hold together. No bucket can hold all of them, so a
-// bucket whose S3 hangs does not stop the others. Bytes that belong to no bucket are counted
-// for the name "". Safe for concurrent use.
+// Budget limits how many bytes of memory all buckets hold together. No single bucket can hold the whole budget, so a
+// bucket whose S3 hangs does not stop the other buckets. Bytes that belong to no bucket are counted under the name "".
+// Safe for concurrent use.
 type Budget struct {
 	max int64
-	// spare is the number of bytes reserved for buckets that hold nothing, so that many small requests of other buckets
-	// cannot starve a large request.
+	// spare is the number of bytes that only a bucket that holds nothing may use. This reserve keeps many small
+	// requests of other buckets from starving that bucket's large request.
 	spare int64
 
 	mu       sync.Mutex
 	used     int64
-	byBucket map[string]*account // only buckets that hold or wait for bytes
+	byBucket map[string]*account // has entries only for the buckets that hold bytes or wait for bytes
 }
 
 type account struct {
 	held    int64
-	waiting []*request // urgent ones first, and otherwise in order of arrival
+	waiting []*request // the requests that wait for bytes: urgent requests first, and otherwise in order of arrival
 }
 
 type request struct {
@@ -79,15 +79,16 @@ func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrge
 	defer b.mu.Unlock()
 	i := slices.Index(a.waiting, r)
 	if i < 0 {
-		return nil // granted at the same moment
+		return nil // the bytes were granted just as ctx ended
 	}
 	a.waiting = slices.Delete(a.waiting, i, i+1)
-	b.grant() // a smaller request may have waited behind this one
+	b.grant() // a smaller request that was queued behind r may fit now
 	return ctx.Err()
 }
 
 // Extend gives the bucket more bytes without waiting, and returns false if the budget does not have that many free. It
-// ignores the limit per bucket, because a refusal would discard data that has already arrived.
+// ignores the limit per bucket, because the caller needs the bytes for data that has already arrived, and a refusal
+// would discard that data.
 func (b *Budget) Extend(bucket string, bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,10 +160,10 @@ func (b *Budget) grant() {
 	}
 }
 
-// share is a part of the budget for one kind of data that does not belong to a fetch.
+// share is a fraction of the memory budget that is used for one kind of data other than the chunks of fetches.
 type share struct {
 	budget  *Budget
-	account string // begins with a slash, so that it differs from all bucket names
+	account string // the share's name in the budget; its leading slash sets it apart from bucket names
 	max     int64
 	free    *semaphore.Weighted
 }
@@ -171,7 +172,8 @@ func (b *Budget) newShare(account string, divisor int64) share {
 	return share{budget: b, account: account, max: b.max / divisor, free: semaphore.NewWeighted(b.max / divisor)}
 }
 
-// hold waits for size bytes of the share, and returns the function that frees them. It returns nil if ctx ends first.
+// hold waits until it can reserve size bytes of the share, and returns the function that frees these bytes. It returns
+// nil if ctx ends first.
 func (s *share) hold(ctx context.Context, size int64) (free func()) {
 	if s.free.Acquire(ctx, size) != nil {
 		return nil
@@ -187,9 +189,9 @@ func (s *share) tryHold(size int64) (free func()) {
 	return s.settle(size, s.budget.Extend(s.account, size))
 }
 
-// settle finishes a reservation that has acquired size bytes of the share. If the budget has granted the bytes too
-// (hasBudget), settle returns the function that frees them. Otherwise it gives the bytes back to the share and returns
-// nil.
+// settle finishes a reservation. A reservation needs size bytes from the share, which the caller has acquired, and the
+// same number from the whole budget. If the budget has granted them (hasBudget), settle returns the function that frees
+// both. Otherwise it gives the bytes back to the share and returns nil.
 func (s *share) settle(size int64, hasBudget bool) (free func()) {
 	if !hasBudget {
 		s.free.Release(size)
@@ -201,12 +203,13 @@ func (s *share) settle(size int64, hasBudget bool) (free func()) {
 	}
 }
 
-// RecordMemory is a quarter of the budget, for the records of a tier. Reads and writes of records each have their own
-// RecordMemory, so that slow writes to a tier delay no read. The rest of the budget is left for fetches, because reads
-// and writes of records both depend on fetches. Safe for concurrent use.
+// RecordMemory is a quarter of the memory budget, used for the records of an external cache (a tier, such as Redis).
+// The node has one RecordMemory for reading records and another for writing them, so that slow writes to a tier delay
+// no read. The other half of the budget is left for fetches, because reads and writes of records both depend on
+// fetches. Safe for concurrent use.
 type RecordMemory struct{ share }
 
-// NewRecordMemory returns a new share of the table's memory.
+// NewRecordMemory returns a RecordMemory that may use up to a quarter of the table's memory.
 func (t *Table) NewRecordMemory() *RecordMemory {
 	return &RecordMemory{t.budget.newShare("/records", 4)}
 }
@@ -222,14 +225,16 @@ func (m *RecordMemory) Hold(ctx context.Context, size int64) (free func()) { ret
 func (m *RecordMemory) TryHold(size int64) (free func()) { return m.tryHold(size) }
 
 // RelayMemory is a third of the budget, for bytes that a node passes on to other nodes. Prewarming and parallel fetches
-// pause when half of the budget is in use, so this share is well below a half. Safe for concurrent use.
+// pause when half of the budget is in use, so this share is kept well below a half, and does not pause them by itself.
+// Safe for concurrent use.
 type RelayMemory struct{ share }
 
-// NewRelayMemory returns a new share of the table's memory.
+// NewRelayMemory returns a RelayMemory that may use up to a third of the table's memory.
 func (t *Table) NewRelayMemory() *RelayMemory { return &RelayMemory{t.budget.newShare("/relays", 3)} }
 
 // Max returns the size of the share.
 func (m *RelayMemory) Max() int64 { return m.max }
 
-// TryHold reserves memory, and returns nil if it is not free. The caller calls free when it has dropped the bytes.
+// TryHold reserves size bytes of memory without waiting. It returns nil if that much memory is not free. The caller
+// calls free when it has dropped the bytes.
 func (m *RelayMemory) TryHold(size int64) (free func()) { return m.tryHold(size) }

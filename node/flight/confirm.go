@@ -12,13 +12,13 @@ import (
 // evidence is the GET for the first missing bytes, which the reader needs anyway.
 
 // maxConfirmed limits how many gaps (ranges of missing bytes) a confirmation tries to fetch. Normally the GET for the
-// first gap confirms the version. Bytes from a former owner, or from a GET that was sent long before the reader
-// arrived, do not confirm it. The confirmation then tries the next gap.
+// first gap confirms the version. But a gap may be filled by a former owner, or by a GET that was sent long before the
+// reader arrived. Neither shows that S3 still has the version, so the confirmation then tries the next gap.
 const maxConfirmed = 16
 
-// Confirm waits until S3 has answered a GET for bytes that the body lacks, but at most timing.PrecautionWait. It
-// reports whether S3 was asked. The error is object.ErrGone if S3 no longer has the version. After other errors the
-// body is unchanged.
+// Confirm checks that S3 still has the body's version, by waiting until S3 has answered a GET for bytes that are not
+// cached. It waits at most timing.PrecautionWait, and reports whether S3 was asked. The error is object.ErrGone if S3
+// no longer has the version. After other errors the body is unchanged.
 func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	lacksNothing := b.end >= b.part.To && b.fetch == nil
 	if lacksNothing || b.startedAtS3() {
@@ -27,8 +27,8 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
 	defer cancel()
 	m := b.missingFrom(b.pos)
-	// The response to the client has not begun, because it waits for this GET. The GET therefore has the request kind
-	// of ctx, and not the kind for a body that has begun.
+	// The response to the client has not begun, because the response waits for this GET. So give the GET the priority
+	// of ctx, and not b.kind, which is the priority for a response that has begun.
 	m.kind = object.PriorityOf(ctx).Kind()
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.addFetch(f)
@@ -45,8 +45,8 @@ func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
 	return t.confirm(ctx, m, t.now(), func(f *ChunkFetch, _ entry) { f.expect() })
 }
 
-// confirm joins the fetch of the first gap and waits for S3's response. It calls the function keep with each fetch that
-// it joins, and keep becomes responsible for leaving the fetch.
+// confirm joins or starts the fetch for the first missing bytes of m, and waits for S3's response. It calls the
+// function keep with each fetch that it joins. keep becomes responsible for calling Leave on that fetch.
 func (t *Table) confirm(
 	ctx context.Context, m missing, arrived time.Time, keep func(*ChunkFetch, entry),
 ) (asked bool, err error) {
@@ -71,8 +71,8 @@ func (t *Table) confirm(
 }
 
 // firstGap returns the offset of the first missing byte, or m.to if none is missing. Detecting purged bytes requires
-// reading each chunk's header, so firstGap does that only for the first object.ExtentBytes. Beyond these it consults
-// only the store's index.
+// reading each chunk's header, so firstGap does that only for the first object.ExtentBytes. For later bytes it consults
+// only the store's index, and so counts purged bytes as stored.
 func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	at, g := m.from, m.target
 	for end := at; at == end && at < m.to && ctx.Err() == nil; g.mark = (object.PurgeIndex{}) {
@@ -82,8 +82,9 @@ func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	return at
 }
 
-// awaitEvidence waits until the fetch has a source for the byte at offset. It returns 0 if the source is a GET that
-// confirms the version. Otherwise it returns the end of the bytes that will arrive even if S3 has replaced the version.
+// awaitEvidence waits until it is known where the fetch gets the byte at offset. It returns 0 if the byte comes from a
+// GET that confirms that S3 still has the version. Otherwise it returns the offset up to which the fetch will deliver
+// bytes even if S3 has replaced the version.
 func (f *ChunkFetch) awaitEvidence(
 	ctx context.Context, offset, to int64, arrived time.Time,
 ) (certainTo int64, err error) {
@@ -111,16 +112,16 @@ func (f *ChunkFetch) awaitEvidence(
 	return f.end, nil
 }
 
-// isEvidence reports whether the fetch's last GET confirms the version for a reader whose range ends at offset to. The
-// caller holds Table.mu.
+// isEvidence reports whether the fetch's last GET shows that S3 still has the version, for a reader that arrived at the
+// given time and reads up to the offset to. The caller holds Table.mu.
 func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
 	isRecent := f.end >= to && arrived.Sub(f.get.sent) < timing.RecentGet
 	return f.supplier == object.SourceOrigin && (!f.get.sent.Before(arrived) || isRecent)
 }
 
-// isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while a
-// hedged request for the same bytes is pending, because that request may find that the version is gone. The caller
-// holds Table.mu.
+// isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET normally ends the wait.
+// But the wait continues while a hedged (second) request for the same bytes is pending, because the hedged request may
+// find that the version is gone. The caller holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
 	if f.state.isOver() || f.next > offset || f.unstored {
 		return true

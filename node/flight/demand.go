@@ -13,15 +13,15 @@ import (
 // demand describes the readers of a fetch and the bytes that they need. Table.mu guards it.
 type demand struct {
 	readers   int       // the number of readers that have joined and not left
-	farthest  int64     // the farthest byte that a reader waits for
-	wanted    int64     // the end of the farthest read-ahead window; see runsTo
-	expected  time.Time // when expect was called; zero if no reader is expected
-	isReached bool      // a reader has waited for the fetch's bytes
-	from, to  int64     // the smallest range that covers all readers so far
-	isHerd    bool      // several readers have wanted the same bytes
+	farthest  int64     // the highest offset that a reader has waited for
+	wanted    int64     // the highest offset up to which a reader wants read-ahead; see runsTo
+	expected  time.Time // when expect announced a future reader; zero if no reader is expected
+	isReached bool      // true once a reader has waited for the fetch's bytes
+	from, to  int64     // the smallest byte range that covers the ranges of all readers so far
+	isHerd    bool      // true if several readers have wanted the same bytes
 }
 
-// addReader adds a reader, who calls Leave later. The caller holds Table.mu.
+// addReader counts one more reader of the fetch. That reader must call Leave later. The caller holds Table.mu.
 func (f *ChunkFetch) addReader() {
 	f.demand.readers++
 	f.endExpecting()
@@ -38,8 +38,9 @@ func (f *ChunkFetch) Leave() {
 	}
 }
 
-// expect turns the caller, which is counted as a reader of the fetch, into a placeholder for a reader that will come
-// later. The placeholder is removed when a reader joins, or after timing.ExpectFor on the node's clock.
+// expect keeps the fetch running for a reader that will come later. The caller must be a reader of the fetch, and it
+// stays in the reader count as a placeholder for the later reader. The placeholder is removed when a reader joins, or
+// after timing.ExpectFor on the node's clock.
 func (f *ChunkFetch) expect() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -48,7 +49,8 @@ func (f *ChunkFetch) expect() {
 	f.changed.raise()
 }
 
-// endExpecting removes the placeholder reader that expect has left. The caller holds Table.mu, and is a reader.
+// endExpecting removes the placeholder for a future reader, if expect has added one to the reader count. The caller
+// holds Table.mu, and is a reader.
 func (f *ChunkFetch) endExpecting() {
 	if !f.demand.expected.IsZero() {
 		f.demand.expected = time.Time{}
@@ -65,8 +67,8 @@ func (f *ChunkFetch) reach(offset int64) {
 	}
 }
 
-// want lets the fetch run up to the offset to. If no more than rest bytes would remain after that offset, want lets the
-// fetch run to its end instead. It returns the offset that it has chosen.
+// want lets the fetch run up to the offset in the parameter to. If the fetch would have at most rest bytes left after
+// that offset, want lets the fetch run to its end instead. It returns the offset that it has chosen.
 func (f *ChunkFetch) want(to, rest int64) int64 {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
@@ -100,8 +102,8 @@ const (
 	// fetchNext: the fetch reads its next chunk.
 	fetchNext action = iota
 	// awaitReader: the fetch pauses, because the next chunk is in no reader's read-ahead window. The fetch also pauses
-	// if the previous chunk could not be stored and no reader waits for the next chunk, because the next chunk would
-	// probably be lost too.
+	// if the previous chunk could not be stored and no reader waits for the next chunk, because the store would
+	// probably refuse the next chunk too.
 	awaitReader
 	// endFetch: the fetch has read all its chunks, or no reader needs the remaining ones.
 	endFetch
@@ -141,14 +143,15 @@ func (f *ChunkFetch) endBy(offset int64) {
 	}
 }
 
-// shorten ends the fetch before any bytes that were stored after the reader checked the store. The reader may have
-// missed such bytes, because the fetch that stored them may have left the table before this fetch was added.
+// shorten moves the fetch's end back, so that the fetch stops before bytes that were stored after its reader checked
+// the store. The reader can miss such bytes, because another fetch may have stored them and left the table just before
+// this fetch was added.
 func (f *ChunkFetch) shorten() {
 	if f.opened != nil || f.pin.Size <= smallBody {
 		return
 	}
 	t, end := f.table, f.lastEnd()
-	last := f.needed // bytes up to here are fetched even if they are stored
+	last := f.needed // bytes up to this offset are fetched even if they are stored
 	if f.refetch {
 		last = object.ChunkEnd(last, end) - 1
 	}
@@ -159,12 +162,12 @@ func (f *ChunkFetch) shorten() {
 }
 
 // maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. For a reader that is further
-// ahead, a new GET is faster. maxPausedLead is the limit for a paused fetch, which would read the bytes in between only
-// for this reader.
+// ahead, a new GET is faster. maxPausedLead is the same limit for a paused fetch. It is lower, because a paused fetch
+// would download the chunks in between only to reach this reader.
 const maxLead, maxPausedLead = 8, 1
 
 // cutBefore ends the fetch before the block at offset, if a reader at offset is too far ahead to wait for the fetch. It
-// reports whether it did. The caller holds Table.mu.
+// reports whether it has shortened the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) cutBefore(offset int64) bool {
 	lead := object.ChunkOf(offset) - object.ChunkOf(f.next)
 	mayStop := f.state == idle && offset >= f.runsTo() && f.end-f.next > f.table.finishBytes
@@ -176,10 +179,10 @@ func (f *ChunkFetch) cutBefore(offset int64) bool {
 	return isFar
 }
 
-// split ends a fetch at offset, so that another GET can read the rest in parallel. It reports whether it did. After a
-// split, the fetch's GET is closed early, and any bytes that S3 has sent beyond offset are lost. A fetch is therefore
-// split only beyond the received bytes, and only while it waits for S3 or for its first reader. The caller holds
-// Table.mu.
+// split ends a fetch at offset, so that another GET can read the rest in parallel. It reports whether it has split the
+// fetch. After a split, the fetch's GET is closed early, and any bytes that S3 has sent beyond offset are lost. So
+// split does nothing unless offset lies beyond the received bytes, and the fetch is waiting for S3 or for its first
+// reader. The caller holds Table.mu.
 func (f *ChunkFetch) split(offset int64) bool {
 	awaitsFirstReader := f.state.isPaused() && !f.demand.isReached
 	isWaiting := f.goneAt.IsZero() && (f.waits.isStarved() || awaitsFirstReader)
@@ -191,16 +194,18 @@ func (f *ChunkFetch) split(offset int64) bool {
 	return true
 }
 
-// endAtBody ends the fetch after the last whole chunk of its open response body, but not before the end of the current
-// chunk. The remaining bytes then get a new fetch, which asks S3 at once. The caller holds Table.mu.
+// endAtBody shortens the fetch so that it ends with the last whole chunk of its open response body. The fetch always
+// completes its current chunk. The remaining bytes then get a new fetch, which asks S3 at once. The caller holds
+// Table.mu.
 func (f *ChunkFetch) endAtBody() {
 	f.endBy(max(f.get.to-f.get.to%object.ChunkBytes, object.ChunkEnd(f.next, f.end)))
 }
 
-// abandon ends a fetch that has no readers. The fetch continues if little is left, or if it reads ahead and there is
-// enough memory. Otherwise an open GET reads one more chunk, much of which S3 has usually sent already. The extra chunk
-// helps a client that repeats the read: its socket buffers may absorb more bytes than the first time, and the read
-// would then reach bytes that are not stored. The caller holds Table.mu.
+// abandon decides where a fetch ends after its last reader has left. The fetch runs to its end if few bytes are left,
+// or if it is a prefetch and there is enough memory. Otherwise an open GET reads one more chunk, much of which S3 has
+// usually sent already. The extra chunk helps a client that repeats the same read. The client's socket buffers may
+// absorb more bytes than the first time, and without the extra chunk the read would reach bytes that are not stored.
+// The caller holds Table.mu.
 func (f *ChunkFetch) abandon() {
 	if f.isWorthFinishing() {
 		return
@@ -223,8 +228,9 @@ func (f *ChunkFetch) isWorthFinishing() bool {
 	return f.readAhead && f.table.budget.HalfFree()
 }
 
-// outlive records that S3 no longer has the version, so that the fetch's open GET is the only source of its bytes. If
-// the fetch was split, outlive extends it again to the end of that GET. The caller holds Table.mu.
+// outlive records that S3 no longer has the version, so that the fetch's open GET is the only remaining source of the
+// version's bytes. If later bytes of that GET were split off for parallel fetches, outlive extends the fetch to the end
+// of the GET again. The caller holds Table.mu.
 func (f *ChunkFetch) outlive(now time.Time) {
 	if f.goneAt.IsZero() {
 		f.goneAt = now

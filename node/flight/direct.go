@@ -8,15 +8,17 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file lets a reader stream directly from S3 when its chunks cannot be stored, for example on a full disk. A fetch
-// would run ahead of the reader, and the chunks would be dropped unread, which costs another GET each time.
+// This file lets a reader stream directly from S3 when its chunks cannot be stored, for example on a full disk. A
+// shared fetch would run ahead of the reader. Its chunks would be dropped from memory before the reader got them, and
+// each dropped chunk would cost another GET.
 
 // directAfterTries is how many times a fetched chunk may be dropped before its reader gets it. After that, the reader
 // reads directly from S3.
 const directAfterTries = 2
 
-// openDirect opens the rest of the extent at S3 if the chunk at pos was dropped before the reader got it, and reports
-// whether it did. A damaged chunk still goes through a normal fetch, because the fetch replaces it in the store.
+// openDirect switches the body to reading directly from S3, from b.pos to the end of the extent, and reports whether it
+// has switched. It switches if the chunk at b.pos was fetched, but was dropped before the reader got it. A chunk that
+// is damaged on the disk still goes through a normal fetch, because that fetch replaces the chunk in the store.
 func (b *Body) openDirect() bool {
 	p := &b.part
 	hasLost := b.isFillFreed || b.tries >= directAfterTries
@@ -39,9 +41,9 @@ func (b *Body) readDirect(p []byte) (int, error) {
 	return n, err
 }
 
-// offerSlot makes the connection slot of a GET available to other requests if the GET's reader pauses for
-// timing.LongPause. It calls giveUp if another request needs the slot. The reader must call the returned function
-// withdraw once, before the reader uses the GET again.
+// offerSlot lets other requests take over a GET's slot (its place among the limited connections to S3) if the GET's
+// reader pauses for timing.LongPause. offerSlot calls giveUp if another request needs the slot. The reader must call
+// the returned function withdraw once, before the reader uses the GET again.
 func offerSlot(slot object.Slot, giveUp func()) (withdraw func()) {
 	back := make(chan struct{})
 	timer := time.AfterFunc(timing.LongPause, func() {

@@ -7,18 +7,19 @@
 // can wait for their bytes.
 //
 // Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins a fetch or starts one
-// (join.go), whose length plan.go decides. The fetch (fetch.go) reads chunk after chunk (transfer.go) from a stream of
-// GETs (stream.go, s3.go). Its first and last chunk may be incomplete. The fetch runs only as far as its readers'
-// read-ahead windows reach (window.go, demand.go), and then pauses. state.go has its states.
+// (join.go). plan.go decides how long a new fetch is. The fetch (fetch.go) reads chunk after chunk (transfer.go) from a
+// stream of GETs (stream.go, s3.go). The fetch's first and last chunk may be incomplete. The fetch runs only as far as
+// its readers' read-ahead windows reach (window.go, demand.go), and then pauses. state.go has its states.
 //
 // A paused fetch keeps its GET open. S3 closes idle connections, so a connection that breaks after a pause does not
 // count against the circuit breaker or the retry budget. A request that is far slower than is usual for its bucket is
 // hedged with a second request, called a rival (watch.go). A rival counts as one retry in the budget.
 //
-// A fetch has the kind (object.RequestKind) of the most urgent reader that has waited for it, and KindAhead while it
-// has no readers. Once the response to the client has begun, the fetch is retried until it has made no progress for
-// Retry.StallLimit (stall.go). Before that response begins, the number of attempts and the retry budget limit the
-// retries (retry.go). Bodies that are not stored are resumed without a fetch (resuming.go).
+// Each fetch has a priority, called its kind (object.RequestKind). A fetch takes the kind of the most urgent reader
+// that has waited for it, and has KindAhead while it has no readers. Before the response to the client begins, the
+// number of attempts and the retry budget limit the fetch's retries (retry.go). Once that response has begun, the fetch
+// is retried until it has made no progress for Retry.StallLimit (stall.go). Bodies that are not stored are resumed
+// without a fetch (resuming.go).
 //
 // A fetch stores one more chunk after its last reader has left. Without that margin, a tool that repeats its requests
 // for open-ended ranges would reach bytes that are not stored in about one read of ten.

@@ -19,66 +19,68 @@ type ChunkFetch struct {
 	watch Watch
 	get   openGet
 	// isGivenUp is true if the fetch's GET cannot be resumed and is far slower than usual. The field is atomic because
-	// the Watch sets it and cannot take Table.mu.
+	// the fetch's Watch, which detects the slow GET, cannot lock Table.mu.
 	isGivenUp atomic.Bool
 
 	// Guarded by Table.mu:
 
-	state      state
-	err        error  // why the fetch has failed
-	changed    signal // raised when one of these fields changes
-	demand     demand
-	supplier   object.Source     // where the bytes come from at present
-	purgeIndex object.PurgeIndex // for the chunks; read before S3 was asked
-	next, end  int64             // the bytes that are still to be stored; demand.go moves end
-	isSplit    bool              // other fetches have taken over the later bytes of the open GET
+	state    state
+	err      error  // why the fetch has failed
+	changed  signal // wakes the waiting goroutines when a field that Table.mu guards changes
+	demand   demand
+	supplier object.Source // where the bytes come from at present
+	// purgeIndex is this node's position in the purge log from before S3 was asked. It is stored with the chunks.
+	purgeIndex object.PurgeIndex
+	next, end  int64 // the bytes [next, end) are still to be fetched; demand.go moves end
+	isSplit    bool  // true if parallel fetches have taken over the later bytes of the open GET
 	// goneAt is when another request showed that S3 no longer has the version; see outlive.
 	goneAt   time.Time
-	filling  *fill // the bytes from next on, while they arrive
-	unstored bool  // the last fill could not be stored
+	filling  *fill // the buffer for the bytes that are arriving, from the offset in the field next
+	unstored bool  // true if the store could not write the last buffer
 	waits    waits
 	small    []byte // all bytes of a small object when they have arrived; read-only
 }
 
 // order holds the parameters that a fetch was started with. Immutable.
 type order struct {
-	target                   // has the purge mark of the first reader
-	ctx      context.Context // the table's context, with span as the parent of new spans
+	target                   // the version to fetch, with the purge mark of the first reader
+	ctx      context.Context // the table's context; new trace spans become children of the field span
 	span     *trace.Fetch    // the trace span of the reader that started the fetch
 	version  versionKey
 	s3       *S3
-	info     *object.Info // nil except on the key's owner
-	changes  uint64       // see Whole.Changes
-	first    int64        // the first byte
-	needed   int64        // the byte that the fetch was started for
-	opened   *Get         // the open GET that the fetch began with; nil if there was none
-	answered time.Time    // when that GET got its response
-	// singleGet is true if the version has no strong ETag, so that its GET cannot be resumed. complete is then called
-	// when the last chunk is stored.
+	info     *object.Info // the object's info; set only on the node that owns the key
+	changes  uint64       // the key's change count when the info was stored; see Whole.Changes
+	first    int64        // the offset of the fetch's first byte
+	needed   int64        // the offset of the byte that the fetch was started for
+	opened   *Get         // a GET that was already open when the fetch began, or nil
+	answered time.Time    // when the GET in the field opened got its response
+	// singleGet is true if the version has no strong ETag, so that a broken GET cannot be resumed. Only such a fetch
+	// calls the function complete, when its last chunk is stored.
 	singleGet bool
 	complete  func()
-	// refetch: the needed byte is fetched although it is stored.
+	// refetch is true if the byte that the fetch was started for is stored but unreadable, and so must be fetched
+	// again.
 	refetch bool
-	// readAhead: the fetch is a prefetch. It starts and continues without readers.
+	// readAhead is true if the fetch is a prefetch, which starts and continues without readers.
 	readAhead bool
 }
 
 // openGet describes the response body that a fetch is reading. The fetch's readers may inspect it.
 type openGet struct {
-	readTo atomic.Int64 // the next byte that the fetch will read
-	// unanswered counts the hedged requests (rivals) for this body that S3 has not answered yet. Decrement it under
-	// Table.mu.
+	readTo atomic.Int64 // the offset of the next byte that the fetch will read
+	// unanswered counts the hedged requests (second GETs for the same bytes) that S3 has not answered yet. Hold
+	// Table.mu while decrementing it.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
 
-	to     int64         // the end of the body; 0 if none is open
+	to     int64         // the offset at which the body ends; 0 if no body is open
 	socket object.Socket // the body's socket; may be nil
-	sent   time.Time     // when the last answered GET was sent
+	sent   time.Time     // the time at which the fetch sent the last GET that got a response
 }
 
-// receivedTo returns the end of the bytes that the fetch has read, or that wait in its socket. The caller holds
-// Table.mu.
+// receivedTo returns the offset up to which the body's bytes have reached this node, including the bytes that wait
+// unread in the socket. The caller holds Table.mu.
 func (g *openGet) receivedTo() int64 {
 	if g.socket == nil {
 		return g.readTo.Load()
@@ -104,18 +106,18 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 	}
 }
 
-// isDead reports whether the fetch's chunks are purged, which means that their purge index is below the given purge
-// mark. A reader with this mark does not join the fetch. The caller holds Table.mu.
+// isDead reports whether the fetch's chunks are purged: the fetch asked S3 before the purge that the parameter mark
+// identifies. A reader that must respect this purge does not join the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) isDead(mark object.PurgeIndex) bool { return purge.DeadUnder(f.purgeIndex, mark) }
 
-// isComing reports whether the fetch will deliver more bytes, and they are not dead under the purge mark. The caller
-// holds Table.mu.
+// isComing reports whether the fetch will deliver more bytes, and the purge identified by mark has not invalidated
+// these bytes. The caller holds Table.mu.
 func (f *ChunkFetch) isComing(mark object.PurgeIndex) bool {
 	return !f.state.isOver() && f.next < f.end && !f.isDead(mark)
 }
 
-// covers reports whether the fetch will deliver the byte at offset, and the byte is not dead under the purge mark. The
-// caller holds Table.mu.
+// covers reports whether the fetch will deliver the byte at offset, and the purge identified by mark has not
+// invalidated that byte. The caller holds Table.mu.
 func (f *ChunkFetch) covers(offset int64, mark object.PurgeIndex) bool {
 	return f.isComing(mark) && f.next <= offset && offset < f.end
 }
@@ -129,17 +131,19 @@ func (f *ChunkFetch) failure(offset int64) error {
 	return nil
 }
 
-// isGoneFor reports whether a reader has arrived after the version was known to be gone. Such a reader does not wait
-// for the fetch, whose GET may hang. The caller holds Table.mu.
+// isGoneFor reports whether a reader arrived after the node had found that S3 no longer has the version. Such a reader
+// does not wait for the fetch, because the fetch's GET may hang. The caller holds Table.mu.
 func (f *ChunkFetch) isGoneFor(arrived time.Time) bool {
 	return !f.goneAt.IsZero() && arrived.After(f.goneAt)
 }
 
-// await waits until the fill that contains the byte at offset begins to arrive. It returns a nil fill if the fetch will
-// not deliver the byte, or has already passed it. The reader then checks the store again.
+// await waits until the fetch begins to fill the memory buffer that contains the byte at offset, and returns that
+// buffer. It returns nil if the fetch will not deliver the byte, or has already passed it. The reader then checks the
+// store again.
 //
-// If the fill is already freed, await waits until the fetch has moved past it. Otherwise a reader that misses the chunk
-// in the store would rejoin this fetch instead of starting a new one, and would use up all its tries.
+// If that buffer is already freed, await waits until the fetch has moved past the buffer's bytes. Without this wait, a
+// reader that does not find the chunk in the store would rejoin this fetch instead of starting a new fetch, and would
+// use up all its tries.
 func (f *ChunkFetch) await(
 	ctx context.Context, offset int64, mark object.PurgeIndex, arrived time.Time,
 ) (*fill, error) {
@@ -191,8 +195,8 @@ func (f *ChunkFetch) HasEnded() bool {
 	return f.state.isOver() || f.next >= f.end
 }
 
-// SmallBody returns all bytes of a small object when they have arrived, unless they are dead under the purge
-// mark. Otherwise it returns nil. The bytes must not be changed.
+// SmallBody returns all bytes of a small object. It returns nil if the bytes have not all arrived, or if the purge
+// identified by mark has invalidated them. The caller must not change the bytes.
 func (f *ChunkFetch) SmallBody(mark object.PurgeIndex) []byte {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

@@ -14,16 +14,16 @@ import (
 // it grows. The buffer is freed as soon as its bytes are stored. A slower reader then continues from the store, and
 // holds no memory.
 type fill struct {
-	bucket     string            // charged for the memory; "" once the fetch has moved on
-	from, to   int64             // the fill's range in the object
-	purgeIndex object.PurgeIndex // set when the chunk is complete
-	version    versionKey        // version and added are set if the chunk could not be stored
+	bucket     string            // the bucket that is charged for the memory; "" once the fetch has moved on
+	from, to   int64             // the object's byte range [from, to) that the buffer is for
+	purgeIndex object.PurgeIndex // the fetch's position in the purge log; set when the buffer is complete
+	version    versionKey        // the fields version and added are set only if the bytes could not be stored
 	added      time.Time
 	write      writeState
 
 	mu      sync.Mutex
-	buf     []byte // to-from bytes long; nil once it is freed
-	n       int    // bytes that have arrived
+	buf     []byte // has the length to-from; nil once the buffer is freed
+	n       int    // the number of bytes that have arrived
 	err     error
 	changed signal
 }
@@ -31,9 +31,10 @@ type fill struct {
 // has reports whether the byte at offset in the object belongs to the fill.
 func (fl *fill) has(offset int64) bool { return fl.from <= offset && offset < fl.to }
 
-// newFill reserves all memory of a fill at once, so that no fetch waits for memory while it holds some. isUrgent means
-// that the response to a client cannot begin without this fill. An urgent fill gets memory before the fills of
-// responses that have already begun, hundreds of which may be waiting too.
+// newFill allocates the buffer for the bytes [from, to). It reserves all of the buffer's memory at once, so that no
+// fetch waits for more memory while it holds some. isUrgent means that the response to a client cannot begin without
+// this buffer. An urgent buffer gets its memory before the buffers for responses that have already begun, because
+// hundreds of those may be waiting too.
 func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUrgent bool) (*fill, error) {
 	length := to - from
 	if err := t.budget.acquire(ctx, bucket, length, isUrgent); err != nil {
@@ -49,8 +50,8 @@ func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUr
 	return &fill{bucket: bucket, from: from, to: to, buf: buf[:length]}, nil
 }
 
-// Buffer waits for memory for a chunk that another node sends, and returns a buffer. The caller calls free when it no
-// longer uses the buffer.
+// Buffer returns a buffer for a chunk that another node sends. It waits until the memory is available. The caller calls
+// free when it no longer uses the buffer.
 func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []byte, free func(), err error) {
 	fl, err := t.newFill(ctx, bucket, 0, int64(length), false)
 	if err != nil {
@@ -77,8 +78,8 @@ func (t *Table) free(fl *fill) {
 	}
 }
 
-// abandon releases the memory budget of a fill that will never be complete. Readers may still copy the bytes that have
-// arrived, so the buffer is not returned to the pool.
+// abandon releases the memory budget of a buffer (fill) whose download has failed. Readers may still copy the bytes
+// that have arrived, so the buffer is not returned to the pool.
 func (t *Table) abandon(fl *fill) { t.budget.Release(fl.bucket, int64(len(fl.buf))) }
 
 // grow records that n more bytes have arrived in the buffer, and wakes the readers.
@@ -117,7 +118,7 @@ func (fl *fill) isFreed() bool {
 }
 
 // read waits until the byte at offset off has arrived, and copies the available bytes from off onwards to p. p may be
-// empty. freed means that the buffer is gone, and the reader must look for the chunk again.
+// empty. The return value freed means that the buffer is gone, and the reader must look for the chunk again.
 func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool, err error) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -137,7 +138,7 @@ func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool,
 }
 
 // signal wakes the goroutines that wait for a change. It is guarded by the same mutex as the state that changes.
-type signal struct{ wake chan struct{} } // nil if nobody waits
+type signal struct{ wake chan struct{} } // wake is nil while no goroutine waits
 
 func (s *signal) raise() {
 	if s.wake != nil {
@@ -154,7 +155,7 @@ func (s *signal) next() <-chan struct{} {
 	return s.wake
 }
 
-// await unlocks mu until the next change, or until ctx ends.
+// await unlocks mu, waits for the next change or for the end of ctx, and locks mu again.
 func (s *signal) await(ctx context.Context, mu *sync.Mutex) error {
 	wake := s.next()
 	mu.Unlock()
@@ -167,17 +168,19 @@ func (s *signal) await(ctx context.Context, mu *sync.Mutex) error {
 	}
 }
 
-// unstored keeps the latest fills that could not be stored, so that readers that are a little behind do not have to
-// fetch them again. Table.mu guards it.
+// unstored keeps the latest chunk buffers (fills) that the store could not write, so that readers that are a little
+// behind do not have to fetch these bytes again. Table.mu guards it.
 type unstored struct {
 	max, bytes int64
-	fills      []*fill     // the oldest first
-	expiry     *time.Timer // frees the oldest fill, even on an idle node; nil before the first fill
+	fills      []*fill // ordered from the oldest to the newest
+	// expiry frees the oldest fill when it expires, even on an idle node. It is nil until the first fill is added.
+	expiry *time.Timer
 }
 
-// newUnstored limits the unstored fills to a quarter of the memory for fetches. If a quarter is less than one chunk,
-// the limit is one chunk, but at most half of the memory. There should be room for one chunk, because a chunk that does
-// not fit is freed as soon as it is complete, and its readers would fetch it again and again.
+// newUnstored sets the memory limit for buffers that could not be stored. The limit is a quarter of fetchBytes. If a
+// quarter is less than one chunk, the limit is raised to one chunk, but to no more than half of fetchBytes. One chunk
+// should fit, because a chunk that does not fit is freed as soon as it is complete, and its readers would fetch it
+// again and again.
 func newUnstored(fetchBytes int64) unstored {
 	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
 }
@@ -187,7 +190,8 @@ func (u *unstored) add(v versionKey, fl *fill, now time.Time) {
 	u.fills, u.bytes = append(u.fills, fl), u.bytes+int64(fl.n)
 }
 
-// get returns a fill that has the byte at offset and is not dead under the purge mark, or nil.
+// get returns a kept buffer that has the byte at offset, or nil. It skips buffers that the purge identified by mark has
+// invalidated.
 func (u *unstored) get(v versionKey, offset int64, mark object.PurgeIndex) *fill {
 	for _, fl := range u.fills {
 		if fl.version == v && fl.has(offset) && !purge.DeadUnder(fl.purgeIndex, mark) {

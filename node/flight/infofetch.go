@@ -15,10 +15,10 @@ import (
 // InfoFetch is a request to S3 for an object whose current version is not known yet: a HEAD, or a first GET. Package
 // node executes it.
 type InfoFetch interface {
-	// Hides returns a channel if this request will deliver some of the bytes [from, to), but readers cannot yet find
-	// them in a chunk fetch or a store. size is the object's size. The channel is closed when the caller should check
-	// again. isAside is true if the request is an aside: one of several parallel GETs for the key that have no response
-	// yet.
+	// Hides returns a channel to wait on if this request will deliver some of the bytes [from, to), but readers cannot
+	// yet find these bytes in a chunk fetch or a store. Otherwise the channel is nil. size is the object's size. The
+	// channel is closed when the caller should check again. isAside is true if the request is an aside: one of several
+	// parallel GETs for the key that have no response yet.
 	Hides(size, from, to int64) (until <-chan struct{}, isAside bool)
 }
 
@@ -49,10 +49,10 @@ func (t *Table) RemoveInfoFetch(key object.Key, f InfoFetch) {
 }
 
 // AwaitInfoFetches waits while an info fetch is about to deliver some of the bytes [from, to) but has no chunk fetch
-// that the reader could join (see InfoFetch.Hides). The reader would otherwise fetch these bytes a second time. The
-// wait lasts at most timing.PrecautionWait. The result says whether parallel GETs for other ranges (asides) are still
-// pending. In that case a client is reading many ranges at once, and a wider fetch would duplicate the bytes of the
-// asides.
+// yet that the reader could join (see InfoFetch.Hides). Without the wait, the reader would fetch these bytes a second
+// time. The wait lasts at most timing.PrecautionWait. hasAsides is true if parallel GETs for other ranges of the object
+// (asides) are still pending. A client is then reading many ranges at once, and the caller should fetch only its own
+// range, because a wider fetch would download the bytes of the asides again.
 func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from, to int64) (hasAsides bool) {
 	var limit <-chan time.Time
 	for _, f := range t.InfoFetches(key) {
@@ -85,16 +85,17 @@ type Whole struct {
 	Key     object.Key
 	Info    *object.Info
 	Get     *Get
-	// Changes is the key's change count when the info was stored; 0 if it is not known.
+	// Changes is the key's change count at the time when the info was stored, or 0 if that count is not known. The
+	// count rises whenever the key's info is stored or dropped.
 	Changes uint64
 	// Complete is called when all chunks of a version without a strong ETag are stored.
 	Complete func()
 }
 
-// Adopt turns the GET into a chunk fetch, and makes the caller a reader of it. If another fetch already covers the
-// GET's first byte, Adopt closes the GET and joins that fetch instead. With a strong ETag, a new fetch stops at the end
-// of its first extent. If inline is true, the object is small and the caller must call Fetch. Otherwise the fetch runs
-// in its own goroutine.
+// Adopt turns the open GET w.Get into a chunk fetch, and makes the caller a reader of that fetch. If another fetch
+// already covers the GET's first byte, Adopt closes the GET and joins that fetch instead. If the object has a strong
+// ETag, a new fetch stops at the end of the extent in which it begins. If the return value inline is true, the object
+// is small and the caller must run the fetch by calling f.Fetch. Otherwise the fetch runs in its own goroutine.
 func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
 	if w.Info.Strong() {

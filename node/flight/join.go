@@ -12,23 +12,23 @@ type missing struct {
 	target
 	ctx      context.Context // the reader's context
 	s3       *S3
-	info     *object.Info       // nil except on the key's owner
+	info     *object.Info       // the object's info; set only on the node that owns the key
 	kind     object.RequestKind // the priority of the requests
 	from, to int64
-	// refetch: the byte at from is stored but cannot be read.
+	// refetch is true if the first byte is stored but cannot be read, and so must be fetched again.
 	refetch bool
-	// sequential: the reader reads one range after the other.
+	// sequential is true if the reader reads one range after the other.
 	sequential bool
-	// exact is copied from Part.Exact.
+	// exact limits the fetch to the blocks that the reader needs; see Part.Exact.
 	exact bool
-	// readAhead: no reader has asked for the bytes yet.
+	// readAhead is true for a prefetch: no reader has asked for the bytes yet.
 	readAhead bool
-	// stored holds the stored blocks of the chunk that contains from, once plan has looked them up.
+	// stored holds the stored blocks of the chunk in which the missing bytes begin. The method plan sets it.
 	stored blockSet
-	// stall records how long the reader has waited without progress. A new fetch continues this count if the reader's
-	// last fetch has reached Retry.StallLimit.
+	// stall records how long the reader has waited without progress. If the reader's last fetch has reached
+	// Retry.StallLimit, a new fetch starts with this waiting time instead of zero.
 	stall stall
-	// awaited is copied from Part.CallRun.
+	// awaited is the chunk fetch that the reader's info fetch started, or nil; see Part.CallRun.
 	awaited *ChunkFetch
 }
 
@@ -38,8 +38,8 @@ func (m *missing) version() versionKey { return versionKey{m.key.Hash(), m.pin.V
 type entry uint8
 
 const (
-	// noFetch: the reader entered no fetch. If join returns it, the bytes have arrived since the reader checked, and
-	// are now in the store or in memory.
+	// noFetch: the reader has neither started nor joined a fetch. When Table.join returns noFetch, the bytes have
+	// arrived since the reader checked, and are now in the store or in memory.
 	noFetch entry = iota
 	// startedFetch: the fetch was started for this reader.
 	startedFetch
@@ -47,14 +47,15 @@ const (
 	joinedFetch
 )
 
-// join adds the reader to the fetch that covers the byte at m.from. If there is none, it starts one (see plan). The
-// reader calls Leave when it needs nothing more from the fetch. f is nil if how is noFetch.
+// join adds the reader to the fetch that covers the byte at m.from. If no fetch covers that byte, join starts a fetch
+// (see plan). The reader calls Leave when it needs nothing more from the fetch. If the return value how is noFetch, f
+// is nil.
 func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
 	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
-	// The new fetch must not overlap the neighbouring fetches. Their bounds are read now, because these fetches may end
-	// before plan reads the store.
+	// The new fetch must not overlap the neighbouring fetches. Read their bounds now, because these fetches may end and
+	// leave the table while plan is running.
 	least, most := m.fit(t.underWay(&m), 0, m.pin.Size)
 	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
@@ -67,7 +68,9 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 		return nil, noFetch, nil
 	case failure != nil:
 		return nil, noFetch, failure
-	case !m.pin.Strong(): // the version's only GET has ended, or is past these bytes
+	case !m.pin.Strong():
+		// Without a strong ETag, a version can be read by only one GET, and that GET has ended or is past these bytes.
+		// Report the version as gone.
 		t.node.DropInfo(m.key, m.pin.Version)
 		return nil, noFetch, object.ErrGone
 	}
@@ -75,7 +78,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f := t.joinFetch(&m); f != nil { // another reader has started it meanwhile
+	if f := t.joinFetch(&m); f != nil { // another reader has started a fetch for the byte meanwhile
 		return f, joinedFetch, nil
 	}
 	if !fetched && t.isFetched(v, m.mark, m.from) { // the byte has arrived meanwhile
@@ -161,8 +164,8 @@ func (t *Table) joinFetch(m *missing) *ChunkFetch {
 	return f
 }
 
-// joinAny adds a reader of the bytes [from, to) to a fetch that will reach some of them, so that the fetch
-// continues while the reader is still at earlier bytes. It returns nil if there is no such fetch.
+// joinAny adds a reader of the bytes [from, to) to a fetch that will reach some of them, so that the fetch keeps
+// running while the reader is still reading earlier bytes. It returns nil if there is no such fetch.
 func (t *Table) joinAny(v versionKey, mark object.PurgeIndex, from, to int64) *ChunkFetch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -173,7 +176,8 @@ func (t *Table) joinAny(v versionKey, mark object.PurgeIndex, from, to int64) *C
 	return f
 }
 
-// findFetch returns the fetch that will reach the byte at offset, however late, or nil. The caller holds mu.
+// findFetch returns the fetch that will deliver the byte at offset, however far from that byte the fetch still is. It
+// returns nil if there is no such fetch. The caller holds mu.
 func (t *Table) findFetch(v versionKey, mark object.PurgeIndex, offset int64) *ChunkFetch {
 	return t.find(v, func(f *ChunkFetch) bool { return f.covers(offset, mark) })
 }

@@ -25,7 +25,7 @@ const (
 // concurrent use.
 type sequences struct {
 	mu    sync.Mutex
-	reads cache.LRU[position, int] // the number of reads in each sequence so far
+	reads cache.LRU[position, int] // for each sequence, the number of its reads so far
 }
 
 // position is where the next read of a sequence would begin.
@@ -52,9 +52,9 @@ func (s *sequences) add(v versionKey, from, to int64) int64 {
 	return min(maxReadAhead, length<<min(reads-sequenceReads, 10))
 }
 
-// readAhead fetches the chunks that the reader of a part will probably read next, and reports whether
-// the reader is sequential. It stops at the end of the extent, because the next one may belong to
-// another node.
+// readAhead prefetches the chunks that the reader of b will probably read next, and reports whether the reader is
+// reading sequentially. The prefetch stops at the end of the extent, because the next extent may belong to another
+// node.
 func (t *Table) readAhead(b *Body) bool {
 	pin, from, to := b.part.Pin, b.pos, b.part.To
 	if to == pin.Size || !pin.Strong() || pin.Size <= smallBody {
@@ -71,7 +71,7 @@ func (t *Table) readAhead(b *Body) bool {
 
 // fetchAhead starts a fetch for the first missing bytes of [m.from, m.to). It does nothing if the first half of the
 // range is already stored or being fetched, so that GETs are few and long. It also does nothing if another reader waits
-// for these bytes, because a client that reads many ranges at once needs no read-ahead.
+// for these bytes. That suggests a client that reads many ranges at once, and such a client needs no read-ahead.
 func (t *Table) fetchAhead(m missing) {
 	v, half := m.version(), m.from+(m.to-m.from)/2
 	for {
@@ -92,8 +92,9 @@ func (t *Table) fetchAhead(m missing) {
 	}
 }
 
-// startAhead starts a fetch without a reader for the first missing bytes of [m.from, m.to). It does nothing if another
-// fetch covers the first byte, unless maySplit is set and the other fetch can be split.
+// startAhead starts a prefetch (a fetch without a reader) for the first missing bytes of [m.from, m.to). Normally it
+// does nothing if another fetch covers the byte at m.from. If maySplit is set, startAhead tries to split that other
+// fetch, and takes over its bytes from m.from on.
 func (t *Table) startAhead(m *missing, maySplit bool) {
 	v, end := m.version(), t.blocksOf(&m.target).endBeforeStored(m.from, m.to)
 	t.mu.Lock()
@@ -105,11 +106,11 @@ func (t *Table) startAhead(m *missing, maySplit bool) {
 		return
 	}
 	m.readAhead = true
-	_, _ = t.startFor(m, m.from, end) // it fails only if the node is closed
+	_, _ = t.startFor(m, m.from, end) // startFor fails only if the node is closed
 }
 
-// endOfFetch returns the end of the fetch that will reach the byte at offset, and whether the fetch has
-// readers. Without a fetch the end is offset.
+// endOfFetch returns the end of the fetch that will reach the byte at offset, and whether the fetch has readers. If no
+// fetch will reach that byte, the returned end equals offset.
 func (t *Table) endOfFetch(v versionKey, mark object.PurgeIndex, offset int64) (end int64, isRead bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -121,18 +122,20 @@ func (t *Table) endOfFetch(v versionKey, mark object.PurgeIndex, offset int64) (
 
 const (
 	// PartBytes is the size of the parts of a large object that are fetched in parallel. The size of an extent is a
-	// multiple of it.
+	// multiple of PartBytes.
 	PartBytes = 8 << 20
-	// SlowChunk is the time that a chunk takes to arrive at 400 MB/s. Parallel fetches do not help a faster connection,
-	// because a whole part then arrives before a new request would get its first byte.
+	// SlowChunk is the time that a chunk takes to arrive at 400 MB/s. A connection that is faster than this gains
+	// nothing from parallel fetches, because it delivers a whole part before a new request would get its first byte.
 	SlowChunk = timing.SlowChunk
-	// minSplit is how many bytes a fetch must have left before a part is split off it. Receiving this many bytes takes
-	// about as long as waiting for the new GET's response.
+	// minSplit is how many bytes a fetch must have left before its later bytes are moved to a parallel GET. A split
+	// saves no time for fewer bytes, because receiving this many bytes takes about as long as waiting for the new GET's
+	// response.
 	minSplit = 4 << 20
 )
 
-// FetchParts starts a fetch for each missing part of p, for a reader that will get there later. It does not wait. It
-// covers only the first extent of p, and starts no fetch while memory is short or the disk fails.
+// FetchParts prefetches the missing bytes of p in parallel, with one fetch for each PartBytes, for a reader that will
+// reach them later. It does not wait for the fetches. It covers only the first extent of p, and starts no fetch while
+// memory is short or the disk is failing.
 func (t *Table) FetchParts(ctx context.Context, p Part) {
 	if !p.Pin.Strong() || p.From >= p.To {
 		return
@@ -148,8 +151,9 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	}
 }
 
-// waits is a bit mask that records which of a fetch's last four chunks were slow to arrive from S3. A busy CPU also
-// delays some chunks, but not most of them, because their bytes are already in the socket.
+// waits is a bit mask that records which of a fetch's last four chunks were slow to arrive from S3. One slow chunk
+// proves little, because a busy CPU can delay a chunk too. A busy CPU does not delay most chunks, however, because
+// their bytes are already waiting in the socket.
 type waits uint8
 
 // add records how long the reads of a chunk took.

@@ -8,7 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Nothing in this module uses the names in this file. They stay because they were released.
+// Nothing in this module uses the names in this file. They remain because a release has exported them, so other modules
+// may use them.
 
 // Run is the name that ChunkFetch had in release 0.2.0.
 type Run = ChunkFetch
@@ -20,7 +21,7 @@ func Pause(ctx context.Context, d time.Duration) error { return pause.For(ctx, d
 
 // HoldBody reserves memory for the body of a request. It waits for the memory, and returns ctx's error if ctx ends
 // first. Bodies of up to 64 KiB are not counted. Bodies of up to a chunk have their own share of the memory, and never
-// wait behind larger bodies. A body that exceeds its share reserves the whole share.
+// wait behind larger bodies. A body that is larger than the share for its size class reserves that whole share.
 //
 // Deprecated: the gateway has its own memory for bodies.
 func (t *Table) HoldBody(ctx context.Context, bytes int64) (free func(), err error) {

@@ -14,11 +14,12 @@ import (
 // Unstored describes the body of a response that the client has begun to receive, and whose bytes no node stores.
 type Unstored struct {
 	Key object.Key
-	Pin object.Pin // must have a strong ETag
-	// VersionID is the id under which S3 keeps the version after an overwrite; "" if there is none.
+	Pin object.Pin // the version of the object; it must have a strong ETag
+	// VersionID is the S3 version ID by which the version can still be read after an overwrite, or "" if there is none.
 	VersionID string
-	Body      io.ReadCloser // from S3 or from another node; nil if the first read is to send a GET
-	From, To  int64         // the range of the object that Body covers
+	// Body is the open response body, from S3 or from another node. If it is nil, the first read sends a GET.
+	Body     io.ReadCloser
+	From, To int64 // the range of the object that Body covers
 }
 
 // Resuming returns a body that reads u.Body. If u.Body breaks off, the returned body gets the rest from S3 with
@@ -41,17 +42,17 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 type resuming struct {
 	Unstored
 	reader   context.Context
-	s3       *S3 // its Context also ends when the context in the field reader ends
+	s3       *S3 // s3.Context also ends when the reader's context ends
 	cancel   func()
 	unwatch  func() bool
-	endGet   func() // ends the request of Body
+	endGet   func() // cancels the GET that Body belongs to
 	watch    Watch
-	slot     object.Slot // the connection slot of Body; nil if it has none
-	withdraw func()      // the result of offerSlot, between two reads; may be nil
-	// isStopped is set when the watch gives up on the body that was passed to Resuming. The watch cannot cancel that
-	// body's request, so the next read checks this flag.
+	slot     object.Slot // Body's place among the limited connections to S3; may be nil
+	withdraw func()      // between two reads, stops offering the slot to other requests (see offerSlot); may be nil
+	// isStopped is set when the Watch finds that the body passed to Resuming has stalled. The Watch cannot cancel that
+	// body's request, so the next read checks this flag and drops the body.
 	isStopped atomic.Bool
-	failures  int   // reset when a whole chunk arrives without a failure
+	failures  int   // counts failed attempts; reset when a whole chunk arrives without a failure
 	failedAt  int64 // the offset of the last failure
 	err       error
 }
@@ -118,7 +119,8 @@ func (r *resuming) retry(err error) error {
 	switch {
 	case r.reader.Err() != nil:
 		return r.reader.Err()
-	case errors.Is(err, object.ErrUnreachable): // the other node has failed, not S3
+	case errors.Is(err, object.ErrUnreachable):
+		// The node that was sending the body has failed, and S3 has not. Request the rest from S3 at once.
 		return nil
 	case errors.Is(err, object.ErrGone) && r.VersionID != "" && (!isAnswer || refused.Status != http.StatusNotFound):
 		r.Key.Version, r.VersionID = r.VersionID, ""

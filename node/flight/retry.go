@@ -19,9 +19,13 @@ import (
 // Retry is a bucket's policy for requests to S3 that failed temporarily. The zero value
 // stands for the defaults.
 type Retry struct {
-	MaxAttempts    int           // including the first; 0 means 3
-	InitialBackoff time.Duration // longest wait before the second attempt, doubled for each further one; 0 means 100 ms
-	MaxBackoff     time.Duration // longest wait; 0 means 1 s
+	// MaxAttempts is the maximum number of attempts, including the first. 0 means 3.
+	MaxAttempts int
+	// InitialBackoff is the longest wait before the second attempt. The limit doubles for each further attempt. 0 means
+	// 100 ms.
+	InitialBackoff time.Duration
+	// MaxBackoff is the longest wait before any attempt. 0 means 1 s.
+	MaxBackoff time.Duration
 	// StallLimit applies once the response to a client has begun. The node keeps retrying the GET for the body until it
 	// has waited this long without receiving 64 KiB. The limit should exceed the timeout of a request. 0 means
 	// DefaultStallLimit.
@@ -29,11 +33,12 @@ type Retry struct {
 }
 
 const (
-	// retryShare limits a bucket's retries to this fraction of its other requests, counted over the current and the
-	// previous timing.RetryPeriod. The limit exists because retries only add load if S3 fails for all requests.
+	// retryShare limits a bucket's retries to this fraction of its requests that are not retries, counted over the
+	// current and the previous timing.RetryPeriod. The limit exists because retries only add load if S3 fails for all
+	// requests.
 	retryShare = 0.2
-	// minRetries is how many retries a bucket may send in addition to the fraction retryShare of its other requests.
-	// Retries are counted over the current and the previous timing.RetryPeriod.
+	// minRetries is how many retries a bucket may send in addition to those that retryShare allows. Retries are counted
+	// over the current and the previous timing.RetryPeriod.
 	minRetries = 10
 )
 
@@ -44,7 +49,7 @@ type Retries struct {
 	jitter func(ceiling time.Duration) time.Duration
 	budget retryBudget
 	speeds speeds
-	count  map[string]*metrics.Counter // by outcome
+	count  map[string]*metrics.Counter // the metric's counter for each outcome of a failed attempt
 }
 
 // The outcomes of a failed attempt, as the metric names them.
@@ -53,11 +58,11 @@ const (
 	outcomeAttemptsSpent = "attempts_spent"
 	outcomeBudgetSpent   = "budget_spent"
 	outcomeRetryAfter    = "told_to_wait"
-	outcomeReplaced      = "replaced" // see Watch
-	outcomeStalled       = "stalled"  // see resume
+	outcomeReplaced      = "replaced" // a slow request was hedged with a second request; see Watch
+	outcomeStalled       = "stalled"  // a body made no progress for Retry.StallLimit; see Retries.resume
 )
 
-// NewRetries returns the retries of one bucket, with metrics under its name.
+// NewRetries returns the Retries for one bucket, and registers their metrics with the bucket's name as a label.
 func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *Retries {
 	p.MaxAttempts, p.StallLimit = cmp.Or(p.MaxAttempts, 3), cmp.Or(p.StallLimit, DefaultStallLimit)
 	p.InitialBackoff = cmp.Or(p.InitialBackoff, timing.InitialBackoff)
@@ -79,9 +84,8 @@ func (r *Retries) CountRequest() { r.budget.countRequests(1) }
 // fullJitter returns a random wait below ceiling, so that requests that failed together are not retried together.
 func fullJitter(ceiling time.Duration) time.Duration { return rand.N(ceiling) }
 
-// Retry waits until the request may be sent again and returns nil. failures is the number of
-// failed attempts, and err the last error. Retry returns err if there is no further attempt,
-// and ErrClosed when ctx ends.
+// Retry waits until the request may be sent again and returns nil. failures is the number of failed attempts, and err
+// is the last error. Retry returns err if no further attempt is allowed, and returns ErrClosed if ctx ends.
 func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	if !isRetryable(err) {
 		return err
@@ -106,8 +110,8 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	return nil
 }
 
-// replace reports whether a slow request should be hedged with a second request. lag is how far the request has
-// exceeded its allowed time. A hedged request is counted as a retry.
+// replace reports whether a slow request should be hedged with a second request. lag is the time by which the slow
+// request is overdue. A hedged request is counted as a retry.
 func (r *Retries) replace(p phase, lag time.Duration) bool {
 	if !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
 		return false
@@ -147,19 +151,19 @@ func isRetryable(err error) bool {
 	return IsTemporary(err) && !isUnsent && !errors.Is(err, ErrClosed) && !errors.Is(err, object.ErrSlowList)
 }
 
-// retryBudget limits retries to a share of the other requests. It counts requests and retries for each
-// timing.RetryPeriod, and adds up the current and the previous period.
+// retryBudget limits retries to a fraction of the requests that are not retries. It counts requests and retries for
+// each timing.RetryPeriod, and adds up the current and the previous period.
 type retryBudget struct {
 	now func() time.Time
 
 	mu       sync.Mutex
 	start    time.Time // the start of the current period
-	requests [2]int    // including retries; in the current and the last period
+	requests [2]int    // the number of requests, including retries: [0] in the current period, [1] in the previous one
 	retries  [2]int
 }
 
-// countRequests adds n to the number of requests. A caller passes -1 to offset the counting of its next request, so
-// that this request neither uses the retry budget nor increases it.
+// countRequests adds n to the number of requests. A caller passes -1 before a request that must neither use nor
+// increase the retry budget. The -1 cancels the 1 that is added when that request is sent.
 func (b *retryBudget) countRequests(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,14 +9,15 @@ import (
 	"rookery/internal/object"
 )
 
-// rivals holds the hedged requests that may replace a slow request. The slow request continues until a rival has its
-// response, so hedging never slows a body down or makes it fail. Safe for concurrent use.
+// rivals holds the hedged requests for one slow request. A hedged request, or rival, asks for the same data again, and
+// may replace the slow request. The slow request continues until a rival has its response, so hedging never slows a
+// body down or makes it fail. Safe for concurrent use.
 type rivals[T any] struct {
 	stopSlow func()
-	discard  func(T) // releases a response that came too late
+	discard  func(T) // releases the response of a rival that has not won
 
 	mu      sync.Mutex
-	pending []func() // one cancel function for each rival
+	pending []func() // the cancel function of each hedged request
 	isOver  bool
 	winner  *answer[T]
 }
@@ -29,8 +30,9 @@ type answer[T any] struct {
 	took   time.Duration
 }
 
-// start sends a hedged request (a rival), in a goroutine that the function run starts. The winner is the first rival
-// that succeeds, or that fails with an error for which accepts returns true.
+// start sends a hedged request (a rival), in a goroutine that the function run starts. The first rival that succeeds
+// wins, and replaces the slow request. A rival that fails can win too, if the callback accepts returns true for that
+// rival's error.
 func (r *rivals[T]) start(
 	ctx context.Context, run func(func()), send func(context.Context) (T, error), accepts func(error) bool,
 ) {
@@ -56,7 +58,8 @@ func (r *rivals[T]) start(
 	})
 }
 
-// end cancels the rivals, and returns the one that has won, or nil. It must be called once.
+// end cancels all hedged requests except the winner, and returns the winner's result, or nil if none has won. It must
+// be called once.
 func (r *rivals[T]) end() *answer[T] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,8 +70,8 @@ func (r *rivals[T]) end() *answer[T] {
 	return r.winner
 }
 
-// ask sends a request that s.watch monitors, and returns its response or the response to a hedged request that was
-// faster. ctx must end when the node closes.
+// ask sends a request by calling send, and returns the response. If the request is far slower than usual, s.watch
+// hedges it with a second request, and ask returns whichever response comes first. ctx must end when the node closes.
 func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error), discard func(T)) answer[T] {
 	ctx = object.WithPriority(ctx, &s.watch.Priority)
 	own, cancel := context.WithCancel(ctx)
@@ -96,9 +99,10 @@ func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error
 // isAnswer reports whether an error is a definitive response from S3, which a repeated request would get too.
 func isAnswer(err error) bool { return errors.Is(err, object.ErrNotModified) || !IsTemporary(err) }
 
-// watchBody makes the watch replace the open GET if it becomes far slower than usual. A GET without a strong ETag
-// cannot be replaced, so new readers get another fetch instead. Such a GET cannot be retried either, so it is not
-// cancelled even if it reaches Retry.StallLimit.
+// watchBody makes the fetch's Watch replace the open GET with a second GET if the open GET becomes far slower than
+// usual. A GET for an object without a strong ETag cannot be replaced, so the Watch only makes new readers start
+// another fetch. Such a GET cannot be retried either, so the Watch does not cancel it even if it reaches
+// Retry.StallLimit.
 func (s *stream) watchBody() {
 	f := s.fetch
 	if f.singleGet {
@@ -152,8 +156,8 @@ func (s *stream) endWatch() *Get {
 	return g
 }
 
-// IsGivenUp notifies the fetch that a new reader has arrived, and reports whether the reader should not join it. That
-// is the case if the fetch's only GET is far slower than usual and cannot be replaced.
+// IsGivenUp reports whether a new reader should start its own fetch instead of joining f. That is the case if f has a
+// GET that is far slower than usual and cannot be replaced. The call also notifies f that a new reader has arrived.
 func (f *ChunkFetch) IsGivenUp() bool {
 	if f.singleGet {
 		f.watch.Arrive()

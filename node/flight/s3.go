@@ -28,14 +28,14 @@ type S3 struct {
 	*Retries
 	// Context is the node's context. All GETs are cancelled when it ends.
 	Context context.Context
-	// FormerBytes counts the bytes that former owners sent instead of S3.
+	// FormerBytes counts the bytes that came from an object's former owner instead of from S3.
 	FormerBytes *metrics.Counter
 
-	watch *Watch // nil for the requests of a single reader
+	watch *Watch // times and hedges the requests of a shared fetch; nil if the requests serve a single reader
 }
 
-// Under returns a copy of s for a shared fetch. The watch w monitors the copy's requests. The contexts of these
-// requests must end when the node closes, and not before.
+// Under returns a copy of s for a fetch that several readers share. The Watch w times the copy's requests, and sends a
+// second request if one is too slow. The contexts of these requests must end when the node closes, and not before.
 func (s *S3) Under(w *Watch) *S3 {
 	own := *s
 	own.watch = w
@@ -48,8 +48,8 @@ func (s *S3) hasSpare() bool {
 	return !ok || limited.HasSpare()
 }
 
-// Head sends a HEAD by calling send, and calls send again if the response is far slower than usual. s must be a result
-// of Under.
+// Head sends a HEAD by calling send, and calls send again if the response is far slower than usual. s must have been
+// returned by Under, which attaches the Watch that times the request.
 func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info, error)) (*object.Info, error) {
 	a := ask(ctx, s, send, func(*object.Info) {})
 	a.cancel()
@@ -59,7 +59,8 @@ func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info,
 // Get is a GET in progress. The caller closes it.
 type Get struct {
 	*object.Fetched
-	// FromTier says that a result of Node.FormerOwner comes from a tier, not from another node.
+	// FromTier applies to a Get that Node.FormerOwner has returned. It is true if the bytes come from the external
+	// cache (a tier), and false if they come from another node.
 	FromTier bool
 	cancel   func()
 }
@@ -67,7 +68,7 @@ type Get struct {
 // NewGet returns a Get that calls cancel when it is closed.
 func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{Fetched: f, cancel: cancel} }
 
-// supplier returns where a result of Node.FormerOwner comes from.
+// supplier returns the source of a Get that Node.FormerOwner has returned: the external cache or another node.
 func (g *Get) supplier() object.Source {
 	if g.FromTier {
 		return object.SourceRedis
@@ -108,7 +109,7 @@ func (g *Get) EndWith(ctx context.Context) {
 	}
 }
 
-// get sends one GET, which ends with ctx or with the node.
+// get sends one GET. The GET is cancelled when ctx ends or the node closes.
 func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	if s.watch != nil {
 		return s.getShared(ctx, fetch)
@@ -135,7 +136,8 @@ func (s *S3) detach(ctx context.Context) context.Context {
 	return object.WithMotive(trace.Detach(s.Context, ctx), object.MotiveOf(ctx))
 }
 
-// getShared implements get for a shared fetch, whose watch may hedge the request.
+// getShared implements get for a fetch that several readers share. If the GET is far slower than usual, s.watch may
+// hedge it with a second GET.
 func (s *S3) getShared(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
@@ -159,8 +161,8 @@ func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*G
 	return s.getCurrent(ctx, fetch)
 }
 
-// Range sends a GET for a range of the current version, and the result includes a partial info. See LacksInfo for its
-// errors.
+// Range sends a GET for a range of the current version. The result includes a partial info, which lacks the whole
+// object's checksums. LacksInfo identifies the errors after which the caller should send a HEAD instead.
 func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, error) {
 	return s.getCurrent(ctx, object.Fetch{Key: key, Range: r})
 }
@@ -190,9 +192,8 @@ func LacksInfo(err error) bool {
 	return isRangeRefused || errors.Is(err, object.ErrBroken)
 }
 
-// Part sends a GET for the bytes [fetch.From, fetch.To) of the version that pin names. The
-// error is object.ErrGone if S3 no longer has this version: it answers 404 or 416, or with
-// another size or ETag.
+// Part sends a GET for the bytes [fetch.From, fetch.To) of the version that pin names. The error is object.ErrGone if
+// S3 no longer has this version: S3 responds with 404 or 416, or its response has a different size or ETag.
 func (s *S3) Part(ctx context.Context, fetch object.Fetch, pin object.Pin) (*Get, error) {
 	if pin.Strong() {
 		fetch.IfMatch = pin.ETag
@@ -236,7 +237,7 @@ func AsOrigin(err error) error {
 		errors.Is(err, ErrClosed):
 		return err
 	case errors.Is(err, context.Canceled):
-		return ErrClosed // only the node ends a fetch
+		return ErrClosed // a fetch is cancelled only when the node closes
 	case errors.Is(err, context.DeadlineExceeded):
 		return &object.OriginError{Status: http.StatusGatewayTimeout, Message: err.Error()}
 	}

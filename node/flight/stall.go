@@ -24,8 +24,9 @@ const (
 	progressBytes = 64 << 10
 )
 
-// stall tracks the waits and failures of a body since its last progress, which is the arrival of progressBytes. A fetch
-// and each of its readers track this separately, because a reader that has paused is not waiting, even if the fetch is.
+// stall tracks how long a body has waited, and whether a request has failed, since the body last made progress.
+// Progress means that progressBytes have arrived. A fetch and each of its readers have their own stall, because a fetch
+// may be waiting for S3 while one of its readers has paused and is not waiting.
 type stall struct {
 	waited    time.Duration
 	bytes     int64
@@ -58,8 +59,8 @@ func (w *Watch) countRead(n int, took time.Duration) {
 }
 
 // hasStalled reports whether a body that the client has begun to receive has waited for Retry.StallLimit without
-// progress. The current wait counts only after a request has failed; until then the request's own timeout limits that
-// wait. The caller holds mu.
+// progress. The current wait is included only if an earlier request has failed. Before the first failure, the request's
+// own timeout limits the wait. The caller holds mu.
 func (w *Watch) hasStalled() bool {
 	if w.since.IsZero() || w.Priority.Kind() < object.KindRest {
 		return false
@@ -71,15 +72,16 @@ func (w *Watch) hasStalled() bool {
 	return waited >= w.retries.policy.StallLimit
 }
 
-// inherit makes a new watch continue a reader's count of the time without progress, if the reader's last fetch has
-// reached Retry.StallLimit.
+// inherit makes a new Watch start with s, the time that a reader has already waited without progress, instead of with
+// zero. It does so only if the reader's last fetch has reached Retry.StallLimit.
 func (w *Watch) inherit(s stall) {
 	if s.hasFailed {
 		w.stall = s
 	}
 }
 
-// fail records a failed request and the pause after it. It returns how long the body had waited before that pause.
+// fail records a failed request, and adds the pause before the retry to the body's waiting time. It returns the waiting
+// time without that pause.
 func (w *Watch) fail(pause time.Duration) (waited time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,7 +96,7 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	switch {
 	case ctx.Err() != nil:
 		return ErrClosed
-	case errors.Is(err, context.Canceled): // the watch has cancelled the request
+	case errors.Is(err, context.Canceled): // the Watch has cancelled the request because the body has stalled
 		err = &object.OriginError{
 			Status:  http.StatusGatewayTimeout,
 			Message: fmt.Sprintf("less than %d bytes have arrived in %v", progressBytes, r.policy.StallLimit),
@@ -132,9 +134,10 @@ func isRequestTimeout(err error) bool {
 	return ok && (refused.Status == http.StatusRequestTimeout || refused.Code == "RequestTimeout")
 }
 
-// resumeWait returns the wait before a body is resumed, and S3's Retry-After. A body may be retried many times, so
-// jitter shortens each wait by at most half, and not down to zero as in the method wait. Once MaxAttempts is reached,
-// the waits may grow up to timing.LongBackoff, even if MaxBackoff is shorter.
+// resumeWait returns how long to wait before a body is resumed, and also returns S3's Retry-After. A body may be
+// retried many times, so the random jitter shortens each wait by at most half. (In Retries.wait, jitter can shorten a
+// wait to zero.) Once MaxAttempts is reached, the waits may grow up to timing.LongBackoff, even if MaxBackoff is
+// shorter.
 func (r *Retries) resumeWait(failures int, err error) (wait, retryAfter time.Duration) {
 	most := r.policy.MaxBackoff
 	if failures >= r.policy.MaxAttempts {

@@ -57,14 +57,17 @@ func (f *ChunkFetch) ask() (end int64) {
 	return f.end
 }
 
-// beginBody records the response to a request, and wakes the readers that wait for it. The body ends at offset to.
-// supplier is SourceOrigin, SourcePeer for a former owner, or SourceRedis for a tier.
+// beginBody records that a response has begun, and wakes the readers that wait for the response. The parameter to is
+// the offset at which the response's body ends. supplier is SourceOrigin for S3, SourcePeer for a former owner, or
+// SourceRedis for the external cache.
 func (f *ChunkFetch) beginBody(supplier object.Source, to int64, socket object.Socket, sent time.Time) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.enter(streaming)
 	f.supplier, f.get.to, f.get.socket, f.get.sent = supplier, to, socket, sent
-	if supplier != object.SourceOrigin { // the bytes may predate the fetch, but not the purge mark
+	if supplier != object.SourceOrigin {
+		// Bytes from another cache may have left S3 before this fetch began. They are only known to be newer than the
+		// purge at f.mark, so lower their purge index to f.mark.
 		f.purgeIndex = purge.Lower(f.mark, f.purgeIndex)
 	}
 	f.changed.raise()
@@ -84,9 +87,9 @@ func (f *ChunkFetch) failRequest() {
 	f.enter(retrying)
 }
 
-// pauseIfAhead pauses a fetch that is ahead of its readers. It returns a channel that is closed at the fetch's next
-// change, and whether a future reader is expected (see expect). If the fetch is not ahead or the node is closing,
-// pauseIfAhead ends the pause and returns a nil channel.
+// pauseIfAhead pauses a fetch that is ahead of its readers. The returned channel wake is closed at the fetch's next
+// change, and isExpecting is true if a future reader is expected (see expect). If the fetch is not ahead or the node is
+// closing, pauseIfAhead ends the pause and returns a nil channel.
 func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpecting bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

@@ -10,23 +10,25 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// stream reads a fetch's bytes in order. A body that breaks is resumed at the next byte with Range and If-Match, unless
-// the version has no strong ETag.
+// stream reads a fetch's bytes in order. If a response body breaks off, the stream resumes at the next byte with Range
+// and If-Match. A version without a strong ETag cannot be resumed.
 type stream struct {
 	fetch    *ChunkFetch
 	offset   int64 // the offset of the next byte
 	body     *Get
-	end      int64         // the offset at which body ends
-	supplier object.Source // where body comes from
-	received int64         // bytes since the last failure
-	failures int           // reset when a whole chunk arrives without a failure
-	// hasAskedFormer: former owners and the tier were asked once already, so each further GET goes to S3.
+	end      int64         // the offset at which the open body ends
+	supplier object.Source // the source of the open body: S3, a former owner or the external cache
+	received int64         // the number of bytes received since the last failure
+	failures int           // counts failed attempts; reset when a whole chunk arrives without a failure
+	// hasAskedFormer is true once the stream has asked former owners and the external cache for the bytes. All further
+	// requests go to S3.
 	hasAskedFormer bool
-	// hasPaused: the body was not read for a while, so a closed connection does not count as a failure.
+	// hasPaused is true if the open body was not read for a while. S3 closes idle connections, so a closed connection
+	// then does not count as a failure.
 	hasPaused bool
 
-	rivals *rivals[*Get] // requests that may replace body; nil if it cannot be replaced
-	skip   int64         // leading bytes of body that the replaced GET has already delivered
+	rivals *rivals[*Get] // the hedged GETs that may replace the open body; nil if it cannot be replaced
+	skip   int64         // how many bytes to discard from a replacement GET, because the slow GET has delivered them
 }
 
 func (s *stream) close() {
@@ -35,7 +37,7 @@ func (s *stream) close() {
 	}
 }
 
-// closeBody closes the open body, and returns the GET that has replaced it, or nil.
+// closeBody closes the open body, and returns the hedged GET that has replaced that body, or nil if there is none.
 func (s *stream) closeBody() (replacement *Get) {
 	if s.body == nil {
 		return nil
@@ -79,7 +81,8 @@ func (s *stream) read(p []byte) (int, error) {
 
 // dropBody drops a body that has ended early. It returns nil if the stream can continue.
 func (s *stream) dropBody(cause error) error {
-	// It is no failure if a former owner runs out of bytes, or if the connection was closed during a pause.
+	// An early end is expected in two cases, and is then not a failure: a former owner has run out of bytes, or the
+	// connection was closed during a pause.
 	isExpected := s.supplier != object.SourceOrigin || s.hasPaused
 	switch replacement := s.closeBody(); {
 	case replacement != nil:
@@ -115,8 +118,8 @@ func (s *stream) count(n int) {
 	}
 }
 
-// open ensures that a body is open at the next byte. The body covers the rest of the fetch, or as much of it as a
-// former owner has stored. open retries failed requests.
+// open ensures that a body is open at the next byte. A body from S3 covers the rest of the fetch. A body from a former
+// owner covers only the bytes that the former owner has stored. open retries failed requests.
 func (s *stream) open() error {
 	if s.offset == s.end {
 		s.close()
@@ -144,8 +147,8 @@ func (s *stream) open() error {
 	return nil
 }
 
-// retry waits before the next attempt, under the retry rules for the fetch's request kind. It returns an error if no
-// further attempt is allowed.
+// retry waits before the next attempt, under the retry rules for the fetch's priority (its request kind). It returns an
+// error if no further attempt is allowed.
 func (s *stream) retry(err error) error {
 	s.close()
 	f := s.fetch
@@ -154,13 +157,17 @@ func (s *stream) retry(err error) error {
 	switch {
 	case f.singleGet:
 		return AsOrigin(err)
-	case isNoSpare && kind > object.KindAhead: // a reader has arrived meanwhile
+	case isNoSpare && kind > object.KindAhead:
+		// The request was a prefetch and found no spare connection, but a reader now waits for the bytes. Try again at
+		// once.
 		return nil
 	}
 	if s.failures, s.received = s.failures+1, 0; kind >= object.KindRest {
 		return AsOrigin(f.s3.resume(f.ctx, &f.watch, s.failures, err))
 	}
-	f.watch.fail(0) // recorded in case the response to the client begins meanwhile
+	// Record the failure in the Watch too. If the response to the client begins meanwhile, the Watch needs this record
+	// to enforce Retry.StallLimit.
+	f.watch.fail(0)
 	err = AsOrigin(f.s3.Retry(f.ctx, s.failures, err))
 	isOutOfAttempts := err != nil && IsTemporary(err) && f.s3.policy.MaxAttempts > 1
 	if isNoSpare || isOutOfAttempts {
@@ -169,8 +176,8 @@ func (s *stream) retry(err error) error {
 	return err
 }
 
-// kindError is the error of a fetch that gave up under the retry rules for kind. A reader with a more urgent request
-// kind may try again.
+// kindError is the error of a fetch that has given up under the retry rules for its priority, which is in the field
+// kind. A reader with a higher priority may try again.
 type kindError struct {
 	error
 	kind object.RequestKind
@@ -178,8 +185,8 @@ type kindError struct {
 
 func (e *kindError) Unwrap() error { return e.error }
 
-// pause waits until a reader needs more bytes, or the fetch should end. The GET stays open, so a pause costs no extra
-// request, unless other requests need the connection.
+// pause waits until a reader needs more bytes, or the fetch should end. The GET normally stays open, so that the pause
+// costs no extra request. pause closes the GET only if other requests need its connection.
 func (s *stream) pause() {
 	f, t := s.fetch, s.fetch.table
 	long := time.NewTimer(timing.LongPause)

@@ -26,16 +26,18 @@ type versionKey struct {
 
 // Node is what a Table needs from the node that it fetches for. Safe for concurrent use.
 type Node interface {
-	// Floor returns the purge mark of the newest purge that covers an object and that the node has applied.
-	// Bytes with a lower purge index are dead. If info is nil, purges by tag are ignored.
+	// Floor returns an object's purge mark: the position of the newest purge that covers the object and that the node
+	// has applied. Bytes that were fetched before that purge must not be used. If info is nil, purges by tag are
+	// ignored.
 	Floor(key object.Key, info *object.Info) object.PurgeIndex
 	// DropInfo tells the node to stop using the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
-	// KeepHot offers a complete small object to the hot set, which then owns body. The argument changes is
-	// Whole.Changes.
+	// KeepHot offers a complete small object to the hot set (the cache in memory), which then owns body. The argument
+	// changes is the key's change count when the info was stored; see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
-	// FormerOwner opens the bytes [from, end) that a former owner or a tier has stored, with end <= to. It ignores
-	// bytes that are dead under the purge mark. get is nil if there are none. ctx is only used for tracing.
+	// FormerOwner opens the bytes [from, end) at a node that used to own them, or in the external cache. The returned
+	// end is at most the argument to. FormerOwner ignores bytes that the purge identified by mark has invalidated. get
+	// is nil if no source has the bytes. ctx is only used for tracing.
 	FormerOwner(
 		ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 	) (get *Get, end int64)
@@ -52,7 +54,7 @@ type Options struct {
 	// Bytes bounds the memory of the chunks that are being fetched. It must be at least one
 	// chunk.
 	Bytes int64
-	// FinishBytes is how much a fetch may still read after its last reader has left.
+	// FinishBytes is how many more bytes a fetch may read after its last reader has left.
 	FinishBytes int64
 	// Transitions counts the state transitions of fetches, for tests.
 	Transitions *machine.Counts
@@ -60,7 +62,7 @@ type Options struct {
 
 // requests are the requests to S3 that are under way for one key, the oldest first.
 type requests struct {
-	infos  []InfoFetch // existing elements never change, so reading them needs no lock
+	infos  []InfoFetch // the info fetches; existing elements never change, so reading them needs no lock
 	chunks []*ChunkFetch
 }
 
@@ -74,21 +76,25 @@ type Table struct {
 	gate        *Gate
 	now         func() time.Time
 	finishBytes int64
-	budget      *Budget   // limits the memory of all fills
+	budget      *Budget   // limits the memory of all chunk buffers (fills)
 	buffers     sync.Pool // holds *[object.ChunkBytes]byte
 	sequences   sequences
-	transitions *machine.Counts // may be nil
+	transitions *machine.Counts // counts the state transitions of fetches, for tests; may be nil
 	work        sync.WaitGroup  // the goroutines of fetches
 
-	smallBodies, largeBodies share // for HoldBody
+	smallBodies, largeBodies share // the shares of the memory that HoldBody reserves from
 
-	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that name Table.mu as their guard
-	closed     bool
-	byKey      map[object.Hash]requests
-	unstored   unstored
-	behind     int64                            // the total weight of fills in the state leftBehind
-	herds      cache.LRU[versionKey, time.Time] // when several readers last wanted the same bytes of a version
-	skipped    cache.LRU[position, skip]        // skipped writes, by the start of their chunk
+	mu       sync.Mutex // guards the fields below, and the fields of ChunkFetch that name Table.mu as their guard
+	closed   bool
+	byKey    map[object.Hash]requests
+	unstored unstored
+	// behind is the memory, in bytes, of the buffers that are queued for the disk and that their fetches no longer wait
+	// for (the state leftBehind). See fill.weight.
+	behind int64
+	// herds records, for each version, when several readers last wanted the same bytes.
+	herds cache.LRU[versionKey, time.Time]
+	// skipped records the writes to the disk that were skipped, by the offset at which their chunk starts.
+	skipped    cache.LRU[position, skip]
 	inProgress int
 }
 
@@ -145,8 +151,9 @@ func (t *Table) start(f *ChunkFetch) error {
 	return nil
 }
 
-// remove takes a fetch that has ended out of the table. If S3 has refused the fetch's version, other fetches of this
-// version that were split are extended again (see outlive). The caller holds mu.
+// remove takes a fetch that has ended out of the table. If S3 has refused the fetch's version, no new GET can get that
+// version's bytes. Fetches of the same version that had handed later bytes to parallel GETs then take these bytes back
+// (see outlive). The caller holds mu.
 func (t *Table) remove(f *ChunkFetch) {
 	r := t.byKey[f.version.key]
 	r.chunks = slices.DeleteFunc(r.chunks, func(o *ChunkFetch) bool { return o == f })
@@ -171,9 +178,9 @@ func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
 
 // Load is a snapshot of a table's use of resources.
 type Load struct {
-	Runs        int   // chunk fetches in progress
-	InfoFetches int   // in progress
-	Readers     int   // summed over all fetches
+	Runs        int   // the number of chunk fetches in progress
+	InfoFetches int   // the number of info fetches in progress
+	Readers     int   // the number of readers, summed over all chunk fetches
 	Bytes       int64 // memory of chunks that are being fetched, or could not be stored
 }
 
@@ -198,7 +205,7 @@ func (t *Table) Load() Load {
 // reads are refused at once. Hits do not enter the gate, so they are served even when misses
 // are refused. Safe for concurrent use.
 type Gate struct {
-	max     atomic.Int64 // 0: no limit
+	max     atomic.Int64 // the most reads that may wait; 0 means no limit
 	waiting atomic.Int64
 	refused *metrics.Counter
 }

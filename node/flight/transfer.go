@@ -29,7 +29,7 @@ func (f *ChunkFetch) fetchChunks() error {
 		s.end = f.opened.Offset + f.opened.Length
 		s.use(f.opened, object.SourceOrigin, f.get.sent)
 	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
-		return nil // the byte was stored between the reader's check and the start of the fetch
+		return nil // nothing to fetch: the byte was stored after the reader had checked the store
 	}
 	f.shorten()
 	t := f.table
@@ -55,11 +55,12 @@ func (f *ChunkFetch) fetchChunks() error {
 // wakeBytes is how much of a chunk is read before its readers are woken.
 const wakeBytes = 128 << 10
 
-// fetchChunk reads and stores the fetch's part of the next chunk.
+// fetchChunk reads the next chunk and stores it. If the fetch covers only some blocks of that chunk, fetchChunk reads
+// only these blocks.
 func (f *ChunkFetch) fetchChunk(s *stream) error {
 	t := f.table
-	// The GET is sent before memory is reserved. S3's response may take long, and other buckets could not use the
-	// memory meanwhile.
+	// Send the GET before reserving memory. S3 may take long to respond, and memory that was reserved earlier would be
+	// unavailable to other buckets for all that time.
 	if err := s.open(); err != nil {
 		return err
 	}
@@ -88,11 +89,12 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 	return nil
 }
 
-// smallBody is the size of the largest object whose buffer is kept after the fetch, for the
-// readers that wait for it and for the hot set.
+// smallBody is the largest size at which an object counts as small. The buffer of a small object is kept after the
+// fetch, for the readers that wait for the object and for the hot set.
 const smallBody = store.HotMax
 
-// keep gives a complete fill to the store, and moves the fetch past it. took is how long its bytes took to arrive.
+// keep gives a complete buffer (fill) to the store, and moves the fetch past the buffer's bytes. took is how long these
+// bytes took to arrive.
 func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 	t := f.table
 	t.mu.Lock()

@@ -9,42 +9,44 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// Watch times the requests of a shared fetch, and replaces a request that is far slower than usual. Otherwise every
-// retry of a client would join the same bad connection. Only the time spent waiting for S3 counts, not pauses or waits
-// for this node's own limits. Watch also cancels the request of a body that has made no progress for Retry.StallLimit.
-// The zero value is ready to use. Safe for concurrent use.
+// Watch times the requests of a shared fetch, and replaces a request that is far slower than usual with a new request.
+// Without the replacement, a client that retries would join the same fetch, and so wait on the same bad connection.
+// Watch counts only the time spent waiting for S3, and not pauses or waits for this node's own limits. Watch also
+// cancels the request of a body that has made no progress for Retry.StallLimit. The zero value is ready to use. Safe
+// for concurrent use.
 type Watch struct {
 	// Priority is the priority of the watched requests.
 	Priority object.Priority
-	// isOnlyGet is true if the body cannot be resumed. A slow request is then replaced only for new readers, who get a
-	// new fetch. That fetch is their first attempt, and not a retry.
+	// isOnlyGet is true if the body cannot be resumed. The current readers then stay with a slow request, and only new
+	// readers get a new fetch. The new fetch is the first attempt of these new readers, so it is allowed even if
+	// retries are disabled.
 	isOnlyGet bool
 
 	mu       sync.Mutex
 	retries  *Retries
 	timer    *time.Timer
-	isArmed  bool  // the timer will call look
-	replaced int   // how many replacements were started
-	stall    stall // counts the waits for S3 and for retries
+	isArmed  bool  // true while the timer is set to call the method look
+	replaced int   // how many replacement requests were started
+	stall    stall // how long the body has waited for S3 and for retries without progress
 
-	// The phase in progress:
+	// The following fields describe the phase in progress, which is the wait for the header or for the body.
 
-	stop func() // ends the request; nil between phases
-	// replace starts a replacement without blocking. If it is nil, the request is neither replaced nor used as a timing
-	// sample.
+	stop func() // cancels the request; nil between phases
+	// replace starts a second request to replace the slow one, and does not block. If replace is nil, the request is
+	// never replaced, and its duration is not recorded as a sample of the bucket's usual speed.
 	replace func()
 	phase   phase
-	allowed time.Duration // see speeds.allowed
+	allowed time.Duration // how long the phase may take before the request is overdue; see speeds.allowed
 	isKnown bool
 	since   time.Time     // when the present wait began; zero if there is none
-	lag     time.Duration // the time beyond the allowed time, before the present wait began
-	isAsked bool          // a new reader has arrived while the request was overdue
-	waited  time.Duration // waiting time in the sample that is being collected
-	bytes   int64         // bytes in that sample
+	lag     time.Duration // how far the request was overdue when the present wait began
+	isAsked bool          // true if a new reader has arrived while the request was overdue
+	waited  time.Duration // the waiting time since the last sample of the body's speed was recorded
+	bytes   int64         // the bytes received since that sample was recorded
 }
 
-// begin starts to time one phase of a request: the wait for the header, or the transfer of the body. stop and replace
-// are called with the watch's lock held.
+// begin starts to time one phase of a request: the wait for the header, or the transfer of the body. The function stop
+// cancels the request, and the function replace starts a second request. Both are called with w.mu held.
 func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	allowed, isKnown := r.speeds.allowed(p)
 	w.mu.Lock()
@@ -142,7 +144,7 @@ func (w *Watch) look(isArrival bool) {
 		return
 	}
 	if !isArrival {
-		if w.isArmed = false; !w.since.IsZero() { // a request that has paused or is queued needs no timer
+		if w.isArmed = false; !w.since.IsZero() { // restart the timer, unless the request is paused or queued
 			w.arm()
 		}
 	}
@@ -154,10 +156,10 @@ func (w *Watch) look(isArrival bool) {
 	}
 }
 
-// replaceIfDue starts a replacement request if the current request has exceeded its allowed time by enough. The caller
+// replaceIfDue starts a replacement request if the current request is overdue by a large enough margin. The caller
 // holds mu.
 func (w *Watch) replaceIfDue(isArrival bool) {
-	if !w.isKnown && w.phase == headerPhase { // concurrent requests may have added samples meanwhile
+	if !w.isKnown && w.phase == headerPhase { // look again: concurrent requests may have measured the usual time
 		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
 	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
@@ -192,26 +194,28 @@ const (
 )
 
 const (
-	// farBehind sets the time that a request is allowed: a request is overdue when it takes more than farBehind times
-	// the bucket's usual time.
+	// farBehind defines when a request is too slow: a request is overdue when it takes more than farBehind times the
+	// bucket's usual time.
 	farBehind = 8
-	// The usual time is the median of the last keptSamples samples. It counts as known once at least knownSamples
-	// samples exist.
+	// The usual time of a bucket's requests is the median of the last keptSamples measured durations. The usual time
+	// counts as known once at least knownSamples durations have been measured.
 	keptSamples, knownSamples = 31, 4
 )
 
-// speeds tracks how long a bucket's S3 usually takes, and decides whether a request that is far slower is replaced. The
-// zero value is ready to use. Safe for concurrent use.
+// speeds tracks how long a bucket's S3 usually takes, and decides whether a request that is far slower than usual is
+// replaced with a new request. The zero value is ready to use. Safe for concurrent use.
 type speeds struct {
 	mu      sync.Mutex
 	byPhase [phases]struct {
-		samples [keptSamples]time.Duration // a ring buffer
+		samples [keptSamples]time.Duration // the most recent durations, in a ring buffer
 		count   int
 		median  time.Duration
-		good    time.Time // when the last sample within the allowed time was added
+		good    time.Time // when a request last completed the phase within the allowed time
 	}
-	nextTrial  time.Time
-	trialPause time.Duration // the pause after the last trial; 0 if a replacement was fast
+	nextTrial time.Time
+	// trialPause is the pause between trials, which are replacements that are sent although S3 may be slow for all
+	// requests (see mayReplace). It is reset to 0 when a replacement was fast.
+	trialPause time.Duration
 }
 
 // allowed returns how long a phase of a request may take before the request is overdue, and whether the phase's usual
@@ -248,9 +252,9 @@ func (s *speeds) add(p phase, took time.Duration, isReplacement bool) {
 	}
 }
 
-// mayReplace reports whether to replace a request that has exceeded its allowed time by lag. It returns true if another
-// request was fast within the last lag/2. Otherwise S3 may be slow for all requests, so mayReplace allows only an
-// occasional replacement, as a trial.
+// mayReplace reports whether to replace a slow request with a new request. lag is the time by which the slow request is
+// overdue. If another request was fast within the last lag/2, S3 is not slow in general, and mayReplace returns true.
+// Otherwise S3 may be slow for all requests, so mayReplace allows only an occasional replacement, as a trial.
 func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -266,7 +270,7 @@ func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	return true
 }
 
-// perChunk returns how long one chunk takes, given that bytes took d.
+// perChunk returns how long one chunk takes to arrive, if the given number of bytes took the time d.
 func perChunk(d time.Duration, bytes int64) time.Duration {
 	return time.Duration(float64(d) * object.ChunkBytes / float64(bytes))
 }

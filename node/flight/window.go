@@ -9,8 +9,9 @@ import (
 	"rookery/store"
 )
 
-// This file decides how far fetches run ahead of a reader. Many readers ask for the rest of an object and use little of
-// it, so this distance, called the reader's window, begins small and grows with what the reader has consumed.
+// This file decides how far fetches run ahead of a reader. That distance is called the reader's window. Many readers
+// ask for the rest of an object and use little of it, so the window begins small, and grows with the number of bytes
+// that the reader has consumed.
 
 const (
 	// minWindow and maxWindow limit the missing bytes that are fetched ahead of one reader.
@@ -18,21 +19,23 @@ const (
 	maxWindow = 32 << 20
 	// windowSpan is how far ahead a reader looks for gaps between stored bytes, as a multiple of its window size.
 	windowSpan = 8
-	// maxGaps is how many gaps are fetched side by side for one reader.
+	// maxGaps is how many gaps (ranges of missing bytes) may be fetched in parallel for one reader.
 	maxGaps = 8
 )
 
 // window holds the fetches that a Body has joined, and how far the Body needs them to run.
 type window struct {
-	// joined is nil until the first fetch. It is a pointer because Body is comparable in the released API.
+	// joined lists the fetches that the Body has joined, and is nil until the first. It is a pointer because a slice
+	// field would make Body incomparable, and Body is comparable in the released API.
 	joined *[]*ChunkFetch
 	// isOpen is true once the reader has needed a fetch. Until then nothing is fetched ahead, because the reader may
-	// leave before its first gap.
+	// disconnect before it reaches any missing bytes.
 	isOpen bool
-	// hasParts is true if parts are being prefetched for this reader. A long GET would overlap these parts.
+	// hasParts is true if parts of the object are being prefetched for this reader. The window then starts no fetches
+	// itself, because a long GET would overlap the prefetched parts.
 	hasParts bool
-	moveAt   int64 // the reader's position at which the window moves on
-	reach    int64 // the end of the farthest range that the reader has wanted
+	moveAt   int64 // the window moves forward when the reader reaches this offset
+	reach    int64 // the highest offset up to which the reader has asked fetches to run
 	stored   struct{ from, to int64 }
 	kept     *store.Window
 }
@@ -44,7 +47,7 @@ func (w *window) fetches() []*ChunkFetch {
 	return *w.joined
 }
 
-// addFetch records a fetch that the reader has joined, and reports whether it is a new one.
+// addFetch records a fetch that the reader has joined, and reports whether the reader had not joined that fetch before.
 func (b *Body) addFetch(f *ChunkFetch) bool {
 	w := &b.window
 	if slices.Contains(w.fetches(), f) {
@@ -56,7 +59,7 @@ func (b *Body) addFetch(f *ChunkFetch) bool {
 	return true
 }
 
-// leaveBefore leaves the fetches that end at or before pos.
+// leaveBefore removes the reader from the fetches that end at or before pos.
 func (w *window) leaveBefore(pos int64) {
 	if w.joined == nil {
 		return
@@ -78,9 +81,9 @@ func (w *window) close() {
 	w.joined, w.kept, w.isOpen = nil, nil, false
 }
 
-// hesitate delays the fetch of the first gap if the reader has asked for all remaining bytes and has so far read only
-// stored bytes. The bytes read so far may still be in socket buffers, and the client may disconnect before it needs the
-// missing bytes.
+// hesitate waits briefly before the body fetches its first missing bytes. It does so if the reader has asked for all
+// remaining bytes, and has so far read only stored bytes. The bytes read so far may still be in socket buffers, so the
+// client may yet disconnect without needing the missing bytes. In that case the wait saves a GET.
 func (b *Body) hesitate() error {
 	p := &b.part
 	if b.window.isOpen || b.unreadable || b.tries > 0 || b.pos == p.From || p.Consumed > 0 ||
@@ -90,10 +93,11 @@ func (b *Body) hesitate() error {
 	return pause.For(b.ctx, timing.Hesitation)
 }
 
-// EndBeforeGap shortens a new body so that it ends at its first gap, if the body begins with stored bytes and the
-// reader has asked for all remaining bytes. It returns the body's end. EndBeforeGap is meant for a reader on another
-// node. The socket buffers to that node absorb several MiB that its client may never read, so the gap might be fetched
-// for nothing. The other node requests the rest when its client reaches the gap.
+// EndBeforeGap shortens a new body so that it ends before its first missing bytes (a gap), and returns the body's end.
+// It does so only if the body begins with stored bytes, and the reader has asked for all remaining bytes. EndBeforeGap
+// is meant for a reader on another node. The socket buffers to that node absorb several MiB that the node's client may
+// never read, so without the shortening the gap might be fetched for nothing. The other node requests the rest when its
+// client reaches the gap.
 func (b *Body) EndBeforeGap() int64 {
 	p := &b.part
 	if b.window.isOpen || p.Consumed > 0 {
@@ -129,8 +133,9 @@ func (b *Body) moveWindow() {
 	w.moveAt = b.pos + size/2
 }
 
-// want lets fetches deliver up to the given number of missing bytes before offset end. If a fetch would then have at
-// most rest bytes left, that fetch reads these remaining bytes too.
+// want lets fetches run ahead of the reader. The parameter bytes is how many missing bytes they may deliver, and end is
+// the offset before which these bytes must lie. If a fetch would then have at most rest bytes left, that fetch reads
+// its remaining bytes too.
 func (b *Body) want(bytes, end, rest int64) {
 	for at := b.pos; bytes > 0 && at < end; {
 		f := b.fetchAt(at)
@@ -160,7 +165,8 @@ func (b *Body) fetchAt(offset int64) *ChunkFetch {
 	return nil
 }
 
-// nextGap returns the first byte of [from, to) that is not stored, or to.
+// nextGap returns the offset of the first byte in [from, to) that is not stored. If all these bytes are stored, it
+// returns the end of the range.
 func (b *Body) nextGap(from, to int64) int64 {
 	known := &b.window.stored
 	if from < known.from || from > known.to {

@@ -9,14 +9,16 @@ import (
 	"rookery/store"
 )
 
-// This file implements write-behind for fills. A fetch continues as soon as the store has queued its fill, as long as
-// the queued fills take at most a quarter of the memory. Above this limit the fetch waits for the write, unless the
-// disk hangs or the write can be skipped.
+// This file implements write-behind for fills, the memory buffers of fetched chunks. A fetch normally continues as soon
+// as the store has queued its fill for writing. If the queued fills would take more than a quarter of the memory, the
+// fetch waits for the write instead. It stops waiting if the disk hangs, or if the write can be skipped.
 
 const (
-	// leastWeight is the minimum number of bytes that a queued fill counts as. It includes the store's overhead.
+	// leastWeight is the minimum number of bytes that a buffer counts as while it is queued for writing. The minimum
+	// accounts for the store's own overhead for each write.
 	leastWeight = 4 << 10
-	// maxHerds limits the number of versions for which the table records a herd: several readers of the same bytes.
+	// maxHerds limits the size of Table.herds, which records the versions whose bytes several readers have wanted at
+	// once.
 	maxHerds = 1024
 	// maxSkipped limits the number of chunks for which the table records a skipped write.
 	maxSkipped = 4096
@@ -28,11 +30,11 @@ type writeState uint8
 const (
 	// awaited: the write is queued, and the fetch is waiting for it.
 	awaited writeState = iota
-	// leftBehind: the write is queued, and the fetch has continued. The fill is counted in Table.behind.
+	// leftBehind: the write is queued, and the fetch has continued. The buffer's memory is counted in Table.behind.
 	leftBehind
 	// written: the store has the bytes, and the buffer is free.
 	written
-	// refused: the store has not written the bytes. The fill is kept in Table.unstored.
+	// refused: the store has not written the bytes. The buffer stays in memory for a while, in Table.unstored.
 	refused
 )
 
@@ -40,11 +42,13 @@ func (fl *fill) chunkStart() int64 { return fl.from - fl.from%object.ChunkBytes 
 
 func (fl *fill) weight() int64 { return max(fl.to-fl.from, leastWeight) }
 
-// store queues a fill for writing, and reports whether readers can find it in the store.
+// store queues a complete buffer (fill) for writing to the disk, and reports whether readers can find its bytes in the
+// store.
 func (f *ChunkFetch) store(fl *fill) bool {
 	t := f.table
-	// A purged chunk must not replace a newer chunk. Without a strong ETag, no other fetch can write this version, so
-	// even a purged chunk is stored, for the readers that arrived before the purge.
+	// Do not store a purged chunk, because it could replace a newer chunk. The exception is a version without a strong
+	// ETag (singleGet), which no other fetch can write. Its chunks are stored even if purged, for the readers that
+	// arrived before the purge.
 	if !f.singleGet && purge.DeadUnder(fl.purgeIndex, t.node.Floor(f.key, f.info)) {
 		f.endWrite(fl, ErrPurged)
 		return false
@@ -59,7 +63,9 @@ func (f *ChunkFetch) store(fl *fill) bool {
 		case state != awaited:
 			return state != refused
 		case !t.store.Accepts(f.key, f.pin.Size), t.ctx.Err() != nil:
-			isForced = !w.Cancel() // a write that has begun cannot be taken back
+			// The disk is failing or the node is closing, so cancel the write. A write that has begun cannot be
+			// cancelled; the fetch then continues without waiting for it.
+			isForced = !w.Cancel()
 		case maySkip && w.Skip():
 			t.mu.Lock()
 			t.skipped.Add(position{f.version, fl.chunkStart()}, skip{fl.from, fl.to, t.now()})
@@ -73,15 +79,15 @@ func (f *ChunkFetch) store(fl *fill) bool {
 	}
 }
 
-// leaveBehind lets the fetch continue before a fill is written, if there is enough memory or isForced is set. If the
-// fetch must keep waiting, maySkip says whether the write may be skipped, and wake is closed at the fetch's next
-// change.
+// leaveBehind lets the fetch continue before the buffer fl is written to the disk, if there is enough memory or
+// isForced is set. It returns the state of the write. If that state is awaited, the fetch must keep waiting: maySkip
+// then says whether the write may be skipped, and wake is closed at the fetch's next change.
 func (f *ChunkFetch) leaveBehind(fl *fill, isForced bool) (state writeState, maySkip bool, wake <-chan struct{}) {
 	t := f.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// If the GET cannot be resumed, the fetch waits for each write but the last. It must notice at once when the disk
-	// refuses a chunk, so that it does not run ahead of its readers.
+	// If the GET cannot be resumed, the fetch waits for every write except the last. A chunk that the disk refuses
+	// cannot be fetched again, so the fetch must notice the refusal at once, and must not run ahead of its readers.
 	mustWait := f.singleGet && fl.to < f.pin.Size
 	mayMoveOn := fl.write == awaited && !mustWait && t.behind+fl.weight() <= t.budget.max/4
 	mustMoveOn := fl.write == awaited && isForced
@@ -100,7 +106,7 @@ func (f *ChunkFetch) leaveBehind(fl *fill, isForced bool) (state writeState, may
 func (f *ChunkFetch) endWrite(fl *fill, err error) {
 	t := f.table
 	if err == nil {
-		defer t.free(fl) // runs after mu is unlocked, because free waits for readers that are copying
+		defer t.free(fl) // runs after mu is unlocked: free waits for readers to finish copying
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,14 +123,15 @@ func (f *ChunkFetch) endWrite(fl *fill, err error) {
 	t.trimUnstored()
 }
 
-// disown stops charging a bucket for a fill that its fetch no longer holds. The caller holds mu.
+// disown moves the memory of a buffer from its bucket's account to the account "", which belongs to no bucket. It is
+// called when the fetch no longer holds the buffer. The caller holds mu.
 func (t *Table) disown(fl *fill) {
 	t.budget.Move(fl.bucket, "", fl.to-fl.from)
 	fl.bucket = ""
 }
 
-// isReceived reports whether the fetch's reader no longer needs a fill. This always holds for a small object, whose
-// readers get the bytes directly from the fetch. The caller holds Table.mu.
+// isReceived reports whether the fetch's readers no longer need the buffer fl. That is always true for a small object,
+// because its readers get the bytes directly from the fetch. The caller holds Table.mu.
 func (f *ChunkFetch) isReceived(fl *fill) bool {
 	d := &f.demand
 	isAbandoned := d.readers == 0 && (d.isReached || !f.readAhead)
@@ -153,10 +160,10 @@ type skip struct {
 	at       time.Time
 }
 
-// hasHerd reports whether several readers want the same bytes of this fetch, or recently wanted the same bytes of its
-// version. Such readers are called a herd. Herds are recorded for the whole version, because each new fetch starts with
-// only the herd's first reader. If that reader leaves before the second reader arrives, the write to the disk is
-// skipped. A fetch of bytes whose write was recently skipped therefore also counts as a herd. The caller holds
+// hasHerd reports whether the fetch has a herd, which means that several readers want the same bytes. A recent herd on
+// another fetch of the same version counts too, because each new fetch starts with only the first of the herd's
+// readers. If that first reader leaves before the second reader arrives, the herd goes unnoticed and the write to the
+// disk is skipped. A fetch of bytes whose write was recently skipped therefore also counts as a herd. The caller holds
 // Table.mu.
 func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	t, now := f.table, f.table.now()
@@ -170,12 +177,12 @@ func (f *ChunkFetch) hasHerd(fl *fill) bool {
 	return f.demand.isHerd || hadHerdLately
 }
 
-// diskMotive is the reason that is counted for a GET if the disk is to blame: an earlier write of the bytes was
-// skipped, or the disk will refuse them.
+// diskMotive is the reason under which a GET is counted if the disk has caused that GET: an earlier write of the bytes
+// was skipped, or the disk will refuse the bytes.
 var diskMotive = &object.Motive{Cause: object.CauseDisk, Rules: new(object.Freshness)}
 
-// prewarmMotive is the reason that is counted for a GET if its object is being prewarmed. This includes parts that are
-// fetched ahead, whose request kind does not identify them as prewarming.
+// prewarmMotive is the reason under which a GET is counted if its object is being prewarmed. It also applies to the
+// object's prefetched parts, although their request kind does not identify them as prewarming.
 var prewarmMotive = &object.Motive{Cause: object.CausePrewarm, Rules: new(object.Freshness)}
 
 // motive returns the reason for a GET that begins at offset, or nil for an ordinary miss.
