@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -40,12 +39,7 @@ func startNodes(t *testing.T, o nodes.Options) []*nodes.Process {
 	t.Helper()
 	o.MemoryMiB, o.DiskMiB = 64, 512
 	all := nodes.Run(t, o)
-	for _, n := range all {
-		patiently.Until(t, n.Name+" has a lease", func() bool {
-			var view struct{ Lease struct{ Held bool } }
-			return json.Unmarshal(asOperator("GET", "/admin/cluster", "").send(n.Admin).Body, &view) == nil && view.Lease.Held
-		})
-	}
+	nodes.AwaitLeases(t, all...)
 	return all
 }
 
@@ -74,7 +68,7 @@ func asRoot(method, target string) *request {
 }
 
 func asOperator(method, path, body string) *request {
-	return &request{method: method, path: path, body: body, header: http.Header{"Authorization": {"Bearer bench"}}}
+	return &request{method: method, path: path, body: body, header: http.Header{"Authorization": {"Bearer " + nodes.AdminToken}}}
 }
 
 func (r *request) with(body string) *request {

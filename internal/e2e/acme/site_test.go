@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -60,7 +59,7 @@ func newSite(t *testing.T, lifetime time.Duration) *site {
 	testkit.Must(t, err)
 	t.Cleanup(func() { s.origin.Close() })
 	s.ca = startPebble(t, s.balancer.Addr().(*net.TCPAddr).Port, lifetime)
-	s.options = nodes.Options{Program: program, Dir: t.TempDir(), OriginURL: s.origin.URL, Bucket: "b", MemoryMiB: 128, DiskMiB: 1024}
+	s.options = nodes.Options{Program: program, Dir: t.TempDir(), OriginURL: s.origin.URL, Bucket: "b"}
 	return s
 }
 
@@ -68,16 +67,8 @@ func newSite(t *testing.T, lifetime time.Duration) *site {
 func (s *site) start(count int, keys string) {
 	s.t.Helper()
 	s.options.Nodes, s.options.Server = count, func(int) string { return ", tls: {" + keys + "}" }
-	var err error
-	s.nodes, err = nodes.Start(s.t.Context(), s.options)
+	s.nodes = nodes.Run(s.t, s.options)
 	close(s.started)
-	s.t.Cleanup(func() {
-		for _, n := range s.nodes {
-			_ = n.Kill() // it may have ended
-			nodes.ShowIfFailed(s.t, n.LogFile())
-		}
-	})
-	testkit.Must(s.t, err)
 }
 
 // prober accepts any certificate, as balancers and kubelet do.
@@ -142,13 +133,11 @@ func (s *site) admin(n *nodes.Process, path string) web.Response {
 	return get(prober, "http://"+n.Admin+path)
 }
 
-func (s *site) file(n *nodes.Process) string { return filepath.Join(s.options.Dir, n.Name+".yaml") }
-
 // edit replaces a text in a node's configuration.
 func (s *site) edit(n *nodes.Process, from, to string) {
 	s.t.Helper()
-	text := testkit.ReadFile(s.t, s.file(n))
-	testkit.Must(s.t, os.WriteFile(s.file(n), bytes.Replace(text, []byte(from), []byte(to), 1), 0o600))
+	text := testkit.ReadFile(s.t, n.ConfigFile())
+	testkit.Must(s.t, os.WriteFile(n.ConfigFile(), bytes.Replace(text, []byte(from), []byte(to), 1), 0o600))
 }
 
 func (s *site) restart(n *nodes.Process) {

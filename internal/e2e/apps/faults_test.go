@@ -99,7 +99,7 @@ func (w *world) senderOf(q meter.Request) (int, error) {
 		return 0, err
 	}
 	i := slices.IndexFunc(w.members, func(m member) bool {
-		return strings.Contains(socket, fmt.Sprintf("pid=%d,", m.child.Cmd.Process.Pid))
+		return strings.Contains(socket, fmt.Sprintf("pid=%d,", m.Pid()))
 	})
 	if i < 0 {
 		return 0, fmt.Errorf("no node has the socket %s:\n%s", q.Sender, socket)
@@ -117,19 +117,19 @@ func leaseOf(t *testing.T, m member) time.Duration {
 
 // faultOf returns a function that strikes a node. Only a stall ends before the test does.
 func (w *world) faultOf(t *testing.T, fault string) func(victim int) {
-	strike := func(victim int) error { return w.members[victim].child.Kill() }
+	strike := func(victim int) error { return w.members[victim].Kill() }
 	switch fault {
 	case stalled:
 		strike = func(victim int) error {
-			child := w.members[victim].child
-			time.AfterFunc(10*time.Second, func() { child.Signal(syscall.SIGCONT) }) // two leases
-			return child.Signal(syscall.SIGSTOP)
+			node := w.members[victim]
+			time.AfterFunc(10*time.Second, func() { node.Signal(syscall.SIGCONT) }) // two leases
+			return node.Signal(syscall.SIGSTOP)
 		}
 	case cutOff:
 		if os.Getuid() != 0 {
 			t.Skip("nft needs root")
 		}
-		table := fmt.Sprint("rookery_apps_", w.members[0].child.Cmd.Process.Pid)
+		table := fmt.Sprint("rookery_apps_", w.members[0].Pid())
 		t.Cleanup(func() { exec.Command("nft", "delete", "table", "ip", table).Run() })
 		strike = func(victim int) error {
 			nft := exec.Command("nft", "-f", "-")

@@ -57,10 +57,9 @@ type world struct {
 	members         []member
 }
 
-// member is a node with its process, and its addresses for the other nodes.
+// member is a node with its addresses for the other nodes.
 type member struct {
 	*nodes.Process
-	child        *nodes.Child
 	gossip, peer string
 }
 
@@ -70,10 +69,7 @@ type balancer func(t *testing.T, w *world, upstreams []string)
 // newWorld starts the processes, which end with the test.
 func newWorld(t *testing.T, buckets []string, start balancer) *world {
 	t.Helper()
-	w := &world{program: os.Getenv("ROOKERY_APPS"), tools: os.Getenv("ROOKERY_APPS_TOOLS")}
-	if w.program == "" || w.tools == "" {
-		t.Skip("ROOKERY_APPS and ROOKERY_APPS_TOOLS name no program and no directory of tools: see make test-apps")
-	}
+	w := &world{program: testkit.Env(t, "ROOKERY_APPS", "test-apps"), tools: testkit.Env(t, "ROOKERY_APPS_TOOLS", "test-apps")}
 	var err error
 	w.page, err = manual.Read("../../../docs/reference/applications.md")
 	testkit.Must(t, err)
@@ -132,14 +128,16 @@ func (w *world) startNodes(t *testing.T, buckets []string) (addresses []string) 
 		node := moveToLoopback(t, file, gossip[i], gossip)
 		serve := exec.Command(w.program, "serve", "--config", file)
 		if os.Getuid() == 0 {
-			serve = exec.Command("setpriv", append([]string{"--regid", strconv.Itoa(firstGroup + i), "--keep-groups"}, serve.Args...)...)
+			// A change of the group would clear the signal that ends the node with the test's process.
+			flags := []string{"--regid", strconv.Itoa(firstGroup + i), "--keep-groups", "--pdeathsig", "keep"}
+			serve = exec.Command("setpriv", append(flags, serve.Args...)...)
 		}
 		serve.Env = []string{
 			"AWS_ACCESS_KEY_ID=" + minioAccess, "AWS_SECRET_ACCESS_KEY=" + minioSecret, "AWS_EC2_METADATA_DISABLED=true",
 			"GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 		}
-		node.child = nodes.Background(t, serve)
-		node.child.AwaitListener(t, node.Client)
+		testkit.Must(t, node.Exec(serve))
+		node.AwaitListener(t, node.Client)
 		w.members, addresses = append(w.members, node), append(addresses, node.Client)
 	}
 	for _, node := range w.members {
@@ -151,7 +149,7 @@ func (w *world) startNodes(t *testing.T, buckets []string) (addresses []string) 
 
 // checkNoFalseAlarm checks that a node has not reported a writer that bypasses the cluster, because there is none.
 func checkNoFalseAlarm(t *testing.T, node member) {
-	if !node.child.Running() && node.child.Cmd.ProcessState.ExitCode() < 0 {
+	if !node.Running() && node.Cmd.ProcessState.ExitCode() < 0 {
 		return // the test has killed it
 	}
 	if count, err := node.Metric(context.Background(), "rookery_unseen_changes_total"); err != nil || count != 0 {
@@ -165,7 +163,7 @@ func moveToLoopback(t *testing.T, file, gossip string, join []string) member {
 	var config map[string]any
 	testkit.Must(t, yaml.Unmarshal(testkit.ReadFile(t, file), &config))
 	set := func(section, key string, value any) { config[section].(map[string]any)[key] = value }
-	node := member{Process: &nodes.Process{Client: ports.Address(t), Admin: ports.Address(t)}, gossip: gossip, peer: ports.Address(t)}
+	node := member{Process: nodes.Custom(t, filepath.Base(file), ports.Address(t), ports.Address(t)), gossip: gossip, peer: ports.Address(t)}
 	for section, address := range map[string]string{"server": node.Client, "admin": node.Admin} {
 		host, port, _ := net.SplitHostPort(address)
 		number, err := strconv.Atoi(port)

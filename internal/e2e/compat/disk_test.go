@@ -9,7 +9,6 @@ import (
 	"rookery/admin"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
-	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -171,7 +170,7 @@ func (d *disk) holds() {
 	}
 	d.purged = nil // the disk has S3's versions of them now
 	for _, metric := range []string{"rookery_corrupt_records_total", "rookery_index_resets_total", "rookery_disk_errors_total"} {
-		sum, err := (&nodes.Process{Admin: d.address + ":9080"}).Metric(d.t.Context(), metric)
+		sum, err := d.process.Metric(d.t.Context(), metric)
 		if err != nil || sum != 0 {
 			d.t.Errorf("%s: %s is %v, %v", d.running.name, metric, sum, err)
 		}

@@ -87,7 +87,7 @@ func (m *mixed) elect(want build) {
 		if m.all[at].running == want {
 			return
 		}
-		m.all[at].kill()
+		testkit.Must(m.t, m.all[at].process.Kill())
 		m.leader(m.all[(at+1)%members], m.all[at])
 		m.all[at].start(m.all[at].running)
 	}

@@ -78,7 +78,7 @@ func (m *mixed) causeSnapshots() {
 	for _, n := range m.all {
 		testkit.Until(m.t, "a snapshot at "+n.name, func() bool {
 			n.purge(string(order))
-			return strings.Contains(read(m.t, n.log), "snapshot complete")
+			return strings.Contains(read(m.t, n.process.LogFile()), "snapshot complete")
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"rookery/internal/testkit"
-	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -31,7 +30,7 @@ func (l *lab) hops(t *testing.T) {
 			}
 			readLargeAcross(t, s3, all)
 			for _, n := range all {
-				got, err := (&nodes.Process{Admin: n.address + ":9080"}).Metric(t.Context(), "rookery_peer_unchecked_bytes_total")
+				got, err := n.process.Metric(t.Context(), "rookery_peer_unchecked_bytes_total")
 				if err != nil || got > 0 != hop.unchecked {
 					t.Errorf("%s, %s, counts %v unchecked bytes (%v), want any: %t", n.name, n.running.name, got, err, hop.unchecked)
 				}

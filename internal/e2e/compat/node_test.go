@@ -4,13 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -31,9 +29,9 @@ const (
 type node struct {
 	t             *testing.T
 	name, address string
-	file, log     string
+	file          string
 	running       build
-	process       *nodes.Child // nil if it has never run
+	process       *nodes.Process
 }
 
 // address returns a loopback address that only this process uses, so that nodes can keep their ports.
@@ -46,7 +44,8 @@ func address(index int) string {
 func newNode(t *testing.T, index int, more, buckets string) *node {
 	t.Helper()
 	dir, name := t.TempDir(), fmt.Sprintf("rook-%d", index)
-	n := &node{t: t, name: name, address: address(index), file: filepath.Join(dir, "rookery.yaml"), log: filepath.Join(dir, name+".log")}
+	n := &node{t: t, name: name, address: address(index), file: filepath.Join(dir, "rookery.yaml")}
+	n.process = nodes.Custom(t, name, n.address+":8080", n.address+":9080")
 	text := fmt.Sprintf(`
 node: {name: %s, data_dir: %q}
 admin: {address: %[3]s, port: 9080, token: %s}
@@ -54,10 +53,6 @@ cache: {memory: 128MiB, disk: 1GiB}
 %sbuckets:
 %s`, name, filepath.Join(dir, "data"), n.address, token, more, buckets)
 	testkit.Must(t, os.WriteFile(n.file, []byte(text), 0o600))
-	t.Cleanup(func() {
-		n.kill()
-		nodes.ShowIfFailed(t, n.log)
-	})
 	return n
 }
 
@@ -74,54 +69,29 @@ func (n *node) configure(old, with string) {
 // start runs the node on its disk. The node dies with the test process, however that ends.
 func (n *node) start(b build) {
 	n.t.Helper()
-	process, err := nodes.Launch(exec.Command(b.program, "serve", "--config", n.file), n.log)
-	testkit.Must(n.t, err)
-	n.running, n.process = b, process
+	testkit.Must(n.t, n.process.Exec(exec.Command(b.program, "serve", "--config", n.file)))
+	n.running = b
 }
 
 // stop ends the node with SIGTERM.
 func (n *node) stop() {
 	n.t.Helper()
-	if err := n.process.Signal(syscall.SIGTERM); err != nil {
+	if err := n.process.Terminate(n.t.Context()); err != nil {
 		n.t.Fatalf("%s, %s: %v", n.name, n.running.name, err)
-	}
-	select {
-	case <-n.process.Ended:
-	case <-time.After(awaitTimeout):
-		n.t.Fatalf("%s, %s, does not end", n.name, n.running.name)
-	}
-	if code := n.process.Cmd.ProcessState.ExitCode(); code != 0 {
-		n.t.Errorf("%s, %s, ended with %v", n.name, n.running.name, n.process.Cmd.ProcessState)
-	}
-}
-
-func (n *node) kill() {
-	if n.process != nil {
-		_ = n.process.Kill() // it may have ended by itself
 	}
 }
 
 // serves waits until the node is ready, sees count ready nodes and holds a lease.
 func (n *node) serves(count int) {
 	n.t.Helper()
-	testkit.Until(n.t, fmt.Sprintf("%s, %s, ready and leased among %d", n.name, n.running.name, count), func() bool {
-		if !n.process.Running() {
-			n.t.Fatalf("%s, %s, ended: %v", n.name, n.running.name, n.process.Cmd.ProcessState)
-		}
+	n.process.Until(n.t, fmt.Sprintf("%s, %s, ready and leased among %d", n.name, n.running.name, count), func() bool {
 		return n.ready(n.t.Context()) && n.sees(count)
 	})
 }
 
 // ready polls the node as a load balancer does.
 func (n *node) ready(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
-	defer cancel()
-	response, err := n.do(ctx, http.MethodGet, n.public("/ready"), "")
-	if err != nil {
-		return false
-	}
-	response.Body.Close()
-	return response.StatusCode == http.StatusOK
+	return try(ctx, http.MethodGet, n.public("/ready"), "").Status == http.StatusOK
 }
 
 func (n *node) sees(count int) bool {
@@ -137,8 +107,8 @@ func (n *node) sees(count int) bool {
 	return count == 0
 }
 
-func (n *node) public(path string) string    { return "http://" + n.address + ":8080" + path }
-func (n *node) operators(path string) string { return "http://" + n.address + ":9080" + path }
+func (n *node) public(path string) string    { return "http://" + n.process.Client + path }
+func (n *node) operators(path string) string { return "http://" + n.process.Admin + path }
 
 // operatorsClient does not reuse connections, because nodes may exit between two requests.
 var operatorsClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -147,21 +117,21 @@ func (n *node) do(ctx context.Context, method, url, body string) (*http.Response
 	return web.Open(ctx, operatorsClient.Do, method, url, web.Body(body), web.Bearer(token))
 }
 
+// try is do, but reads the response. The status is 0 if there is none in time.
+func try(ctx context.Context, method, url, body string) web.Response {
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	defer cancel()
+	return web.Try(ctx, operatorsClient.Do, method, url, web.Body(body), web.Bearer(token))
+}
+
 // callAdmin sends a request to the admin listener and decodes the answer into to. It returns the status, or 0 if
 // there is no answer.
 func (n *node) callAdmin(method, path, body string, to any) int {
-	ctx, cancel := context.WithTimeout(n.t.Context(), awaitTimeout)
-	defer cancel()
-	response, err := n.do(ctx, method, n.operators(path), body)
-	if err != nil {
+	got := try(n.t.Context(), method, n.operators(path), body)
+	if got.Err != nil || json.Unmarshal(got.Body, to) != nil {
 		return 0
 	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil || json.Unmarshal(text, to) != nil {
-		return 0
-	}
-	return response.StatusCode
+	return got.Status
 }
 
 // idle reports whether the node has no request to S3 in progress.

@@ -58,5 +58,5 @@ func (l *lab) ownLists(t *testing.T) {
 
 func (n *node) metric(name string) float64 {
 	n.t.Helper()
-	return nodes.Sum(n.t, name, &nodes.Process{Admin: n.address + ":9080"})
+	return nodes.Sum(n.t, name, n.process)
 }

@@ -43,7 +43,7 @@ var oneAnswer = &http.Client{
 
 func (q request) send(t *testing.T, url string) *http.Response {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), q.method, url, strings.NewReader(q.body))
+	r, err := web.NewRequest(t.Context(), q.method, url, web.Body(q.body))
 	testkit.Must(t, err)
 	for line := range strings.Lines(q.header) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")

@@ -8,7 +8,6 @@ import (
 	"rookery/admin"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
-	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -40,7 +39,7 @@ func (l *lab) trees(t *testing.T) {
 		return len(seen.Members) == len(all)
 	})
 	for _, n := range all {
-		got, err := (&nodes.Process{Admin: n.address + ":9080"}).Metric(t.Context(), "rookery_ring_members")
+		got, err := n.process.Metric(t.Context(), "rookery_ring_members")
 		if err != nil || got != members {
 			t.Errorf("%s, %s, has %v members in its ring (%v), want %d", n.name, n.running.name, got, err, members)
 		}

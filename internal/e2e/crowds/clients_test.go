@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/web"
 )
 
 // protocol is the way in which a crowd connects and stalls.
@@ -47,7 +48,7 @@ func (c *clients) request(ctx context.Context, r *route, number int) *http.Reque
 	if c.via == inClear {
 		scheme = "http://"
 	}
-	q, err := http.NewRequestWithContext(ctx, method, scheme+c.address+target, strings.NewReader(r.body))
+	q, err := web.NewRequest(ctx, method, scheme+c.address+target, web.Body(r.body))
 	testkit.Must(c.t, err)
 	for line := range strings.Lines(r.header) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")

@@ -49,7 +49,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 	s3.Put(pattern.Object{Bucket: bucket, Key: key(2), Version: "2", Size: size}, confirmed)
 	s3.Script(bucket, key(1), s3test.Stub{Status: http.StatusInternalServerError}) // the node repeats the request
 	return nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, MemoryMiB: 128, DiskMiB: 1024,
+		Program: program, Nodes: 3,
 		Cache: `redis: {url: "redis://127.0.0.1:1"}`, // its failures give the panels of Redis data
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true,

@@ -55,20 +55,13 @@ func (s *scene) start(t *testing.T, program string) {
 	s.s3.Put(pattern.Object{Bucket: bucket, Key: largeKey, Version: "1", Size: 24 << 20}, s3test.Meta{})
 	s.s3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
 	s.s3.Everything(s.fromStart)
-	var err error
-	s.nodes, err = nodes.Start(t.Context(), nodes.Options{
-		Program: program, Dir: t.TempDir(), Nodes: cmp.Or(s.size, 1), MemoryMiB: 128, DiskMiB: 1024,
+	s.nodes = nodes.Run(t, nodes.Options{
+		Program: program, Nodes: cmp.Or(s.size, 1),
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s,
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, access_key: NODE, secret_key: secret, path_style: true}, %[3]s}
 `, bucket, s.s3.URL, s.keys),
 	})
-	t.Cleanup(func() {
-		for _, n := range s.nodes {
-			_ = n.Kill() // the fault may have killed it
-		}
-	})
-	testkit.Must(t, err)
 }
 
 // play sends one request, causes the fault, and goes on with the load until the test ends.

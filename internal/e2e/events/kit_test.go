@@ -45,9 +45,7 @@ func start(t *testing.T) *cluster {
 	program := testkit.Env(t, "ROOKERY_EVENTS", "test-events")
 	c := &cluster{t: t, client: watch.NewClient(), pages: http.NewServeMux()}
 	s3 := web.Serve(t, &c.s3)
-	c.nodes = nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, MemoryMiB: 128, DiskMiB: 1024, Buckets: watch.Buckets(s3.URL, "events: true,"),
-	})
+	c.nodes = nodes.Run(t, nodes.Options{Program: program, Nodes: 3, Buckets: watch.Buckets(s3.URL, "events: true,")})
 	t.Cleanup(c.client.HTTP.CloseIdleConnections)
 	c.target.Store(c.nodes[0])
 	c.pages.Handle("/"+watch.Bucket, &httputil.ReverseProxy{

@@ -121,40 +121,20 @@ func (m *machine) kill() {
 
 // terminate asks the node to stop cleanly.
 func (m *machine) terminate(ctx context.Context) error {
-	if err := m.signal(syscall.SIGTERM); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	select {
-	case <-m.process.Ended:
-	case <-ctx.Done():
-		return fmt.Errorf("%s does not end: %w", m.name, ctx.Err())
-	}
-	if code := m.process.Cmd.ProcessState.ExitCode(); code != 0 {
-		return fmt.Errorf("%s: %s, see %s", m.name, m.process.Cmd.ProcessState, m.logFile)
+	if err := m.process.Terminate(ctx); err != nil {
+		return fmt.Errorf("%s: %w, see %s", m.name, err, m.logFile)
 	}
 	return nil
 }
 
 // ready polls the node as a load balancer does.
 func (m *machine) ready(ctx context.Context) bool {
-	response, err := m.get(ctx, m.publicURL+"/ready")
-	if err != nil {
-		return false
-	}
-	response.Body.Close()
-	return response.StatusCode == http.StatusOK
+	return m.get(ctx, m.publicURL+"/ready").Status == http.StatusOK
 }
 
 // cluster returns the node's view of the cluster, which is empty if the node does not answer.
 func (m *machine) cluster(ctx context.Context) (seen admin.Cluster) {
-	response, err := m.get(ctx, m.operatorsURL+"/admin/cluster")
-	if err != nil {
-		return admin.Cluster{}
-	}
-	defer response.Body.Close()
-	if json.NewDecoder(response.Body).Decode(&seen) != nil {
+	if got := m.get(ctx, m.operatorsURL+"/admin/cluster"); got.Err != nil || json.Unmarshal(got.Body, &seen) != nil {
 		return admin.Cluster{}
 	}
 	return seen
@@ -176,6 +156,6 @@ func (m *machine) sees(ctx context.Context) int {
 	return count
 }
 
-func (m *machine) get(ctx context.Context, url string) (*http.Response, error) {
-	return web.Open(ctx, m.operators.Do, http.MethodGet, url, web.Bearer(token))
+func (m *machine) get(ctx context.Context, url string) web.Response {
+	return web.Try(ctx, m.operators.Do, http.MethodGet, url, web.Bearer(token))
 }

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -135,15 +135,12 @@ func (w *sent) scopes() []purge.Scope {
 
 // upload sends a write once.
 func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (pending bool, err error) {
-	body := w.object.Bytes(0, w.object.Size)
-	q, err := http.NewRequestWithContext(ctx, http.MethodPut,
-		m.publicURL+"/written/"+w.shelf.key.Name, struct{ io.Reader }{bytes.NewReader(body)})
+	q, err := web.NewRequest(ctx, http.MethodPut, m.publicURL+"/written/"+w.shelf.key.Name, web.Body(w.object.Bytes(0, w.object.Size)),
+		web.Header(writeHeader, id), sigtest.Signer{AccessKey: writerKey, Secret: writerSecret}.Sign)
 	if err != nil {
 		panic(err) // the test built the URL
 	}
-	q.ContentLength = w.object.Size
-	q.Header.Set(writeHeader, id)
-	sigtest.Signer{AccessKey: writerKey, Secret: writerSecret}.Sign(q)
+	q.GetBody = nil // so that the client cannot send it again
 	response, err := p.clients[m.index].Do(q)
 	if err != nil {
 		return false, err

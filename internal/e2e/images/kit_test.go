@@ -35,7 +35,7 @@ type cluster struct {
 // start starts nodes. keys are further keys of the bucket, and sections are further sections of the file.
 func start(t *testing.T, count int, keys, sections string) *cluster {
 	t.Helper()
-	options := nodes.Options{Program: program(t), Nodes: count, MemoryMiB: 128, DiskMiB: 1024}
+	options := nodes.Options{Program: program(t), Nodes: count}
 	c := &cluster{t: t, s3: s3test.Start(t)}
 	c.client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
 	options.Buckets = c.buckets(keys) + sections + "\n"

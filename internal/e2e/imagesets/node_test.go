@@ -33,7 +33,7 @@ func openSet(t *testing.T, folder string) *set {
 	t.Helper()
 	root := testkit.Env(t, "ROOKERY_IMAGE_SETS", "test-image-sets")
 	s := &set{dir: filepath.Join(root, folder)}
-	origin, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	origin := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := strings.TrimPrefix(r.URL.Path, "/sets/")
 		if file, ok := s.objects.Load(key); ok {
 			w.Header().Set("ETag", `"1"`)
@@ -45,11 +45,9 @@ func openSet(t *testing.T, folder string) *set {
 			http.NotFound(w, r)
 		}
 	}))
-	testkit.Must(t, err)
-	t.Cleanup(func() { origin.Close() })
 	s.engine = cmp.Or(os.Getenv("ROOKERY_IMAGE_ENGINE"), "go")
 	all := nodes.Run(t, nodes.Options{
-		Program: os.Getenv("ROOKERY_IMAGE_PROGRAM"), Nodes: 1, MemoryMiB: 128, DiskMiB: 1024,
+		Program: os.Getenv("ROOKERY_IMAGE_PROGRAM"), Nodes: 1,
 		Buckets: fmt.Sprintf(`
   - {name: sets, path_prefix: /sets, images: {enabled: true, allow: any, engine: %s, new_variants: {burst: 10000}},
     s3: {bucket: sets, region: eu-1, endpoint: %q, anonymous: true, path_style: true}}

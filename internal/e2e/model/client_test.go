@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/web"
 )
 
 // piece is the number of bytes that must arrive within a client's timeout.
@@ -93,7 +94,7 @@ func (c *client) try(ctx context.Context, url string, x *transfer, a *attempt) (
 			err = context.Cause(ctx)
 		}
 	}()
-	request, err := http.NewRequestWithContext(ctx, x.method, url+x.object.path(), nil)
+	request, err := web.NewRequest(ctx, x.method, url+x.object.path())
 	if err != nil {
 		return err
 	}

@@ -73,16 +73,7 @@ func start(t *testing.T) *world {
 		w.sent.Store(version)
 	}))
 	w.buckets = fmt.Sprintf("  - {name: b, s3: {bucket: acme, endpoint: %q, anonymous: true}}\n", s3.URL)
-	all, err := nodes.Start(t.Context(), nodes.Options{
-		Program: os.Args[0], Nodes: 2, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
-		Buckets: w.buckets, Cluster: "founder: rook-0",
-	})
-	t.Cleanup(func() {
-		for _, n := range all {
-			_ = n.Kill() // fails if the test has killed it
-		}
-	})
-	testkit.Must(w.t, err)
+	all := nodes.Run(t, nodes.Options{Program: os.Args[0], Nodes: 2, Buckets: w.buckets, Cluster: "founder: rook-0"})
 	w.leader, w.follower = all[0], all[1]
 	return w
 }
@@ -126,13 +117,13 @@ func TestNodeKilledBetweenReceiptAndCommit(t *testing.T) {
 
 	// The follower's poll is open, and nothing can be committed while the leader is stopped.
 	testkit.Until(w.t, "a poll", func() bool { return w.queue.Polls() == 1 })
-	testkit.Must(w.t, syscall.Kill(w.leader.Pid(), syscall.SIGSTOP))
+	testkit.Must(w.t, w.leader.Signal(syscall.SIGSTOP))
 	_, err := syscall.Wait4(w.leader.Pid(), nil, syscall.WUNTRACED, nil)
 	testkit.Must(w.t, err)
 	w.overwrite()
 	w.awaitMetric(w.follower, "rookery_sqs_message_age_seconds_count", 2)
 	testkit.Must(w.t, w.follower.Kill())
-	testkit.Must(w.t, syscall.Kill(w.leader.Pid(), syscall.SIGCONT))
+	testkit.Must(w.t, w.leader.Signal(syscall.SIGCONT))
 	if w.queue.Len() != 1 {
 		t.Fatal("the message was deleted without a commit")
 	}

@@ -60,7 +60,7 @@ func TestTLSAndACLUsers(t *testing.T) {
 // check runs rookery check --connect with a node's file, and expects texts in its output.
 func (c *cluster) check(want ...string) {
 	c.t.Helper()
-	output, _ := c.rookery("check", "--connect", "--config", filepath.Join(c.options.Dir, c.nodes[0].Name+".yaml"))
+	output, _ := c.rookery("check", "--connect", "--config", c.nodes[0].ConfigFile())
 	for _, text := range want {
 		if !strings.Contains(output, text) {
 			c.t.Errorf("want %q in:\n%s", text, output)

@@ -19,7 +19,6 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
-	"rookery/internal/testkit/web"
 )
 
 const (
@@ -45,10 +44,9 @@ func start(t *testing.T, count int, bucket string, redis ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}, Timeout: patience}}
 	c.options = nodes.Options{
-		Program: os.Getenv("ROOKERY_REDIS"), Nodes: count, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 512,
+		Program: os.Getenv("ROOKERY_REDIS"), Nodes: count, Dir: t.TempDir(), DiskMiB: 512,
 		Buckets: c.buckets(bucket), Cache: "redis: {" + strings.Join(redis, ", ") + "}",
 	}
-	t.Cleanup(c.stop)
 	c.startNodes()
 	return c
 }
@@ -62,36 +60,9 @@ func (c *cluster) buckets(keys string) string {
 
 func (c *cluster) startNodes() {
 	c.t.Helper()
-	var err error
-	c.nodes, err = nodes.Start(c.t.Context(), c.options)
-	testkit.Must(c.t, err)
-	c.awaitLeases()
-}
-
-// awaitLeases waits until records have a council's purge index, and can be served without S3.
-func (c *cluster) awaitLeases() {
-	c.t.Helper()
-	patiently.Until(c.t, "all nodes have a lease", func() bool {
-		return !slices.ContainsFunc(c.nodes, func(n *nodes.Process) bool { return !n.HasLease(c.t.Context()) })
-	})
-}
-
-func (c *cluster) stop() {
-	c.client.CloseIdleConnections()
-	if err := nodes.Stop(c.nodes); err != nil {
-		c.t.Error(err)
-	}
-	if text := c.log(); c.t.Failed() {
-		c.t.Log(text[max(0, len(text)-3000):])
-	}
-}
-
-func (c *cluster) log() (all string) {
-	for _, n := range c.nodes {
-		text, _ := os.ReadFile(n.LogFile())
-		all += string(text)
-	}
-	return all
+	c.nodes = nodes.Run(c.t, c.options)
+	c.t.Cleanup(c.client.CloseIdleConnections)
+	nodes.AwaitLeases(c.t, c.nodes...) // then records have a council's purge index, and can be served without S3
 }
 
 // replace kills all nodes, and starts others with empty disks, which found a new council.
@@ -113,13 +84,13 @@ func (c *cluster) emptyCaches() {
 		_ = n.Kill() // it has ended either way
 		testkit.Must(c.t, os.RemoveAll(filepath.Join(c.options.Dir, n.Name)))
 		testkit.Must(c.t, n.Restart(c.t.Context()))
-		c.awaitLeases()
+		nodes.AwaitLeases(c.t, c.nodes...)
 	}
 	c.s3.Forget()
 }
 
 func (c *cluster) lacksVoters(n *nodes.Process) bool {
-	got := web.Try(c.t.Context(), c.client.Do, http.MethodGet, "http://"+n.Admin+"/admin/cluster", web.Bearer(nodes.AdminToken))
+	got := n.TryAdmin(testkit.Context(c.t), http.MethodGet, "/admin/cluster", "")
 	var view struct{ Council struct{ Voters []string } }
 	return got.Err != nil || json.Unmarshal(got.Body, &view) != nil || len(view.Council.Voters) < len(c.nodes)
 }
@@ -189,7 +160,7 @@ func (c *cluster) rookery(arguments ...string) (string, error) {
 
 func (c *cluster) purge(scope ...string) {
 	c.t.Helper()
-	words := []string{"purge", "--admin", "http://" + c.nodes[0].Admin, "--token", "bench", "--bucket", "b"}
+	words := []string{"purge", "--admin", "http://" + c.nodes[0].Admin, "--token", nodes.AdminToken, "--bucket", "b"}
 	if text, err := c.rookery(append(words, scope...)...); err != nil {
 		c.t.Fatal(text)
 	}

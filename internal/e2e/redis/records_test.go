@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes"
 )
 
 func TestEmptyNodesGetNoBytesFromS3(t *testing.T) {
@@ -119,12 +120,13 @@ func TestBucketThatAReloadClosesLeavesAnUnsealedRedis(t *testing.T) {
 		if c.read(o, c.put("new", "1", 5000)) != 0 {
 			t.Error("a closed bucket was read from Redis")
 		}
-		c.stop()
+		c.client.CloseIdleConnections()
+		testkit.Must(t, nodes.Stop(c.nodes))
 		if r.says("cmdstat_getrange", "INFO", "commandstats") || len(r.values()) != 1 {
 			t.Errorf("a closed bucket has used Redis: %s", r.do("INFO", "commandstats"))
 		}
 		for _, warning := range []string{"has no secret_file", "do not use it (b)", "stay readable in Redis"} {
-			if !strings.Contains(c.log(), warning) {
+			if !strings.Contains(string(testkit.ReadFile(t, c.nodes[0].LogFile())), warning) {
 				t.Errorf("no warning %q", warning)
 			}
 		}

@@ -21,7 +21,6 @@ import (
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/stores"
-	"rookery/internal/testkit/web"
 )
 
 // endpoint is one way to the bucket.
@@ -39,7 +38,7 @@ type world struct {
 	condition
 	certificate       certtest.Files
 	straight, through endpoint
-	logs              []string     // of the nodes
+	nodes             []*nodes.Process
 	storeErrors       atomic.Int64 // the 5xx that the store has sent to the nodes
 }
 
@@ -104,15 +103,12 @@ func (w *world) startNodes(t *testing.T, store string) {
 		testkit.Must(t, os.WriteFile(file, []byte(w.onHost(readFile(t, file), hosts[i], t.TempDir())), 0o600))
 		cmd := exec.Command(program, "serve", "--config", file)
 		cmd.Env = append(w.straight.credentials(), "AWS_CA_BUNDLE="+w.certificate.Cert)
-		w.logs = append(w.logs, file+".log")
-		node, err := nodes.Launch(cmd, w.logs[i])
-		testkit.Must(t, err)
-		t.Cleanup(func() { testkit.Must(t, node.Kill()) })
+		node := nodes.Custom(t, hosts[i], addresses[i], hosts[i]+":9080")
+		testkit.Must(t, node.Exec(cmd))
+		t.Cleanup(func() { testkit.Must(t, node.Kill()) }) // fails if the node has ended by itself
+		w.nodes = append(w.nodes, node)
 	}
-	for i, host := range hosts {
-		wait := testkit.Wait{Details: func() string { return readFile(t, w.logs[i]) }}
-		wait.Until(t, host+" has a lease", func() bool { return hasLease(t, host) })
-	}
+	nodes.AwaitLeases(t, w.nodes...)
 	secret := regexp.MustCompile(`secret_key: "(.+)"`).FindStringSubmatch(readFile(t, files[0]))[1]
 	w.through = endpoint{"through", startLink(t, w.condition, addresses...), "rookery-client", secret}
 }
@@ -128,16 +124,11 @@ func (w *world) onHost(text, host, dataDir string) string {
 		"  join:", fmt.Sprintf("  bind: %[1]s:7946\n  peer_bind: %[1]s:7947\n  join:", host)).Replace(text)
 }
 
-func hasLease(t *testing.T, host string) bool {
-	got := web.Try(t.Context(), http.DefaultClient.Do, http.MethodGet, "http://"+host+":9080/metrics")
-	return got.Err == nil && regexp.MustCompile(`\nrookery_council_lease_seconds [1-9]`).Match(got.Body)
-}
-
 // checkStatuses fails if the nodes have sent more 5xx than the store.
 func (w *world) checkStatuses(t *testing.T) {
 	var text strings.Builder
-	for _, log := range w.logs {
-		text.WriteString(readFile(t, log))
+	for _, node := range w.nodes {
+		text.WriteString(readFile(t, node.LogFile()))
 	}
 	withStatus := func(class string) []string {
 		return regexp.MustCompile(`.*\bstatus"?[=:]`+class+`\d\d.*`).FindAllString(text.String(), -1)

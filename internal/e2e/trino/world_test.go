@@ -46,10 +46,7 @@ type world struct {
 
 // newWorld starts the processes, which end with the test.
 func newWorld(t *testing.T) *world {
-	w, tools := &world{program: os.Getenv("ROOKERY_TRINO")}, os.Getenv("ROOKERY_TRINO_TOOLS")
-	if w.program == "" || tools == "" {
-		t.Skip("ROOKERY_TRINO and ROOKERY_TRINO_TOOLS name no program and no directory of tools: see make test-trino")
-	}
+	w, tools := &world{program: testkit.Env(t, "ROOKERY_TRINO", "test-trino")}, testkit.Env(t, "ROOKERY_TRINO_TOOLS", "test-trino")
 	w.store = endpoint{accessKey: "root", secret: "the-secret-of-root"}
 	w.cluster = endpoint{accessKey: "trino", secret: "the-secret-of-trino"}
 	w.meter = meter.New(t, stores.Start(t, stores.Options{
@@ -58,9 +55,7 @@ func newWorld(t *testing.T) *world {
 	front := web.Serve(t, w.meter)
 	w.store.url = front.URL
 	w.addBucket(t, "first") // a node needs one
-	w.nodes = nodes.Run(t, nodes.Options{
-		Program: w.program, Nodes: 3, MemoryMiB: 512, DiskMiB: 1024, Buckets: w.bucketsText(t),
-	})
+	w.nodes = nodes.Run(t, nodes.Options{Program: w.program, Nodes: 3, MemoryMiB: 512, Buckets: w.bucketsText(t)})
 	w.balancer, w.cluster.url = startBalancer(t, w.nodes)
 	w.trino = startServer(t, filepath.Join(tools, "trino", "opt", "trino-server"), catalogs(t, w.store, w.cluster), w.cluster)
 	nodes.AwaitLeases(t, w.nodes...)
@@ -107,7 +102,7 @@ func (w *world) rookery(t *testing.T, args ...string) []byte {
 	t.Helper()
 	var problems bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), w.program, args...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), "ROOKERY_ADMIN=http://"+w.nodes[0].Admin, "ROOKERY_TOKEN=bench"), &problems
+	cmd.Env, cmd.Stderr = append(os.Environ(), "ROOKERY_ADMIN=http://"+w.nodes[0].Admin, "ROOKERY_TOKEN="+nodes.AdminToken), &problems
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("rookery %q: %v: %s%s", args, err, out, &problems)

@@ -44,12 +44,10 @@ type file struct {
 // start starts the nodes. keys are further keys of the bucket.
 func start(t *testing.T, keys string) *cluster {
 	t.Helper()
-	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_VIDEO", "test-video"), Nodes: 3, MemoryMiB: 128, DiskMiB: 1024}
+	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_VIDEO", "test-video"), Nodes: 3}
 	c := &cluster{t: t, files: new(sync.Map)}
 	c.client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
-	s3, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(c.serveS3))
-	testkit.Must(t, err)
-	t.Cleanup(func() { s3.Close() })
+	s3 := web.Serve(t, http.HandlerFunc(c.serveS3))
 	options.Buckets = fmt.Sprintf(`  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}
 derive: {timeout: 5m, workers: 4, memory: 4GiB}
 `, bucket, s3.URL, keys)

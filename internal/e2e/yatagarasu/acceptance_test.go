@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/goccy/go-yaml"
@@ -51,10 +50,7 @@ func TestTheFirstFile(t *testing.T) {
 	s.want("GET", "/health", "", 200, `"status":"healthy"`)
 	s.want("GET", "/metrics", "", 200, `http_requests_by_bucket_total{bucket="site"}`)
 	s.want("POST", "/admin/reload", "Authorization: Bearer "+token(), 403, "no token is configured")
-	testkit.Must(t, s.Signal(syscall.SIGTERM))
-	if <-s.Ended; s.Cmd.ProcessState.ExitCode() != 0 {
-		t.Errorf("it ended with %v", s.Cmd.ProcessState)
-	}
+	testkit.Must(t, s.Terminate(t.Context()))
 }
 
 func TestTokens(t *testing.T) {
@@ -90,7 +86,7 @@ func TestOperatorsScripts(t *testing.T) {
 
 	text := testkit.ReadFile(t, s.config)
 	testkit.Must(t, os.WriteFile(s.config, []byte(strings.ReplaceAll(string(text), "/brand", "/logos")), 0o600))
-	s.until("a reload", func() bool { // the node may be reloading the file by itself
+	s.Until(t, "a reload", func() bool { // the node may be reloading the file by itself
 		return s.send("POST", "/admin/reload", operator, "").Status == 200
 	})
 	s.want("GET", "/logos/o", "", 200, "new")
@@ -109,7 +105,7 @@ func TestLimits(t *testing.T) {
 	}
 	s.want("GET", "/metrics", "", 200, fmt.Sprintf(`rate_limit_exceeded_total{bucket="media-files"} %d`, answers[429]))
 	s.want("GET", "/metrics", "", 200, `yatagarasu_cache_misses_by_bucket_layer{bucket="media-files",layer="redis"} 1`)
-	s.until("the reads are in the audit log", func() bool {
+	s.Until(t, "the reads are in the audit log", func() bool {
 		log, _ := os.ReadFile(filepath.Join(s.testbed.dir, "audit.log"))
 		return strings.Count(string(log), `"read"`) >= answers[200]
 	})

@@ -105,7 +105,7 @@ func TestImageMetrics(t *testing.T) {
 		"bytes_original_total": source, "bytes_processed_total": made, "bytes_saved_total": source - made,
 	} {
 		line := fmt.Sprintf("\nyatagarasu_image_%s %d\n", series, want)
-		s.until(line, func() bool { // the page is kept for a second
+		s.Until(t, line, func() bool { // the page is kept for a second
 			return strings.Contains(s.send("GET", "/metrics", "", "").Text(), line)
 		})
 	}

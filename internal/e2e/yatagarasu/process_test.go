@@ -1,11 +1,11 @@
 package yatagarasu
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -27,8 +27,7 @@ type process struct {
 	t       *testing.T
 	testbed testbed
 	config  string
-	log     bytes.Buffer // read it once the process has ended
-	*nodes.Child
+	*nodes.Process
 }
 
 // start starts the program on a file, as Yatagarasu was started, and waits until it is ready.
@@ -39,28 +38,11 @@ func start(t *testing.T, p testbed, file string) *process {
 	cmd.Env = slices.Concat(environment, []string{
 		"AWS_EC2_METADATA_DISABLED=true", "TMPDIR=" + p.dir, "GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 	})
-	s := &process{t: t, testbed: p, config: config}
-	cmd.Stdout, cmd.Stderr = &s.log, &s.log
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("%s:\n%s", file, s.log.Bytes()[max(0, s.log.Len()-3000):])
-		}
-	})
-	s.Child = nodes.Background(t, cmd)
-	s.until("ready", func() bool { return s.send("GET", "/ready", "", "").Status == 200 })
+	node := nodes.Custom(t, filepath.Base(file), fmt.Sprint("127.0.0.1:", p.port), fmt.Sprint("127.0.0.1:", p.admin))
+	testkit.Must(t, node.Exec(cmd))
+	s := &process{t: t, testbed: p, config: config, Process: node}
+	s.Until(t, "ready", func() bool { return s.send("GET", "/ready", "", "").Status == 200 })
 	return s
-}
-
-// until waits for something that the process does.
-func (s *process) until(what string, is func() bool) {
-	s.t.Helper()
-	testkit.Wait{Every: 20 * time.Millisecond}.Until(s.t, what, func() bool {
-		holds := is()
-		if !holds && !s.Running() {
-			s.t.Fatalf("it ended: %v", s.Cmd.ProcessState)
-		}
-		return holds
-	})
 }
 
 var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -71,7 +53,7 @@ func (s *process) send(method, path, header, body string) web.Response {
 	if name, value, ok := strings.Cut(header, ": "); ok {
 		options = append(options, web.Header(name, value))
 	}
-	return web.Try(s.t.Context(), client.Do, method, fmt.Sprintf("http://127.0.0.1:%d%s", s.testbed.port, path), options...).In(s.t)
+	return web.Try(s.t.Context(), client.Do, method, "http://"+s.Client+path, options...).In(s.t)
 }
 
 // want checks an answer's status and that its body has a text.

@@ -2,10 +2,12 @@ package nodes
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,7 +27,8 @@ type Child struct {
 	Cmd *exec.Cmd
 	// Ended is closed when the process has ended.
 	Ended  <-chan struct{}
-	result error // of Cmd.Wait; valid once Ended is closed
+	result error       // of Cmd.Wait; valid once Ended is closed
+	killed atomic.Bool // Kill has ended the process
 }
 
 // Launch starts a command in a process group of its own, so that Ctrl-C reaches only this program. The output is
@@ -82,8 +85,26 @@ func (c *Child) Signal(s syscall.Signal) error { return c.Cmd.Process.Signal(s) 
 // Kill kills the process, and returns when it has ended. It fails if the process had ended before.
 func (c *Child) Kill() error {
 	err := c.Cmd.Process.Kill()
+	if err == nil {
+		c.killed.Store(true)
+	}
 	<-c.Ended
 	return err
+}
+
+// Terminate sends SIGTERM. It fails unless the process then ends within a minute, and with the exit code 0.
+func (c *Child) Terminate(ctx context.Context) error {
+	if err := c.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	select {
+	case <-c.Ended:
+		return c.result
+	case <-ctx.Done():
+		return fmt.Errorf("the process does not end: %w", ctx.Err())
+	}
 }
 
 // Running reports whether the process has not ended yet.
@@ -96,24 +117,33 @@ func (c *Child) Running() bool {
 	}
 }
 
+// Until is testkit.Until for a condition that needs the process. It ends the test at once if the process has ended.
+func (c *Child) Until(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	c.until(t, testkit.Patience, what, holds)
+}
+
+func (c *Child) until(t testing.TB, patience time.Duration, what string, holds func() bool) {
+	t.Helper()
+	testkit.Wait{Patience: patience, Every: 20 * time.Millisecond}.Until(t, what, func() bool {
+		isMet := holds()
+		if !isMet && !c.Running() {
+			t.Fatalf("%s ended while the test waited for %q: %v", c.Cmd.Path, what, c.Cmd.ProcessState)
+		}
+		return isMet
+	})
+}
+
 // AwaitListener waits until a TCP address accepts connections. It ends the test if the process ends first.
 func (c *Child) AwaitListener(t testing.TB, address string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), listenWithin)
-	defer cancel()
-	for {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	c.until(t, listenWithin, c.Cmd.Path+" listens on "+address, func() bool {
+		conn, err := (&net.Dialer{Timeout: listenWithin}).DialContext(t.Context(), "tcp", address)
 		if err == nil {
 			conn.Close()
-			return
 		}
-		if !c.Running() {
-			t.Fatalf("%s ended before it listened: %v", c.Cmd.Path, c.Cmd.ProcessState)
-		}
-		if Pause(ctx, 20*time.Millisecond) != nil {
-			t.Fatalf("%s does not listen on %s: %v", c.Cmd.Path, address, err)
-		}
-	}
+		return err == nil
+	})
 }
 
 // ShowIfFailed logs the end of a log file if the test has failed.

@@ -1,6 +1,7 @@
 // Package nodes starts nodes as processes on loopback, for tests and benchmarks. It starts and stops a cluster, serves
-// its origin, and reads the nodes' CPU time, memory and metrics. Child is for a test that writes a node's
-// configuration itself, or needs another server. Package inproc starts nodes in the test's own process.
+// its origin, and reads the nodes' CPU time, memory and metrics. A test starts nodes with Run, or with Custom if it
+// must write their whole configuration, and other servers with Background. Package inproc starts nodes in the test's
+// own process.
 package nodes
 
 import (
@@ -68,6 +69,7 @@ func (o Options) host(node int) Host {
 
 // Process is a node in a process of its own.
 type Process struct {
+	*Child       // the current or last process; nil before the first Exec
 	Name         string
 	Client       string // address for clients
 	Admin        string // address for operators
@@ -77,11 +79,10 @@ type Process struct {
 	options      Options
 	program      string
 	log          string // the log's file; "" with Options.Logs
-	child        *Child // the current or last process
 }
 
 // Pid returns the process ID.
-func (n *Process) Pid() int { return n.child.Cmd.Process.Pid }
+func (n *Process) Pid() int { return n.Cmd.Process.Pid }
 
 // ClusterPorts returns the ports on which the node listens for other nodes.
 func (n *Process) ClusterPorts() (gossip, peer string) { return port(n.gossip), port(n.peer) }
@@ -107,10 +108,10 @@ func Start(ctx context.Context, o Options) ([]*Process, error) {
 		if o.Nodes > 1 {
 			text += n.clusterConfig(o, planned[0].gossip, base64.StdEncoding.EncodeToString(key))
 		}
-		if err := os.WriteFile(n.file(o), []byte(text), 0o600); err != nil {
+		n.options, n.program = o, program
+		if err := os.WriteFile(n.ConfigFile(), []byte(text), 0o600); err != nil {
 			return started, err
 		}
-		n.options, n.program = o, program
 		if err := n.start(); err != nil {
 			return started, fmt.Errorf("start %s: %w", program, err)
 		}
@@ -124,16 +125,18 @@ func Start(ctx context.Context, o Options) ([]*Process, error) {
 	return started, nil
 }
 
-// Run starts a cluster for a test, and ends the test if that fails. An empty Options.Dir means a temporary folder.
-// When the test ends, the nodes must stop without an error, and a failed test shows the ends of their logs.
+// Run starts a cluster for a test, and ends the test if that fails. By default the nodes have a temporary folder,
+// 128 MiB of memory and 1 GiB of disk. When the test ends, the nodes must stop without an error, unless the test has
+// left one of them killed: then the others are killed too. A failed test shows the ends of their logs.
 func Run(t testing.TB, o Options) []*Process {
 	t.Helper()
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
+	o.MemoryMiB, o.DiskMiB = cmp.Or(o.MemoryMiB, 128), cmp.Or(o.DiskMiB, 1024)
 	started, err := Start(t.Context(), o)
 	t.Cleanup(func() {
-		if err := Stop(started); err != nil {
+		if err := stopOrKill(started); err != nil {
 			t.Error(err)
 		}
 		for _, n := range started {
@@ -142,6 +145,20 @@ func Run(t testing.TB, o Options) []*Process {
 	})
 	testkit.Must(t, err)
 	return started
+}
+
+// Custom returns a node whose command and whole configuration come from the test. client and admin are the addresses
+// in that configuration. The test starts the node with Exec, and cannot use Restart, ReloadBuckets or ConfigFile. When
+// the test ends, the node is killed, and a failed test shows the end of its log.
+func Custom(t testing.TB, name, client, admin string) *Process {
+	n := &Process{Name: name, Client: client, Admin: admin, log: filepath.Join(t.TempDir(), name+".log")}
+	t.Cleanup(func() {
+		if n.Child != nil {
+			_ = n.Kill() // fails if the process has ended already
+		}
+		ShowIfFailed(t, n.log)
+	})
+	return n
 }
 
 // newNode plans a node on free ports.
@@ -197,5 +214,5 @@ func (n *Process) clusterConfig(o Options, first, key string) string {
 		n.gossip, n.peer, first, key, owners, keys)
 }
 
-// file returns the path of the node's configuration.
-func (n *Process) file(o Options) string { return filepath.Join(o.Dir, n.Name+".yaml") }
+// ConfigFile returns the path of the node's configuration.
+func (n *Process) ConfigFile() string { return filepath.Join(n.options.Dir, n.Name+".yaml") }

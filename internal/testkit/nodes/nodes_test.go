@@ -2,9 +2,12 @@ package nodes
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func TestAFailedStartShowsTheLog(t *testing.T) {
@@ -24,5 +27,20 @@ func TestAFailedStartShowsTheLog(t *testing.T) {
 	}
 	if err := Stop(started); err == nil {
 		t.Error("the program's exit code is lost")
+	}
+}
+
+func TestAKilledNodeHidesNoCrashOfAnother(t *testing.T) {
+	start := func(name, script string) *Process {
+		n := Custom(t, name, "", "")
+		testkit.Must(t, n.Exec(exec.Command("sh", "-c", script)))
+		return n
+	}
+	killed, crashed, survivor := start("killed", "exec sleep 600"), start("crashed", "exit 3"), start("survivor", "exec sleep 600")
+	testkit.Must(t, killed.Kill())
+	<-crashed.Ended
+	const want = "crashed: exit status 3"
+	if err := stopOrKill([]*Process{killed, crashed, survivor}); err == nil || err.Error() != want {
+		t.Errorf("got the error %v, want only %q", err, want)
 	}
 }

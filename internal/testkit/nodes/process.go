@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -18,15 +19,21 @@ func (n *Process) start() error {
 	if !o.Logs {
 		n.log = filepath.Join(o.Dir, n.Name+".log")
 	}
-	args := []string{n.program, "serve", "--config", n.file(o)}
+	args := []string{n.program, "serve", "--config", n.ConfigFile()}
 	if namespace := o.host(n.index).Namespace; namespace != "" {
 		args = append([]string{"nsenter", "--net=" + namespace}, args...) // nsenter execs the program without forking
 	}
-	child, err := Launch(exec.Command(args[0], args[1:]...), n.log)
+	return n.Exec(exec.Command(args[0], args[1:]...))
+}
+
+// Exec starts a command as the node's process, and does not wait until it is ready. The previous process, if any, must
+// have ended. The output is appended to the node's log.
+func (n *Process) Exec(cmd *exec.Cmd) error {
+	child, err := Launch(cmd, n.log)
 	if err != nil {
 		return err
 	}
-	n.child = child
+	n.Child = child
 	return nil
 }
 
@@ -42,8 +49,8 @@ func (n *Process) awaitReady(ctx context.Context) error {
 		}
 		select {
 		case <-again.C:
-		case <-n.child.Ended:
-			return fmt.Errorf("ended before it was ready: %w\n%s", n.child.result, endOf(n.log))
+		case <-n.Ended:
+			return fmt.Errorf("ended before it was ready: %w\n%s", n.result, endOf(n.log))
 		case <-ctx.Done():
 			return fmt.Errorf("not ready: %w", ctx.Err())
 		}
@@ -55,15 +62,15 @@ func (n *Process) awaitReady(ctx context.Context) error {
 func Stop(nodes []*Process) error {
 	var errs []error
 	for _, n := range nodes {
-		_ = n.child.Signal(syscall.SIGTERM) // fails if the process has ended already
+		_ = n.Signal(syscall.SIGTERM) // fails if the process has ended already
 	}
 	late := time.NewTimer(endWithin)
 	defer late.Stop()
 	for _, n := range nodes {
 		var err error
 		select {
-		case <-n.child.Ended:
-			err = n.child.result
+		case <-n.Ended:
+			err = n.result
 		case <-late.C:
 			late.Reset(0) // the other nodes have had the same time
 			err = errors.Join(errors.New("did not end in time"), n.Kill())
@@ -75,8 +82,17 @@ func Stop(nodes []*Process) error {
 	return errors.Join(errs...)
 }
 
-// Kill kills the node, and returns when its process has ended.
-func (n *Process) Kill() error { return n.child.Kill() }
+// stopOrKill is Stop for a whole cluster. If a node was killed, it kills the others too, because they would take long
+// to hand their work over to it. It still reports the nodes that have failed by themselves.
+func stopOrKill(nodes []*Process) error {
+	wasKilled := func(n *Process) bool { return n.killed.Load() }
+	if slices.ContainsFunc(nodes, wasKilled) {
+		for _, n := range nodes {
+			_ = n.Kill() // fails if the process has ended already
+		}
+	}
+	return Stop(slices.DeleteFunc(slices.Clone(nodes), wasKilled))
+}
 
 // Restart starts a node again that was stopped or killed, with the same data, and waits until it is ready.
 func (n *Process) Restart(ctx context.Context) error {

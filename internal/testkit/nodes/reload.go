@@ -11,7 +11,7 @@ import (
 
 // ReloadBuckets replaces Options.Buckets in the node's file, and returns when the node uses them.
 func (n *Process) ReloadBuckets(ctx context.Context, buckets string) error {
-	file := n.file(n.options)
+	file := n.ConfigFile()
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
