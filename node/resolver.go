@@ -135,7 +135,7 @@ func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) 
 }
 
 // askFormerOwner gets the key's info from a node that used to own the key, stores the info and returns it. It does so
-// in two cases: this node has no info, or a leaving node offers a newer info than the stored one. Otherwise it returns
+// in two cases: this node has no info, or another node offers a newer info than the stored one. Otherwise it returns
 // nil.
 func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *object.Info {
 	need, _ := f.needs()

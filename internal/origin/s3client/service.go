@@ -16,7 +16,7 @@ type Access struct {
 	Credentials aws.CredentialsProvider
 	HTTP        aws.HTTPClient // follows no redirects
 
-	found     *keys // nil if the credentials are configured
+	found     *keys // nil if the configuration has the credentials, or if access is anonymous
 	transport *roundtrip.Transport
 }
 

@@ -18,7 +18,7 @@ type standing struct {
 	now     func() time.Time
 	advisor advisor
 	signed  bool
-	keys    *keys // nil if the credentials are configured
+	keys    *keys // nil if the configuration has the credentials, or if access is anonymous
 
 	refused atomic.Pointer[Fault] // nil while S3 accepts the node's signature
 	told    atomic.Int64          // when a refusal was last logged, in Unix nanoseconds

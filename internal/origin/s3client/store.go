@@ -20,7 +20,7 @@ type Store struct {
 	client  *s3.Client
 	bucket  string
 	http    *roundtrip.Transport
-	keys    *keys // nil if the credentials are configured
+	keys    *keys // nil if the configuration has the credentials, or if access is anonymous
 	timeout time.Duration
 }
 
