@@ -147,10 +147,10 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 	return e, nil
 }
 
-// tail is the position in the segments up to which all records have been indexed. The tail is written in the same batch
-// as each new index entry. If the process is killed and Pebble's buffered entries are lost, the stored tail therefore
-// still lies before the records of those entries. The next start indexes the records after the stored tail again. The
-// tail also records the highest segment id that was ever used.
+// tail is the position up to which the records of the active stream (see writer) have been indexed. The tail is written
+// in the same batch as each index entry of that stream. If the process is killed and Pebble's buffered entries are
+// lost, the stored tail therefore still lies before the records of those entries. The next start indexes the records
+// after the stored tail again. The tail also records the highest segment id that was ever used.
 type tail struct {
 	segment uint64
 	end     uint32

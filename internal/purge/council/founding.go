@@ -125,7 +125,7 @@ func (c *Council) successorOf(own membership) membership {
 	return a.after(own)
 }
 
-// replacedVoters returns the names of the voters whose nodes gossip now lists with a different disk. isLost is true if
+// replacedVoters returns the names of the voters that now have a different disk, according to gossip. isLost is true if
 // the council has no leader and can never elect one, because too many voters have lost their disks. Voters that are
 // merely down do not count as lost, because they may return.
 func (s *replica) replacedVoters() (names []string, isLost bool) {
