@@ -110,7 +110,7 @@ func TestHeaderCountsOnlyFromTrustedProxies(t *testing.T) {
 	proxy.Get("/b/ann/o", web.AddHeader("Client-Cert", certtest.NewCA(t, "clients").Issue(t, "ann").Field())).StatusIs(403)
 	for _, server := range []string{"trusted_proxies: [192.0.2.1], client_cert_header: true, ", "trusted_proxies: [127.0.0.1], "} {
 		w.server = server + withTLS
-		testkit.Must(t, w.Node.Reload(t.Context()))
+		w.Reload()
 		proxy.Get("/b/ann/o", forAnn).StatusIs(403)
 		proxy.Get("/b/ann/o", forAnn, web.AddHeader("X-Forwarded-For", "192.0.2.1")).StatusIs(403)
 		proxy.Get("/b/bob/o", forAnn).StatusIs(200)

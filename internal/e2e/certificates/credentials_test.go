@@ -105,7 +105,7 @@ func TestBoundTokens(t *testing.T) {
 	ann.Get("/b/o", boundTo(w.ann)).StatusIs(403)
 	ann.Get("/b/o", token(nil)).StatusIs(200)
 
-	operator := web.Client{T: t, Via: (&http.Transport{DisableKeepAlives: true}).RoundTrip, URL: "http://" + w.Node.AdminAddr().String()}
+	operator := web.Client{T: t, Via: (&http.Transport{DisableKeepAlives: true}).RoundTrip, URL: w.AdminURL}
 	operator.Get("/admin/cache/stats", token(nil)).StatusIs(200)
 	if r := operator.Get("/admin/cache/stats", boundTo(w.bob)); r.Status != 401 && r.Status != 403 {
 		t.Errorf("a bound token of an operator: %d", r.Status)
@@ -165,7 +165,7 @@ func TestReloadsChangeTheRules(t *testing.T) {
 	bob := w.as(w.bob)
 	bob.Get("/b/o").StatusIs(200)
 	w.buckets = inproc.Bucket("b", "auth: {enabled: true, certificates: {claims: "+ofRender+"}}")
-	testkit.Must(t, w.Node.Reload(t.Context()))
+	w.Reload()
 	bob.Get("/b/o").StatusIs(403)
 	w.as(w.ann).Get("/b/o").StatusIs(200)
 	w.server = strings.Replace(withTLS, ", client_crl: DIR/clients.crl", "", 1)

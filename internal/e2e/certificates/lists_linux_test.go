@@ -28,7 +28,7 @@ func TestHalfWrittenListsWait(t *testing.T) {
 	w.await("the change", func() bool { return testkit.ContainsAll(w.Log.String(), []string{"changed files are", "client_ca"}) })
 	bob.Get("/b/o").StatusIs(403)
 	ann.Get("/b/o").StatusIs(200)
-	testkit.Must(t, w.Node.Reload(t.Context()))
+	w.Reload()
 
 	_, err = file.Write(w.ca.List(t, tomorrow, w.ann, w.bob))
 	testkit.Must(t, err)

@@ -74,7 +74,7 @@ func TestOnlyTheNamedHeaderCounts(t *testing.T) {
 	proxy.Get("/b/o", standard).StatusIs(200)
 	proxy.Get("/b/o", ofAWS).StatusIs(403)
 	w.server += ", client_cert_header_name: x-amzn-mtls-clientcert"
-	testkit.Must(t, w.Node.Reload(t.Context()))
+	w.Reload()
 	proxy.Get("/b/o", standard).StatusIs(403)
 	proxy.Get("/b/o", ofAWS).StatusIs(200).BodyContains("secret").FirstHeaderIs("Cache-Control", "private")
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/web"
 )
 
 // The clients have the defaults of boto3's standard mode.
@@ -172,7 +173,7 @@ func (c *client) request(ctx context.Context, op *operation) *http.Request {
 		body = make([]byte, op.object.Size)
 		op.object.At(body, 0)
 	}
-	r, err := http.NewRequestWithContext(ctx, op.method, "http://"+c.address+"/"+bucket+target, bytes.NewReader(body))
+	r, err := web.NewRequest(ctx, op.method, "http://"+c.address+"/"+bucket+target, web.Body(body))
 	if err != nil {
 		panic(err) // a mistake in the test
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/web"
 )
 
@@ -22,7 +21,7 @@ buckets:
 func (w *world) reload(text string) {
 	w.T.Helper()
 	w.file = text
-	testkit.Must(w.T, w.Node.Reload(w.T.Context()))
+	w.Reload()
 }
 
 func TestReloadsChangeHooksForCachedObjects(t *testing.T) {

@@ -13,22 +13,22 @@ import (
 )
 
 // readRepo reads a model in every way, and returns the replies.
-func (w *world) readRepo(id, commit string, fields ...string) []web.Response {
-	w.t.Helper()
+func (w *world) readRepo(id, commit string, options ...web.Option) []web.Response {
+	w.T.Helper()
 	files, documents := "/hf/"+id+"/resolve/", "/hf/api/models/"+id
 	return []web.Response{
-		w.head(files+"main/config.json", fields...), w.get(files+commit+"/config.json", fields...),
-		w.get(files+commit+"/model.safetensors", fields...), w.get(documents, fields...),
-		w.get(documents+"/revision/"+commit, fields...), w.get(documents+"/tree/main", fields...),
-		w.post(documents+"/paths-info/main", "paths=empty", fields...), w.post(documents+"/paths-info/"+commit, "paths=sub", fields...),
-		w.get(documents+"/refs", fields...), w.get(documents+"/auth-check", fields...),
-		w.get("/hf/"+id+"/raw/"+commit+"/model.safetensors", fields...),
+		w.head(files+"main/config.json", options...), w.Get(files+commit+"/config.json", options...),
+		w.Get(files+commit+"/model.safetensors", options...), w.Get(documents, options...),
+		w.Get(documents+"/revision/"+commit, options...), w.Get(documents+"/tree/main", options...),
+		w.post(documents+"/paths-info/main", "paths=empty", options...), w.post(documents+"/paths-info/"+commit, "paths=sub", options...),
+		w.Get(documents+"/refs", options...), w.Get(documents+"/auth-check", options...),
+		w.Get("/hf/"+id+"/raw/"+commit+"/model.safetensors", options...),
 	}
 }
 
-func (w *world) mayRead(id, commit string, fields ...string) {
-	w.t.Helper()
-	for i, got := range w.readRepo(id, commit, fields...) {
+func (w *world) mayRead(id, commit string, options ...web.Option) {
+	w.T.Helper()
+	for i, got := range w.readRepo(id, commit, options...) {
 		if i == 0 {
 			got.RequireStatus(307)
 		} else {
@@ -37,10 +37,10 @@ func (w *world) mayRead(id, commit string, fields ...string) {
 	}
 }
 
-func (w *world) mayNotRead(status int, id, commit string, fields ...string) {
-	w.t.Helper()
+func (w *world) mayNotRead(status int, id, commit string, options ...web.Option) {
+	w.T.Helper()
 	w.asksHub(0, func() {
-		for _, got := range w.readRepo(id, commit, fields...) {
+		for _, got := range w.readRepo(id, commit, options...) {
 			got.RequireStatus(status).FirstHeaderIs("X-Error-Code", "RepoNotFound", "X-Repo-Commit", "")
 		}
 	})
@@ -49,14 +49,14 @@ func (w *world) mayNotRead(status int, id, commit string, fields ...string) {
 func TestOnlyTheHubGetsATokenAndOnlyTheNodes(t *testing.T) {
 	w := start(t, withToken)
 	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
-	w.mayRead("acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient", "Cookie", "token=OfTheClient")
-	w.get(api + "/tree/main/sub?token=OfTheClient").RequireStatus(200)
+	w.mayRead("acme/tiny", w.commit, web.Header("Authorization", "Bearer hf_OfTheClient", "Cookie", "token=OfTheClient"))
+	w.Get(api + "/tree/main/sub?token=OfTheClient").RequireStatus(200)
 	for _, r := range w.hub.Requests() {
 		if hasToken := r.Header.Get("Authorization") != ""; hasToken == r.IsForCDN || strings.Contains(fmt.Sprint(r), "OfTheClient") {
 			t.Errorf("%v", r)
 		}
 	}
-	if strings.Contains(w.log.String(), hubtest.Token) {
+	if strings.Contains(w.Log.String(), hubtest.Token) {
 		t.Error("the log has the token")
 	}
 }
@@ -70,7 +70,7 @@ func TestOtherRepositoriesAreRefusedEvenIfTheyAreCached(t *testing.T) {
 	w.mayNotRead(404, "rival/tiny", commit)
 	w.mayNotRead(404, "acme", commit)
 	w.asksHub(0, func() {
-		w.get("/hf/api/datasets/acme/tiny").RequireStatus(404)
+		w.Get("/hf/api/datasets/acme/tiny").RequireStatus(404)
 		if task := w.warm(`"keys": ["models/rival/other/refs/main", "models/acme/../rival/x/refs/main"]`); task.Failed != 2 {
 			t.Errorf("prewarming: %+v", task)
 		}
@@ -98,7 +98,7 @@ func TestRequestsThatAreNeverPassedOn(t *testing.T) {
 			"/hf/api/resolve-cache/models/acme/tiny/COMMIT/f", "/hf/api/models/datasets/acme", "/hf/api/buckets/acme/tiny",
 			api + "/auth-check/write", "/hf/api/organizations/acme/overview",
 		} {
-			w.get(target).RequireStatus(404).FirstHeaderIs("X-Error-Code", "")
+			w.Get(target).RequireStatus(404).FirstHeaderIs("X-Error-Code", "")
 		}
 		for _, target := range []string{
 			resolve + "main/../../../../rival/x/resolve/main/f", resolve + "COMMIT/%2e%2e/f", resolve + "COMMIT/..%2Ff", resolve + "COMMIT/a/./b",
@@ -106,13 +106,13 @@ func TestRequestsThatAreNeverPassedOn(t *testing.T) {
 			api + "/tree/main/..", api + "/tree/..", api + "/revision/%2E", api + "/tree/main?recursive=perhaps", api + "?expand=a%26b",
 			resolve + "COMMIT/" + strings.Repeat("x", 1024), resolve + ":all/f", api + "/revision/:access",
 		} {
-			w.get(target).RequireStatus(400)
+			w.Get(target).RequireStatus(400)
 		}
 		for _, method := range []string{"PUT", "DELETE", "POST", "PATCH"} {
-			w.do(method, resolve+"main/config.json", "x").RequireStatus(405)
-			w.do(method, api, "x").RequireStatus(405)
+			w.Do(method, resolve+"main/config.json", web.Body("x")).RequireStatus(405)
+			w.Do(method, api, web.Body("x")).RequireStatus(405)
 		}
-		w.get(api+"/paths-info/main").RequireStatus(405).FirstHeaderIs("Allow", "POST")
+		w.Get(api+"/paths-info/main").RequireStatus(405).FirstHeaderIs("Allow", "POST")
 	})
 }
 
@@ -126,7 +126,7 @@ func TestAPostToAnotherBucketIsStillRefused(t *testing.T) {
 func TestAMirrorIsNoSourceOfACopy(t *testing.T) {
 	w := start(t, open+`, {name: own, writes: true, s3: {bucket: own, endpoint: HUB, anonymous: true},
 		auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, write]}]}}}`)
-	web.Do(t, transport.RoundTrip, http.MethodPut, "http://"+w.node.PublicAddr().String()+"/own/copy",
+	w.Do(http.MethodPut, "/own/copy",
 		web.Header("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main"), sigtest.Signer{AccessKey: "ANN", Secret: secret}.Sign,
 	).StatusIs(http.StatusNotImplemented)
 }
@@ -141,7 +141,7 @@ func TestARedirectToAnotherRepositoryGoesToTheClient(t *testing.T) {
 			t.Errorf("%s leads to %s", got.Asked(), to)
 		}
 	}
-	w.get("/hf/acme/Tiny/resolve/COMMIT/empty").RequireStatus(307).FirstHeaderIs("Location", resolve+w.commit+"/empty")
+	w.Get("/hf/acme/Tiny/resolve/COMMIT/empty").RequireStatus(307).FirstHeaderIs("Location", resolve+w.commit+"/empty")
 	if n := w.hub.Count(func(r hubtest.Request) bool { return strings.Contains(r.Target, "rival") }); n > 0 {
 		t.Errorf("%d requests for the other repository", n)
 	}
@@ -154,15 +154,15 @@ func TestRedirectsOfTheHubAreChecked(t *testing.T) {
 	port := w.hub.CDN[strings.LastIndexByte(w.hub.CDN, ':'):]
 	for _, to := range []string{"http://0.0.0.0" + port + "/f", "ftp://127.0.0.1/f", "", strings.Replace(w.hub.CDN, "//", "//ann:x@", 1)} {
 		w.answer(isFirst, 302, "", "Location", to)
-		w.asksHub(1, func() { w.get(weights).RequireStatus(502) })
+		w.asksHub(1, func() { w.Get(weights).RequireStatus(502) })
 	}
 	w.answer(isFirst, 302, "", "Location", "/acme/tiny/resolve/main/loop")
-	w.asksHub(6, func() { w.get(weights).RequireStatus(502) })
+	w.asksHub(6, func() { w.Get(weights).RequireStatus(502) })
 
 	for _, to := range []string{"/api/whoami-v2", w.hub.CDN + "/acme/tiny/resolve/main/f", "/acme/tiny/resolve/main/%2e%2e/%2e%2e/x"} {
 		before := len(w.hub.Requests())
 		w.answer(func(r hubtest.Request) bool { return strings.HasSuffix(r.Target, ".safetensors") }, 302, "", "Location", to)
-		w.get(weights)
+		w.Get(weights)
 		if r := w.hub.Requests()[before+1]; r.Header.Get("Authorization") != "" {
 			t.Errorf("%s has got the token", r.Target)
 		}
@@ -172,11 +172,11 @@ func TestRedirectsOfTheHubAreChecked(t *testing.T) {
 func TestClaimsDecideByTheNamesOfObjects(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB},
 		auth: {enabled: true, jwt: {algorithm: HS256, secret: SECRET, claims: [{path: "/models/${sub}/**"}]}}}`)
-	w.mayRead("acme/tiny", w.commit, bearer("acme")...)
-	w.mayNotRead(403, "acme/tiny", w.commit, bearer("rival")...)
-	w.mayNotRead(403, "acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient")
+	w.mayRead("acme/tiny", w.commit, bearer("acme"))
+	w.mayNotRead(403, "acme/tiny", w.commit, bearer("rival"))
+	w.mayNotRead(403, "acme/tiny", w.commit, web.Bearer("hf_OfTheClient"))
 	w.mayNotRead(403, "acme/tiny", w.commit)
-	w.get("/hf/api/whoami-v2").RequireStatus(403)
+	w.Get("/hf/api/whoami-v2").RequireStatus(403)
 }
 
 func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
@@ -187,6 +187,6 @@ func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
 	w.mayRead("acme/tiny", w.commit)
 	w.mayNotRead(403, "rival/tiny", commit)
 	w.head(resolve+"main/page.html").RequireStatus(403).FirstHeaderIs("X-Linked-Etag", "")
-	w.get(resolve + "COMMIT/page.html").RequireStatus(403)
-	w.get(weights).RequireStatus(200).FirstHeaderIs("X-Seen", "hook", "X-Repo-Commit", w.commit)
+	w.Get(resolve + "COMMIT/page.html").RequireStatus(403)
+	w.Get(weights).RequireStatus(200).FirstHeaderIs("X-Seen", "hook", "X-Repo-Commit", w.commit)
 }

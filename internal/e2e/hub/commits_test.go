@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 const repo = "models/acme/tiny"
@@ -21,40 +22,40 @@ func with(files hubtest.Files, path string, f hubtest.File) hubtest.Files {
 
 // awaitCommit waits until the branch main of acme/tiny announces a commit.
 func (w *world) awaitCommit(commit string) {
-	w.t.Helper()
-	testkit.Until(w.t, "the commit "+commit, func() bool { return w.get(api).Header.Get("X-Repo-Commit") == commit })
+	w.T.Helper()
+	testkit.Until(w.T, "the commit "+commit, func() bool { return w.Get(api).Header.Get("X-Repo-Commit") == commit })
 }
 
 // push commits to the branch main of acme/tiny, and waits until the mirror announces that.
 func (w *world) push(files hubtest.Files) string {
-	w.t.Helper()
+	w.T.Helper()
 	commit := w.hub.Commit(repo, "main", files)
 	w.awaitCommit(commit)
 	return commit
 }
 
 func (w *world) purge(scope string) {
-	w.t.Helper()
-	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "wait": "1m", `+scope+`}`).RequireStatus(200)
+	w.T.Helper()
+	w.Admin("POST", "/admin/cache/purge", web.Body(`{"bucket": "hf", "wait": "1m", `+scope+`}`)).RequireStatus(200)
 }
 
 // awaitMetric waits until a series of the bucket is above 0.
 func (w *world) awaitMetric(name, label string) {
-	w.t.Helper()
+	w.T.Helper()
 	series := fmt.Sprintf(`%s{bucket="hf",%s} `, name, label)
-	testkit.Until(w.t, series, func() bool {
-		all := w.admin("GET", "/metrics", "").Text()
+	testkit.Until(w.T, series, func() bool {
+		all := w.Admin("GET", "/metrics").Text()
 		return strings.Contains(all, series) && !strings.Contains(all, series+"0\n")
 	})
 }
 
 // costsCDN checks how many bytes the CDN sends during a function.
 func (w *world) costsCDN(want int64, during func()) {
-	w.t.Helper()
+	w.T.Helper()
 	before := w.hub.CDNBytes()
 	during()
 	if got := w.hub.CDNBytes() - before; got != want {
-		w.t.Errorf("the CDN has sent %d bytes, want %d", got, want)
+		w.T.Errorf("the CDN has sent %d bytes, want %d", got, want)
 	}
 }
 
@@ -74,13 +75,13 @@ func TestEqualBytesAreFetchedOnceForEachRepository(t *testing.T) {
 				w.loadModel("acme/tiny", files)
 			})
 		}
-		testkit.Must(t, w.node.Close(t.Context()))
+		testkit.Must(t, w.Node.Close(t.Context()))
 		w.startNode()
 		w.costsCDN(0, func() {
 			pinned := resolve + w.hub.Commit(repo, "other", hubtest.Files{"moved": large}) + "/moved"
-			wantRange(w.get(pinned, "Range", "bytes=5-99").RequireStatus(206), large, 5, 100)
-			w.get(pinned, "Range", "bytes=99999999-").RequireStatus(416)
-			wantRange(w.get(pinned).RequireStatus(200).FirstHeaderIs("ETag", `"`+large.ID()+`"`), large, 0, size)
+			wantRange(w.Get(pinned, web.Header("Range", "bytes=5-99")).RequireStatus(206), large, 5, 100)
+			w.Get(pinned, web.Header("Range", "bytes=99999999-")).RequireStatus(416)
+			wantRange(w.Get(pinned).RequireStatus(200).FirstHeaderIs("ETag", `"`+large.ID()+`"`), large, 0, size)
 		})
 		w.hub.Commit("models/rival/tiny", "main", hubtest.Files{"f": large})
 		w.costsCDN(size, func() { w.loadModel("rival/tiny", hubtest.Files{"f": large}) })
@@ -96,10 +97,10 @@ func TestAPurgedFileGetsNoBytesOfAnotherCommit(t *testing.T) {
 				w.loadModel("acme/tiny", tiny)
 				scope, target := strings.NewReplacer("R", repo, "C", commit).Replace(scope), resolve+commit+"/model.safetensors"
 				w.purge(scope)
-				w.costsCDN(3*mib+17, func() { w.get(target).RequireStatus(200) })
+				w.costsCDN(3*mib+17, func() { w.Get(target).RequireStatus(200) })
 				w.hub.SetAccess(repo, hubtest.Gated)
 				w.purge(scope)
-				w.get(target).RequireStatus(401).FirstHeaderIs("X-Error-Code", "GatedRepo")
+				w.Get(target).RequireStatus(401).FirstHeaderIs("X-Error-Code", "GatedRepo")
 			})
 		})
 	}
@@ -109,11 +110,11 @@ func TestAFileLoadsAfterItsFirstCommitIsGone(t *testing.T) {
 	for _, cached := range []string{"bytes=0-9", "bytes=-10", "bytes=0-"} {
 		t.Run(cached, func(t *testing.T) {
 			w := start(t, open)
-			w.get(weights, "Range", cached).RequireStatus(206)
+			w.Get(weights, web.Header("Range", cached)).RequireStatus(206)
 			commit := w.hub.Commit(repo, "main", tiny)
 			w.hub.Forget(repo, w.commit)
 			w.hub.ExpireURLs()
-			wantRange(w.get(resolve+commit+"/model.safetensors").RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+			wantRange(w.Get(resolve+commit+"/model.safetensors").RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 		})
 	}
 }
@@ -135,7 +136,7 @@ func TestAReserveForOneCopyKeepsLaterCommits(t *testing.T) {
 			})
 			testkit.Until(t, "the model is counted", func() bool { return w.stats().Reserves[0].UsedBytes/mib == 12 })
 			w.loadModel("acme/large", w.addModel("acme/large", 80))
-			w.reload(strings.Replace(w.buckets.Load().(string), "HUB", "HUB, refresh: 1h", 1)) // the node looks for the homes again
+			w.reload(strings.Replace(w.buckets, "HUB", "HUB, refresh: 1h", 1)) // the node looks for the homes again
 			w.costsCDN(0, func() { w.loadModel("acme/kept", kept) })
 		})
 	}
@@ -149,13 +150,13 @@ func TestWrongBytesArePurged(t *testing.T) {
 			right := hubtest.Large("right", size)
 			target := resolve + w.hub.Commit(repo, "main", hubtest.Files{"f": right}) + "/f"
 			w.hub.SendInstead(right, hubtest.Large("wrong", size))
-			w.get(target, "Range", "bytes=-10").RequireStatus(206)
+			w.Get(target, web.Header("Range", "bytes=-10")).RequireStatus(206)
 			w.hub.SendInstead(right, right)
-			w.get(target).RequireStatus(200)
+			w.Get(target).RequireStatus(200)
 			w.awaitMetric("rookery_hub_hash_checks_total", `outcome="mismatch"`)
-			wantRange(w.get(target).RequireStatus(200), right, 0, size)
+			wantRange(w.Get(target).RequireStatus(200), right, 0, size)
 			w.awaitMetric("rookery_hub_hash_checks_total", `outcome="match"`)
-			w.asksHub(0, func() { w.get(target).RequireStatus(200) })
+			w.asksHub(0, func() { w.Get(target).RequireStatus(200) })
 		})
 	}
 }

@@ -17,7 +17,7 @@ func TestSpellingsOfADocumentShareOneObject(t *testing.T) {
 	w := start(t, open)
 	w.asksHub(2, func() {
 		for _, route := range []string{"", "/", "/revision/main", "/revision/COMMIT", "?blobs=False&unknown=1"} {
-			got := w.get(api+route).RequireStatus(200).FirstHeaderIs("Content-Type", "application/json; charset=utf-8")
+			got := w.Get(api+route).RequireStatus(200).FirstHeaderIs("Content-Type", "application/json; charset=utf-8")
 			if !strings.Contains(got.Text(), `"sha":"`+w.commit) || !strings.Contains(got.Header.Get("Cache-Control"), "no-store") {
 				t.Errorf("%s: %s with %v", route, got.Text(), got.Header)
 			}
@@ -25,7 +25,7 @@ func TestSpellingsOfADocumentShareOneObject(t *testing.T) {
 	})
 	w.asksHub(1, func() {
 		for _, route := range []string{"sub%2Fdeep?recursive=True&expand=False", "sub/deep/?expand=&recursive=1"} {
-			if got := pathsIn(w.get(api + "/tree/main/" + route).RequireStatus(200)); !slices.Equal(got, []string{"sub/deep/ü?#.bin"}) {
+			if got := pathsIn(w.Get(api + "/tree/main/" + route).RequireStatus(200)); !slices.Equal(got, []string{"sub/deep/ü?#.bin"}) {
 				t.Errorf("%s: %q", route, got)
 			}
 		}
@@ -35,10 +35,10 @@ func TestSpellingsOfADocumentShareOneObject(t *testing.T) {
 func TestPagesOfATreeNameTheMirrorAndOneCommit(t *testing.T) {
 	w := start(t, open)
 	w.hub.PageSize = 3
-	proxy := []string{"X-Forwarded-Host", "mirror.test", "X-Forwarded-Proto", "https"}
+	proxy := web.Header("X-Forwarded-Host", "mirror.test", "X-Forwarded-Proto", "https")
 	var all []string
 	for target := api + "/tree/main?recursive=True"; target != ""; {
-		page := w.get(target, proxy...).RequireStatus(200)
+		page := w.Get(target, proxy).RequireStatus(200)
 		if all = append(all, pathsIn(page)...); strings.Contains(page.Text(), "xet") {
 			t.Errorf("a page shows Xet: %s", page.Text())
 		}
@@ -62,14 +62,14 @@ func TestPathsInfo(t *testing.T) {
 	w.asksHub(2, func() {
 		for _, got := range []web.Response{
 			w.post(target, form.Encode()),
-			w.post(target, `{"paths": ["model.safetensors", "sub/a b+c%20d.txt", "missing"]}`, "Content-Type", "application/json"),
+			w.post(target, `{"paths": ["model.safetensors", "sub/a b+c%20d.txt", "missing"]}`, web.Header("Content-Type", "application/json")),
 		} {
 			if !slices.Equal(pathsIn(got.RequireStatus(200)), form["paths"][:2]) || strings.Contains(got.Text(), "xet") {
 				t.Errorf("%s", got.Text())
 			}
 		}
 	})
-	if got := pathsIn(w.post(target, `{"paths": "empty"}`, "Content-Type", "application/json").RequireStatus(200)); len(got) != 1 {
+	if got := pathsIn(w.post(target, `{"paths": "empty"}`, web.Header("Content-Type", "application/json")).RequireStatus(200)); len(got) != 1 {
 		t.Errorf("a single path gives %q", got)
 	}
 	for len(form["paths"]) < 100 {
@@ -99,23 +99,23 @@ func TestInvalidDocumentsAreNotStored(t *testing.T) {
 	} {
 		for _, body := range bodies {
 			w.answer(isForHub, 200, body)
-			w.get(target).RequireStatus(502)
+			w.Get(target).RequireStatus(502)
 		}
 	}
 	w.hub.Intercept(nil)
-	w.get(api + "/tree/main").RequireStatus(200)
-	w.get(api).RequireStatus(200)
+	w.Get(api + "/tree/main").RequireStatus(200)
+	w.Get(api).RequireStatus(200)
 	w.answer(isForHub, 200, "[]", "Link", `<http://hub.test/next?page=2>; rel="next"`)
-	w.get(api + "/tree/COMMIT/sub").RequireStatus(502)
+	w.Get(api + "/tree/COMMIT/sub").RequireStatus(502)
 }
 
 func TestTheLimitOfDocuments(t *testing.T) {
 	w := start(t, open)
 	document := `["` + strings.Repeat("x", 16*mib-4) + `"]`
 	w.answer(isForHub, 200, document)
-	if got := w.get(api + "/tree/COMMIT").RequireStatus(200).Text(); got != document {
+	if got := w.Get(api + "/tree/COMMIT").RequireStatus(200).Text(); got != document {
 		t.Errorf("%d other bytes", len(got))
 	}
 	w.answer(isForHub, 200, document+" ")
-	w.get(api+"/tree/COMMIT/sub").RequireStatus(422).FirstHeaderIs("X-Error-Message", "The Hub's document is larger than the mirror's 16 MiB.")
+	w.Get(api+"/tree/COMMIT/sub").RequireStatus(422).FirstHeaderIs("X-Error-Message", "The Hub's document is larger than the mirror's 16 MiB.")
 }

@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 func TestErrorsHaveTheCodesOfTheHubAndAreCached(t *testing.T) {
@@ -19,19 +20,19 @@ func TestErrorsHaveTheCodesOfTheHubAndAreCached(t *testing.T) {
 	missing := func() {
 		for _, target := range []string{resolve + "main/none", resolve + "COMMIT/none", api + "/tree/main/none"} {
 			fields := []string{"X-Error-Code", "EntryNotFound", "X-Repo-Commit", w.commit, "ETag", ""}
-			w.get(target, "Range", "bytes=5-9").RequireStatus(404).FirstHeaderIs(fields...)
-			w.get(target, "If-None-Match", "*").RequireStatus(404).FirstHeaderIs(fields...)
+			w.Get(target, web.Header("Range", "bytes=5-9")).RequireStatus(404).FirstHeaderIs(fields...)
+			w.Get(target, web.Header("If-None-Match", "*")).RequireStatus(404).FirstHeaderIs(fields...)
 			w.head(target).RequireStatus(404).FirstHeaderIs(fields...)
 		}
 	}
 	missing()
 	w.asksHub(0, missing)
-	w.get(resolve+"none/config.json").RequireStatus(404).
+	w.Get(resolve+"none/config.json").RequireStatus(404).
 		FirstHeaderIs("X-Error-Code", "RevisionNotFound", "X-Error-Message", "Invalid rev id: none")
-	w.get(resolve+strings.Repeat("a", 40)+"/config.json").RequireStatus(404).
+	w.Get(resolve+strings.Repeat("a", 40)+"/config.json").RequireStatus(404).
 		FirstHeaderIs("X-Error-Code", "RevisionNotFound", "X-Repo-Commit", "")
 	w.head("/hf/acme/gated/resolve/main/config.json").RequireStatus(401).FirstHeaderIs("X-Error-Code", "GatedRepo")
-	w.get("/hf/api/models/acme/private").RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
+	w.Get("/hf/api/models/acme/private").RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 	w.post("/hf/api/models/acme/none/paths-info/main", "paths=a").RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 }
 
@@ -51,18 +52,18 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 				bucket = strings.Replace(hasty, "HUB", `HUB, token: TOKEN, repos: "*"`, 1)
 			}
 			simulate(t, bucket, func(t *testing.T, w *world) {
-				w.get(api).RequireStatus(200)
+				w.Get(api).RequireStatus(200)
 				fail(w)
 				before := len(w.hub.Requests())
 				testkit.Until(t, "a failed request to the Hub", func() bool {
-					w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
+					w.Get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 					return len(w.hub.Requests()) > before
 				})
-				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
+				w.Get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 
 				commit := w.hub.Commit("models/acme/tiny", "main", tiny)
 				w.hub.Intercept(nil)
-				testkit.Until(t, "the new commit", func() bool { return w.get(api).RequireStatus(200).Header.Get("X-Repo-Commit") == commit })
+				testkit.Until(t, "the new commit", func() bool { return w.Get(api).RequireStatus(200).Header.Get("X-Repo-Commit") == commit })
 			})
 		})
 	}
@@ -70,11 +71,11 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 
 func TestTheLastCommitIsServedWhileTheHubHangs(t *testing.T) {
 	simulate(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s, timeout: 10m}}`, func(t *testing.T, w *world) {
-		w.get(api).RequireStatus(200)
+		w.Get(api).RequireStatus(200)
 		w.hub.Intercept(func(http.ResponseWriter, hubtest.Request) bool { <-t.Context().Done(); return true })
 		before := len(w.hub.Requests())
 		testkit.Until(t, "a request to the Hub", func() bool {
-			w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
+			w.Get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", w.commit)
 			return len(w.hub.Requests()) > before
 		})
 	})
@@ -84,10 +85,10 @@ func TestAColdReadGetsTheHubs429(t *testing.T) {
 	w := start(t, open)
 	w.answerAll(429, "RateLimit", `"resolvers";r=0;t=55`)
 	w.asksHub(1, func() {
-		w.get(weights).RequireStatus(429).FirstHeaderIs("Retry-After", "55", "RateLimit", `"resolvers";r=0;t=55`, "X-Error-Code", "")
+		w.Get(weights).RequireStatus(429).FirstHeaderIs("Retry-After", "55", "RateLimit", `"resolvers";r=0;t=55`, "X-Error-Code", "")
 	})
 	w.answerAll(429, "Retry-After", "1")
-	w.asksHub(1, func() { w.get(api).RequireStatus(429).FirstHeaderIs("Retry-After", "10") })
+	w.asksHub(1, func() { w.Get(api).RequireStatus(429).FirstHeaderIs("Retry-After", "10") })
 }
 
 func TestEachQuotaRestsByItself(t *testing.T) {
@@ -96,20 +97,20 @@ func TestEachQuotaRestsByItself(t *testing.T) {
 		t.Run(quota, func(t *testing.T) {
 			w := start(t, open)
 			w.answerAll(429, "RateLimit", `"`+quota+`";r=0;t=3000`)
-			w.get(targets[quota]).RequireStatus(429)
+			w.Get(targets[quota]).RequireStatus(429)
 			w.hub.Intercept(nil)
 			w.asksHub(0, func() {
-				got := w.get(strings.Replace(targets[quota], "tiny", "other", 1))
+				got := w.Get(strings.Replace(targets[quota], "tiny", "other", 1))
 				got.RequireStatus(429).FirstHeaderIs("RateLimit", `"`+quota+`";r=0;t=`+got.Header.Get("Retry-After"))
 			})
-			w.get(targets[other]).RequireStatus(200)
+			w.Get(targets[other]).RequireStatus(200)
 		})
 	}
 }
 
 func TestTheNodesOwnLimitNamesItsWait(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB}, rate_limits: {total: {requests_per_second: 1}}}`)
-	testkit.Until(t, "a 429 with RateLimit", func() bool { return w.get(api).Header.Get("RateLimit") == `"rookery";r=0;t=1` })
+	testkit.Until(t, "a 429 with RateLimit", func() bool { return w.Get(api).Header.Get("RateLimit") == `"rookery";r=0;t=1` })
 }
 
 func TestTheHubAndItsCDNFailApart(t *testing.T) {
@@ -123,15 +124,15 @@ func TestTheHubAndItsCDNFailApart(t *testing.T) {
 			}
 			return !r.IsForCDN
 		})
-		w.get(api).RequireStatus(502)
+		w.Get(api).RequireStatus(502)
 		w.awaitMetric("rookery_origin_breaker_opened_total", `replica="primary"`)
-		wantRange(w.get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+		wantRange(w.Get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 	})
 	t.Run("the CDN", func(t *testing.T) {
 		w := start(t, impatient)
 		w.answer(isForCDN, 500, "")
-		w.get(weights).RequireStatus(502)
-		w.get(api).RequireStatus(200)
+		w.Get(weights).RequireStatus(502)
+		w.Get(api).RequireStatus(200)
 		w.awaitMetric("rookery_origin_breaker_opened_total", `replica="cdn"`)
 	})
 }
@@ -152,32 +153,32 @@ func TestARestartWithoutTheHub(t *testing.T) {
 		read := func() {
 			w.head("/hf/tiny/resolve/main/config.json").RequireStatus(307).FirstHeaderIs("Location", resolve+"main/config.json")
 			w.head(resolve+"main/model.safetensors").RequireStatus(307).FirstHeaderIs("X-Repo-Commit", w.commit)
-			wantRange(w.get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+			wantRange(w.Get(weights).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
 			w.head(resolve+"main/none").RequireStatus(404).FirstHeaderIs("X-Error-Code", "EntryNotFound")
-			w.get(api + "/tree/main").RequireStatus(200)
+			w.Get(api + "/tree/main").RequireStatus(200)
 		}
 		read()
 		w.hub.Close()
-		testkit.Must(t, w.node.Close(t.Context()))
+		testkit.Must(t, w.Node.Close(t.Context()))
 		w.startNode()
 		testkit.Until(t, "a stale commit", func() bool {
 			read()
-			return strings.Contains(w.admin("GET", "/metrics", "").Text(), `outcome="stale"`)
+			return strings.Contains(w.Admin("GET", "/metrics").Text(), `outcome="stale"`)
 		})
-		if got := w.get(resolve + "COMMIT/empty"); got.Status != 503 { // the breaker may have opened by now
+		if got := w.Get(resolve + "COMMIT/empty"); got.Status != 503 { // the breaker may have opened by now
 			got.RequireStatus(502).FirstHeaderIs("X-Error-Code", "")
 		}
-		testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.log.String(), "check huggingface.endpoint") })
+		testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.Log.String(), "check huggingface.endpoint") })
 	})
 }
 
 func TestAWrongTokenIsTheNodesFault(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}}`)
-	testkit.Until(t, "the check at the start", func() bool { return strings.Contains(w.log.String(), "the check of the bucket failed") })
-	w.get(api).RequireStatus(502)
-	if log := w.log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {
+	testkit.Until(t, "the check at the start", func() bool { return strings.Contains(w.Log.String(), "the check of the bucket failed") })
+	w.Get(api).RequireStatus(502)
+	if log := w.Log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {
 		t.Errorf("the log: %s", log)
 	}
 	w.reload(withToken)
-	w.get(api).RequireStatus(200)
+	w.Get(api).RequireStatus(200)
 }

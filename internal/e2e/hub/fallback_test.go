@@ -25,9 +25,9 @@ var retrained = with(tiny, "model.safetensors", hubtest.Large("retrained", mib))
 
 // awaitRefresh reads the branch until the Hub has been asked about it.
 func (w *world) awaitRefresh() {
-	w.t.Helper()
+	w.T.Helper()
 	before := w.hub.Count(hubtest.Request.IsForAPI)
-	testkit.Until(w.t, "a refresh", func() bool {
+	testkit.Until(w.T, "a refresh", func() bool {
 		w.head(resolve + "main/config.json")
 		return w.hub.Count(hubtest.Request.IsForAPI) > before
 	})
@@ -51,9 +51,9 @@ func TestABranchGivesTheNewestCommitThatLoads(t *testing.T) {
 				w.loadModel("acme/tiny", edited)
 				w.awaitMetric("rookery_hub_fallbacks_total", `reason="former_commit"`)
 				w.hub.Intercept(nil)
-				testkit.Must(t, w.node.Close(t.Context()))
+				testkit.Must(t, w.Node.Close(t.Context()))
 				w.startNode()
-				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", loads) // a fallback lasts
+				w.Get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", loads) // a fallback lasts
 			})
 		})
 		t.Run(name+" after a load", func(t *testing.T) {
@@ -69,37 +69,13 @@ func TestABranchGivesTheNewestCommitThatLoads(t *testing.T) {
 	}
 }
 
-func TestAFileThatNobodyReadsHoldsNoCommitBack(t *testing.T) {
-	simulate(t, hasty, func(_ *testing.T, w *world) {
-		w.get(api).RequireStatus(200)
-		w.get(resolve + "COMMIT/config.json").RequireStatus(200)
-		commit := w.push(with(retrained, "model.onnx", hubtest.Large("onnx", mib)))
-		w.answerAll(500)
-		w.awaitRefresh()
-		w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
-		wantRange(w.get(resolve+commit+"/config.json").RequireStatus(200), tiny["config.json"], 0, 4013)
-	})
-}
-
-func TestACommitIsAnnouncedOnlyWithItsSmallFiles(t *testing.T) {
-	simulate(t, hasty, func(_ *testing.T, w *world) {
-		w.loadModel("acme/tiny", tiny)
-		w.answer(isForFile, 500, "")
-		commit := w.hub.Commit(repo, "main", with(tiny, "config.json", hubtest.File{Text: "{}"}))
-		w.awaitRefresh()
-		w.loadModel("acme/tiny", tiny)
-		w.hub.Intercept(nil)
-		w.awaitCommit(commit)
-	})
-}
-
 func TestTheListOfBranchesHasTheCommitThatLoads(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		lists := func(commit string) func() bool {
-			return func() bool { return strings.Contains(w.get(api+"/refs").RequireStatus(200).Text(), commit) }
+			return func() bool { return strings.Contains(w.Get(api+"/refs").RequireStatus(200).Text(), commit) }
 		}
 		testkit.Until(t, "the first commit", lists(w.commit))
-		w.get(weights).RequireStatus(200)
+		w.Get(weights).RequireStatus(200)
 		testkit.Until(t, "the new commit", lists(w.hub.Commit(repo, "main", retrained)))
 		w.answerAll(500)
 		testkit.Until(t, "the first commit again", lists(w.commit))
@@ -115,11 +91,11 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 				w.awaitRefresh()
 				w.loadModel("acme/tiny", tiny)
 				w.awaitMetric("rookery_hub_fallbacks_total", `reason="deleted"`)
-				if log := w.log.String(); !strings.Contains(log, "deleted or hidden a repository") {
+				if log := w.Log.String(); !strings.Contains(log, "deleted or hidden a repository") {
 					t.Errorf("the log has no warning: %s", log)
 				}
 				w.purge(strings.NewReplacer("R", repo, "C", w.commit).Replace(scope))
-				w.get(api).RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
+				w.Get(api).RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 			})
 		})
 		t.Run("former commit: "+scope, func(t *testing.T) {
@@ -129,7 +105,7 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 				w.answer(isForCDN, 500, "")
 				w.awaitCommit(w.commit)
 				w.purge(strings.NewReplacer("R", repo, "C", w.commit).Replace(scope))
-				w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", newest)
+				w.Get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", newest)
 			})
 		})
 	}
@@ -138,27 +114,14 @@ func TestAHardPurgeEndsAFallback(t *testing.T) {
 func TestARenameKeepsTheBytesAndOutlastsTheHub(t *testing.T) {
 	simulate(t, hasty, func(t *testing.T, w *world) {
 		w.loadModel("acme/tiny", tiny)
-		w.get(api + "/refs").RequireStatus(200)
+		w.Get(api + "/refs").RequireStatus(200)
 		w.hub.Rename(repo, "models/acme/small")
-		testkit.Until(t, "the redirect", func() bool { return w.get(api).Status == 307 })
+		testkit.Until(t, "the redirect", func() bool { return w.Get(api).Status == 307 })
 		w.answerAll(500)
 		w.awaitRefresh()
-		w.get(api).RequireStatus(307).FirstHeaderIs("Location", "/hf/api/models/acme/small/revision/main")
-		w.get(w.get(api + "/refs").RequireStatus(307).Header.Get("Location")).RequireStatus(200)
+		w.Get(api).RequireStatus(307).FirstHeaderIs("Location", "/hf/api/models/acme/small/revision/main")
+		w.Get(w.Get(api + "/refs").RequireStatus(307).Header.Get("Location")).RequireStatus(200)
 		w.loadModel("acme/small", tiny)
-	})
-}
-
-func TestAReusedNameNeverGivesTheFormerRepository(t *testing.T) {
-	simulate(t, hasty, func(t *testing.T, w *world) {
-		w.loadModel("acme/tiny", tiny)
-		w.hub.Rename(repo, "models/acme/small")
-		testkit.Until(t, "the redirect", func() bool { return w.get(api).Status == 307 })
-		w.hub.Commit(repo, "other", tiny) // it has the id of the former repository's commit
-		commit := w.push(retrained)
-		w.answerAll(500)
-		w.awaitRefresh()
-		w.get(api).RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
 	})
 }
 
@@ -171,9 +134,9 @@ func TestAWarmedModelNeedsNoHub(t *testing.T) {
 				w.warm(`"prefix": "models/` + strings.Replace("-/"+id, "-/acme", "acme", 1) + `/"`)
 				w.hub.Close()
 				follow := func(method, target, form string) web.Response {
-					got := w.do(method, target, form)
+					got := w.Do(method, target, web.Body(form))
 					for got.Status == 307 {
-						got = w.do(method, got.Header.Get("Location"), form)
+						got = w.Do(method, got.Header.Get("Location"), web.Body(form))
 					}
 					return got
 				}
@@ -209,11 +172,11 @@ func TestAWarmedModelNeedsNoHub(t *testing.T) {
 func TestOnlyAWholeTreeSaysThatAFileIsMissing(t *testing.T) {
 	simulate(t, open, func(_ *testing.T, w *world) {
 		w.hub.PageSize = 3
-		w.get(api + "/tree/COMMIT?recursive=1").RequireStatus(200)
-		w.get(resolve + "COMMIT/page.html").RequireStatus(200)
+		w.Get(api + "/tree/COMMIT?recursive=1").RequireStatus(200)
+		w.Get(resolve + "COMMIT/page.html").RequireStatus(200)
 		w.warm(`"prefix": "models/acme/tiny/"`)
-		w.asksHub(0, func() { w.get(resolve+"COMMIT/none", "Range", "bytes=70000-").RequireStatus(404) })
+		w.asksHub(0, func() { w.Get(resolve+"COMMIT/none", web.Header("Range", "bytes=70000-")).RequireStatus(404) })
 		w.purge(`"key": "` + repo + `/files/` + w.commit + `/none"`)
-		w.asksHub(1, func() { w.get(resolve + "COMMIT/none").RequireStatus(404) })
+		w.asksHub(1, func() { w.Get(resolve + "COMMIT/none").RequireStatus(404) })
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 const (
@@ -32,8 +33,8 @@ func TestFilesHaveTheHubsBytesAndFieldsAndAreFetchedOnce(t *testing.T) {
 			}
 			fields := []string{"X-Repo-Commit", w.commit, "ETag", etag, "Content-Length", strconv.FormatInt(size, 10), "X-Xet-Hash", "", "Link", ""}
 			w.head(to).RequireStatus(200).FirstHeaderIs(fields...)
-			wantRange(w.get(to).RequireStatus(200).FirstHeaderIs(fields...), f, 0, size)
-			w.get(to, "If-None-Match", etag).RequireStatus(304).FirstHeaderIs("X-Repo-Commit", w.commit)
+			wantRange(w.Get(to).RequireStatus(200).FirstHeaderIs(fields...), f, 0, size)
+			w.Get(to, web.Header("If-None-Match", etag)).RequireStatus(304).FirstHeaderIs("X-Repo-Commit", w.commit)
 		}
 	}
 	readAll()
@@ -41,7 +42,7 @@ func TestFilesHaveTheHubsBytesAndFieldsAndAreFetchedOnce(t *testing.T) {
 	if got, want := w.hub.CDNBytes(), int64(3*mib+17+1000); got != want {
 		t.Errorf("the CDN has sent %d bytes, want %d", got, want)
 	}
-	w.get(resolve+"COMMIT/page.html").RequireStatus(200).FirstHeaderIs("Content-Type", "text/plain; charset=utf-8")
+	w.Get(resolve+"COMMIT/page.html").RequireStatus(200).FirstHeaderIs("Content-Type", "text/plain; charset=utf-8")
 }
 
 func TestColdRanges(t *testing.T) {
@@ -50,13 +51,13 @@ func TestColdRanges(t *testing.T) {
 		size := f.Open().Size()
 		for header, want := range map[string][2]int64{"bytes=8-99": {8, 100}, "bytes=-10": {size - 10, size}, "bytes=3000-": {3000, size}} {
 			target := resolve + w.hub.Commit("models/acme/tiny", fmt.Sprint(i), hubtest.Files{"f": f}) + "/f"
-			wantRange(w.get(target, "Range", header).RequireStatus(206).
+			wantRange(w.Get(target, web.Header("Range", header)).RequireStatus(206).
 				FirstHeaderIs("Content-Range", fmt.Sprintf("bytes %d-%d/%d", want[0], want[1]-1, size)), f, want[0], want[1])
-			wantRange(w.get(target).RequireStatus(200), f, 0, size)
+			wantRange(w.Get(target).RequireStatus(200), f, 0, size)
 		}
 	}
-	w.get(weights, "Range", "bytes=99999999-").RequireStatus(416)
-	w.get(resolve+"COMMIT/empty", "Range", "bytes=0-").RequireStatus(416)
+	w.Get(weights, web.Header("Range", "bytes=99999999-")).RequireStatus(416)
+	w.Get(resolve+"COMMIT/empty", web.Header("Range", "bytes=0-")).RequireStatus(416)
 }
 
 func TestRoutesOfAllKindsOfRepositories(t *testing.T) {
@@ -69,9 +70,9 @@ func TestRoutesOfAllKindsOfRepositories(t *testing.T) {
 		commit := w.hub.Commit(name, "refs/pr/1", hubtest.Files{"f": f})
 		for _, base := range []string{"/hf/", "/a%20b/mirror/"} {
 			to := base + route + "/resolve/" + commit + "/f?download=true"
-			w.get(base+route+"/resolve/refs%2Fpr%2F1/f?download=true").RequireStatus(307).FirstHeaderIs("Location", to)
-			wantRange(w.get(to).RequireStatus(200), f, 0, 100)
-			w.get(base+"api/"+name+"/tree/refs%2Fpr%2F1").RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
+			w.Get(base+route+"/resolve/refs%2Fpr%2F1/f?download=true").RequireStatus(307).FirstHeaderIs("Location", to)
+			wantRange(w.Get(to).RequireStatus(200), f, 0, 100)
+			w.Get(base+"api/"+name+"/tree/refs%2Fpr%2F1").RequireStatus(200).FirstHeaderIs("X-Repo-Commit", commit)
 		}
 	}
 }
@@ -84,15 +85,16 @@ func TestADownloadStaysAtItsCommitWhileTheBranchMoves(t *testing.T) {
 		testkit.Until(t, "the new commit", func() bool {
 			return w.head(resolve+"main/model.safetensors").RequireStatus(307).Header.Get("X-Repo-Commit") == commit
 		})
-		wantRange(w.get(first).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
-		wantRange(w.get(resolve+commit+"/model.safetensors").RequireStatus(200), newer, 0, 3*mib+17)
+		wantRange(w.Get(first).RequireStatus(200), tiny["model.safetensors"], 0, 3*mib+17)
+		wantRange(w.Get(resolve+commit+"/model.safetensors").RequireStatus(200), newer, 0, 3*mib+17)
 	})
 }
 
 func TestALocationServesManyRangesAndIsRenewedOnce(t *testing.T) {
 	w := start(t, open)
 	read := func(from int64) {
-		wantRange(w.get(weights, "Range", fmt.Sprintf("bytes=%d-%d", from, from+9)).RequireStatus(206), tiny["model.safetensors"], from, from+10)
+		got := w.Get(weights, web.Header("Range", fmt.Sprintf("bytes=%d-%d", from, from+9)))
+		wantRange(got.RequireStatus(206), tiny["model.safetensors"], from, from+10)
 	}
 	read(3 * mib)
 	read(2 * mib)
@@ -124,11 +126,11 @@ func TestWrongResponsesOfTheCDNReachNoClient(t *testing.T) {
 		{404, "", []string{"X-Error-Code", "EntryNotFound"}},
 	} {
 		w.answer(isForCDN, wrong.status, wrong.body, wrong.fields...)
-		w.get(target).RequireStatus(502)
+		w.Get(target).RequireStatus(502)
 	}
 	w.hub.Intercept(nil)
-	wantRange(w.get(target).RequireStatus(200), tiny["sub/deep/ü?#.bin"], 0, 1000)
-	if strings.Contains(w.log.String(), "Signature") {
+	wantRange(w.Get(target).RequireStatus(200), tiny["sub/deep/ü?#.bin"], 0, 1000)
+	if strings.Contains(w.Log.String(), "Signature") {
 		t.Error("the log has a signed URL")
 	}
 }
@@ -136,7 +138,7 @@ func TestWrongResponsesOfTheCDNReachNoClient(t *testing.T) {
 func TestAFileOfAnotherCommitIsRefused(t *testing.T) {
 	w := start(t, open)
 	w.answer(isForHub, 200, "other", "X-Repo-Commit", strings.Repeat("a", 40), "ETag", `"a"`, "Content-Length", "5")
-	w.get(weights).RequireStatus(502)
+	w.Get(weights).RequireStatus(502)
 }
 
 func TestCompressionLeavesHeadsAndPagesAlone(t *testing.T) {
@@ -147,12 +149,12 @@ func TestCompressionLeavesHeadsAndPagesAlone(t *testing.T) {
 	}
 	w.hub.PageSize = 60
 	w.hub.Commit("models/acme/many", "main", files)
-	gzip := []string{"Accept-Encoding", "gzip"}
-	w.get(resolve+"COMMIT/config.json", gzip...).RequireStatus(200).FirstHeaderIs("Content-Encoding", "gzip", "X-Repo-Commit", w.commit)
-	w.head(resolve+"COMMIT/config.json", gzip...).RequireStatus(200).
+	gzip := web.Header("Accept-Encoding", "gzip")
+	w.Get(resolve+"COMMIT/config.json", gzip).RequireStatus(200).FirstHeaderIs("Content-Encoding", "gzip", "X-Repo-Commit", w.commit)
+	w.head(resolve+"COMMIT/config.json", gzip).RequireStatus(200).
 		FirstHeaderIs("Content-Length", "4013", "ETag", `"`+tiny["config.json"].ID()+`"`)
-	w.get(resolve+"COMMIT/missing.json", gzip...).RequireStatus(http.StatusNotFound).FirstHeaderIs("X-Error-Code", "EntryNotFound")
-	if w.get("/hf/api/models/acme/many/tree/main", gzip...).RequireStatus(200).Header.Get("Link") == "" {
+	w.Get(resolve+"COMMIT/missing.json", gzip).RequireStatus(http.StatusNotFound).FirstHeaderIs("X-Error-Code", "EntryNotFound")
+	if w.Get("/hf/api/models/acme/many/tree/main", gzip).RequireStatus(200).Header.Get("Link") == "" {
 		t.Error("the first page has no link")
 	}
 }

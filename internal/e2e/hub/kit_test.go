@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,7 +24,7 @@ import (
 func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
-	secret = "0123456789abcdef0123456789abcdef"
+	secret = inproc.Secret
 	mib    = 1 << 20
 
 	open      = `{name: hf, huggingface: {endpoint: HUB, refresh: 1h}}`
@@ -45,16 +44,12 @@ var tiny = hubtest.Files{
 
 // world is a node and its Hub, which has the model acme/tiny.
 type world struct {
-	t       *testing.T
+	*inproc.World
 	hub     *hubtest.Hub
-	commit  string // of acme/tiny
-	node    *run.Node
-	dir     string
-	disk    int64        // replaces cache.disk unless it is 0; may be below the configuration's minimum
-	buckets atomic.Value // the text that a reload reads
-	log     testkit.Log
+	commit  string      // of acme/tiny
+	disk    int64       // replaces cache.disk unless it is 0; may be below the configuration's minimum
+	buckets string      // the text that a reload reads
 	network run.Network // nil for real sockets
-	client  *http.Transport
 }
 
 // start starts a node with some buckets, in which HUB, TOKEN and SECRET are replaced.
@@ -80,34 +75,36 @@ func simulate(t *testing.T, buckets string, test func(*testing.T, *world)) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections end after a delay
 		network := memnet.New()
 		w := newWorld(t, hubtest.StartOn(t, network.Listen("127.0.0.1:0"), network.Listen("127.0.0.2:0")), buckets)
-		w.network, w.client = network, &http.Transport{DisableCompression: true, DisableKeepAlives: true, DialContext: network.Dial}
+		w.network, w.Via = network, (&http.Transport{DisableCompression: true, DisableKeepAlives: true, DialContext: network.Dial}).RoundTrip
 		w.startNode()
 		test(t, w)
 	})
 }
 
+// newWorld returns a world without a node. COMMIT in the path of a request stands for that of acme/tiny.
 func newWorld(t *testing.T, hub *hubtest.Hub, buckets string) *world {
-	w := &world{t: t, hub: hub, dir: t.TempDir(), client: transport}
-	w.commit = w.hub.Commit("models/acme/tiny", "main", tiny)
-	w.buckets.Store(buckets)
+	w := &world{World: inproc.NewWorldWithoutS3(t, transport.RoundTrip), hub: hub, buckets: buckets}
+	w.commit = hub.Commit("models/acme/tiny", "main", tiny)
+	w.Prepare = func(r *http.Request) {
+		r.URL.Path, r.URL.RawPath = strings.ReplaceAll(r.URL.Path, "COMMIT", w.commit), strings.ReplaceAll(r.URL.RawPath, "COMMIT", w.commit)
+	}
 	return w
 }
 
 func (w *world) startNode() {
-	w.t.Helper()
-	log := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	w.node = inproc.Start(w.t, nil, run.Options{Load: w.load, Log: log, CheckBuckets: true, Network: w.network})
-	inproc.AwaitReady(w.t, w.node)
+	w.T.Helper()
+	log := slog.New(slog.NewTextHandler(&w.Log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	w.Start(nil, run.Options{Load: w.load, Log: log, CheckBuckets: true, Network: w.network})
 }
 
 func (w *world) load() (*config.Config, []config.Warning, error) {
-	buckets := strings.NewReplacer("HUB", w.hub.URL, "TOKEN", hubtest.Token, "SECRET", secret).Replace(w.buckets.Load().(string))
+	buckets := strings.NewReplacer("HUB", w.hub.URL, "TOKEN", hubtest.Token, "SECRET", secret).Replace(w.buckets)
 	cfg, warnings, err := inproc.Parse(fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, trusted_proxies: [127.0.0.1], drain: 0s}
 admin: {address: 127.0.0.1, token: %s}
 cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, ignore_origin: true}}
-buckets: [%s]`, filepath.Join(w.dir, "data"), secret, buckets), inproc.NoEnv)
+buckets: [%s]`, filepath.Join(w.Dir, "data"), secret, buckets), inproc.NoEnv)
 	if err == nil && w.disk > 0 {
 		cfg.Cache.DiskBytes = w.disk
 	}
@@ -115,39 +112,21 @@ buckets: [%s]`, filepath.Join(w.dir, "data"), secret, buckets), inproc.NoEnv)
 }
 
 func (w *world) reload(buckets string) {
-	w.t.Helper()
-	w.buckets.Store(buckets)
-	testkit.Must(w.t, w.node.Reload(w.t.Context()))
+	w.T.Helper()
+	w.buckets = buckets
+	w.Reload()
 }
 
 var transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 
-// do sends a request to the node. COMMIT in the target stands for that of acme/tiny.
-func (w *world) do(method, target, body string, fields ...string) web.Response {
-	w.t.Helper()
-	url := "http://" + w.node.PublicAddr().String() + strings.ReplaceAll(target, "COMMIT", w.commit)
-	return web.Do(w.t, w.client.RoundTrip, method, url, web.Body(body), web.Header(fields...))
+func (w *world) head(target string, options ...web.Option) web.Response {
+	w.T.Helper()
+	return w.Do(http.MethodHead, target, options...)
 }
 
-func (w *world) get(target string, fields ...string) web.Response {
-	w.t.Helper()
-	return w.do(http.MethodGet, target, "", fields...)
-}
-
-func (w *world) head(target string, fields ...string) web.Response {
-	w.t.Helper()
-	return w.do(http.MethodHead, target, "", fields...)
-}
-
-func (w *world) post(target, form string, fields ...string) web.Response {
-	w.t.Helper()
-	return w.do(http.MethodPost, target, form, append([]string{"Content-Type", "application/x-www-form-urlencoded"}, fields...)...)
-}
-
-// admin calls the admin API.
-func (w *world) admin(method, path, body string) web.Response {
-	w.t.Helper()
-	return web.Do(w.t, w.client.RoundTrip, method, "http://"+w.node.AdminAddr().String()+path, web.Body(body), web.Bearer(secret))
+func (w *world) post(target, form string, options ...web.Option) web.Response {
+	w.T.Helper()
+	return w.Do(http.MethodPost, target, web.Body(form), web.Header("Content-Type", "application/x-www-form-urlencoded"), web.All(options...))
 }
 
 // wantRange checks that the body is a range of a file.
@@ -172,11 +151,11 @@ func pathsIn(r web.Response) (all []string) {
 
 // asksHub checks how many requests the Hub and the CDN get during a function.
 func (w *world) asksHub(want int, during func()) {
-	w.t.Helper()
+	w.T.Helper()
 	before := len(w.hub.Requests())
 	during()
 	if got := w.hub.Requests()[before:]; len(got) != want {
-		w.t.Errorf("the Hub got %d requests, want %d: %.600v", len(got), want, got)
+		w.T.Errorf("the Hub got %d requests, want %d: %.600v", len(got), want, got)
 	}
 }
 
@@ -202,8 +181,8 @@ func (w *world) answer(applies func(hubtest.Request) bool, status int, body stri
 func isForCDN(r hubtest.Request) bool { return r.IsForCDN }
 func isForHub(r hubtest.Request) bool { return !r.IsForCDN }
 
-// bearer returns the Authorization of a client with a JWT.
-func bearer(subject string) []string {
+// bearer sends the JWT of a client.
+func bearer(subject string) web.Option {
 	claims := web.Claims{"sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
-	return []string{"Authorization", "Bearer " + web.Token(secret, claims)}
+	return web.Bearer(web.Token(secret, claims))
 }

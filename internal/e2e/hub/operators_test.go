@@ -9,16 +9,17 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/web"
 )
 
 // warm runs a task of prewarming to its end. keys are those of its request, besides the bucket.
 func (w *world) warm(keys string) prewarm.Task {
-	w.t.Helper()
+	w.T.Helper()
 	var started admin.PrewarmStarted
-	w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).RequireStatus(202).RequireJSON(&started)
+	w.Admin("POST", "/admin/cache/prewarm", web.Body(`{"bucket": "hf", `+keys+`}`)).RequireStatus(202).RequireJSON(&started)
 	task := started.Task
-	testkit.Until(w.t, "the end of the task", func() bool {
-		w.admin("GET", "/admin/cache/prewarm/"+task.ID, "").RequireStatus(200).RequireJSON(&task)
+	testkit.Until(w.T, "the end of the task", func() bool {
+		w.Admin("GET", "/admin/cache/prewarm/"+task.ID).RequireStatus(200).RequireJSON(&task)
 		return task.State.Ended()
 	})
 	return task
@@ -32,10 +33,10 @@ func TestPrewarmingARepository(t *testing.T) {
 		t.Fatalf("%+v", task)
 	}
 	w.asksHub(0, func() {
-		w.get(api + "/revision/main").RequireStatus(200)
-		w.get(api + "/tree/COMMIT?recursive=True&expand=False").RequireStatus(200)
+		w.Get(api + "/revision/main").RequireStatus(200)
+		w.Get(api + "/tree/COMMIT?recursive=True&expand=False").RequireStatus(200)
 		for path, f := range tiny {
-			wantRange(w.get(resolve+"COMMIT/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
+			wantRange(w.Get(resolve+"COMMIT/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
 		}
 	})
 	w.hub.Alias("models/former", "models/acme/tiny")
@@ -63,7 +64,7 @@ func TestPrewarmingSomeFiles(t *testing.T) {
 	for _, keys := range []string{
 		`"include": ["["]`, `"exclude": [""]`, `"include": ["a"], "keys": ["a"]`, `"include": ["a"], "manifest": "a"`,
 	} {
-		w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).RequireStatus(400)
+		w.Admin("POST", "/admin/cache/prewarm", web.Body(`{"bucket": "hf", `+keys+`}`)).RequireStatus(400)
 	}
 }
 
@@ -87,7 +88,7 @@ func TestAPurgeOfARepositoryEndsWhatTheHubHasWithdrawn(t *testing.T) {
 	w.mayRead("acme/tiny", w.commit)
 	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
 	w.mayRead("acme/tiny", w.commit)
-	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`).RequireStatus(200)
+	w.Admin("POST", "/admin/cache/purge", web.Body(`{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`)).RequireStatus(200)
 	for _, got := range w.readRepo("acme/tiny", w.commit) {
 		got.RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
 	}
@@ -100,7 +101,7 @@ func TestAPurgeWarnsOfPrefixesThatAreNoRepositorys(t *testing.T) {
 		"models/acme/tiny/": "", "datasets/": "", "models/acme/tiny/api/c/tree/a%2Fb?recursive=true": "",
 	} {
 		var result struct{ Warnings []string }
-		got := w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "`+prefix+`", "wait": "1m"}`).RequireStatus(200)
+		got := w.Admin("POST", "/admin/cache/purge", web.Body(`{"bucket": "hf", "prefix": "`+prefix+`", "wait": "1m"}`)).RequireStatus(200)
 		testkit.Must(t, json.Unmarshal(got.Body, &result))
 		if all := strings.Join(result.Warnings, ""); (all == "") != (meant == "") || !strings.Contains(all, meant) {
 			t.Errorf("%s: %q", prefix, all)
@@ -110,12 +111,12 @@ func TestAPurgeWarnsOfPrefixesThatAreNoRepositorys(t *testing.T) {
 
 func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
 	w := start(t, open)
-	w.get(weights).RequireStatus(200)
-	w.get(weights).RequireStatus(200).FirstHeaderIs("X-Cache", "HIT")
+	w.Get(weights).RequireStatus(200)
+	w.Get(weights).RequireStatus(200).FirstHeaderIs("X-Cache", "HIT")
 	testkit.Until(t, "a hit in the metrics", func() bool {
-		return strings.Contains(w.admin("GET", "/metrics", "").Text(), `outcome="hit",code="2xx"} 1`)
+		return strings.Contains(w.Admin("GET", "/metrics").Text(), `outcome="hit",code="2xx"} 1`)
 	})
-	if got := w.admin("GET", "/admin/savings", "").RequireStatus(200).Text(); strings.Contains(got, `"hf"`) {
+	if got := w.Admin("GET", "/admin/savings").RequireStatus(200).Text(); strings.Contains(got, `"hf"`) {
 		t.Errorf("the savings have the mirror: %s", got)
 	}
 }
@@ -123,7 +124,7 @@ func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
 func TestThePredictionWarnsWhileThereIsAMirror(t *testing.T) {
 	w := start(t, open)
 	warns := func() bool {
-		return strings.Contains(w.admin("GET", "/admin/savings/what-if", "").RequireStatus(200).Text(), "a mirror of Hugging Face")
+		return strings.Contains(w.Admin("GET", "/admin/savings/what-if").RequireStatus(200).Text(), "a mirror of Hugging Face")
 	}
 	if !warns() {
 		t.Error("no warning with a mirror")

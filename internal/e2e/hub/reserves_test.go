@@ -11,11 +11,11 @@ import (
 
 // loadModel reads the branch, the tree and all files of a model, and checks their bytes.
 func (w *world) loadModel(id string, files hubtest.Files) {
-	w.t.Helper()
-	commit := w.get("/hf/api/models/" + id + "/revision/main").RequireStatus(200).Header.Get("X-Repo-Commit")
-	w.get("/hf/api/models/" + id + "/tree/" + commit).RequireStatus(200)
+	w.T.Helper()
+	commit := w.Get("/hf/api/models/" + id + "/revision/main").RequireStatus(200).Header.Get("X-Repo-Commit")
+	w.Get("/hf/api/models/" + id + "/tree/" + commit).RequireStatus(200)
 	for path, f := range files {
-		wantRange(w.get("/hf/"+id+"/resolve/"+commit+"/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
+		wantRange(w.Get("/hf/"+id+"/resolve/"+commit+"/"+escaped(path)).RequireStatus(200), f, 0, f.Open().Size())
 	}
 }
 
@@ -30,8 +30,8 @@ func (w *world) addModel(id string, count int) hubtest.Files {
 }
 
 func (w *world) stats() (s admin.Stats) {
-	w.t.Helper()
-	w.admin("GET", "/admin/cache/stats", "").RequireStatus(200).RequireJSON(&s)
+	w.T.Helper()
+	w.Admin("GET", "/admin/cache/stats").RequireStatus(200).RequireJSON(&s)
 	return s
 }
 

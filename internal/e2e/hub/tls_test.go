@@ -35,8 +35,8 @@ func TestAHubWithTLSNeedsItsCA(t *testing.T) {
 	w.hub.URL, caFile = withTLS(t, w.hub.URL)
 	w.hub.CDN, _ = withTLS(t, w.hub.CDN)
 	w.startNode()
-	w.asksHub(0, func() { w.get(weights).RequireStatus(502) })
-	testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.log.String(), "huggingface.ca_file") })
+	w.asksHub(0, func() { w.Get(weights).RequireStatus(502) })
+	testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.Log.String(), "huggingface.ca_file") })
 
 	w.reload(strings.Replace(withToken, "HUB", fmt.Sprintf("HUB, ca_file: %q", caFile), 1))
 	w.loadModel("acme/tiny", tiny)
@@ -46,10 +46,10 @@ func TestAHubWithTLSCannotRedirectToACDNWithout(t *testing.T) {
 	w := prepare(t, open)
 	var caFile string
 	w.hub.URL, caFile = withTLS(t, w.hub.URL)
-	w.buckets.Store(fmt.Sprintf(`{name: hf, huggingface: {endpoint: HUB, ca_file: %q}}`, caFile))
+	w.buckets = fmt.Sprintf(`{name: hf, huggingface: {endpoint: HUB, ca_file: %q}}`, caFile)
 	w.startNode()
-	w.get(api).RequireStatus(200)
-	w.get(weights).RequireStatus(502)
+	w.Get(api).RequireStatus(200)
+	w.Get(weights).RequireStatus(502)
 	if n := w.hub.Count(isForCDN); n > 0 {
 		t.Errorf("the CDN got %d requests", n)
 	}

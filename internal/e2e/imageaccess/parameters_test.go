@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"rookery/internal/derive/image/probe"
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
@@ -239,7 +238,7 @@ func TestNewVariantsOfAClientAreLimited(t *testing.T) {
 		return w.Get(fmt.Sprint("/any/a.png?blur=1&w=", 1+i), from(fmt.Sprint("198.51.100.", i)), token("sub", "ann"))
 	})
 	exhaust(t, func(i int) web.Response {
-		testkit.Must(t, w.Node.Reload(t.Context()))
+		w.Reload()
 		return w.Get(fmt.Sprint("/any/a.png?blur=2&w=", 1+i))
 	})
 }

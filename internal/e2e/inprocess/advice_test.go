@@ -52,7 +52,7 @@ func listsBesideWrites(a application) {
 func locks(a application) {
 	for n := range 60 {
 		a.upload(0, "b/dir/lock", n, 1)
-		a.s3.Delete(bucket, "dir/lock") // before any read, so the purge of the upload covers it
+		a.S3.Delete(bucket, "dir/lock") // before any read, so the purge of the upload covers it
 		for range 3 {
 			a.call(0, http.MethodHead, "b/dir/lock", nil)
 		}
@@ -185,15 +185,15 @@ var adviceCases = []struct {
 
 // wantSaving compares the advice for a cause with what the same work has cost less on a cluster that follows it.
 func wantSaving(before, after *testCluster, cause, says string) {
-	before.t.Helper()
+	before.T.Helper()
 	given, _ := before.why()
 	i := slices.IndexFunc(given.Advice, func(p advice.Piece) bool { return p.Cause == cause })
 	if i < 0 {
-		before.t.Fatalf("got the advice %+v for the causes %+v, want some for %s", given.Advice, given.Total, cause)
+		before.T.Fatalf("got the advice %+v for the causes %+v, want some for %s", given.Advice, given.Total, cause)
 	}
 	piece := given.Advice[i]
 	if !strings.Contains(piece.Text, says) || !slices.Equal(piece.Folders, []string{"dir/"}) || piece.GivesUp == "" {
-		before.t.Errorf("got %+v, want %q, the folder dir/, and what it gives up", piece, says)
+		before.T.Errorf("got %+v, want %q, the folder dir/, and what it gives up", piece, says)
 	}
 	then, _ := after.why()
 	paid := func(v admin.Why) (sum float64) {
@@ -203,10 +203,10 @@ func wantSaving(before, after *testCluster, cause, says string) {
 		return sum
 	}
 	if saved := paid(given) - paid(then); math.Abs(saved-piece.Saving) > piece.Saving/5 {
-		before.t.Errorf("the advice has saved %g, want %g within a fifth: %s", saved, piece.Saving, piece.Text)
+		before.T.Errorf("the advice has saved %g, want %g within a fifth: %s", saved, piece.Saving, piece.Text)
 	}
 	if slices.ContainsFunc(then.Advice, func(p advice.Piece) bool { return p.Cause == cause }) {
-		before.t.Errorf("after the advice was followed, got %+v, want none for %s", then.Advice, cause)
+		before.T.Errorf("after the advice was followed, got %+v, want none for %s", then.Advice, cause)
 	}
 }
 
@@ -257,7 +257,7 @@ func TestAdviceOnPermissionsSavesWhatItNames(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	before, after := newCluster(t, 1, withS3Access), newApplication(t, 1, noSetting, withRoundPrices)
-	client := clientAt(t, before.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)
+	client := clientAt(t, before.Address(0), aliceKey, aliceSecret, true)
 	o := before.put("dir/k", 1000, s3test.Meta{})
 	after.put(o.Key, o.Size, s3test.Meta{})
 	for range 120 {

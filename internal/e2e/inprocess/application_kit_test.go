@@ -46,10 +46,10 @@ func newStoppedApplication(t *testing.T, nodes int, keys string, more change) ap
 			more(cfg, o)
 		}
 	})
-	c.s3.Accept(func(r *s3test.Request, body []byte) string {
+	c.S3.Accept(func(r *s3test.Request, body []byte) string {
 		o := pattern.Object{Bucket: bucket, Key: r.Key, Version: r.Header.Get(versionHeader), Size: int64(len(body))}
 		header := http.Header{versionHeader: {o.Version}, "Cache-Control": r.Header["Cache-Control"]}
-		c.s3.Put(o, s3test.Meta{Header: header})
+		c.S3.Put(o, s3test.Meta{Header: header})
 		return s3test.ETag(o)
 	})
 	return application{c}
@@ -57,14 +57,14 @@ func newStoppedApplication(t *testing.T, nodes int, keys string, more change) ap
 
 // call sends a signed request to node i. target begins with the bucket's name, and header has names and values.
 func (a application) call(i int, method, target string, body []byte, header ...string) web.Response {
-	a.t.Helper()
-	address := "http://" + a.nodes[i].PublicAddr().String() + "/" + target
-	return web.Do(a.t, a.client.Do, method, address, web.Body(body), web.Header(header...), proxySigner.Sign)
+	a.T.Helper()
+	address := "http://" + a.Address(i) + "/" + target
+	return web.Do(a.T, a.Client.Do, method, address, web.Body(body), web.Header(header...), proxySigner.Sign)
 }
 
 // upload writes a version of an object through node i.
 func (a application) upload(i int, target string, version int, size int64, header ...string) pattern.Object {
-	a.t.Helper()
+	a.T.Helper()
 	_, key, _ := strings.Cut(target, "/")
 	o := pattern.Object{Bucket: bucket, Key: key, Version: strconv.Itoa(version), Size: size}
 	a.call(i, http.MethodPut, target, o.Bytes(0, size), append(header, versionHeader, o.Version)...).RequireStatus(http.StatusOK)
@@ -73,36 +73,36 @@ func (a application) upload(i int, target string, version int, size int64, heade
 
 // download reads an object through node i, and checks its bytes.
 func (a application) download(i int, o pattern.Object, header ...string) web.Response {
-	a.t.Helper()
+	a.T.Helper()
 	got := a.call(i, http.MethodGet, bucket+"/"+o.Key, nil, header...)
 	if err := o.Check(got.Body, 0); err != nil || int64(len(got.Body)) != o.Size {
-		a.t.Fatalf("GET %s through rook-%d: got %d and %d bytes, want %d: %v", o.Key, i, got.Status, len(got.Body), o.Size, err)
+		a.T.Fatalf("GET %s through rook-%d: got %d and %d bytes, want %d: %v", o.Key, i, got.Status, len(got.Body), o.Size, err)
 	}
 	return got
 }
 
 // wantStatus sends a request through each node.
 func (a application) wantStatus(method, target string, want int) {
-	a.t.Helper()
-	for _, i := range a.running() {
+	a.T.Helper()
+	for _, i := range a.Running() {
 		a.call(i, method, target, nil).StatusIs(want)
 	}
 }
 
 // wantListed checks whether a list has a name, through each node.
 func (a application) wantListed(target, name string, want bool) {
-	a.t.Helper()
-	for _, i := range a.running() {
+	a.T.Helper()
+	for _, i := range a.Running() {
 		list := a.call(i, http.MethodGet, target, nil).StatusIs(http.StatusOK)
 		if got := strings.Contains(list.Text(), "<Key>"+name+"</Key>"); got != want {
-			a.t.Errorf("%s through rook-%d: %s is listed: %v; want %v", target, i, name, got, want)
+			a.T.Errorf("%s through rook-%d: %s is listed: %v; want %v", target, i, name, got, want)
 		}
 	}
 }
 
 // awaitAge waits until all that is cached now has at least an age. Whole nodes use the real clock.
 func (c *testCluster) awaitAge(age time.Duration) {
-	c.t.Helper()
+	c.T.Helper()
 	cached := time.Now()
-	testkit.Until(c.t, fmt.Sprintf("the cached objects are %v old", age), func() bool { return time.Since(cached) >= age })
+	testkit.Until(c.T, fmt.Sprintf("the cached objects are %v old", age), func() bool { return time.Since(cached) >= age })
 }

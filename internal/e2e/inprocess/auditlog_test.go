@@ -19,6 +19,7 @@ import (
 	auditlog "rookery/internal/obs/audit"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -34,7 +35,7 @@ func TestANodesAuditLog(t *testing.T) {
 	o := c.put("o", 1000, s3test.Meta{})
 	c.read(0, o)
 	c.operators(0, "/admin/cluster", nil)
-	c.close(0)
+	c.Close(0)
 	text := testkit.ReadFile(t, path)
 	var got []string
 	for line := range strings.Lines(string(text)) {
@@ -60,7 +61,7 @@ func TestNodeNeedsItsAuditLogToStart(t *testing.T) {
 		cfg := c.config(0)
 		cfg.AuditLog.Enabled = true
 		change(&cfg.AuditLog)
-		cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = 0, 0, "127.0.0.1:0", "127.0.0.1:0"
+		inproc.Join(cfg)
 		n, err := run.Start(t.Context(), cfg, run.Options{Log: slog.New(slog.DiscardHandler)})
 		if err == nil || !strings.Contains(err.Error(), "audit log") {
 			t.Errorf("%s: %v", name, err)
@@ -106,7 +107,7 @@ func TestAuditLogOverTheNetwork(t *testing.T) {
 	if err != nil || !strings.HasPrefix(string(message[:n]), "<134>1 ") || !strings.Contains(string(message[:n]), `"key":"o"`) {
 		t.Errorf("%v: %s", err, message[:n])
 	}
-	c.close(0)
+	c.Close(0)
 	select {
 	case object := <-stored:
 		if !strings.HasPrefix(object, "PUT /logs/audit/20") || !strings.Contains(object, `"key":"o"`) {

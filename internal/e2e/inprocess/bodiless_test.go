@@ -12,8 +12,8 @@ import (
 
 // answersAlone repeats a request until node i answers it without another node. The response must have a status.
 func (a application) answersAlone(i int, method, key string, status int) {
-	a.t.Helper()
-	testkit.Until(a.t, fmt.Sprintf("rook-%d answers %s %s itself", i, method, key), func() bool {
+	a.T.Helper()
+	testkit.Until(a.T, fmt.Sprintf("rook-%d answers %s %s itself", i, method, key), func() bool {
 		before := a.asked(i)
 		a.call(i, method, "b/"+key, nil).RequireStatus(status)
 		return a.asked(i) == before
@@ -69,7 +69,7 @@ func TestAHotHeadIsStillConfirmed(t *testing.T) {
 	a.put("partial", 1, s3test.Meta{})
 	_, others := a.owner("partial", 0)
 	a.answersAlone(others[0], http.MethodHead, "partial", http.StatusOK)
-	a.s3.Delete(bucket, "partial")
+	a.S3.Delete(bucket, "partial")
 	a.awaitAge(pastMaxAge)
 	if response := a.call(others[0], http.MethodHead, "b/partial", nil); response.Status != http.StatusNotFound {
 		t.Errorf("got %d for a deleted object whose bytes are not cached, want 404", response.Status)

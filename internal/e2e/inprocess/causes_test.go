@@ -34,31 +34,31 @@ func withRoundPrices(cfg *config.Config, _ *run.Options) {
 // why returns the causes and the advice, once the causes add up to the requests that S3 has counted, and their costs to
 // what the cluster has paid. The metrics must have the same counts.
 func (c *testCluster) why() (v admin.Why, got counts) {
-	c.t.Helper()
+	c.T.Helper()
 	defer func() {
-		if c.t.Failed() {
-			c.t.Logf("causes: %+v; S3 has counted %d requests", v.Total, len(c.s3.Requests()))
+		if c.T.Failed() {
+			c.T.Logf("causes: %+v; S3 has counted %d requests", v.Total, len(c.S3.Requests()))
 		}
 	}()
-	testkit.Until(c.t, "the causes add up", func() bool {
+	testkit.Until(c.T, "the causes add up", func() bool {
 		v, got = admin.Why{}, counts{}
 		c.getAdmin(0, "/admin/savings/why", &v)
 		requests, cost, inMetrics := 0, 0.0, counts{}
 		for _, row := range v.Total {
 			got[row.Cause], requests, cost = row.Requests, requests+int(row.Requests), cost+row.Cost
-			for _, i := range c.running() {
+			for _, i := range c.Running() {
 				inMetrics[row.Cause] += uint64(c.metrics(i)[fmt.Sprintf(`rookery_origin_cause_requests_total{bucket="b",cause=%q}`, row.Cause)])
 			}
 		}
-		return requests == len(c.s3.Requests()) && math.Abs(cost-c.savings(0, "").Total.Cost.Paid) < 1e-3 && maps.Equal(got, inMetrics)
+		return requests == len(c.S3.Requests()) && math.Abs(cost-c.savings(0, "").Total.Cost.Paid) < 1e-3 && maps.Equal(got, inMetrics)
 	})
 	return v, got
 }
 
 func (c *testCluster) wantCauses(want counts) {
-	c.t.Helper()
+	c.T.Helper()
 	if _, got := c.why(); !maps.Equal(got, want) {
-		c.t.Errorf("got the causes %v, want %v", got, want)
+		c.T.Errorf("got the causes %v, want %v", got, want)
 	}
 }
 
@@ -76,8 +76,8 @@ func readThrice(header http.Header, pause time.Duration, request ...string) func
 
 // awaitFetches waits until the nodes have stored what they were fetching.
 func (c *testCluster) awaitFetches() {
-	for _, i := range c.running() {
-		testkit.Until(c.t, "the fetches have ended", func() bool { return c.metrics(i)["rookery_flights"] == 0 })
+	for _, i := range c.Running() {
+		testkit.Until(c.T, "the fetches have ended", func() bool { return c.metrics(i)["rookery_flights"] == 0 })
 	}
 }
 
@@ -132,7 +132,7 @@ var causeWorkloads = []struct {
 		a.download(0, a.put("k", 1000, s3test.Meta{}))
 		a.purged(0, `"key": "k"`)
 		a.download(0, a.put("k", 1000, s3test.Meta{}))
-		a.s3.Delete(bucket, "k")
+		a.S3.Delete(bucket, "k")
 		a.wantStatus(http.MethodGet, "b/k", http.StatusNotFound)
 	}, counts{"uncached": 1, "changed": 2}},
 	{"writes", "", func(a application) {
@@ -165,9 +165,9 @@ var causeWorkloads = []struct {
 	{"errors", "cache: {freshness: {negative: 0s}}", func(a application) {
 		a.wantStatus(http.MethodGet, "b/gone", http.StatusNotFound)
 		a.wantStatus(http.MethodHead, "b/gone", http.StatusNotFound)
-		a.s3.Script(bucket, "secret", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
+		a.S3.Script(bucket, "secret", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 		a.wantStatus(http.MethodGet, "b/secret", http.StatusForbidden)
-		a.s3.Script(bucket, "flaky", s3test.Stub{Status: http.StatusInternalServerError})
+		a.S3.Script(bucket, "flaky", s3test.Stub{Status: http.StatusInternalServerError})
 		a.download(0, a.put("flaky", 1000, s3test.Meta{}))
 	}, counts{"missing": 2, "refused": 1, "failed": 1, "uncached": 1}},
 	{"lists", "", func(a application) {
@@ -181,10 +181,10 @@ var causeWorkloads = []struct {
 	}, counts{"list": 2, "repeated_list": 2, "document": 1}},
 	{"a client leaves", "cache: {client_cache_control: true}", func(a application) {
 		a.put("k", 1000, s3test.Meta{})
-		gate := a.s3.Hold(bucket, "k", s3test.BeforeHeaders)
-		ctx, cancel := context.WithCancel(a.t.Context())
+		gate := a.S3.Hold(bucket, "k", s3test.BeforeHeaders)
+		ctx, cancel := context.WithCancel(a.T.Context())
 		go func() { <-gate.Reached(); cancel() }()
-		web.Try(ctx, a.client.Do, http.MethodGet, a.target(0, "k").String(), web.Header("Cache-Control", "no-store"), proxySigner.Sign)
+		web.Try(ctx, a.Client.Do, http.MethodGet, a.target(0, "k").String(), web.Header("Cache-Control", "no-store"), proxySigner.Sign)
 	}, counts{"abandoned": 1}},
 	{"an operator's question", "", func(a application) {
 		a.put("k", 1000, s3test.Meta{})
@@ -199,7 +199,7 @@ func TestEachRequestToS3HasItsCause(t *testing.T) {
 			t.Parallel()
 			a := newApplication(t, 1, w.keys, func(cfg *config.Config, o *run.Options) { withRoundPrices(cfg, o); alone(cfg, o) })
 			if w.work(a); w.want == nil { // the number of its GETs depends on S3's speed
-				w.want = counts{"list": 1, "prewarm": uint64(len(a.s3.Requests()) - 1)}
+				w.want = counts{"list": 1, "prewarm": uint64(len(a.S3.Requests()) - 1)}
 			}
 			a.wantCauses(w.want)
 		})
@@ -216,7 +216,7 @@ func withS3Access(cfg *config.Config, o *run.Options) {
 
 // readAsAlice reads an object with a signature for S3, and reports whether it got it.
 func (c *testCluster) readAsAlice(client *s3.Client, o pattern.Object) bool {
-	got, err := client.GetObject(c.t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &o.Key})
+	got, err := client.GetObject(c.T.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &o.Key})
 	if err != nil {
 		return false
 	}
@@ -228,12 +228,12 @@ func (c *testCluster) readAsAlice(client *s3.Client, o pattern.Object) bool {
 func TestPermissionsAreCausesAndConfirmReads(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, withS3Access)
-	client, o := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true), c.put("k", 1000, s3test.Meta{})
+	client, o := clientAt(t, c.Address(0), aliceKey, aliceSecret, true), c.put("k", 1000, s3test.Meta{})
 	for range 3 {
 		c.readAsAlice(client, o)
 		c.awaitFetches()
 	}
-	c.s3.Script(bucket, o.Key, s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
+	c.S3.Script(bucket, o.Key, s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	c.readAsAlice(client, o)
 	c.wantCauses(counts{"permission": 2, "uncached": 1, "refused_client": 1})
 	testkit.Until(t, "two reads are confirmed", func() bool { return c.savings(0, "").Total.Confirmed == 2 })
@@ -255,12 +255,12 @@ func TestANodeWithoutALeaseIsACause(t *testing.T) {
 func TestAFailedDiskIsACause(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *config.Config, o *run.Options) { withRoundPrices(cfg, o); alone(cfg, o) })
-	segments := filepath.Join(c.dirs[0], "cache", "segments")
+	segments := filepath.Join(c.Dirs[0], "cache", "segments")
 	testkit.Must(t, os.Remove(segments), os.WriteFile(segments, nil, 0o600))
 	c.read(0, c.put("first", 1000, s3test.Meta{}))
 	testkit.Until(t, "a write has failed", func() bool { return c.metrics(0)["rookery_disk_full"] == 1 })
 	testkit.Until(t, "a read has the disk as its cause", func() bool { // now and then the store tries the disk again
-		c.read(0, c.put(fmt.Sprint(len(c.s3.Requests())), 1000, s3test.Meta{}))
+		c.read(0, c.put(fmt.Sprint(len(c.S3.Requests())), 1000, s3test.Meta{}))
 		_, got := c.why()
 		return got["disk"] > 0
 	})

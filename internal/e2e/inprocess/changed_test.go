@@ -19,7 +19,7 @@ func (c *testCluster) putParts(key string, n int, parts []int64) pattern.Object 
 	for _, size := range parts {
 		o.Size += size
 	}
-	c.s3.Put(o, s3test.Meta{ETag: fmt.Sprintf(`"v%d-%d"`, n, len(parts)), Parts: parts})
+	c.S3.Put(o, s3test.Meta{ETag: fmt.Sprintf(`"v%d-%d"`, n, len(parts)), Parts: parts})
 	return o
 }
 
@@ -36,7 +36,7 @@ func TestPartsFollowTheirObject(t *testing.T) {
 	list := func(c *testCluster, key string) {
 		want := c.listMessages(0) + 2
 		c.list(0, "list-type=2&prefix="+key)
-		testkit.Until(c.t, "the other nodes have the list", func() bool { return c.listMessages(0) >= want })
+		testkit.Until(c.T, "the other nodes have the list", func() bool { return c.listMessages(0) >= want })
 	}
 	newPart := func(c *testCluster, key string) { c.part(0, http.MethodHead, key, 3, nil) }
 	two, three, old := []int64{400, 400}, []int64{500, 500, 500}, `"v1-2"`
@@ -73,7 +73,7 @@ func TestPartsFollowTheirObject(t *testing.T) {
 			if row.show != nil {
 				row.show(c, name)
 			}
-			for i := range c.nodes {
+			for i := range c.Nodes {
 				got := c.part(i, row.method, name, row.part, row.header)
 				if got.Status != row.status || got.Header.Get("Content-Range") != row.contentRange {
 					t.Fatalf("rook-%d: %v", i, got)
@@ -116,7 +116,7 @@ func TestConditionsThatNameTheCurrentVersion(t *testing.T) {
 				}
 			}
 			o := pattern.Object{Bucket: bucket, Key: name, Version: "2", Size: size}
-			c.s3.Put(o, s3test.Meta{ETag: current, LastModified: s3test.LastModified.Add(time.Minute)})
+			c.S3.Put(o, s3test.Meta{ETag: current, LastModified: s3test.LastModified.Add(time.Minute)})
 			got := c.do(1, http.MethodGet, c.target(1, name), row.header)
 			err := o.Check(got.Body, row.from)
 			if got.Status != row.status || int64(len(got.Body)) != size-row.from || err != nil {

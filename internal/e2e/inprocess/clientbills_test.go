@@ -45,22 +45,22 @@ func billedLoads(c *testCluster, random *rand.Rand) map[string][]billedRead {
 }
 
 func (c *testCluster) readAs(client string, i int, read billedRead) {
-	c.t.Helper()
+	c.T.Helper()
 	signer := proxySigner
 	signer.AccessKey = client
 	options := []web.Option{signer.Sign}
 	if read.byteRange != "" {
 		options = []web.Option{web.Header("Range", read.byteRange), signer.Sign}
 	}
-	response, err := web.Open(c.t.Context(), c.client.Do, http.MethodGet, c.target(i, read.key).String(), options...)
-	testkit.Must(c.t, err)
+	response, err := web.Open(c.T.Context(), c.Client.Do, http.MethodGet, c.target(i, read.key).String(), options...)
+	testkit.Must(c.T, err)
 	defer response.Body.Close()
 	body := io.Reader(response.Body)
 	if read.stopsAfter > 0 {
 		body = io.LimitReader(body, read.stopsAfter)
 	}
 	if _, err := io.Copy(io.Discard, body); err != nil || response.StatusCode > http.StatusPartialContent {
-		c.t.Fatalf("%s: %s, %v", read.key, response.Status, err)
+		c.T.Fatalf("%s: %s, %v", read.key, response.Status, err)
 	}
 }
 
@@ -75,7 +75,7 @@ func runBilled(t *testing.T, clients ...string) (byClient, byFolder map[string]f
 			a.SigV4 = append(a.SigV4, config.SigV4Key{AccessKey: client, SecretKey: signingSecret, Subject: client})
 		}
 	})
-	defer c.closeAll()
+	defer c.CloseAll()
 	loads := billedLoads(c, rand.New(rand.NewPCG(1, 2)))
 	for turn := range 40 {
 		for _, client := range clients {

@@ -138,7 +138,7 @@ func TestProxyProtocol(t *testing.T) {
 		if at.xff == "" {
 			text = strings.Replace(text, "X-Forwarded-For: \r\n", "", 1)
 		}
-		replies := exchange(t, c.nodes[0].PublicAddr().String(), text, false)
+		replies := exchange(t, c.Address(0), text, false)
 		switch {
 		case at.status == 0 && len(replies) != 0:
 			t.Errorf("without a header: %d", replies[0].Status)
@@ -163,7 +163,7 @@ func TestProxyProtocolFromHAProxy(t *testing.T) {
 		})
 		o := c.put("o", 300_000, s3test.Meta{})
 		p := &proxy{name: "haproxy", program: "haproxy"}
-		p.start(t, c.nodes[0].PublicAddr().String()+version)
+		p.start(t, c.Address(0)+version)
 		conn, err := net.Dial("tcp", p.address)
 		testkit.Must(t, err)
 		defer conn.Close()

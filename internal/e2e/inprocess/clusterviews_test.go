@@ -24,13 +24,13 @@ func TestViewsOfAllNodes(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	hot, strange := c.put("dir/hot", 1000, s3test.Meta{}), c.put("<img src=x>", 2*mib, s3test.Meta{})
 	const rounds = 5
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for range rounds {
 			c.read(i, hot)
 		}
 		c.read(i, strange)
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		testkit.Until(t, "all requests are counted", func() bool { // a client has its last byte before that
 			var all admin.Nodes
 			c.operators(i, "/admin/nodes", &all)
@@ -43,7 +43,7 @@ func TestViewsOfAllNodes(t *testing.T) {
 			return timed >= 3*(rounds+1)
 		})
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		var all admin.Nodes
 		if got := c.operators(i, "/admin/nodes", &all); got.Status != http.StatusOK || len(all.Nodes) != 3 {
 			t.Fatalf("%d %s", got.Status, got.Text())
@@ -79,7 +79,7 @@ func TestViewsOfAllNodes(t *testing.T) {
 			t.Errorf("rook-%d shows the hottest %+v", i, hottest)
 		}
 	}
-	c.close(2)
+	c.Close(2)
 	var all admin.Nodes
 	testkit.Until(t, "the stopped node has no status", func() bool {
 		c.operators(0, "/admin/nodes", &all)

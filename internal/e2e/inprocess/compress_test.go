@@ -31,7 +31,7 @@ func (c *testCluster) putText(key, contentType string, more ...string) {
 // wantCoding gets a key and compares the status, the encoding and whether the response varies by it, as in
 // "200 gzip varies". The body of a 200 must be the compressible text.
 func (c *testCluster) wantCoding(i int, key, want string, header ...string) http.Header {
-	c.t.Helper()
+	c.T.Helper()
 	response := c.do(i, http.MethodGet, c.target(i, key), web.Fields(header...))
 	h, body := response.Header, response.Text()
 	got := strings.TrimSpace(fmt.Sprint(response.Status, " ", h.Get("Content-Encoding")))
@@ -39,29 +39,29 @@ func (c *testCluster) wantCoding(i int, key, want string, header ...string) http
 		got += " varies"
 	}
 	if got != want {
-		c.t.Errorf("%s with %q: %s, want %s", key, header, got, want)
+		c.T.Errorf("%s with %q: %s, want %s", key, header, got, want)
 	}
 	if h.Get("Content-Encoding") == "gzip" {
 		r, err := gzip.NewReader(strings.NewReader(body))
-		testkit.Must(c.t, err)
+		testkit.Must(c.T, err)
 		text, _ := io.ReadAll(r)
 		body = string(text)
 	}
 	if response.Status == http.StatusOK && h.Get("Content-Encoding") != "br" && body != compressible {
-		c.t.Errorf("%s with %q: a wrong body of %d bytes", key, header, len(body))
+		c.T.Errorf("%s with %q: a wrong body of %d bytes", key, header, len(body))
 	}
 	return h
 }
 
 // deriveMetric returns the sum over all nodes of a metric whose name begins with rookery_derive_.
 func (c *testCluster) deriveMetric(name string) (sum int) {
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		page := c.operators(i, "/metrics", nil).Text()
 		_, rest, _ := strings.Cut(page, "\nrookery_derive_"+name+" ")
 		value, _, _ := strings.Cut(rest, "\n")
 		n, err := strconv.Atoi(value)
 		if err != nil {
-			c.t.Fatalf("%s: %v", name, err)
+			c.T.Fatalf("%s: %v", name, err)
 		}
 		sum += n
 	}
@@ -97,7 +97,7 @@ func TestCompressionOnceForTheCluster(t *testing.T) {
 		c.wantCoding(0, key, "200 varies", accept, "gzip", "Cache-Control", "no-transform")
 		c.wantCoding(0, key, "200", accept, "gzip", "Authorization",
 			"AWS4-HMAC-SHA256 Credential=k/20260101/eu-1/s3/aws4_request, SignedHeaders=host, Signature=00")
-		if gets := c.s3.Count(http.MethodGet, bucket, key); gets != 1 {
+		if gets := c.S3.Count(http.MethodGet, bucket, key); gets != 1 {
 			t.Errorf("%s: %d GETs", key, gets)
 		}
 	}

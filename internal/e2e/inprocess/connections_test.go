@@ -29,7 +29,7 @@ func TestConnectionLimits(t *testing.T) {
 	reading := c.mustBegin(t.Context(), 0, large)
 	defer reading.Body.Close()
 	silent := func() net.Conn {
-		conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
+		conn, err := net.Dial("tcp", c.Address(0))
 		testkit.Must(t, err)
 		t.Cleanup(func() { conn.Close() })
 		_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
@@ -72,7 +72,7 @@ func TestConnectionLimits(t *testing.T) {
 func TestConnectionsAreLimitedByOpenFiles(t *testing.T) {
 	const configured = 10_000_000
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) { cfg.Server.MaxConnections = configured })
-	cfg := c.nodes[0].Config()
+	cfg := c.Nodes[0].Config()
 	got, most := int(c.metrics(0)["rookery_connections_max"]), run.ConnectionsWithin(cfg, run.OpenFiles())
 	if got != min(configured, most) {
 		t.Errorf("%d connections, want %d", got, min(configured, most))
@@ -112,7 +112,7 @@ func TestSlowReadersUseLittleKernelMemory(t *testing.T) {
 		return bytes
 	}
 	testkit.Until(t, "the first read is counted", func() bool { return sent() == 32*mib })
-	conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
+	conn, err := net.Dial("tcp", c.Address(0))
 	testkit.Must(t, err)
 	defer conn.Close()
 	testkit.Must(t, conn.(*net.TCPConn).SetReadBuffer(4<<10))

@@ -20,7 +20,7 @@ func fastGossip(_ *config.Config, o *run.Options) { o.Loopback = true }
 
 // members returns the states of the members in node i's view.
 func (c *testCluster) members(i int) map[string]string {
-	c.t.Helper()
+	c.T.Helper()
 	var seen admin.Cluster
 	c.operators(i, "/admin/cluster", &seen)
 	states := make(map[string]string)
@@ -28,17 +28,6 @@ func (c *testCluster) members(i int) map[string]string {
 		states[m.Name] = m.State
 	}
 	return states
-}
-
-// crash stops node i without a shutdown. Its gossip address stays in c.gossip.
-func (c *testCluster) crash(i int) {
-	c.t.Helper()
-	if err := c.nodes[i].Crash(); err != nil {
-		c.t.Errorf("crash rook-%d: %v", i, err)
-	}
-	c.nodes[i] = nil
-	c.checker.setNodes(c)
-	c.client.CloseIdleConnections()
 }
 
 func TestNodeCrashAndRestart(t *testing.T) {
@@ -53,7 +42,7 @@ func TestNodeCrashAndRestart(t *testing.T) {
 		c.read(others[1], o)
 		small = append(small, o)
 	}
-	c.crash(owner)
+	c.Crash(owner)
 
 	// Reads return the right bytes both before and after the others detect the crash.
 	for _, i := range others {
@@ -64,21 +53,21 @@ func TestNodeCrashAndRestart(t *testing.T) {
 	name := fmt.Sprintf("rook-%d", owner)
 	for _, i := range others {
 		testkit.Until(t, "the others detect the failure", func() bool { return c.members(i)[name] == "failed" })
-		if members := c.nodes[i].RingMembers(); len(members) != 2 || slices.Contains(members, name) {
+		if members := c.Nodes[i].RingMembers(); len(members) != 2 || slices.Contains(members, name) {
 			t.Errorf("rook-%d: its ring has %v", i, members)
 		}
 		c.read(i, theirs)
 	}
 
-	c.start(owner, c.gossip[owner])
-	c.awaitReady()
-	c.s3.Forget()
+	c.start(owner, c.Gossip[owner])
+	c.AwaitReady()
+	c.S3.Forget()
 	for _, i := range append(others, owner) {
 		for _, o := range append(small, theirs) {
 			c.read(i, o)
 		}
 	}
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		t.Errorf("cached objects were fetched from S3 again: %s", r)
 	}
 	if got := c.read(others[0], theirs).Header.Get("Cache-Status"); !strings.HasSuffix(got, "detail=peer") {
@@ -92,7 +81,7 @@ func TestOwnerCrashDuringAnAnswer(t *testing.T) {
 	testkit.Slow(t)
 	c := newCluster(t, 3, fastGossip)
 	o := c.put("cold", 8*mib, s3test.Meta{})
-	gate := c.s3.Hold(bucket, "cold", 2*mib+100)
+	gate := c.S3.Hold(bucket, "cold", 2*mib+100)
 	owner, others := c.owner("cold", 0)
 	var answers []*http.Response
 	for _, i := range others {
@@ -101,14 +90,14 @@ func TestOwnerCrashDuringAnAnswer(t *testing.T) {
 		answers = append(answers, r)
 	}
 	<-gate.Reached()
-	c.crash(owner)
+	c.Crash(owner)
 	gate.Open()
 	for _, r := range answers {
 		if _, err := o.CheckReader(r.Body, 0, o.Size); err != nil {
 			t.Error(err)
 		}
 	}
-	for chunk, times := range c.s3.Fetches(bucket, "cold") {
+	for chunk, times := range c.S3.Fetches(bucket, "cold") {
 		if times > 2 { // by the owner and by its successor
 			t.Errorf("chunk %d was fetched %d times", chunk, times)
 		}
@@ -122,14 +111,14 @@ func TestNodeLeavesAndReturnsAtAnotherAddress(t *testing.T) {
 	o := c.put("kept", 1000, s3test.Meta{})
 	owner, others := c.owner("kept", 0)
 	c.read(owner, o)
-	c.close(owner)
+	c.Close(owner)
 	for _, i := range others {
 		testkit.Until(t, "the others detect that it left", func() bool { return len(c.members(i)) == 2 })
 	}
 	c.start(owner, "127.0.0.1:0")
-	c.awaitReady()
-	c.s3.Forget()
-	for i := range c.nodes {
+	c.AwaitReady()
+	c.S3.Forget()
+	for i := range c.Nodes {
 		c.read(i, o)
 	}
 	c.requests("kept", 0, 0)

@@ -29,12 +29,12 @@ func TestEveryBucket(t *testing.T) {
 	c := newCluster(t, 2, everyBucket)
 	put := func(version string) {
 		for _, bucket := range []string{bucket, "news", "products"} {
-			c.s3.Put(pattern.Object{Bucket: bucket, Key: "dir/k", Version: version, Size: int64(100 * len(bucket))}, s3test.Meta{})
+			c.S3.Put(pattern.Object{Bucket: bucket, Key: "dir/k", Version: version, Size: int64(100 * len(bucket))}, s3test.Meta{})
 		}
 	}
 	put("1")
 	etags := map[string]string{}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for target, want := range map[string][2]int{
 			"/b/dir/k": {200, 100}, "/news/dir/k": {200, 400}, "/products/dir/k": {200, 800},
 			"/nosuch/dir/k": {404, 0}, "/news/nosuch": {404, 0}, "/News/dir/k": {404, 0},
@@ -92,14 +92,14 @@ func TestCopiesFromStrangersAreRefused(t *testing.T) {
 			Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"read", "write"}}},
 		}
 	})
-	c.s3.Put(pattern.Object{Bucket: "news", Key: "k", Size: 1}, s3test.Meta{})
-	c.s3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })
+	c.S3.Put(pattern.Object{Bucket: "news", Key: "k", Size: 1}, s3test.Meta{})
+	c.S3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })
 	for source, want := range map[string]int{"/news/k": http.StatusOK, "/stranger/k": http.StatusNotFound} {
 		u := c.target(0, "")
 		u.Path = "/news/copy"
-		web.Do(t, c.client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).StatusIs(want)
+		web.Do(t, c.Client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).StatusIs(want)
 	}
-	if n := c.s3.Count(http.MethodPut, "news", "copy"); n != 1 {
+	if n := c.S3.Count(http.MethodPut, "news", "copy"); n != 1 {
 		t.Errorf("S3 got %d copies", n)
 	}
 }

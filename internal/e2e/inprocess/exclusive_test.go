@@ -30,9 +30,9 @@ func TestExclusiveKeepsResponsesUntilAWrite(t *testing.T) {
 	}
 	look()
 	a.awaitAge(pastMaxAge) // no HEAD is confirmed within a second
-	a.s3.Forget()
-	if look(); len(a.s3.Requests()) > 0 {
-		t.Errorf("the second look has cost %v, want no request", a.s3.Requests())
+	a.S3.Forget()
+	if look(); len(a.S3.Requests()) > 0 {
+		t.Errorf("the second look has cost %v, want no request", a.S3.Requests())
 	}
 
 	// A write ends them in every bucket that shows the object.
@@ -52,16 +52,16 @@ func TestOnlyTheFirstStartWithTheProfileConfirmsTheCache(t *testing.T) {
 	kept := a.put("kept", 10, s3test.Meta{})
 	a.download(0, kept)
 	a.download(0, a.put("deleted", 10, s3test.Meta{}))
-	a.s3.Delete(bucket, "deleted")
+	a.S3.Delete(bucket, "deleted")
 	profile = "exclusive"
 	for _, confirmations := range []int{1, 0} {
-		a.closeAll()
+		a.CloseAll()
 		a.startAll()
 		a.wantStatus(http.MethodGet, bucket+"/deleted", http.StatusNotFound)
-		a.s3.Forget()
+		a.S3.Forget()
 		a.download(0, kept)
 		a.download(0, kept)
-		if got := a.s3.Requests(); len(got) != confirmations {
+		if got := a.S3.Requests(); len(got) != confirmations {
 			t.Errorf("S3 got %v, want %d requests", got, confirmations)
 		}
 	}
@@ -95,8 +95,8 @@ func TestCompleteListEndsTheObjectsThatItLacks(t *testing.T) {
 		for range 4 { // so that the other node has a copy
 			a.wantStatus(http.MethodGet, bucket+"/"+dir+row.name, http.StatusOK)
 		}
-		a.s3.Delete(bucket, dir+row.name)
-		a.s3.Forget()
+		a.S3.Delete(bucket, dir+row.name)
+		a.S3.Forget()
 		a.wantListed(bucket+"?"+fmt.Sprintf(row.query, dir), dir+row.name, false)
 		testkit.Until(t, "the other node has the list", func() bool { return int(a.listMessages(0)+a.listMessages(1)) > n })
 		a.wantStatus(http.MethodHead, bucket+"/"+dir+row.name, map[bool]int{true: http.StatusNotFound, false: http.StatusOK}[row.ends])
@@ -127,8 +127,8 @@ func TestUnseenWritersAreReported(t *testing.T) {
 	a.wantStatus(http.MethodGet, bucket+"/expired", http.StatusOK)
 	a.wantStatus(http.MethodGet, bucket+"/created", http.StatusNotFound)
 
-	a.s3.Delete(bucket, "expired")
-	a.s3.Delete(bucket, "deleted")
+	a.S3.Delete(bucket, "expired")
+	a.S3.Delete(bucket, "deleted")
 	for _, key := range []string{"replaced", "created", "written"} {
 		a.put(key, 20, s3test.Meta{})
 	}
@@ -165,9 +165,9 @@ func TestNoObjectOutlivesItsExpiration(t *testing.T) {
 		}
 	}
 	a.awaitAge(time.Until(date))
-	a.s3.Delete(bucket, "deleted")
+	a.S3.Delete(bucket, "deleted")
 	a.wantStatus(http.MethodHead, bucket+"/deleted", http.StatusNotFound)
-	a.s3.Forget()
+	a.S3.Forget()
 	a.wantStatus(http.MethodGet, bucket+"/overdue", http.StatusOK) // S3 may take days to delete it
 	a.requests("overdue", 2, 0)
 }

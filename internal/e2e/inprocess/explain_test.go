@@ -17,7 +17,7 @@ const explainPath = "/admin/cache/explain?key="
 
 // explained returns node i's reasons for an object, each as its effect and its header.
 func (c *testCluster) explained(i int, key string) (string, admin.Explanation) {
-	c.t.Helper()
+	c.T.Helper()
 	var v admin.Explanation
 	c.operators(i, explainPath+url.QueryEscape("b:"+key), &v).RequireStatus(http.StatusOK)
 	var all []string
@@ -35,8 +35,8 @@ func TestExplanationsCostOneHeadAndCacheNothing(t *testing.T) {
 	c.put("private", 1000, withHeader("Cache-Control", "private"))
 	c.put("no-cache", 1000, withHeader("Cache-Control", "no-cache"))
 	plain := c.put("plain", 1000, s3test.Meta{})
-	c.s3.Script(bucket, "forbidden", s3test.Stub{Status: 403})
-	c.s3.Script(bucket, "failing", s3test.Stub{Status: 501})
+	c.S3.Script(bucket, "forbidden", s3test.Stub{Status: 403})
+	c.S3.Script(bucket, "failing", s3test.Stub{Status: 501})
 	for key, want := range map[string]string{
 		"private": "not_stored Cache-Control: private", "no-cache": "not_read; confirmed Cache-Control: no-cache",
 		"plain": "not_read", "missing": "missing", "forbidden": "forbidden", "failing": "unknown",
@@ -53,14 +53,14 @@ func TestExplanationsCostOneHeadAndCacheNothing(t *testing.T) {
 
 	c.read(0, plain)
 	testkit.Until(t, "the object is cached", func() bool { _, v := c.explained(1, "plain"); return v.Cached })
-	c.s3.Forget()
+	c.S3.Forget()
 	if got, v := c.explained(1, "plain"); got != "" || v.S3Status != 0 {
 		t.Errorf("a fresh object: got %+v, want no reasons and no request", v)
 	}
 	if got, v := c.explained(0, "dir/../private"); got != "unknown" {
 		t.Errorf("a name with two readings: got %+v, want it to be unknown", v)
 	}
-	if got := c.s3.Requests(); len(got) != 0 {
+	if got := c.S3.Requests(); len(got) != 0 {
 		t.Errorf("S3 got %v, want no requests", got)
 	}
 }
@@ -78,9 +78,9 @@ func TestOnlyReadersOfAnObjectGetItsExplanation(t *testing.T) {
 	for key, want := range map[string]struct{ status, requests int }{
 		"secret:users/ann/diary": {200, 1}, "secret:users/bob/diary": {403, 0}, "b:k": {403, 0},
 	} {
-		c.s3.Forget()
+		c.S3.Forget()
 		status := c.asOperator(ann, 0, http.MethodGet, explainPath+key, new(any))
-		if requests := len(c.s3.Requests()); status != want.status || requests != want.requests {
+		if requests := len(c.S3.Requests()); status != want.status || requests != want.requests {
 			t.Errorf("%s: got %d after %d requests to S3, want %+v", key, status, requests, want)
 		}
 	}

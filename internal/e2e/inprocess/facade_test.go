@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
@@ -23,16 +22,12 @@ import (
 )
 
 // facadeNode is a node with a configuration of Yatagarasu.
-type facadeNode struct {
-	t      *testing.T
-	s3     *s3test.Server
-	node   *run.Node
-	client *http.Client
-}
+type facadeNode struct{ *inproc.World }
 
 func newFacadeNode(t *testing.T) *facadeNode {
 	t.Helper()
-	f := &facadeNode{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{}}}
+	client := &http.Client{Transport: &http.Transport{}}
+	f := &facadeNode{inproc.NewWorld(t, client.Do)}
 	text := fmt.Sprintf(`compat: yatagarasu
 server: {address: 127.0.0.1, port: 8080}
 metrics: {port: 9090}
@@ -44,35 +39,34 @@ buckets:
   - {name: public, path_prefix: /public, s3: {bucket: b, region: eu-1, endpoint: "%s", access_key: A, secret_key: S}}
   - {name: private, path_prefix: /private, auth: {enabled: true},
     s3: {bucket: b, region: eu-1, endpoint: "%[3]s", access_key: A, secret_key: S, rate_limit: {requests_per_second: 1}}}
-`, t.TempDir(), tokenSecret, f.s3.URL)
-	load := func() (*config.Config, []config.Warning, error) { return inproc.Parse(text, inproc.NoEnv) }
-	f.node = inproc.Start(t, nil, run.Options{Load: load, Version: "v1"})
-	<-f.node.Joined()
-	t.Cleanup(f.client.CloseIdleConnections)
+`, f.Dir, tokenSecret, f.S3.URL)
+	f.Listen(func() string { return text }, run.Options{Version: "v1"})
+	<-f.Node.Joined()
+	t.Cleanup(client.CloseIdleConnections)
 	return f
 }
 
 // do sends a request to the clients' port. role is that of the token; "" sends none.
 func (f *facadeNode) do(method, path, role, body string) web.Response {
-	f.t.Helper()
+	f.T.Helper()
 	options := []web.Option{web.Body(body)}
 	if role != "" {
 		claims := web.Claims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}
 		options = append(options, web.Bearer(web.Token(tokenSecret, claims)))
 	}
-	return web.Do(f.t, f.client.Do, method, "http://"+f.node.PublicAddr().String()+path, options...)
+	return f.Do(method, path, options...)
 }
 
 func TestTheAdminAPIOfYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
-	f.s3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
+	f.S3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
 	read := func() {
 		t.Helper()
 		f.do("GET", "/public/a/o", "", "").RequireStatus(200)
 	}
 	read()
 	testkit.Until(t, "the object is stored", func() bool {
-		return strings.Contains(f.scrape(f.node.AdminAddr()), "\nrookery_flights 0\n")
+		return strings.Contains(f.scrape(f.AdminURL), "\nrookery_flights 0\n")
 	})
 	read()
 	for _, c := range []struct {
@@ -121,7 +115,7 @@ func TestTheAdminAPIOfYatagarasu(t *testing.T) {
 func TestBodiesOfStrangersAreNotRead(t *testing.T) {
 	f := newFacadeNode(t)
 	for _, path := range []string{"/admin/cache/purge", "/admin/cache/prewarm"} {
-		conn, err := net.Dial("tcp", f.node.PublicAddr().String())
+		conn, err := net.Dial("tcp", f.Address)
 		testkit.Must(t, err)
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(time.Minute))
@@ -161,7 +155,7 @@ func hasFields(t *testing.T, what, text, want string) {
 // A task reads the prefix, and its progress has Yatagarasu's fields.
 func TestPrewarmingAsInYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
-	f.s3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
+	f.S3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
 	res := f.do("POST", "/admin/cache/prewarm", "admin",
 		`{"bucket": "public", "path": "/a/", "recursive": true, "max_depth": null}`)
 	var task struct {
@@ -186,21 +180,21 @@ func TestProbesOfYatagarasu(t *testing.T) {
 	text = f.do("GET", "/ready", "", "").Text()
 	hasFields(t, "/ready", text, `{"status": "ready", "backends": {"public": {"status": "ready"}}}`)
 	f.do("OPTIONS", "/public/o", "", "").StatusIs(200).FirstHeaderIs("Allow", "GET, HEAD, OPTIONS")
-	f.node.Drain()
+	f.Node.Drain()
 	f.do("GET", "/ready", "", "").StatusIs(503).BodyContains(`"status":"unavailable"`)
 }
 
 // scrape reads the metrics as Prometheus does.
-func (f *facadeNode) scrape(address net.Addr) string {
-	f.t.Helper()
+func (f *facadeNode) scrape(address string) string {
+	f.T.Helper()
 	accept := web.Header("Accept", "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5")
-	return web.Do(f.t, f.client.Do, http.MethodGet, "http://"+address.String()+"/metrics", accept).Text()
+	return f.Get(address+"/metrics", accept).Text()
 }
 
 // Both ports have all of Yatagarasu's metrics, with the values of this node.
 func TestMetricsOfYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
-	f.s3.Put(pattern.Object{Bucket: "b", Key: "o", Version: "1", Size: 1000}, s3test.Meta{})
+	f.S3.Put(pattern.Object{Bucket: "b", Key: "o", Version: "1", Size: 1000}, s3test.Meta{})
 	for _, c := range []struct {
 		path, role string
 		status     int
@@ -213,11 +207,11 @@ func TestMetricsOfYatagarasu(t *testing.T) {
 	} {
 		f.do("GET", c.path, c.role, "").StatusIs(c.status)
 		testkit.Until(t, "the object is in memory", func() bool { // the first reader gets it before it is stored
-			return strings.Contains(f.scrape(f.node.AdminAddr()), "\n"+`yatagarasu_cache_items_by_layer{layer="memory"} 1`+"\n")
+			return strings.Contains(f.scrape(f.AdminURL), "\n"+`yatagarasu_cache_items_by_layer{layer="memory"} 1`+"\n")
 		})
 	}
 	names := testkit.ReadFile(t, "../../run/facade/testdata/metrics.txt")
-	for which, address := range map[string]net.Addr{"clients": f.node.PublicAddr(), "operators": f.node.AdminAddr()} {
+	for which, address := range map[string]string{"clients": f.URL, "operators": f.AdminURL} {
 		page := f.scrape(address)
 		parser := expfmt.NewTextParser(model.LegacyValidation)
 		all, err := parser.TextToMetricFamilies(strings.NewReader(page))

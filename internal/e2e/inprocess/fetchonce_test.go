@@ -32,10 +32,10 @@ func TestEachChunkIsFetchedOnce(t *testing.T) {
 
 func manyClients(c *testCluster) {
 	o := c.put("cold", coldBytes, s3test.Meta{})
-	gate := c.s3.Hold(bucket, "cold", 100)
+	gate := c.S3.Hold(bucket, "cold", 100)
 	var all []*http.Response
 	for i := range 64 { // S3 has sent 100 bytes, and all clients wait for more
-		r := c.mustBegin(c.t.Context(), i%3, o)
+		r := c.mustBegin(c.T.Context(), i%3, o)
 		defer r.Body.Close()
 		all = append(all, r)
 	}
@@ -47,7 +47,7 @@ func manyClients(c *testCluster) {
 			reading <- struct{}{}
 			defer func() { <-reading }()
 			if _, err := o.CheckReader(r.Body, 0, o.Size); err != nil {
-				c.t.Error(err)
+				c.T.Error(err)
 			}
 		})
 	}
@@ -62,17 +62,17 @@ func oneByte(c *testCluster) {
 	owner, others := c.owner("large", at)
 	for _, i := range append(others, owner) {
 		if _, err := c.fetch(i, o, at, at+1); err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 	}
-	for chunk, times := range c.s3.Fetches(bucket, "large") {
+	for chunk, times := range c.S3.Fetches(bucket, "large") {
 		if chunk == 200 && times != 1 || chunk != 200 && times != 0 {
-			c.t.Errorf("chunk %d was fetched %d times", chunk, times)
+			c.T.Errorf("chunk %d was fetched %d times", chunk, times)
 		}
 	}
 	c.requests("large", 0, 1)
-	if announced, _ := c.s3.Bytes(bucket, "large"); announced != 64<<10 {
-		c.t.Errorf("one byte has cost %d, want one block", announced)
+	if announced, _ := c.S3.Bytes(bucket, "large"); announced != 64<<10 {
+		c.T.Errorf("one byte has cost %d, want one block", announced)
 	}
 }
 
@@ -92,10 +92,10 @@ func throughTheOwner(c *testCluster) {
 	} {
 		h := c.read(want.node, o).Header
 		if h.Get("X-Cache") != want.cache || !strings.HasSuffix(h.Get("Cache-Status"), want.status) {
-			c.t.Errorf("rook-%d: X-Cache %s, Cache-Status %s; want %s, %s",
+			c.T.Errorf("rook-%d: X-Cache %s, Cache-Status %s; want %s, %s",
 				want.node, h.Get("X-Cache"), h.Get("Cache-Status"), want.cache, want.status)
 		}
-		testkit.Until(c.t, "the owner has it in memory", func() bool {
+		testkit.Until(c.T, "the owner has it in memory", func() bool {
 			var held admin.Info
 			status := c.operators(owner, "/admin/cache/info?key=b:small", &held).Status
 			return status == http.StatusOK && held.Hot
@@ -106,25 +106,25 @@ func throughTheOwner(c *testCluster) {
 
 func joinInTheMiddle(c *testCluster) {
 	o := c.put("middle", 4*mib, s3test.Meta{})
-	gate := c.s3.Hold(bucket, "middle", 2*mib+100)
+	gate := c.S3.Hold(bucket, "middle", 2*mib+100)
 	owner, others := c.owner("middle", 0)
-	first := c.mustBegin(c.t.Context(), others[0], o)
+	first := c.mustBegin(c.T.Context(), others[0], o)
 	defer first.Body.Close()
 	<-gate.Reached()
 	// While S3 holds back the rest, the first reader receives what S3 has sent so far. Later
 	// readers wait for the parts that are still missing.
 	if _, err := o.CheckReader(io.LimitReader(first.Body, 2*mib+100), 0, 2*mib+100); err != nil {
-		c.t.Error(err)
+		c.T.Error(err)
 	}
-	late := []*http.Response{c.mustBegin(c.t.Context(), others[1], o), c.mustBegin(c.t.Context(), owner, o)}
+	late := []*http.Response{c.mustBegin(c.T.Context(), others[1], o), c.mustBegin(c.T.Context(), owner, o)}
 	gate.Open()
 	if _, err := o.CheckReader(first.Body, 2*mib+100, o.Size); err != nil {
-		c.t.Error(err)
+		c.T.Error(err)
 	}
 	for _, r := range late {
 		defer r.Body.Close()
 		if _, err := o.CheckReader(r.Body, 0, o.Size); err != nil {
-			c.t.Error(err)
+			c.T.Error(err)
 		}
 	}
 	c.fetchedOnce(o)
@@ -133,21 +133,21 @@ func joinInTheMiddle(c *testCluster) {
 
 func firstClientLeaves(c *testCluster) {
 	o := c.put("left", 8*mib, s3test.Meta{})
-	gate := c.s3.Hold(bucket, "left", 2*mib+100)
+	gate := c.S3.Hold(bucket, "left", 2*mib+100)
 	_, others := c.owner("left", 0)
-	ctx, leave := context.WithCancel(c.t.Context())
+	ctx, leave := context.WithCancel(c.T.Context())
 	first := c.mustBegin(ctx, others[0], o)
 	<-gate.Reached()
-	second := c.mustBegin(c.t.Context(), others[1], o)
+	second := c.mustBegin(c.T.Context(), others[1], o)
 	defer second.Body.Close()
 	leave() // closes the connection in the middle of the answer
 	first.Body.Close()
-	testkit.Until(c.t, "the node detects the disconnect", func() bool {
+	testkit.Until(c.T, "the node detects the disconnect", func() bool {
 		return len(c.logged(others[0], "request", map[string]any{"key": "left", "error": "client"})) > 0
 	})
 	gate.Open()
 	if _, err := o.CheckReader(second.Body, 0, o.Size); err != nil {
-		c.t.Error(err)
+		c.T.Error(err)
 	}
 	c.fetchedOnce(o)
 	c.requests("left", 0, 1)
@@ -171,12 +171,12 @@ func TestCacheSurvivesARestart(t *testing.T) {
 		}
 	}
 	readAll(0)
-	c.closeAll()
+	c.CloseAll()
 	c.startAll()
-	c.s3.Forget()
+	c.S3.Forget()
 	readAll(1)
 	readAll(2)
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		t.Errorf("fetched again: %s", r)
 	}
 }

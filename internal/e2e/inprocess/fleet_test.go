@@ -77,11 +77,11 @@ func TestNodesReplaceTheirLostCouncil(t *testing.T) {
 	before, _ := c.council(0)
 	for i, lost := 0, 0; lost < 2; i++ {
 		if slices.Contains(before.Voters, nodeName(i)) {
-			c.crash(i)
+			c.Crash(i)
 			lost++
 		}
 	}
-	left := c.running()
+	left := c.Running()
 	testkit.Until(t, "a node says that it refuses writes", func() bool {
 		return reports(c.reasons(left[0]), "writes are refused with 503", "lease") && c.metrics(left[0])["rookery_writes_refused"] == 1
 	})

@@ -40,7 +40,7 @@ func isSelected(selector, series string) bool {
 
 // costInMetrics applies a formula to the metrics of all nodes, as the dashboard and the recording rules do.
 func (c *testCluster) costInMetrics(f savings.Formula) (cost float64) {
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		page := c.metrics(i)
 		sum := func(selectors []string) (sum float64) {
 			for _, selector := range selectors {
@@ -61,14 +61,14 @@ func (c *testCluster) costInMetrics(f savings.Formula) (cost float64) {
 
 // wantCost waits until the ledger and the metrics both have these costs.
 func (c *testCluster) wantCost(after string, alone, paid float64) {
-	c.t.Helper()
+	c.T.Helper()
 	var last string
 	defer func() {
-		if c.t.Failed() {
-			c.t.Log(last)
+		if c.T.Failed() {
+			c.T.Log(last)
 		}
 	}()
-	testkit.Until(c.t, fmt.Sprintf("after %s, S3 alone costs %g and the cluster %g", after, alone, paid), func() bool {
+	testkit.Until(c.T, fmt.Sprintf("after %s, S3 alone costs %g and the cluster %g", after, alone, paid), func() bool {
 		ledger, ofAlone, ofPaid := c.savings(0, "").Total.Cost, c.costInMetrics(savings.S3Alone), c.costInMetrics(savings.Paid)
 		last = fmt.Sprintf("ledger: %+v; metrics: %g and %g", ledger, ofAlone, ofPaid)
 		return max(math.Abs(ledger.S3Alone-alone), math.Abs(ofAlone-alone), math.Abs(ledger.Paid-paid), math.Abs(ofPaid-paid)) < 1e-6
@@ -109,14 +109,14 @@ func TestLedgerAndMetricsHaveTheSameCosts(t *testing.T) {
 	c.wantCost("refusals", 225, 202)
 
 	flaky := c.put("dir/flaky", 1000, s3test.Meta{})
-	c.s3.Script(bucket, flaky.Key, s3test.Stub{Status: http.StatusInternalServerError})
+	c.S3.Script(bucket, flaky.Key, s3test.Stub{Status: http.StatusInternalServerError})
 	c.read(0, flaky)
 	c.wantCost("a read whose first GET failed", 226, 203)
 
 	c.warm(0, `{"bucket": "b", "prefix": "nothing/"}`)
 	c.wantCost("a list for prewarming", 226, 303)
 
-	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
+	c.S3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 	send(http.MethodGet, "", "list-type=2", 1, http.StatusBadGateway)
 	c.wantCost("a list that failed", 226, 303)
 }
@@ -131,8 +131,8 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKNODE", "SECRET"
 		b.Auth = pathStyleAtS3()
 	})
-	c.s3.Accept(func(*s3test.Request, []byte) string { return `"new"` })
-	client := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)
+	c.S3.Accept(func(*s3test.Request, []byte) string { return `"new"` })
+	client := clientAt(t, c.Address(0), aliceKey, aliceSecret, true)
 	read := func(key string, wantsSuccess bool) {
 		t.Helper()
 		got, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &key})
@@ -153,7 +153,7 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 	read("gone", false)
 	c.wantCost("a 404 to the client's own request", 4, 4)
 
-	c.s3.Script(bucket, o.Key, s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
+	c.S3.Script(bucket, o.Key, s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	read(o.Key, false)
 	_, err := client.PutObject(t.Context(),
 		&s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("new"), Body: strings.NewReader("text")})

@@ -70,8 +70,7 @@ func newForwarding(t *testing.T, o forwardingOptions, object http.HandlerFunc) *
 		text, _, _ := strings.Cut(f.configText(0), "buckets:")
 		text += fmt.Sprintf("buckets:\n  - {name: b, writes: true, %s, s3: {bucket: b, region: eu-1, endpoint: %q%s, "+
 			"access_key: AKNODE, secret_key: SECRET}}\n", o.keys, store.URL, caFile)
-		parsed, _, err := config.Parse("test", []byte(text), inproc.NoEnv)
-		testkit.Must(t, err)
+		parsed := inproc.Config(t, text)
 		if *cfg = *parsed; o.nodeTLS {
 			cfg.Server.TLS, f.scheme = &config.TLS{Cert: files.Cert, Key: files.Key, MinVersion: tls.VersionTLS12}, "https"
 		}
@@ -93,25 +92,25 @@ func (f *forwarding) takeRequests() []*http.Request {
 
 // open sends a request for the object. Alice signs it, unless the query has a signature. header has names and values.
 func (f *forwarding) open(method, query, body string, header ...string) *http.Response {
-	f.t.Helper()
-	address := fmt.Sprintf("%s://%s/b/k?%s", f.scheme, f.nodes[0].PublicAddr(), query)
+	f.T.Helper()
+	address := fmt.Sprintf("%s://%s/b/k?%s", f.scheme, f.Nodes[0].PublicAddr(), query)
 	options := []web.Option{web.Body(body), web.Host(realS3Name), web.Header(header...)}
 	if !strings.Contains(query, "Signature=") {
 		options = append(options, sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret, KeepHeaders: true}.Sign)
 	}
-	res, err := web.Open(f.t.Context(), f.toNode.Do, method, address, options...)
-	testkit.Must(f.t, err)
+	res, err := web.Open(f.T.Context(), f.toNode.Do, method, address, options...)
+	testkit.Must(f.T, err)
 	return res
 }
 
 // expect is open with a check of the status, and of the body unless want is "".
 func (f *forwarding) expect(status int, want, method, query string, header ...string) {
-	f.t.Helper()
+	f.T.Helper()
 	res := f.open(method, query, "", header...)
 	defer res.Body.Close()
 	got, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != status || want != "" && string(got) != want {
-		f.t.Errorf("%s ?%s %q: got %d %.300q, %v; want %d %.100q", method, query, header, res.StatusCode, got, err, status, want)
+		f.T.Errorf("%s ?%s %q: got %d %.300q, %v; want %d %.100q", method, query, header, res.StatusCode, got, err, status, want)
 	}
 }
 

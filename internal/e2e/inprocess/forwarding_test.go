@@ -61,9 +61,9 @@ func TestCustomerKeysLeaveNoTrace(t *testing.T) {
 			t.Errorf("the node has sent its own %s, want none", r.Method)
 		}
 	}
-	f.closeAll()
-	stored := fmt.Sprint(jsonLines(f.logs[0]))
-	testkit.Must(t, filepath.WalkDir(f.dirs[0], func(path string, entry fs.DirEntry, err error) error {
+	f.CloseAll()
+	stored := fmt.Sprint(jsonLines(f.Logs[0]))
+	testkit.Must(t, filepath.WalkDir(f.Dirs[0], func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
@@ -257,7 +257,7 @@ func TestForwardedResponsesHaveALengthInHTTP10(t *testing.T) {
 			r := httptest.NewRequestWithContext(t.Context(), method, "http://"+realS3Name+"/b/k?"+query, nil)
 			r.Header.Set("X-Amz-Meta-Ending", ending)
 			sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret}.Sign(r)
-			conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", f.nodes[0].PublicAddr().String())
+			conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", f.Address(0))
 			testkit.Must(t, err)
 			t.Cleanup(func() { conn.Close() })
 			fmt.Fprintf(conn, "%s %s HTTP/1.0\r\nHost: %s\r\nContent-Length: 0\r\n", method, r.URL.RequestURI(), r.Host)

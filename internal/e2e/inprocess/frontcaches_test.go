@@ -99,7 +99,7 @@ func TestSharedCachesInFrontKeepAccessRules(t *testing.T) {
 				cfg.Buckets[0].IPFilter.Allow = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 			})
 			o := c.put("o", 1000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=600"}}})
-			address := startCache(t, name, c.nodes[0].PublicAddr().String())
+			address := startCache(t, name, c.Address(0))
 			get := func(path, from string) web.Response {
 				u := &url.URL{Scheme: "http", Host: address, Path: path + o.Key}
 				return c.do(0, http.MethodGet, u, http.Header{"X-Forwarded-For": {from}})

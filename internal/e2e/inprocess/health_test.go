@@ -23,10 +23,10 @@ func reports(reasons []string, beginning, cure string) bool {
 
 // reasons returns the reasons in node i's /health, whose status must be 200.
 func (c *testCluster) reasons(i int) []string {
-	c.t.Helper()
+	c.T.Helper()
 	var h admin.Health
 	if got := c.operators(i, "/health", &h); got.Status != http.StatusOK || (h.State == admin.HealthOK) != (len(h.Reasons) == 0) {
-		c.t.Fatalf("/health: %d %s", got.Status, got.Text())
+		c.T.Fatalf("/health: %d %s", got.Status, got.Text())
 	}
 	return h.Reasons
 }
@@ -38,7 +38,7 @@ func TestMissingBucketsAreReported(t *testing.T) {
 		started := *cfg
 		o.CheckBuckets, o.Load = true, func() (*config.Config, []config.Warning, error) { return c.load(&started) }
 	})
-	gate := c.s3.Hold(bucket, "", s3test.BeforeHeaders)
+	gate := c.S3.Hold(bucket, "", s3test.BeforeHeaders)
 	c.startAll() // while S3 holds the check
 	<-gate.Reached()
 	gate.Open()
@@ -72,7 +72,7 @@ func TestMissingBucketsAreReported(t *testing.T) {
 func TestAWrongRegionIsNotBlamedOnTheCredentials(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, alone)
-	c.s3.Everything(&s3test.Stub{Status: 400, Code: "AuthorizationHeaderMalformed", Header: http.Header{"X-Amz-Bucket-Region": {"eu-2"}}})
+	c.S3.Everything(&s3test.Stub{Status: 400, Code: "AuthorizationHeaderMalformed", Header: http.Header{"X-Amz-Bucket-Region": {"eu-2"}}})
 	c.status(0, "/"+bucket+"/k")
 	if all := c.reasons(0); len(all) != 1 || !reports(all, "S3 expects another region for bucket b", "set s3.region to eu-2") {
 		t.Errorf("%q", all)
@@ -85,7 +85,7 @@ func TestAForgottenNodeLeavesEveryView(t *testing.T) {
 	c := newCluster(t, 3, shortLeases)
 	c.awaitMembers(0, 3)
 	gone := c.without(c.leader())[0]
-	c.crash(gone)
+	c.Crash(gone)
 	views := func(i int) (naming int) {
 		for _, path := range []string{"/admin/cluster", "/admin/nodes", "/admin/savings", "/admin/cache/hottest"} {
 			if text := c.operators(i, path, nil).Text(); strings.Contains(text, `"`+nodeName(gone)+`"`) {
@@ -95,19 +95,19 @@ func TestAForgottenNodeLeavesEveryView(t *testing.T) {
 		return naming
 	}
 	failed := func(i int) float64 { return c.metrics(i)[`rookery_cluster_members{state="failed"}`] }
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		testkit.Until(t, "the node has failed", func() bool { return failed(i) == 1 && views(i) == 4 })
 	}
-	if status := c.post(c.running()[0], "/admin/forget", `{"name": "`+nodeName(gone)+`"}`, nil); status != http.StatusOK {
+	if status := c.post(c.Running()[0], "/admin/forget", `{"name": "`+nodeName(gone)+`"}`, nil); status != http.StatusOK {
 		t.Fatalf("forget: %d", status)
 	}
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		testkit.Until(t, "no view has it", func() bool { return failed(i) == 0 && views(i) == 0 })
 	}
-	c.noDNS = true // the others have to find it, as after a partition
-	c.start(gone, c.gossip[gone])
-	c.awaitReady()
-	for _, i := range c.running() {
+	c.NoDNS = true // the others have to find it, as after a partition
+	c.start(gone, c.Gossip[gone])
+	c.AwaitReady()
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 3)
 		testkit.Until(t, "all views have it again", func() bool { return views(i) == 4 })
 	}
@@ -121,15 +121,15 @@ func TestReplacedVotersAreReported(t *testing.T) {
 		c.awaitMembers(i, 3)
 	}
 	lost := func() float64 { return c.metrics(2)["rookery_council_quorum_lost"] }
-	c.crash(0)
-	c.crash(1)
+	c.Crash(0)
+	c.Crash(1)
 	testkit.Until(t, "there is no leader", func() bool { v, _ := c.council(2); return v.Leader == "" })
 	for i := range 2 {
 		if lost() != 0 {
 			t.Errorf("the quorum counts as lost with %d replaced disks", i)
 		}
 		c.loseDisk(i)
-		c.start(i, c.gossip[i])
+		c.start(i, c.Gossip[i])
 		testkit.Until(t, "the replaced node names the cure", func() bool {
 			var r admin.Ready
 			c.operators(i, "/ready", &r)
@@ -145,7 +145,7 @@ func TestReplacedVotersAreReported(t *testing.T) {
 	if status := c.post(2, "/admin/council/new", "", nil); status != http.StatusOK {
 		t.Fatalf("council new: %d", status)
 	}
-	c.awaitReady()
+	c.AwaitReady()
 	for i := range 3 {
 		testkit.Until(t, "the cure has worked", func() bool { return len(c.reasons(i)) == 0 && lost() == 0 })
 	}

@@ -34,13 +34,13 @@ func withOperatorAnn(t *testing.T) (change, string) {
 
 // asOperator sends a request without a body to node i's admin listener, and decodes the answer into v.
 func (c *testCluster) asOperator(token string, i int, method, path string, v any) int {
-	c.t.Helper()
+	c.T.Helper()
 	return c.admin(i, method, path, web.Bearer(token)).RequireJSON(v).Status
 }
 
 // pastPurges returns the history of purges that a token gets from node i, with a line for each.
 func (c *testCluster) pastPurges(token string, i int, query string) (lines []string, v admin.PurgeHistory) {
-	c.t.Helper()
+	c.T.Helper()
 	c.asOperator(token, i, http.MethodGet, "/admin/cache/purges"+query, &v)
 	for _, p := range v.Purges {
 		by := "admin"
@@ -56,7 +56,7 @@ func TestHistoriesAreThoseOfTheWholeCluster(t *testing.T) {
 	operators, ann := withOperatorAnn(t)
 	c := newCluster(t, 3, operators)
 	o := c.put("k", 1000, s3test.Meta{})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.read(i, o)
 	}
 	testkit.Until(t, "the traffic has a miss and two hits", func() bool {
@@ -79,7 +79,7 @@ func TestHistoriesAreThoseOfTheWholeCluster(t *testing.T) {
 	want := []string{
 		"three rook-0 ann bucket secret [] of 0", "two rook-1 admin prefix secret [users/bob/] of 1", "one rook-2 admin key b [a b c] of 4",
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		if got, v := c.pastPurges(token, i, ""); !slices.Equal(got, want) || v.More {
 			t.Errorf("rook-%d: %q, more: %v", i, got, v.More)
 		}
@@ -90,9 +90,9 @@ func TestHistoriesAreThoseOfTheWholeCluster(t *testing.T) {
 	}
 
 	// The purges of a node that has left remain, also after a restart of the last node.
-	c.close(2)
-	c.close(1)
-	c.close(0)
+	c.Close(2)
+	c.Close(1)
+	c.Close(0)
 	c.start(0, "127.0.0.1:0")
 	testkit.Until(t, "rook-0 has the whole history", func() bool {
 		got, _ := c.pastPurges(token, 0, "")

@@ -83,7 +83,7 @@ func newIdentityCluster(t *testing.T, files func(node string) map[string][]byte,
 
 // figure returns the value of a metric at node i.
 func (c *testCluster) figure(i int, name string) string {
-	c.t.Helper()
+	c.T.Helper()
 	page := c.operators(i, "/metrics", nil).Text()
 	for line := range strings.Lines(page) {
 		if rest, ok := strings.CutPrefix(line, name+" "); ok {
@@ -99,7 +99,7 @@ func (c *testCluster) load() (flow func(), stop func() (reads, failed int64)) {
 	over := make(chan struct{})
 	var readers sync.WaitGroup
 	var reads, failed atomic.Int64
-	byReader := make([]atomic.Int64, 2*len(c.nodes))
+	byReader := make([]atomic.Int64, 2*len(c.Nodes))
 	for r := range byReader {
 		readers.Go(func() {
 			for k := 0; ; k++ {
@@ -109,9 +109,9 @@ func (c *testCluster) load() (flow func(), stop func() (reads, failed int64)) {
 				default:
 				}
 				o := c.put(fmt.Sprintf("load/%d/%d", r, k), 2000, s3test.Meta{})
-				if _, err := c.fetch(r%len(c.nodes), o, 0, o.Size); err != nil {
+				if _, err := c.fetch(r%len(c.Nodes), o, 0, o.Size); err != nil {
 					failed.Add(1)
-					c.t.Error(err)
+					c.T.Error(err)
 				}
 				reads.Add(1)
 				byReader[r].Add(1)
@@ -121,7 +121,7 @@ func (c *testCluster) load() (flow func(), stop func() (reads, failed int64)) {
 	flow = func() {
 		for r := range byReader {
 			enough := byReader[r].Load() + 5
-			testkit.Until(c.t, "reads flow", func() bool { return byReader[r].Load() >= enough || failed.Load() > 0 })
+			testkit.Until(c.T, "reads flow", func() bool { return byReader[r].Load() >= enough || failed.Load() > 0 })
 		}
 	}
 	return flow, func() (int64, int64) {
@@ -133,9 +133,9 @@ func (c *testCluster) load() (flow func(), stop func() (reads, failed int64)) {
 
 // awaitFileReloads waits until each node has reloaded its files this many times.
 func (c *testCluster) awaitFileReloads(files string, times int) {
-	c.t.Helper()
-	for i := range c.nodes {
-		testkit.Until(c.t, fmt.Sprintf("rook-%d takes change %d of %s", i, times, files), func() bool {
+	c.T.Helper()
+	for i := range c.Nodes {
+		testkit.Until(c.T, fmt.Sprintf("rook-%d takes change %d of %s", i, times, files), func() bool {
 			return c.figure(i, fmt.Sprintf("rookery_file_reloads_total{files=%q}", files)) == fmt.Sprint(times)
 		})
 	}
@@ -143,26 +143,26 @@ func (c *testCluster) awaitFileReloads(files string, times int) {
 
 // checkUndisturbed checks that no node was lost, no ring changed and nothing was fetched twice.
 func (c *testCluster) checkUndisturbed(ringChanges []string) {
-	c.t.Helper()
-	for i := range c.nodes {
+	c.T.Helper()
+	for i := range c.Nodes {
 		if got := c.figure(i, "rookery_ring_changes_total"); got != ringChanges[i] {
-			c.t.Errorf("rook-%d: %s ring changes, %s before", i, got, ringChanges[i])
+			c.T.Errorf("rook-%d: %s ring changes, %s before", i, got, ringChanges[i])
 		}
 		if lost := c.logged(i, "cluster member is failed", nil); len(lost) > 0 {
-			c.t.Errorf("rook-%d: %v", i, lost)
+			c.T.Errorf("rook-%d: %v", i, lost)
 		}
 		for _, refused := range []string{
 			`rookery_peer_refused_total{role="client",reason="certificate"}`, `rookery_gossip_refused_total{reason="key"}`,
 		} {
 			if got := c.figure(i, refused); got != "0" {
-				c.t.Errorf("rook-%d: %s %s", i, refused, got)
+				c.T.Errorf("rook-%d: %s %s", i, refused, got)
 			}
 		}
 	}
 }
 
 func (c *testCluster) ringChanges() (all []string) {
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		all = append(all, c.figure(i, "rookery_ring_changes_total"))
 	}
 	return all
@@ -175,7 +175,7 @@ func TestGossipKeysRotateUnderLoad(t *testing.T) {
 	before := c.ringChanges()
 	flow, stop := c.load()
 	for step, keys := range []string{"ab", "ba", "b", "bc", "cb", "c"} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			writeFile(t, c.file(i, "gossip"), keyLines(keys))
 		}
 		c.awaitFileReloads("gossip_keys", step+1)
@@ -187,7 +187,7 @@ func TestGossipKeysRotateUnderLoad(t *testing.T) {
 		return c.figure(0, `rookery_file_reload_errors_total{files="gossip_keys"}`) == "1"
 	})
 	fresh := c.put("afterwards", 5_000, s3test.Meta{})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.read(i, fresh)
 	}
 	reads, failed := stop()
@@ -197,7 +197,7 @@ func TestGossipKeysRotateUnderLoad(t *testing.T) {
 	if len(logged) != 1 || !strings.Contains(fmt.Sprint(logged), "line 1: not base64") {
 		t.Errorf("the log tells %v", logged)
 	}
-	for _, lines := range c.logs {
+	for _, lines := range c.Logs {
 		for _, line := range jsonLines(lines) {
 			if strings.Contains(fmt.Sprint(line), strings.TrimSpace(string(keyLines("a")))) {
 				t.Fatalf("a key is in the log: %v", line)
@@ -225,7 +225,7 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 		func(string) map[string][]byte { return map[string][]byte{"ca.crt": second.Cert} },
 	}
 	for step, change := range steps {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			for name, text := range change(fmt.Sprintf("rook-%d", i)) {
 				writeFile(t, c.file(i, name), text)
 			}
@@ -234,7 +234,7 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 		flow()
 	}
 	fresh := c.put("afterwards", 5_000, s3test.Meta{})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.read(i, fresh)
 	}
 	reads, failed := stop()
@@ -249,7 +249,7 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 	}
 	testkit.Until(t, "the other's certificate is refused", func() bool {
 		// The files are written one by one, so an attempt before this one may have failed too.
-		isRefused := slices.ContainsFunc(jsonLines(c.logs[0]),
+		isRefused := slices.ContainsFunc(jsonLines(c.Logs[0]),
 			func(line map[string]any) bool { return strings.Contains(fmt.Sprint(line), "rook-7") })
 		count := c.figure(0, `rookery_file_reload_errors_total{files="peer_tls"}`)
 		return isRefused && count != "" && count != "0"
@@ -289,16 +289,16 @@ func TestClustersWithDifferentLabels(t *testing.T) {
 	})
 	other := newStoppedCluster(t, 1, func(cfg *config.Config, o *run.Options) {
 		o.Loopback, cfg.Cluster.Label, cfg.Cluster.Expect = true, "test", 1
-		cfg.Cluster.Join = append(cfg.Cluster.Join, prod.gossip...)
+		cfg.Cluster.Join = append(cfg.Cluster.Join, prod.Gossip...)
 	})
 	other.start(0, "127.0.0.1:0")
 	testkit.Until(t, "prod refuses gossip of the other cluster",
 		func() bool { return prod.figure(0, `rookery_gossip_refused_total{reason="label"}`) != "0" })
 	for _, c := range []*testCluster{prod, other} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			var seen admin.Cluster
-			if c.operators(i, "/admin/cluster", &seen); len(seen.Members) != len(c.nodes) {
-				t.Errorf("members %+v, want %d", seen.Members, len(c.nodes))
+			if c.operators(i, "/admin/cluster", &seen); len(seen.Members) != len(c.Nodes) {
+				t.Errorf("members %+v, want %d", seen.Members, len(c.Nodes))
 			}
 		}
 	}
@@ -333,10 +333,10 @@ func TestAForgottenMemberIsRefused(t *testing.T) {
 	if refused("rook-2") || !refused("rook-7") {
 		t.Fatal("a member is refused, or another node is accepted")
 	}
-	if err := c.nodes[2].Crash(); err != nil {
+	if err := c.Nodes[2].Crash(); err != nil {
 		t.Error(err)
 	}
-	c.nodes[2] = nil
+	c.Nodes[2] = nil
 	testkit.Until(t, "gossip reports the node as failed", func() bool {
 		c.operators(0, "/admin/cluster", &seen)
 		return len(seen.Members) == 3 && seen.Members[2].State == "failed"

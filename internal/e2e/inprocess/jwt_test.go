@@ -12,6 +12,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
 )
@@ -26,8 +27,7 @@ func tokenOf(subject string, life time.Duration) string {
 // withAuth adds a jwt section to every node's configuration, and an auth section to its bucket.
 func withAuth(t *testing.T, jwtSection, authSection string) change {
 	text := "jwt: " + jwtSection + "\nbuckets: [{name: b, s3: {bucket: o}, auth: " + authSection + "}]"
-	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	testkit.Must(t, err)
+	file := inproc.Config(t, text)
 	return func(c *config.Config, _ *run.Options) { c.JWT, c.Buckets[0].Auth = file.JWT, file.Buckets[0].Auth }
 }
 
@@ -38,8 +38,7 @@ func withBuckets(t *testing.T, section string, auth map[string]string) change {
 	for name, own := range auth {
 		text += fmt.Sprintf("  - {name: %s, s3: {bucket: o}, auth: %s}\n", name, own)
 	}
-	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	testkit.Must(t, err)
+	file := inproc.Config(t, text)
 	return func(c *config.Config, _ *run.Options) {
 		c.JWT = file.JWT
 		for i := range file.Buckets {
@@ -65,14 +64,14 @@ func withTokenBucket(t *testing.T, jwtSection string) change {
 
 // checkForbidden checks that node i refuses a path.
 func (c *testCluster) checkForbidden(i int, path string) {
-	c.t.Helper()
+	c.T.Helper()
 	u := c.target(i, "")
 	u.Path = path
-	answer, err := c.send(c.t.Context(), i, http.MethodGet, u, nil)
-	testkit.Must(c.t, err)
+	answer, err := c.send(c.T.Context(), i, http.MethodGet, u, nil)
+	testkit.Must(c.T, err)
 	answer.Body.Close()
 	if answer.StatusCode != http.StatusForbidden {
-		c.t.Errorf("%s: %s", path, answer.Status)
+		c.T.Errorf("%s: %s", path, answer.Status)
 	}
 }
 
@@ -120,7 +119,7 @@ func TestTokensOpenWhatTheyMay(t *testing.T) {
 			t.Errorf("%+v: %v", q, err)
 		}
 	}
-	all := c.s3.Requests()
+	all := c.S3.Requests()
 	if len(all) != 1 || all[0].Key != "users/7/o" || strings.Contains(fmt.Sprint(all[0].Target, all[0].Header), "token") ||
 		strings.Contains(fmt.Sprint(all[0].Target, all[0].Header), right) {
 		t.Errorf("S3 was asked %+v", all)

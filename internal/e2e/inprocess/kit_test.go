@@ -6,12 +6,10 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"rookery/admin"
 	"rookery/internal/config"
@@ -20,7 +18,6 @@ import (
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
-	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
 )
@@ -31,19 +28,10 @@ const (
 	mib    = 1 << 20
 )
 
-// testCluster is a cluster of complete nodes in this process, with their own sockets,
-// certificates and disks, and one S3 test server.
+// testCluster is a cluster whose nodes have the suite's default configuration, with a change.
 type testCluster struct {
-	t       *testing.T
-	s3      *s3test.Server
-	client  *http.Client
-	change  change
-	nodes   []*run.Node // nil for nodes that are not running
-	dirs    []string
-	gossip  []string // the current or last gossip address of each node
-	logs    []*testkit.Log
-	checker *purgeChecker // nil for none
-	noDNS   bool          // nodes start without addresses to join
+	*inproc.Cluster
+	change change
 }
 
 // change modifies the default configuration of every node; nil changes nothing.
@@ -60,62 +48,40 @@ func newCluster(t *testing.T, nodes int, change change) *testCluster {
 // newStoppedCluster returns a cluster whose nodes are not started yet.
 func newStoppedCluster(t *testing.T, nodes int, change change) *testCluster {
 	t.Helper()
-	c := &testCluster{
-		t: t, s3: s3test.Start(t), change: change, nodes: make([]*run.Node, nodes), gossip: make([]string, nodes),
-		client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}},
-	}
-	for range nodes {
-		c.dirs, c.logs = append(c.dirs, t.TempDir()), append(c.logs, new(testkit.Log))
-	}
-	t.Cleanup(c.stop) // before the directories are removed
-	return c
+	return &testCluster{inproc.NewCluster(t, nodes), change}
 }
 
 // in returns the cluster for use in a subtest.
 func (c *testCluster) in(t *testing.T) *testCluster {
-	part := *c
-	part.t = t
-	return &part
+	part := *c.Cluster
+	part.T = t
+	return &testCluster{&part, c.change}
 }
 
 func (c *testCluster) startAll() {
-	c.t.Helper()
-	for i := range c.nodes {
+	c.T.Helper()
+	for i := range c.Nodes {
 		c.start(i, "127.0.0.1:0")
 	}
-	c.awaitReady()
+	c.AwaitReady()
 }
 
 // start starts node i on its disk, with a gossip address.
 func (c *testCluster) start(i int, gossip string) {
-	c.t.Helper()
-	if gossip == "127.0.0.1:0" { // no other test may get the port while its node is down
-		gossip = ports.Address(c.t)
-	}
+	c.T.Helper()
 	cfg := c.config(i)
 	cfg.Cluster.Copies = 0 // other nodes' chunks are read from their owners
-	options := run.Options{Version: "test", Log: slog.New(slog.NewJSONHandler(c.logs[i], nil))}
+	options := run.Options{Version: "test"}
 	if c.change != nil {
 		c.change(cfg, &options)
 	}
-	cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = 0, 0, gossip, "127.0.0.1:0"
-	for k, n := range c.nodes {
-		if n != nil && !c.noDNS {
-			cfg.Cluster.Join = append(cfg.Cluster.Join, c.gossip[k])
-		}
-	}
-	n, err := run.Start(c.t.Context(), cfg, options)
-	testkit.Must(c.t, err)
-	c.nodes[i], c.gossip[i] = n, n.GossipAddress()
-	c.checker.setNodes(c)
+	c.Start(i, gossip, cfg, options)
 }
 
 // config returns node i's configuration, parsed from the text that a user would write.
 func (c *testCluster) config(i int) *config.Config {
-	c.t.Helper()
-	cfg, _, err := config.Parse("test", []byte(c.configText(i)), inproc.NoEnv)
-	testkit.Must(c.t, err)
-	return cfg
+	c.T.Helper()
+	return inproc.Config(c.T, c.configText(i))
 }
 
 func (c *testCluster) configText(i int) string {
@@ -127,68 +93,13 @@ cluster: {gossip_key: %s, expect: %d}
 cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, negative: 1h}}
 buckets:
   - {name: %s, anonymous_lists: true, s3: {bucket: %s, region: eu-1, endpoint: "%s", anonymous: true, parallel: 1}}
-`, i, c.dirs[i], token, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32)), len(c.nodes), bucket, bucket, c.s3.URL)
-}
-
-func (c *testCluster) running() []int {
-	var all []int
-	for i, n := range c.nodes {
-		if n != nil {
-			all = append(all, i)
-		}
-	}
-	return all
-}
-
-// awaitReady waits until all running nodes are ready and in each other's rings.
-func (c *testCluster) awaitReady() {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
-	defer cancel()
-	for _, i := range c.running() {
-		if err := c.nodes[i].AwaitReady(ctx, len(c.running())); err != nil {
-			c.t.Fatalf("rook-%d is not ready: %v", i, err)
-		}
-	}
-}
-
-// close shuts node i down normally.
-func (c *testCluster) close(i int) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	if err := c.nodes[i].Close(ctx); err != nil {
-		c.t.Errorf("close rook-%d: %v", i, err)
-	}
-	c.nodes[i] = nil
-	c.checker.setNodes(c)
-}
-
-func (c *testCluster) closeAll() {
-	for _, i := range c.running() {
-		c.close(i)
-	}
-}
-
-func (c *testCluster) stop() {
-	c.client.CloseIdleConnections()
-	c.closeAll()
-	if !c.t.Failed() {
-		return
-	}
-	for i, l := range c.logs {
-		for _, line := range jsonLines(l) {
-			if line["level"] != "INFO" {
-				c.t.Logf("rook-%d: %v", i, line)
-			}
-		}
-	}
+`, i, c.Dirs[i], token, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32)), len(c.Nodes), bucket, bucket, c.S3.URL)
 }
 
 // put stores an object whose bytes can be checked.
 func (c *testCluster) put(key string, size int64, m s3test.Meta) pattern.Object {
 	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}
-	c.s3.Put(o, m)
+	c.S3.Put(o, m)
 	return o
 }
 
@@ -205,7 +116,7 @@ func (c *testCluster) target(i int, key string) *url.URL {
 			fmt.Fprintf(&path, "%%%02X", key[k])
 		}
 	}
-	return web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+path.String())
+	return web.URL(c.T, "http://"+c.Address(i)+path.String())
 }
 
 // send sends one request to node i. It returns an error only if the connection fails.
@@ -217,7 +128,7 @@ func (c *testCluster) send(ctx context.Context, i int, method string, u *url.URL
 	if !u.Query().Has("X-Amz-Signature") { // in a presigned URL, it would have to be signed
 		request.Header.Set("X-Amz-Checksum-Mode", "ENABLED") // as current SDKs do
 	}
-	response, err := c.client.Do(request)
+	response, err := c.Client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("rook-%d: %w", i, err)
 	}
@@ -230,9 +141,9 @@ func (c *testCluster) begin(ctx context.Context, i int, o pattern.Object) (*http
 }
 
 func (c *testCluster) mustBegin(ctx context.Context, i int, o pattern.Object) *http.Response {
-	c.t.Helper()
+	c.T.Helper()
 	response, err := c.begin(ctx, i, o)
-	testkit.Must(c.t, err)
+	testkit.Must(c.T, err)
 	return response
 }
 
@@ -244,7 +155,7 @@ func (c *testCluster) fetch(i int, o pattern.Object, from, to int64) (*http.Resp
 		header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
 		status = http.StatusPartialContent
 	}
-	response, err := c.send(c.t.Context(), i, http.MethodGet, c.target(i, o.Key), header)
+	response, err := c.send(c.T.Context(), i, http.MethodGet, c.target(i, o.Key), header)
 	if err != nil {
 		return nil, err
 	}
@@ -261,32 +172,32 @@ func (c *testCluster) fetch(i int, o pattern.Object, from, to int64) (*http.Resp
 
 // read reads a whole object with fetch, which must succeed.
 func (c *testCluster) read(i int, o pattern.Object) *http.Response {
-	c.t.Helper()
+	c.T.Helper()
 	response, err := c.fetch(i, o, 0, o.Size)
-	testkit.Must(c.t, err)
+	testkit.Must(c.T, err)
 	return response
 }
 
 // do is send, but reads the whole response, and ends the test if the connection fails.
 func (c *testCluster) do(i int, method string, u *url.URL, header http.Header) web.Response {
-	c.t.Helper()
-	response, err := c.send(c.t.Context(), i, method, u, header)
-	testkit.Must(c.t, err)
+	c.T.Helper()
+	response, err := c.send(c.T.Context(), i, method, u, header)
+	testkit.Must(c.T, err)
 	defer response.Body.Close()
-	got := web.Read(response).In(c.t)
-	testkit.Must(c.t, got.Err)
+	got := web.Read(response).In(c.T)
+	testkit.Must(c.T, got.Err)
 	return got
 }
 
 // admin calls the admin API of node i. The options may replace the operators' token.
 func (c *testCluster) admin(i int, method, path string, options ...web.Option) web.Response {
-	c.t.Helper()
-	return web.Do(c.t, c.client.Do, method, "http://"+c.nodes[i].AdminAddr().String()+path, web.Bearer(token), web.All(options...))
+	c.T.Helper()
+	return web.Do(c.T, c.Client.Do, method, "http://"+c.AdminAddress(i)+path, web.Bearer(token), web.All(options...))
 }
 
 // operators requests a path from node i's admin listener. It decodes the JSON into v, if v is not nil.
 func (c *testCluster) operators(i int, path string, v any) web.Response {
-	c.t.Helper()
+	c.T.Helper()
 	got := c.admin(i, http.MethodGet, path)
 	if v != nil {
 		got.RequireJSON(v)
@@ -296,11 +207,11 @@ func (c *testCluster) operators(i int, path string, v any) web.Response {
 
 // owner returns the node that owns the byte at offset, and the other nodes.
 func (c *testCluster) owner(key string, offset int64) (owner int, others []int) {
-	c.t.Helper()
+	c.T.Helper()
 	var ring admin.Ring
-	c.operators(c.running()[0], fmt.Sprintf("/admin/ring?key=%s:%s&offset=%d", bucket, url.QueryEscape(key), offset), &ring)
+	c.operators(c.Running()[0], fmt.Sprintf("/admin/ring?key=%s:%s&offset=%d", bucket, url.QueryEscape(key), offset), &ring)
 	owner = -1
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		if fmt.Sprintf("rook-%d", i) == ring.Owner {
 			owner = i
 		} else {
@@ -308,7 +219,7 @@ func (c *testCluster) owner(key string, offset int64) (owner int, others []int) 
 		}
 	}
 	if owner < 0 {
-		c.t.Fatalf("%s: the owner is not running: %+v", key, ring)
+		c.T.Fatalf("%s: the owner is not running: %+v", key, ring)
 	}
 	return owner, others
 }
@@ -316,32 +227,32 @@ func (c *testCluster) owner(key string, offset int64) (owner int, others []int) 
 // has reports whether node i has a chunk of an object on its own disk.
 func (c *testCluster) has(i int, o pattern.Object, chunk int64) bool {
 	key := object.Key{Bucket: bucket, Name: o.Key}
-	return c.nodes[i].HasChunk(key, object.VersionOf(s3test.ETag(o), o.Size), chunk)
+	return c.Nodes[i].HasChunk(key, object.VersionOf(s3test.ETag(o), o.Size), chunk)
 }
 
 // requests checks the number of S3 requests since its counters were last reset.
 func (c *testCluster) requests(key string, heads, gets int) {
-	c.t.Helper()
-	h, g := c.s3.Count(http.MethodHead, bucket, key), c.s3.Count(http.MethodGet, bucket, key)
+	c.T.Helper()
+	h, g := c.S3.Count(http.MethodHead, bucket, key), c.S3.Count(http.MethodGet, bucket, key)
 	if h == heads && g == gets {
 		return
 	}
-	c.t.Errorf("%q: %d HEADs and %d GETs, want %d and %d", key, h, g, heads, gets)
-	for _, r := range c.s3.Requests() {
-		c.t.Log(r)
+	c.T.Errorf("%q: %d HEADs and %d GETs, want %d and %d", key, h, g, heads, gets)
+	for _, r := range c.S3.Requests() {
+		c.T.Log(r)
 	}
 }
 
 // fetchedOnce checks that each chunk was fetched from S3 once.
 func (c *testCluster) fetchedOnce(o pattern.Object) {
-	c.t.Helper()
-	chunks := c.s3.Fetches(bucket, o.Key)
+	c.T.Helper()
+	chunks := c.S3.Fetches(bucket, o.Key)
 	if want := int((o.Size + mib - 1) / mib); len(chunks) != want {
-		c.t.Errorf("%s: %d chunks fetched, want %d", o.Key, len(chunks), want)
+		c.T.Errorf("%s: %d chunks fetched, want %d", o.Key, len(chunks), want)
 	}
 	for n, times := range chunks {
 		if times != 1 {
-			c.t.Errorf("%s: chunk %d was fetched %d times", o.Key, n, times)
+			c.T.Errorf("%s: chunk %d was fetched %d times", o.Key, n, times)
 		}
 	}
 }
@@ -361,7 +272,7 @@ func jsonLines(log *testkit.Log) []map[string]any {
 // logged returns the lines of node i with a message and these fields.
 func (c *testCluster) logged(i int, message string, fields map[string]any) []map[string]any {
 	var found []map[string]any
-	for _, line := range jsonLines(c.logs[i]) {
+	for _, line := range jsonLines(c.Logs[i]) {
 		fits := line["msg"] == message
 		for name, value := range fields {
 			fits = fits && line[name] == value

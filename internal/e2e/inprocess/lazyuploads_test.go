@@ -14,10 +14,10 @@ const lazy = "cache: {on_write: lazy}"
 func TestLazyUploadCostsOneHeadAtItsFirstRead(t *testing.T) {
 	t.Parallel()
 	a := newApplication(t, 2, lazy, nil)
-	for i := range a.nodes {
+	for i := range a.Nodes {
 		for _, size := range []int64{10_000, 2*mib + 1} {
 			for version := range 3 {
-				a.s3.Forget()
+				a.S3.Forget()
 				o := a.upload(i, fmt.Sprintf("%s/%d/%d", bucket, i, size), version, size)
 				a.requests(o.Key, 0, 0)
 				first := a.download(version%2, o)
@@ -44,14 +44,14 @@ func TestLazyUploadIsNeverServedWithoutS3(t *testing.T) {
 		a.upload(0, bucket+"/"+key, 1, 1000)
 	}
 	replaced := pattern.Object{Bucket: bucket, Key: "replaced", Version: "2", Size: 1000}
-	a.s3.Put(replaced, s3test.Meta{})
+	a.S3.Put(replaced, s3test.Meta{})
 	a.download(0, replaced)
-	a.s3.Delete(bucket, "deleted")
+	a.S3.Delete(bucket, "deleted")
 	a.wantStatus(http.MethodGet, bucket+"/deleted", http.StatusNotFound)
 	a.purged(0, `"key": "purged"`)
 	a.wantStatus(http.MethodGet, bucket+"/purged", http.StatusOK)
 	a.requests("purged", 0, 1)
-	a.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
+	a.S3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 	a.wantStatus(http.MethodGet, bucket+"/unconfirmed", http.StatusBadGateway)
 }
 
@@ -75,7 +75,7 @@ func TestLazyUploadSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	a := newApplication(t, 1, lazy, nil)
 	o := a.upload(0, bucket+"/k", 1, 1000)
-	a.closeAll()
+	a.CloseAll()
 	a.startAll()
 	a.download(0, o)
 	a.requests(o.Key, 1, 0)

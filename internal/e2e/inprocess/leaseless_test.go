@@ -20,8 +20,8 @@ func TestWritesWithoutAQuorum(t *testing.T) {
 			a := newApplication(t, 3, "cache: {profile: "+profile+"}", shortLeases)
 			a.awaitMembers(0, 3)
 			a.download(0, a.upload(0, bucket+"/state.json", 1, 100))
-			a.crash(1)
-			a.crash(2)
+			a.Crash(1)
+			a.Crash(2)
 			testkit.Until(t, "the lease ends", func() bool { _, lease := a.council(0); return !lease.Held })
 			for name, want := range wantStatus {
 				got := a.call(0, http.MethodPut, bucket+"/"+name, nil)

@@ -33,7 +33,7 @@ func TestListsReachAllNodes(t *testing.T) {
 	c := newCluster(t, 3, fastGossip)
 	const key = "dir/a b+&ä"
 	c.write(key, 0)
-	c.nodes[2].Drain()
+	c.Nodes[2].Drain()
 	testkit.Until(t, "rook-2 has left the ring", func() bool {
 		var rings [2]admin.Ring
 		for i := range rings {
@@ -84,14 +84,14 @@ func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 		b.Auth = pathStyleAtS3()
 	})
 	c.put("k", 1, s3test.Meta{})
-	client := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)
+	client := clientAt(t, c.Address(0), aliceKey, aliceSecret, true)
 	for range 2 {
 		page, err := client.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: aws.String(bucket)})
 		if err != nil || len(page.Contents) != 1 {
 			t.Fatalf("%+v, %v", page, err)
 		}
 	}
-	if queries := len(c.s3.Queries(bucket)); queries != 2 {
+	if queries := len(c.S3.Queries(bucket)); queries != 2 {
 		t.Errorf("S3 was asked %d times, want 2", queries)
 	}
 	testkit.Until(t, "the other node has the entries", func() bool { return c.listMessages(0) == 2 })
@@ -115,11 +115,11 @@ func BenchmarkListAnnouncement(b *testing.B) {
 		}
 		l.Entries = append(l.Entries, object.ListEntry{Name: o.Key, ETag: s3test.ETag(o), Size: o.Size, LastModified: modified})
 	}
-	b.Run("cached", func(b *testing.B) { measureAnnouncements(b, c.nodes[0], l) })
+	b.Run("cached", func(b *testing.B) { measureAnnouncements(b, c.Nodes[0], l) })
 	for i := range l.Entries {
 		l.Entries[i].Name += "2"
 	}
-	b.Run("uncached", func(b *testing.B) { measureAnnouncements(b, c.nodes[0], l) })
+	b.Run("uncached", func(b *testing.B) { measureAnnouncements(b, c.Nodes[0], l) })
 }
 
 // measureAnnouncements announces 20 lists a second, so that the nodes write their renewals in between.
@@ -158,13 +158,13 @@ func cpuTime(b *testing.B) time.Duration {
 // test.
 func startForBenchmark(b *testing.B, nodes int) *testCluster {
 	b.Helper()
-	c := &testCluster{s3: s3test.Start(b), nodes: make([]*run.Node, nodes), client: new(http.Client)}
-	for i := range c.nodes {
-		c.dirs = append(c.dirs, b.TempDir())
+	c := &testCluster{Cluster: &inproc.Cluster{S3: s3test.Start(b), Nodes: make([]*run.Node, nodes), Client: new(http.Client)}}
+	for i := range c.Nodes {
+		c.Dirs = append(c.Dirs, b.TempDir())
 		cfg := inproc.Config(b, c.configText(i))
-		inproc.Join(cfg, c.nodes[:i]...)
-		c.nodes[i] = inproc.Start(b, cfg, run.Options{Version: "test", Loopback: true})
+		inproc.Join(cfg, c.Nodes[:i]...)
+		c.Nodes[i] = inproc.Start(b, cfg, run.Options{Version: "test", Loopback: true})
 	}
-	inproc.AwaitReady(b, c.nodes...)
+	inproc.AwaitReady(b, c.Nodes...)
 	return c
 }

@@ -45,20 +45,20 @@ func (l *listed) keys() (keys []string) {
 
 func (c *testCluster) store(keys ...string) {
 	for _, key := range keys {
-		c.s3.Put(pattern.Object{Bucket: s3Bucket, Key: key, Size: 10}, s3test.Meta{})
+		c.S3.Put(pattern.Object{Bucket: s3Bucket, Key: key, Size: 10}, s3test.Meta{})
 	}
 }
 
 // list requests a page from node i.
 func (c *testCluster) list(i int, query string) (l listed, res web.Response) {
-	c.t.Helper()
-	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+"/"+bucket+"?"+query)
+	c.T.Helper()
+	u := web.URL(c.T, "http://"+c.Address(i)+"/"+bucket+"?"+query)
 	res = c.do(i, http.MethodGet, u, nil).RequireStatus(http.StatusOK)
 	if err := xml.Unmarshal(res.Body, &l); err != nil {
-		c.t.Fatalf("%s: %v in %s", query, err, res.Text())
+		c.T.Fatalf("%s: %v in %s", query, err, res.Text())
 	}
 	if l.Name != bucket {
-		c.t.Errorf("%s: the bucket is %q", query, l.Name)
+		c.T.Errorf("%s: the bucket is %q", query, l.Name)
 	}
 	return l, res
 }
@@ -92,7 +92,7 @@ func TestLists(t *testing.T) {
 	if len(top.CommonPrefixes) != 2 || !slices.Equal(top.keys(), []string{"a", "z"}) {
 		t.Errorf("%+v", top)
 	}
-	if n := len(c.s3.Queries(s3Bucket)); n != 4 {
+	if n := len(c.S3.Queries(s3Bucket)); n != 4 {
 		t.Errorf("S3 was asked %d times, want 4", n)
 	}
 }
@@ -108,7 +108,7 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 	})
 	everywhere := func(name, cache string) { // cache is for the first node
 		t.Helper()
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			page, res := c.list(i, "list-type=2&prefix=dir/")
 			if !slices.Equal(page.keys(), []string{name}) || res.Header.Get("X-Cache") != cache {
 				t.Errorf("rook-%d lists %q, %s; want %s, %s", i, page.keys(), res.Header.Get("X-Cache"), name, cache)
@@ -120,15 +120,15 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		`"key": "dir/1"`, `"key": "dir/none"`, `"keys": ["a", "dir/b"]`, `"prefix": "d"`,
 		`"tags": ["t"]`, `"soft": false`, `"key": "dir/x", "soft": true`,
 	} {
-		c.s3.Delete(s3Bucket, fmt.Sprintf("dir/%d", n))
+		c.S3.Delete(s3Bucket, fmt.Sprintf("dir/%d", n))
 		name := fmt.Sprintf("dir/%d", n+1)
 		c.store(name)
 		c.purged(n%3, scope)
-		c.s3.Forget()
+		c.S3.Forget()
 		everywhere(name, "MISS")
 		c.purged(n%3, `"keys": ["dir", "elsewhere/k"]`)
 		everywhere(name, "HIT")
-		if queries := c.s3.Queries(s3Bucket); len(queries) != 1 {
+		if queries := c.S3.Queries(s3Bucket); len(queries) != 1 {
 			t.Errorf("%s: S3 was asked %d times, want once", scope, len(queries))
 		}
 	}

@@ -154,7 +154,7 @@ func newMatrix(t *testing.T) *matrix {
 
 // make creates an object in a state, in S3 and in the caches.
 func (m *matrix) make(b string, s *state) {
-	m.t.Helper()
+	m.T.Helper()
 	o := m.putIn(b, s, 0)
 	owner := m.ownerIn(b, o.Key)
 	m.objects[[2]string{b, s.name}], m.nodes[[2]string{b, s.name}] = o, owner
@@ -167,7 +167,7 @@ func (m *matrix) make(b string, s *state) {
 		}
 		a := m.mustRequest(b, &states[0], allowedCaller(b, &states[0]), owner, o.Key)
 		if a.Status != http.StatusOK || int64(len(a.Body)) != o.Size {
-			m.t.Fatalf("warming %s:%s: %d", b, o.Key, a.Status)
+			m.T.Fatalf("warming %s:%s: %d", b, o.Key, a.Status)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (m *matrix) putIn(b string, s *state, suffix int) pattern.Object {
 		meta.Header = http.Header{"Cache-Control": {"max-age=0, stale-while-revalidate=3600"}}
 	}
 	if s.size > 0 {
-		m.s3.Put(o, meta)
+		m.S3.Put(o, meta)
 	}
 	return o
 }
@@ -198,20 +198,20 @@ func allowedCaller(b string, s *state) *caller {
 }
 
 func (m *matrix) ownerIn(b, key string) int {
-	m.t.Helper()
+	m.T.Helper()
 	var ring admin.Ring
 	m.operators(0, "/admin/ring?key="+b+":"+url.QueryEscape(key), &ring)
 	return int(ring.Owner[len("rook-")] - '0')
 }
 
 func (m *matrix) mustRequest(b string, s *state, w *caller, node int, key string) web.Response {
-	m.t.Helper()
-	u := &url.URL{Scheme: "http", Host: m.testCluster.nodes[node].PublicAddr().String(), Path: "/" + b + "/" + key, RawQuery: s.query}
+	m.T.Helper()
+	u := &url.URL{Scheme: "http", Host: m.Address(node), Path: "/" + b + "/" + key, RawQuery: s.query}
 	if s.query != "" {
 		u.Path = "/" + b
 	}
-	got := web.Do(m.t, m.client.Do, cmp.Or(s.method, http.MethodGet), u.String(),
-		web.Header("X-Request-Id", "matrix"), web.Header(s.header...), func(r *http.Request) { w.proof(m.t, r) })
+	got := web.Do(m.T, m.Client.Do, cmp.Or(s.method, http.MethodGet), u.String(),
+		web.Header("X-Request-Id", "matrix"), web.Header(s.header...), func(r *http.Request) { w.proof(m.T, r) })
 	got.Header.Del("Date")
 	got.Body = bytes.ReplaceAll(got.Body, []byte(u.Path), []byte("RESOURCE"))
 	return got

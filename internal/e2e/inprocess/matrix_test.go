@@ -20,8 +20,8 @@ import (
 // work returns the numbers of lookups, requests between nodes and requests to S3 so far. A
 // refused request must not increase any of them.
 func (m *matrix) work() map[string]float64 {
-	all := map[string]float64{"requests at S3": float64(len(m.s3.Requests()))}
-	for i := range m.testCluster.nodes {
+	all := map[string]float64{"requests at S3": float64(len(m.S3.Requests()))}
+	for i := range m.testCluster.Nodes {
 		for name, value := range m.metrics(i) {
 			family, _, _ := strings.Cut(name, "{")
 			switch family {
@@ -44,9 +44,9 @@ func TestAccessMatrix(t *testing.T) {
 	m.settle()
 	before := m.work()
 	denied := m.denied(false)
-	m.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
+	m.S3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
 	denied += m.denied(true)
-	m.s3.Everything(nil)
+	m.S3.Everything(nil)
 	if after := m.work(); !maps.Equal(before, after) {
 		for name, value := range after {
 			if before[name] != value {
@@ -55,9 +55,9 @@ func TestAccessMatrix(t *testing.T) {
 		}
 	}
 	allowed := m.allowed(false)
-	m.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
+	m.S3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
 	allowed += m.allowed(true)
-	m.s3.Everything(nil)
+	m.S3.Everything(nil)
 	t.Logf("%d cells (%d callers, %d kinds of bucket, %d states): %d denied, %d allowed; %d leaks",
 		denied+allowed, len(callers), len(matrixBuckets), len(states), denied, allowed, m.leaks)
 	if denied != 1373 || allowed != 391 {
@@ -68,7 +68,7 @@ func TestAccessMatrix(t *testing.T) {
 // settle waits until all background work has finished.
 func (m *matrix) settle() {
 	before := m.work()
-	testkit.Until(m.t, "all background work has finished", func() bool {
+	testkit.Until(m.T, "all background work has finished", func() bool {
 		now := m.work()
 		rests := maps.Equal(before, now)
 		before = now
@@ -117,7 +117,7 @@ var deniedWhy = map[string]string{
 }
 
 func (m *matrix) isDenied(b string, s *state, w *caller, got, want web.Response) {
-	m.t.Helper()
+	m.T.Helper()
 	texts := []string{deniedText}
 	if why := deniedWhy[w.name]; why != "" {
 		texts = append(texts, strings.Replace(deniedText, "<Code>AccessDenied</Code><Message>Access Denied</Message>", why, 1))
@@ -132,7 +132,7 @@ func (m *matrix) isDenied(b string, s *state, w *caller, got, want web.Response)
 	}
 	if leaks {
 		m.leaks++
-		m.t.Errorf("%s, %s, %s: %d %v %s\nothers receive %v", w.name, b, s.name, got.Status, got.Header, got.Body, want.Header)
+		m.T.Errorf("%s, %s, %s: %d %v %s\nothers receive %v", w.name, b, s.name, got.Status, got.Header, got.Body, want.Header)
 	}
 }
 
@@ -155,7 +155,7 @@ func (m *matrix) allowed(down bool) (count int) {
 }
 
 func (m *matrix) isAllowed(b string, s *state, w *caller, number int) {
-	m.t.Helper()
+	m.T.Helper()
 	cell := w.name + ", " + b + ", " + s.name
 	o, node := m.objects[[2]string{b, s.name}], m.nodes[[2]string{b, s.name}]
 	if s.fresh {
@@ -164,25 +164,25 @@ func (m *matrix) isAllowed(b string, s *state, w *caller, number int) {
 	}
 	got := m.mustRequest(b, s, w, node, o.Key)
 	if got.Status != s.status {
-		m.t.Errorf("%s: %d, want %d: %s", cell, got.Status, s.status, got.Body)
+		m.T.Errorf("%s: %d, want %d: %s", cell, got.Status, s.status, got.Body)
 		return
 	}
 	if s.to > 0 {
 		if _, err := o.CheckReader(bytes.NewReader(got.Body), s.from, s.to); err != nil {
-			m.t.Errorf("%s: %v", cell, err)
+			m.T.Errorf("%s: %v", cell, err)
 		}
 	}
 	if s.code != "" && !bytes.Contains(got.Body, []byte("<Code>"+s.code+"</Code>")) {
-		m.t.Errorf("%s: %s, want %s", cell, got.Body, s.code)
+		m.T.Errorf("%s: %s, want %s", cell, got.Body, s.code)
 	}
 	if s.query != "" && !bytes.Contains(got.Body, []byte("<Key>users/7/hot")) {
-		m.t.Errorf("%s: %s", cell, got.Body)
+		m.T.Errorf("%s: %s", cell, got.Body)
 	}
 	if slices.Contains([]int{304}, s.status) && len(got.Body) != 0 || s.method == http.MethodHead && len(got.Body) != 0 {
-		m.t.Errorf("%s: has a body of %d bytes", cell, len(got.Body))
+		m.T.Errorf("%s: has a body of %d bytes", cell, len(got.Body))
 	}
 	if s.cache != "" && got.Header.Get("X-Cache") != s.cache || !strings.Contains(got.Header.Get("Cache-Status"), s.detail) {
-		m.t.Errorf("%s: X-Cache %s, Cache-Status %s, want %s %s",
+		m.T.Errorf("%s: X-Cache %s, Cache-Status %s, want %s %s",
 			cell, got.Header.Get("X-Cache"), got.Header.Get("Cache-Status"), s.cache, s.detail)
 	}
 }
@@ -197,12 +197,12 @@ func TestVisibleBuckets(t *testing.T) {
 		w := &callers[i]
 		r := &http.Request{
 			Method: http.MethodGet, URL: &url.URL{
-				Scheme: "http", Host: m.testCluster.nodes[0].PublicAddr().String(), Path: "/",
+				Scheme: "http", Host: m.Address(0), Path: "/",
 			}, Header: http.Header{},
 		}
 		r.Host = r.URL.Host
 		w.proof(t, r)
-		response, err := m.client.Do(r.WithContext(t.Context()))
+		response, err := m.Client.Do(r.WithContext(t.Context()))
 		testkit.Must(t, err)
 		body, err := io.ReadAll(response.Body)
 		response.Body.Close()
@@ -217,7 +217,7 @@ func TestVisibleBuckets(t *testing.T) {
 			}
 		}
 	}
-	if n := len(m.s3.Requests()); n != 0 {
+	if n := len(m.S3.Requests()); n != 0 {
 		t.Errorf("S3 was asked %d times", n)
 	}
 }

@@ -47,7 +47,7 @@ func TestPricesAreMetrics(t *testing.T) {
 // The format is the one that Prometheus accepts. Without an Accept header it is the text format.
 func TestMetricsInOpenMetrics(t *testing.T) {
 	c := newCluster(t, 1, nil)
-	u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/metrics")
+	u := web.URL(t, "http://"+c.AdminAddress(0)+"/metrics")
 	for accept, want := range map[string]string{
 		"": "text/plain; version=0.0.4; charset=utf-8",
 		"application/openmetrics-text;version=1.0.0,text/plain;q=0.5": "application/openmetrics-text; version=1.0.0; charset=utf-8",
@@ -65,7 +65,7 @@ func TestTracesAreExemplars(t *testing.T) {
 	c := newCluster(t, 1, receiver.traced(1))
 	o := c.put("o", 1000, s3test.Meta{})
 	c.read(0, o)
-	u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/metrics")
+	u := web.URL(t, "http://"+c.AdminAddress(0)+"/metrics")
 	line := regexp.MustCompile(`rookery_request_duration_seconds_bucket\{bucket="b",source="origin",le="[^"]+"\} ` +
 		`1 # \{trace_id="([0-9a-f]{32})"\} `)
 	var found []string

@@ -20,6 +20,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -28,12 +29,12 @@ func alone(cfg *config.Config, _ *run.Options) { cfg.Cluster.GossipKey = nil }
 
 // probe requests a path from both listeners of node i, and checks that both return the status.
 func (c *testCluster) probe(i int, path string, status int) {
-	c.t.Helper()
-	u := &url.URL{Scheme: "http", Host: c.nodes[i].PublicAddr().String(), Path: path}
+	c.T.Helper()
+	u := &url.URL{Scheme: "http", Host: c.Address(i), Path: path}
 	public := c.do(i, http.MethodGet, u, nil)
 	operators := c.operators(i, path, nil).Status
 	if public.Status != status || operators != status || strings.ContainsAny(public.Text(), "{:") {
-		c.t.Errorf("%s: %d %q to clients, %d to operators, want %d, and no reasons for clients",
+		c.T.Errorf("%s: %d %q to clients, %d to operators, want %d, and no reasons for clients",
 			path, public.Status, public.Text(), operators, status)
 	}
 }
@@ -52,8 +53,8 @@ func TestReadinessWaitsForTheCluster(t *testing.T) {
 		t.Errorf("reasons: %q", r.Reasons)
 	}
 	c.start(1, "127.0.0.1:0")
-	c.awaitReady()
-	for i := range c.nodes {
+	c.AwaitReady()
+	for i := range c.Nodes {
 		c.probe(i, "/ready", http.StatusOK)
 		c.probe(i, "/health", http.StatusOK)
 	}
@@ -64,16 +65,16 @@ func TestReadinessWaitsForTheCluster(t *testing.T) {
 func TestDrainingNodeCompletesAnswers(t *testing.T) {
 	c := newCluster(t, 1, alone)
 	o := c.put("slow", 2*mib, s3test.Meta{})
-	gate := c.s3.Hold(bucket, "slow", 100)
+	gate := c.S3.Hold(bucket, "slow", 100)
 	response := c.mustBegin(t.Context(), 0, o)
 	defer response.Body.Close()
 	target := c.target(0, "slow")
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
-		c.close(0)
+		c.Close(0)
 	}()
-	node := c.nodes[0]
+	node := c.Nodes[0]
 	testkit.Until(t, "the node drains", func() bool { return !node.Ready() })
 	var r admin.Ready
 	status := c.in(t).operators(0, "/ready", &r).Status
@@ -102,7 +103,7 @@ func TestDrainingOwnerCompletesReadsOfOtherNodes(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	o := c.put("long", 24*mib, s3test.Meta{})
 	owner, others := c.owner(o.Key, 0)
-	gate := c.s3.Hold(bucket, o.Key, 9*mib)
+	gate := c.S3.Hold(bucket, o.Key, 9*mib)
 	response := c.mustBegin(t.Context(), others[0], o)
 	defer response.Body.Close()
 	if _, err := o.CheckReader(io.LimitReader(response.Body, mib), 0, mib); err != nil {
@@ -111,7 +112,7 @@ func TestDrainingOwnerCompletesReadsOfOtherNodes(t *testing.T) {
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
-		c.close(owner)
+		c.Close(owner)
 	}()
 	testkit.Until(t, "the others have removed it from their rings", func() bool {
 		var ring admin.Ring
@@ -132,15 +133,15 @@ func TestDrainingOwnerCompletesReadsOfOtherNodes(t *testing.T) {
 func TestAnswersAreCutOffAfterTheDrainTimeout(t *testing.T) {
 	c := newCluster(t, 1, alone)
 	o := c.put("slow", 2*mib, s3test.Meta{})
-	c.s3.Hold(bucket, "slow", 100)
+	c.S3.Hold(bucket, "slow", 100)
 	response := c.mustBegin(t.Context(), 0, o)
 	defer response.Body.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := c.nodes[0].Close(ctx); err != nil {
+	if err := c.Nodes[0].Close(ctx); err != nil {
 		t.Error(err)
 	}
-	c.nodes[0] = nil
+	c.Nodes[0] = nil
 	if n, err := io.Copy(io.Discard, response.Body); err == nil {
 		t.Errorf("%d bytes of %d look complete", n, o.Size)
 	}
@@ -150,7 +151,7 @@ func TestAnswersAreCutOffAfterTheDrainTimeout(t *testing.T) {
 // caching them, and reports it.
 func TestNodeWithAFailedDiskIsDegraded(t *testing.T) {
 	c := newCluster(t, 1, alone)
-	segments := filepath.Join(c.dirs[0], "cache", "segments")
+	segments := filepath.Join(c.Dirs[0], "cache", "segments")
 	testkit.Must(t, os.Remove(segments))
 	testkit.Must(t, os.WriteFile(segments, nil, 0o600))
 	o := c.put("passed", 3*mib, s3test.Meta{})
@@ -171,7 +172,7 @@ var sample = regexp.MustCompile(`^([a-z_][a-z0-9_]*(?:\{(?:[A-Za-z_]+="(?:[^"\\]
 
 // metrics parses node i's metrics page. Every line must be a sample, and none may occur twice.
 func (c *testCluster) metrics(i int) map[string]float64 {
-	c.t.Helper()
+	c.T.Helper()
 	text := c.operators(i, "/metrics", nil).Text()
 	page := make(map[string]float64)
 	for line := range strings.Lines(text) {
@@ -180,12 +181,12 @@ func (c *testCluster) metrics(i int) map[string]float64 {
 		}
 		m := sample.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
 		if m == nil {
-			c.t.Errorf("not a sample: %q", line)
+			c.T.Errorf("not a sample: %q", line)
 			continue
 		}
 		value, err := strconv.ParseFloat(m[2], 64)
 		if _, twice := page[m[1]]; err != nil || twice {
-			c.t.Errorf("not a number, or a duplicate: %q", line)
+			c.T.Errorf("not a number, or a duplicate: %q", line)
 		}
 		page[m[1]] = value
 	}
@@ -312,7 +313,7 @@ func TestAccessLogCanBeDisabled(t *testing.T) {
 	})
 	c.read(0, c.put("unlogged", 1000, s3test.Meta{}))
 	c.do(0, http.MethodGet, c.target(0, "absent"), nil)
-	c.closeAll() // completes the log
+	c.CloseAll() // completes the log
 	if lines := c.logged(0, "request", nil); len(lines) != 0 {
 		t.Errorf("logged: %v", lines)
 	}
@@ -326,11 +327,11 @@ func TestFailedStart(t *testing.T) {
 	start := func(change func(*config.Config)) (*run.Node, error) {
 		cfg := c.config(0)
 		cfg.Node.Name, cfg.Node.DataDir = "rook-1", dir
-		cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = 0, 0, "127.0.0.1:0", "127.0.0.1:0"
+		inproc.Join(cfg)
 		change(cfg)
 		return run.Start(t.Context(), cfg, run.Options{Log: slog.New(slog.DiscardHandler)})
 	}
-	public, operators := c.nodes[0].PublicAddr().String(), c.nodes[0].AdminAddr().String()
+	public, operators := c.Address(0), c.AdminAddress(0)
 	port := func(address string) int { return int(netip.MustParseAddrPort(address).Port()) }
 	for _, taken := range []struct {
 		what, address string
@@ -339,7 +340,7 @@ func TestFailedStart(t *testing.T) {
 		{"server.port", public, func(cfg *config.Config) { cfg.Server.Port = port(public) }},
 		{"admin.port", operators, func(cfg *config.Config) { cfg.Admin.Port = port(operators) }},
 		{"cluster.peer_bind", public, func(cfg *config.Config) { cfg.Cluster.PeerBind = public }},
-		{"cluster", c.gossip[0], func(cfg *config.Config) { cfg.Cluster.Bind = c.gossip[0] }},
+		{"cluster", c.Gossip[0], func(cfg *config.Config) { cfg.Cluster.Bind = c.Gossip[0] }},
 	} {
 		_, err := start(taken.take)
 		if err == nil || !strings.Contains(err.Error(), taken.what) || !strings.Contains(err.Error(), taken.address) {

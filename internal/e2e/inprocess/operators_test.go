@@ -42,7 +42,7 @@ func TestOperatorsTokens(t *testing.T) {
 			cfg.Admin.Token = ""
 		})
 		for token, status := range want {
-			u := web.URL(t, "http://"+c.nodes[0].AdminAddr().String()+"/admin/cluster")
+			u := web.URL(t, "http://"+c.AdminAddress(0)+"/admin/cluster")
 			header := http.Header{}
 			if token != "" {
 				header.Set("Authorization", "Bearer "+token)
@@ -74,7 +74,7 @@ func TestAdminTLSReloadsItsCertificate(t *testing.T) {
 		o.FileInterval = 20 * time.Millisecond
 		cfg.Admin.TLS = &config.AdminTLS{Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key")}
 	})
-	address := c.nodes[0].AdminAddr().String()
+	address := c.AdminAddress(0)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority.Cert)
 	shown := func() *x509.Certificate {
@@ -94,7 +94,7 @@ func TestAdminTLSReloadsItsCertificate(t *testing.T) {
 		t.Fatalf("%v, %v", answer, err)
 	}
 	answer.Body.Close()
-	if answer, err := c.client.Get("http://" + address + "/ready"); err == nil {
+	if answer, err := c.Client.Get("http://" + address + "/ready"); err == nil {
 		answer.Body.Close()
 		if answer.StatusCode != http.StatusBadRequest {
 			t.Errorf("without TLS: %d", answer.StatusCode)

@@ -17,11 +17,11 @@ import (
 
 // refused requests an object that node i must refuse with a 503, and returns Retry-After.
 func (c *testCluster) refused(i int, key, code string) (retryAfter int) {
-	c.t.Helper()
+	c.T.Helper()
 	response := c.do(i, http.MethodGet, c.target(i, key), nil)
 	retryAfter, err := strconv.Atoi(response.Header.Get("Retry-After"))
 	if response.Status != http.StatusServiceUnavailable || !strings.Contains(response.Text(), "<Code>"+code+"</Code>") || err != nil {
-		c.t.Errorf("%s: %s, Retry-After %q, %s; want a 503 %s", key, response, response.Header.Get("Retry-After"), response.Text(), code)
+		c.T.Errorf("%s: %s, Retry-After %q, %s; want a 503 %s", key, response, response.Header.Get("Retry-After"), response.Text(), code)
 	}
 	return retryAfter
 }
@@ -39,7 +39,7 @@ func TestRetryAfter(t *testing.T) {
 	testkit.Until(t, "S3's last success is too old to excuse its refusals", func() bool {
 		return time.Since(answered) > time.Second
 	})
-	c.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
+	c.S3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
 	for n := range 5 {
 		if after := c.refused(others[0], "slow", "SlowDown"); after != 7 {
 			t.Errorf("Retry-After is %d, want S3's 7", after)
@@ -57,7 +57,7 @@ func TestRetryAfter(t *testing.T) {
 	}
 	c.requests("slow", 0, 5)
 	c.operators(owner, "/health", nil).BodyContains(`"degraded"`, "S3 fails, only cached objects are served of bucket b")
-	c.s3.Everything(nil)
+	c.S3.Everything(nil)
 	testkit.Until(t, "S3 has recovered, without any reads", func() bool {
 		return !strings.Contains(c.operators(owner, "/health", nil).Text(), "S3 fails")
 	})
@@ -80,8 +80,8 @@ func TestReplicaFailover(t *testing.T) {
 		return o
 	}
 	o := put("hangs")
-	c.s3.Everything(&s3test.Stub{Method: http.MethodHead, Status: 500}) // probes
-	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
+	c.S3.Everything(&s3test.Stub{Method: http.MethodHead, Status: 500}) // probes
+	gate := c.S3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	c.read(0, o)
 	owner, _ := c.owner(o.Key, 0)
 	healthy := func() float64 {
@@ -91,7 +91,7 @@ func TestReplicaFailover(t *testing.T) {
 		t.Error("the first replica counts as healthy")
 	}
 	gate.Open()
-	c.s3.Everything(nil)
+	c.S3.Everything(nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	probes := func(all []s3test.Request) bool {
@@ -103,7 +103,7 @@ func TestReplicaFailover(t *testing.T) {
 		}
 		return well >= 2
 	}
-	if err := c.s3.Await(ctx, probes); err != nil {
+	if err := c.S3.Await(ctx, probes); err != nil {
 		t.Fatal("the first replica is not probed", err)
 	}
 	testkit.Until(t, "the first replica has recovered", func() bool { return healthy() == 1 })
@@ -131,7 +131,7 @@ func TestReplicaInTheZoneSendsBytes(t *testing.T) {
 	o := c.put("k", 3*mib, s3test.Meta{})
 	second.Put(o, s3test.Meta{})
 	c.read(0, o)
-	if first, near := c.s3.Count(http.MethodGet, bucket, "k"), second.Count(http.MethodGet, bucket, "k"); first != 0 || near != 1 {
+	if first, near := c.S3.Count(http.MethodGet, bucket, "k"), second.Count(http.MethodGet, bucket, "k"); first != 0 || near != 1 {
 		t.Errorf("%d GETs at the first replica and %d at the near one", first, near)
 	}
 }

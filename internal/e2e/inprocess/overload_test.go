@@ -21,7 +21,7 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 	slow := c.put("slow", 300_000, s3test.Meta{})
 	c.read(0, hit)
 	c.read(0, large)
-	gate := c.s3.Hold(bucket, "slow", s3test.BeforeHeaders)
+	gate := c.S3.Hold(bucket, "slow", s3test.BeforeHeaders)
 	defer gate.Open()
 	var waiting sync.WaitGroup
 	for range mayWait {
@@ -40,10 +40,10 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 	last := c.mustBegin(t.Context(), 0, large) // never read, so it stays in progress
 	c.checkRefused("hit")
 	for path, where := range map[string]string{
-		"/health": c.nodes[0].PublicAddr().String(), "/ready": c.nodes[0].PublicAddr().String(),
-		"/metrics": c.nodes[0].AdminAddr().String(),
+		"/health": c.Address(0), "/ready": c.Address(0),
+		"/metrics": c.AdminAddress(0),
 	} {
-		if r, err := c.client.Get("http://" + where + path); err != nil || r.StatusCode != http.StatusOK {
+		if r, err := c.Client.Get("http://" + where + path); err != nil || r.StatusCode != http.StatusOK {
 			t.Errorf("%s%s: %v %v", where, path, r, err)
 		} else {
 			r.Body.Close()
@@ -69,7 +69,7 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 
 // checkRefused checks that node 0 refuses a read at once.
 func (c *testCluster) checkRefused(key string) {
-	c.t.Helper()
+	c.T.Helper()
 	c.do(0, http.MethodGet, c.target(0, key), nil).StatusIs(http.StatusServiceUnavailable).FirstHeaderIs("Retry-After", "1").
 		BodyContains("<Code>SlowDown</Code>")
 }

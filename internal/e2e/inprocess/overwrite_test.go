@@ -59,7 +59,7 @@ func (w *rewritten) overwrite() {
 	defer w.mu.Unlock()
 	n := len(w.byETag)
 	o := pattern.Object{Bucket: bucket, Key: "k", Version: strconv.Itoa(n), Size: 2*mib + int64(n%3)}
-	w.s3.Put(o, s3test.Meta{})
+	w.S3.Put(o, s3test.Meta{})
 	w.byETag[s3test.ETag(o)] = o
 }
 
@@ -70,7 +70,7 @@ func (w *rewritten) one(r *rand.Rand, node int) error {
 		first = r.Int64N(2 * mib)
 		header.Set("Range", fmt.Sprintf("bytes=%d-", first))
 	}
-	res, err := w.send(w.t.Context(), node, http.MethodGet, w.target(node, "k"), header)
+	res, err := w.send(w.T.Context(), node, http.MethodGet, w.target(node, "k"), header)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 		"check": func(folder string) { c.warm(0, `{"bucket": "b", "prefix": "`+folder+`", "check": true}`) },
 		"page":  func(folder string) { c.getAdmin(0, "/admin/objects?bucket=b&prefix="+folder, new(any)) },
 		"prefetch": func(folder string) { // the list has the names after the ones that were read
-			for i := 0; len(c.s3.Queries(bucket)) == 0; i++ {
+			for i := 0; len(c.S3.Queries(bucket)) == 0; i++ {
 				if i == 500 {
 					t.Fatal("the nodes have not listed the folder, want a list")
 				}
@@ -44,10 +44,10 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 		}
 	}
 	c.awaitAge(3 * time.Second)
-	if got := c.s3.Queries(bucket); len(got) > 0 {
+	if got := c.S3.Queries(bucket); len(got) > 0 {
 		t.Fatalf("got the lists %v before the objects are denied, want none", got)
 	}
-	c.s3.Choose(func(r s3test.Request) (stub s3test.Stub) {
+	c.S3.Choose(func(r s3test.Request) (stub s3test.Stub) {
 		if strings.Contains(r.Key, "denied") {
 			stub.Status = http.StatusForbidden
 		}
@@ -55,7 +55,7 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 	})
 	messages := func() float64 { return c.listMessages(0) + c.listMessages(1) + c.listMessages(2) }
 	for name, list := range lists {
-		c.s3.Forget()
+		c.S3.Forget()
 		before := messages()
 		list(name + "/")
 		testkit.Until(t, "the other nodes have the list", func() bool { return messages() >= before+2 })

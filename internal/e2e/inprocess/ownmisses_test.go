@@ -15,6 +15,7 @@ import (
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
+	"rookery/internal/testkit/web"
 )
 
 // newDelegating returns three nodes with auth.s3. S3 refuses them the objects below secret/.
@@ -23,7 +24,7 @@ func newDelegating(t *testing.T) *reloading {
 		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
 		b.Freshness.OnHead = object.ConfirmNever
 	}))
-	c.s3.Choose(func(r s3test.Request) s3test.Stub {
+	c.S3.Choose(func(r s3test.Request) s3test.Stub {
 		if strings.HasPrefix(r.Key, "secret/") && !strings.Contains(r.Header.Get("Authorization"), aliceKey) {
 			return s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"}
 		}
@@ -41,26 +42,26 @@ type ownRead struct {
 
 // readOwn checks the response to a read, and returns its header.
 func (c *testCluster) readOwn(i int, o pattern.Object, read ownRead) http.Header {
-	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.t.Context(), read.method, c.target(i, o.Key).String()+read.query, nil)
-	testkit.Must(c.t, err)
-	r.Host, r.Close = realS3Name, true
-	if read.to > 0 {
-		r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", read.from, read.to-1))
+	c.T.Helper()
+	prepare := func(r *http.Request) {
+		r.Host, r.Close = realS3Name, true
+		if read.to > 0 {
+			r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", read.from, read.to-1))
+		}
+		if read.field != "" {
+			r.Header.Set(read.field, "1")
+		}
 	}
-	if read.field != "" {
-		r.Header.Set(read.field, "1")
-	}
-	sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret}.Sign(r)
-	res, err := http.DefaultTransport.RoundTrip(r)
-	testkit.Must(c.t, err)
+	address, sign := c.target(i, o.Key).String()+read.query, sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret}.Sign
+	res, err := web.Open(c.T.Context(), http.DefaultTransport.RoundTrip, read.method, address, prepare, sign)
+	testkit.Must(c.T, err)
 	defer res.Body.Close()
 	to := cmp.Or(read.to, o.Size)
 	if read.method != http.MethodHead {
 		_, err = o.CheckReader(res.Body, read.from, to)
 	}
 	if err != nil || res.StatusCode >= 300 || res.ContentLength != to-read.from || res.Header.Get(object.FromClientField) != "" {
-		c.t.Errorf("%s, %+v: got %s, %v and %v; want the object", o.Key, read, res.Status, res.Header, err)
+		c.T.Errorf("%s, %+v: got %s, %v and %v; want the object", o.Key, read, res.Status, res.Header, err)
 	}
 	return res.Header
 }
@@ -82,10 +83,10 @@ func TestAClientsOwnRequestBringsASmallMiss(t *testing.T) {
 		"a-part":         {1000, ownRead{query: "?partNumber=1"}, false},
 		"an-odd-field":   {1000, ownRead{field: "X-Store-Resize"}, false},
 	} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			o := c.put(fmt.Sprint(name, i), test.size, s3test.Meta{Header: http.Header{"X-Amz-Tagging-Count": {"2"}}})
 			first := c.readOwn(i, o, test.read)
-			if got := c.s3.Count("", bucket, o.Key); got != 1 || first.Get("X-Amz-Tagging-Count") != "2" {
+			if got := c.S3.Count("", bucket, o.Key); got != 1 || first.Get("X-Amz-Tagging-Count") != "2" {
 				t.Errorf("%s: a miss has cost %d requests, with %v; want 1, with the client's own fields", o.Key, got, first)
 			}
 			second := c.readOwn((i+1)%3, o, test.read)
@@ -93,7 +94,7 @@ func TestAClientsOwnRequestBringsASmallMiss(t *testing.T) {
 			if isSignedRange := test.read.to > 0; isHit && isOwnHeader == isSignedRange {
 				t.Errorf("%s: a hit has %v; want the number of tags unless the range is signed", o.Key, second)
 			}
-			if got := c.s3.Count("", bucket, o.Key); got != 2 || isHit != test.isFilled {
+			if got := c.S3.Count("", bucket, o.Key); got != 2 || isHit != test.isFilled {
 				t.Errorf("%s: two reads have cost %d requests, with %v; want 2, and a hit: %t", o.Key, got, second, test.isFilled)
 			}
 			testkit.Until(t, o.Key+" is a hit", func() bool { return c.readOwn(i, o, test.read).Get("X-Cache") == "HIT" })
@@ -113,9 +114,9 @@ func TestHitsHaveTheMetadataOfS3(t *testing.T) {
 		if got := c.readOwn(0, o, read).Get(field); got != "new" {
 			t.Errorf("%s: got the colour %q, want the new one", name, got)
 		}
-		before := len(c.s3.Requests())
+		before := len(c.S3.Requests())
 		got := c.readOwn(0, o, read)
-		sent := c.s3.Requests()[before:]
+		sent := c.S3.Requests()[before:]
 		if got.Get(field) != "new" || got.Get("X-Cache") != "HIT" || len(sent) != 1 || sent[0].To-sent[0].From > 1 {
 			t.Errorf("%s: got %v after %v, want a hit with the new colour for one request and at most one byte", name, got, sent)
 		}
@@ -132,16 +133,16 @@ func TestOnlyTheClientsOfS3GetWhatTheNodeMayNotRead(t *testing.T) {
 			c.readOwn(n%3, o, reads[n/3])
 		}
 	}
-	for i := range c.nodes { // the first bytes are cached, and the body continues through the client's request
+	for i := range c.Nodes { // the first bytes are cached, and the body continues through the client's request
 		o := c.put(fmt.Sprint("secret/begun", i), 3*mib, s3test.Meta{Header: cacheControl("max-age=3600, immutable")})
 		c.readOwn(i, o, ownRead{to: mib})
 		c.readOwn(i, o, ownRead{})
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.reload(i, changeBucket(func(b *config.Bucket) { b.Auth = config.BucketAuth{} }))
 	}
 	for _, o := range objects {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			if res := c.do(i, http.MethodGet, c.target(i, o.Key), nil); res.Status != http.StatusForbidden {
 				t.Errorf("without auth.s3, node %d answers %s for %s, want 403", i, res, o.Key)
 			}
@@ -164,7 +165,7 @@ func TestWhatAClientHasCachedIsNotServedWithoutAuthS3(t *testing.T) {
 		"conditional": {http.MethodGet, http.Header{"If-None-Match": {"*"}}},
 		"stale":       {http.MethodGet, cacheControl("max-stale")},
 	} {
-		for n := range 2 * len(c.nodes) { // each request has its own object, because a 403 removes that from the cache
+		for n := range 2 * len(c.Nodes) { // each request has its own object, because a 403 removes that from the cache
 			i, size := n/2, []int64{1000, mib}[n%2]
 			o := c.put(fmt.Sprint("secret/", name, n), size, s3test.Meta{})
 			for range 4 { // repeated hits can leave copies in memory
@@ -173,11 +174,11 @@ func TestWhatAClientHasCachedIsNotServedWithoutAuthS3(t *testing.T) {
 			anonymous = append(anonymous, &http.Request{Method: read.method, URL: c.target(i, o.Key), Header: read.header})
 		}
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.reload(i, changeBucket(func(b *config.Bucket) { b.Auth = config.BucketAuth{} }))
 	}
 	for _, r := range anonymous {
-		res, err := c.client.Do(r.WithContext(t.Context()))
+		res, err := c.Client.Do(r.WithContext(t.Context()))
 		testkit.Must(t, err)
 		res.Body.Close()
 		if res.StatusCode != http.StatusForbidden {
@@ -189,12 +190,12 @@ func TestWhatAClientHasCachedIsNotServedWithoutAuthS3(t *testing.T) {
 func TestAPurgeCoversAClientsResponseOnItsWay(t *testing.T) {
 	t.Parallel()
 	c := newDelegating(t)
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		o := c.put(fmt.Sprint("k", i), 1000, s3test.Meta{})
-		gate := c.s3.Hold(bucket, o.Key, 100)
+		gate := c.S3.Hold(bucket, o.Key, 100)
 		var read sync.WaitGroup
 		read.Go(func() { c.readOwn(i, o, ownRead{}) })
-		testkit.Until(t, "S3 has the request", func() bool { return c.s3.Count("", bucket, o.Key) > 0 })
+		testkit.Until(t, "S3 has the request", func() bool { return c.S3.Count("", bucket, o.Key) > 0 })
 		c.purged(0, fmt.Sprintf(`"key": %q`, o.Key))
 		gate.Open()
 		read.Wait()

@@ -23,14 +23,14 @@ func TestPage(t *testing.T) {
 	})
 	strange, formula := c.put("<img src=x onerror=alert(1)>", 3*mib, s3test.Meta{}), c.put("=1+1", 1000, s3test.Meta{})
 	read := func() {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			c.read(i, strange)
 			c.read(i, strange)
 			c.read(i, formula)
 		}
 	}
 	read()
-	host := c.nodes[0].AdminAddr().String()
+	host := c.AdminAddress(0)
 	b.do(chromedp.Navigate("http://"+host+"/"), chromedp.WaitVisible(chromedp.CSS("#token")))
 	b.named("login")
 
@@ -146,8 +146,8 @@ func TestPage(t *testing.T) {
 	})
 	b.step("a node that fails", func(t *testing.T) {
 		b.open("overview")
-		testkit.Must(t, c.nodes[2].Crash())
-		c.nodes[2] = nil
+		testkit.Must(t, c.Nodes[2].Crash())
+		c.Nodes[2] = nil
 		b.await("#state", "rook-2: ")
 		b.open("nodes")
 		b.await("#nodes-rows", "unknown")

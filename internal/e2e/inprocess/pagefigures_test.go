@@ -25,7 +25,7 @@ func (b *browser) awaitFigure(name, text string) {
 func TestPageOfCostlyReads(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newCluster(t, 2, withSignedWrites)
-	c.s3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
+	c.S3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
 	confirmed := c.put("confirmed", 1000, withHeader("Cache-Control", "no-cache"))
 	for k := range 19 {
 		c.read(k%2, confirmed)
@@ -34,11 +34,11 @@ func TestPageOfCostlyReads(t *testing.T) {
 		})
 	}
 	c.expectStatus(200, 0, "GET", "", "list-type=2", nil)
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.sendSigned(http.MethodPut, i, c.put("upload", 1, s3test.Meta{}), []byte("x"))
 	}
 	c.awaitDetails(0, admin.TrafficDetails{Lists: 1, Writes: 2}, 18)
-	host := c.nodes[0].AdminAddr().String()
+	host := c.AdminAddress(0)
 	b.login("http://"+host+"/", token)
 
 	b.step("confirmed reads are no hits", func(t *testing.T) {

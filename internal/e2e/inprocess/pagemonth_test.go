@@ -188,7 +188,7 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 func TestPageHeadline(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newCluster(t, 1, alone)
-	b.login("http://"+c.nodes[0].AdminAddr().String()+"/", token)
+	b.login("http://"+c.AdminAddress(0)+"/", token)
 	b.await("#saving", "No reads yet")
 	if text := b.screen(); strings.Contains(text, "Synthetic") || strings.Contains(text, "NaN") {
 		t.Errorf("a new node shows %s", text)

@@ -36,7 +36,7 @@ func TestPageFoldersAndPurges(t *testing.T) {
 	for range 4 {
 		c.read(0, odd)
 	}
-	host := c.nodes[1].AdminAddr().String()
+	host := c.AdminAddress(1)
 	b.login("http://"+host+"/", token)
 
 	b.step("reads before the login are in the charts", func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		b.awaitRows("#folder-rows", many[:200]...)
 		b.press("#objects", "Show more")
 		b.awaitRows("#folder-rows", many...)
-		if lists := len(c.s3.Queries(bucket)); lists != 4 || strings.Contains(b.text("#objects"), "Show more") {
+		if lists := len(c.S3.Queries(bucket)); lists != 4 || strings.Contains(b.text("#objects"), "Show more") {
 			t.Errorf("%d lists for 4 pages: %s", lists, b.screen())
 		}
 		c.read(0, c.put("many/229", 1, s3test.Meta{}))
@@ -156,9 +156,9 @@ func TestPageOfUnusualBuckets(t *testing.T) {
 		alone(cfg, o)
 		o.CheckBuckets = true
 	})
-	c.s3.Put(pattern.Object{Bucket: "news", Key: "dir/k", Version: "1", Size: 1}, s3test.Meta{})
+	c.S3.Put(pattern.Object{Bucket: "news", Key: "dir/k", Version: "1", Size: 1}, s3test.Meta{})
 	c.startAll()
-	b.login("http://"+c.nodes[0].AdminAddr().String()+"/#objects?bucket=b", token)
+	b.login("http://"+c.AdminAddress(0)+"/#objects?bucket=b", token)
 	b.await("#folder-warnings", "list bucket b at S3")
 	b.open("nodes")
 	b.await("#s3-rows", "rook-0 cannot read it")

@@ -76,7 +76,7 @@ func TestPageOfRequests(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newCluster(t, 2, withTeams)
 	o := c.put(markup, 1000, s3test.Meta{})
-	host := c.nodes[0].AdminAddr().String()
+	host := c.AdminAddress(0)
 	b.login("http://"+host+"/#requests", "view-secret")
 	b.await("#requests-state", "Watching")
 
@@ -123,7 +123,7 @@ func TestPageOfRequests(t *testing.T) {
 		c.read(0, o)
 		c.expectStatus(404, 0, "GET", "missing", "", nil)
 		b.awaitRows("#requests-rows", "GET b/missing")
-		c.s3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
+		c.S3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
 		c.expectStatus(403, 1, "GET", "sealed", "", nil)
 		b.awaitRows("#requests-rows", "GET b/sealed", "GET b/missing")
 		b.await("#requests-rows", "S3: AccessDenied")
@@ -136,8 +136,8 @@ func TestPageOfRequests(t *testing.T) {
 			watch.add({lines: lines.slice(0, 1), lost: 1, began: ["y"], missing: []});
 			return [watch.rows.length, watch.rows[1].cells[0].textContent, ...watch.warnings()].join("|").replace(/ from before.*/, "");
 		})`, "200|GET b/202|Lines lost because they came too fast: 14. Use a narrower filter.|Lines of y")
-		testkit.Must(t, c.nodes[1].Crash())
-		c.nodes[1] = nil
+		testkit.Must(t, c.Nodes[1].Crash())
+		c.Nodes[1] = nil
 		b.await("#requests-warnings", "The requests of rook-1 are missing")
 		b.named("requests")
 		b.fits("requests")
@@ -158,7 +158,7 @@ func TestPageOfAViewer(t *testing.T) {
 	c.sendSigned(http.MethodGet, 1, o, nil)
 	c.awaitFetches()
 	c.read(0, o)
-	host := c.nodes[0].AdminAddr().String()
+	host := c.AdminAddress(0)
 	b.login("http://"+host+"/", "view-secret")
 	b.await("#saving-amount", "$")
 
@@ -223,7 +223,7 @@ const offered = `Array.from(document.querySelectorAll("[data-needs]"))
 func TestPageOfATeam(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newCluster(t, 1, withTeams)
-	b.login("http://"+c.nodes[0].AdminAddr().String()+"/#purge", "team-secret")
+	b.login("http://"+c.AdminAddress(0)+"/#purge", "team-secret")
 	b.await("#holder", "Token team")
 	b.expectScript(offered, "purge") // but not of everything
 	b.fits("team")
@@ -236,7 +236,7 @@ func TestPageOfZones(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newZones(t, "zone")
 	c.put("model", 1024, s3test.Meta{})
-	host := c.nodes[0].AdminAddr().String()
+	host := c.AdminAddress(0)
 	b.login("http://"+host+"/#warm", token)
 	b.await("#warm-rows", "No tasks yet")
 	b.press("#warm-form", "Start")

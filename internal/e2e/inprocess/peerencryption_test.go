@@ -54,7 +54,7 @@ func TestCorruptChunkOnTheOwner(t *testing.T) {
 	o := c.put("o", 3*mib, s3test.Meta{})
 	owner, others := c.owner(o.Key, 0)
 	c.read(owner, o)
-	damage(t, c.dirs[owner], o, mib+3*object.BlockBytes+7)
+	damage(t, c.Dirs[owner], o, mib+3*object.BlockBytes+7)
 	for range 2 {
 		c.read(others[0], o)
 	}
@@ -139,7 +139,7 @@ func TestUncheckedBytesAreVerifiedByTheOwner(t *testing.T) {
 	for range 4 {
 		c.read(others[0], o)
 	}
-	damage(t, c.dirs[owner], o, mib+3*object.BlockBytes+7)
+	damage(t, c.Dirs[owner], o, mib+3*object.BlockBytes+7)
 	c.read(others[0], o)
 	if c.metrics(owner)["rookery_corrupt_records_total"] == 0 {
 		t.Error("the owner has not detected the damage")
@@ -164,24 +164,24 @@ func TestPurgesAndLeasesHoldOnEachWayBetweenNodes(t *testing.T) {
 			c.awaitMembers(0, 3)
 			council, _ := c.council(0)
 			isLost := func(i int) bool { return slices.Contains(council.Voters[:2], nodeName(i)) }
-			left := slices.DeleteFunc(c.running(), isLost)
+			left := slices.DeleteFunc(c.Running(), isLost)
 			owner, reader := left[0], left[1]
 			o := c.put(c.ownedKey(owner, bucket), 3*mib, s3test.Meta{})
 			c.read(reader, o)
 
 			o.Version = "purged"
-			c.s3.Put(o, s3test.Meta{})
+			c.S3.Put(o, s3test.Meta{})
 			c.purged(reader, `"key": "`+o.Key+`"`)
 			c.read(reader, o)
 
-			for _, i := range c.running() {
+			for _, i := range c.Running() {
 				if isLost(i) {
-					c.crash(i)
+					c.Crash(i)
 				}
 			}
 			testkit.Until(t, "the owner's lease ends", func() bool { _, lease := c.council(owner); return !lease.Held })
 			o.Version = "without a lease"
-			c.s3.Put(o, s3test.Meta{})
+			c.S3.Put(o, s3test.Meta{})
 			c.read(reader, o)
 		})
 	}

@@ -17,6 +17,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -48,7 +49,7 @@ func TestAPolicyServerDecides(t *testing.T) {
 	o := c.put("open/o", 1000, s3test.Meta{})
 	secret := c.put("closed/o", 1000, s3test.Meta{})
 	for range 2 {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			c.read(i, o)
 			status, body := c.status(i, c.target(i, secret.Key).Path)
 			if status != http.StatusForbidden || !strings.Contains(body, "<Code>AccessDenied</Code>") {
@@ -59,7 +60,7 @@ func TestAPolicyServerDecides(t *testing.T) {
 	if n := requests.Load(); n != 8 { // decisions are not cached
 		t.Errorf("the policy server received %d requests, want 8", n)
 	}
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		if strings.Contains(r.Key, "closed") {
 			t.Errorf("S3 received a refused request: %+v", r)
 		}
@@ -91,8 +92,7 @@ func TestOpenFGADecides(t *testing.T) {
 		"buckets: [{name: b, s3: {bucket: o}, auth: {enabled: true, challenge: bearer}, " +
 		"authorization: {type: openfga, openfga_url: \"" + policy.URL +
 		"\", openfga_store: S, token: fga-t0ken, openfga_timeout: 5s}}]"
-	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	testkit.Must(t, err)
+	file := inproc.Config(t, text)
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		cfg.JWT, cfg.Buckets[0].Auth, cfg.Buckets[0].Authorization = file.JWT, file.Buckets[0].Auth, file.Buckets[0].Authorization
 	})
@@ -118,7 +118,7 @@ func TestOpenFGADecides(t *testing.T) {
 	if n := requests.Load(); n != 3 {
 		t.Errorf("OpenFGA received %d questions, want 3", n)
 	}
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		if r.Key != "o" {
 			t.Errorf("S3 received a refused request: %+v", r)
 		}
@@ -198,7 +198,7 @@ func TestReadsWithoutADecision(t *testing.T) {
 	for mode, want := range map[string]int{"closed": http.StatusForbidden, "open": http.StatusOK} {
 		text := "buckets: [{name: b, s3: {bucket: o}, authorization: {type: opa, opa_url: \"" + policy.URL +
 			"\", opa_policy_path: a, opa_fail_mode: " + mode + "}}]"
-		file, warnings, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
+		file, warnings, err := config.Parse("test", []byte(text), inproc.NoEnv)
 		if err != nil || len(warnings) > 0 != (mode == "open") {
 			t.Fatal(mode, warnings, err)
 		}

@@ -51,7 +51,7 @@ func TestAGuessUsesWhatARangeHasFetched(t *testing.T) {
 func isGuessedSoon(c *testCluster, key string) bool {
 	tick := time.Tick(10 * time.Millisecond)
 	for range 100 {
-		if slices.ContainsFunc(c.s3.Requests(), func(r s3test.Request) bool { return r.Key == key && r.Done }) {
+		if slices.ContainsFunc(c.S3.Requests(), func(r s3test.Request) bool { return r.Key == key && r.Done }) {
 			return true
 		}
 		<-tick
@@ -63,12 +63,12 @@ func TestAGuessLeavesNo404(t *testing.T) {
 	c, objects := newPrefetching(t, 1)
 	for some := range slices.Chunk(objects, 30) { // a machine that stalls for seconds needs another run
 		gone := some[29]
-		c.s3.Delete(bucket, gone.Key)
+		c.S3.Delete(bucket, gone.Key)
 		for _, o := range some[:29] {
 			c.read(0, o)
 		}
 		if isGuessedSoon(c, gone.Key) {
-			c.s3.Put(gone, s3test.Meta{})
+			c.S3.Put(gone, s3test.Meta{})
 			testkit.Until(t, "the new object is served long before a 404 would expire", func() bool {
 				return c.do(0, http.MethodGet, c.target(0, gone.Key), nil).Status == http.StatusOK
 			})
@@ -92,7 +92,7 @@ func TestPrefetchAcrossNodes(t *testing.T) {
 		return all
 	}
 	next := 0
-	for ; causes()["prefetch"] == 0 || c.s3.Count(http.MethodGet, bucket, objects[next].Key) == 0; next++ {
+	for ; causes()["prefetch"] == 0 || c.S3.Count(http.MethodGet, bucket, objects[next].Key) == 0; next++ {
 		if next == len(objects)-1 {
 			t.Fatalf("the causes are %v, want used guesses", causes())
 		}
@@ -107,7 +107,7 @@ func TestPrefetchAcrossNodes(t *testing.T) {
 	}
 	replaced := objects[next]
 	replaced.Version += "2"
-	c.s3.Put(replaced, s3test.Meta{})
+	c.S3.Put(replaced, s3test.Meta{})
 	c.purged(1, `"prefix": "f/"`)
 	c.read(2, replaced)
 }
@@ -130,8 +130,8 @@ func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
 	}
 	c.awaitAge(4 * time.Second) // the first reads no longer count as recent
 	c.purged(0, `"prefix": "f/", "soft": true`)
-	c.s3.Forget()
-	isRevalidated := func(o pattern.Object) bool { return c.s3.Count(http.MethodGet, bucket, o.Key) > 0 }
+	c.S3.Forget()
+	isRevalidated := func(o pattern.Object) bool { return c.S3.Count(http.MethodGet, bucket, o.Key) > 0 }
 	next := 0
 	for ; !isRevalidated(objects[next]); next++ {
 		if next == len(objects)-1 {
@@ -143,7 +143,7 @@ func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
 	c.read(0, objects[next])
 	for _, o := range objects[:next+1] {
 		c.requests(o.Key, 0, 1)
-		if promised, _ := c.s3.Bytes(bucket, o.Key); promised != 0 {
+		if promised, _ := c.S3.Bytes(bucket, o.Key); promised != 0 {
 			t.Errorf("%s: S3 has sent %d bytes again, want a 304", o.Key, promised)
 		}
 	}

@@ -26,8 +26,8 @@ func teams(cfg *config.Config, o *run.Options) {
 
 // visit reads a target of node i.
 func (c *testCluster) visit(i int, target string) web.Response {
-	c.t.Helper()
-	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+target)
+	c.T.Helper()
+	u := web.URL(c.T, "http://"+c.Address(i)+target)
 	return c.do(i, http.MethodGet, u, nil)
 }
 
@@ -36,7 +36,7 @@ func TestPrefix(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, teams)
 	for _, key := range []string{"team-a/x", "team-a/y/1", "team-b/x", "team-ab/x", "x"} {
-		c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: int64(len(key))}, s3test.Meta{})
+		c.S3.Put(pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: int64(len(key))}, s3test.Meta{})
 	}
 	for _, r := range []struct {
 		target string
@@ -56,7 +56,7 @@ func TestPrefix(t *testing.T) {
 		{"/team-a/?prefix=../team-b/", 400, 0},
 		{"/team-a/?prefix=%2Fteam-b/", 200, 0},
 	} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			res := c.visit(i, r.target)
 			if res.Status != r.status || r.bytes > 0 && len(res.Body) != r.bytes {
 				t.Errorf("%s: %v", r.target, res)
@@ -74,7 +74,7 @@ func TestPurgeOfAnObjectThatSeveralBucketsShow(t *testing.T) {
 	c := newCluster(t, 2, teams)
 	put := func(version string) {
 		for _, key := range []string{"team-a/x", "team-b/x"} {
-			c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: version, Size: 100}, s3test.Meta{})
+			c.S3.Put(pattern.Object{Bucket: bucket, Key: key, Version: version, Size: 100}, s3test.Meta{})
 		}
 	}
 	read := func() (all []string) {

@@ -19,7 +19,7 @@ import (
 
 // prewarm sends a request for a task to node i, and decodes the answer.
 func (c *testCluster) prewarm(i int, method, path, body string) (int, prewarm.Task) {
-	c.t.Helper()
+	c.T.Helper()
 	var task prewarm.Task
 	got := c.admin(i, method, "/admin/cache/prewarm"+path, web.Body(body)).RequireJSON(&task)
 	return got.Status, task
@@ -27,12 +27,12 @@ func (c *testCluster) prewarm(i int, method, path, body string) (int, prewarm.Ta
 
 // warm starts a task at node i, and waits until it has ended.
 func (c *testCluster) warm(i int, body string) prewarm.Task {
-	c.t.Helper()
+	c.T.Helper()
 	status, task := c.prewarm(i, http.MethodPost, "", body)
 	if status != http.StatusAccepted || task.ID == "" {
-		c.t.Fatalf("%s: status %d, %+v", body, status, task)
+		c.T.Fatalf("%s: status %d, %+v", body, status, task)
 	}
-	testkit.Until(c.t, "the task has ended", func() bool {
+	testkit.Until(c.T, "the task has ended", func() bool {
 		_, task = c.prewarm(i, http.MethodGet, "/"+url.PathEscape(task.ID), "")
 		return task.State.Ended()
 	})
@@ -64,25 +64,25 @@ func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 			t.Errorf("the work is not divided: %+v", task.Nodes)
 		}
 	}
-	if n := len(c.s3.Queries(bucket)); n != 1 {
+	if n := len(c.S3.Queries(bucket)); n != 1 {
 		t.Errorf("S3 was asked for %d lists", n)
 	}
 	for _, o := range objects {
 		c.fetchedOnce(o)
-		if _, sent := c.s3.Bytes(bucket, o.Key); sent != o.Size {
+		if _, sent := c.S3.Bytes(bucket, o.Key); sent != o.Size {
 			t.Errorf("%q: S3 has sent %d bytes of %d", o.Key, sent, o.Size)
 		}
 	}
-	if n := c.s3.Count(http.MethodGet, bucket, "other/x"); n != 0 {
+	if n := c.S3.Count(http.MethodGet, bucket, "other/x"); n != 0 {
 		t.Error("an object without the prefix was read")
 	}
-	c.s3.Forget()
-	for i := range c.nodes {
+	c.S3.Forget()
+	for i := range c.Nodes {
 		for _, o := range objects {
 			c.read(i, o)
 		}
 	}
-	if all := c.s3.Requests(); len(all) != 0 {
+	if all := c.S3.Requests(); len(all) != 0 {
 		t.Errorf("clients caused requests to S3: %v", all)
 	}
 }
@@ -106,7 +106,7 @@ func TestPrewarmingByList(t *testing.T) {
 		t.Errorf("%+v", task)
 	}
 	text := strings.Join(names, "\r\n")
-	c.s3.Put(pattern.Object{Bucket: bucket, Key: "list", Size: int64(len(text))}, s3test.Meta{Text: text})
+	c.S3.Put(pattern.Object{Bucket: bucket, Key: "list", Size: int64(len(text))}, s3test.Meta{Text: text})
 	for _, manifest := range []string{"list", "s3://b/list"} {
 		task := c.warm(1, `{"bucket":"b","manifest":"`+manifest+`"}`)
 		if task.State != prewarm.Complete || task.Failed != 0 || task.Listed.Objects != 30 {
@@ -136,7 +136,7 @@ func TestPrewarmingByInventory(t *testing.T) {
 		fmt.Fprintf(&rows[i%2], "%q,%q,%q\n", bucket, fmt.Sprintf("%s%d", encoded, i), "10000")
 	}
 	put := func(key, text string) {
-		c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Size: int64(len(text))}, s3test.Meta{Text: text})
+		c.S3.Put(pattern.Object{Bucket: bucket, Key: key, Size: int64(len(text))}, s3test.Meta{Text: text})
 	}
 	for i := range rows {
 		var file strings.Builder
@@ -196,20 +196,20 @@ func TestPrewarmingSurvivesANode(t *testing.T) {
 			if now := progress(); now.State != prewarm.Warming || now.Objects == int64(len(objects)) {
 				t.Fatalf("too late to fail: %+v", now)
 			}
-			c.crash(failing)
+			c.Crash(failing)
 			testkit.Until(t, "the task has ended", func() bool { return progress().State.Ended() })
 			if now := progress(); now.State != prewarm.Complete || now.Objects != int64(len(objects)) || now.Failed != 0 {
 				t.Errorf("%+v", now)
 			}
-			c.s3.Forget()
-			for _, i := range c.running() {
+			c.S3.Forget()
+			for _, i := range c.Running() {
 				for _, o := range objects {
 					c.read(i, o)
 				}
 			}
 			// On a busy machine a node may briefly lack a lease. S3 then confirms the cached object.
 			isConfirmation := func(r s3test.Request) bool { return r.Status == http.StatusNotModified }
-			if all := slices.DeleteFunc(c.s3.Requests(), isConfirmation); len(all) != 0 {
+			if all := slices.DeleteFunc(c.S3.Requests(), isConfirmation); len(all) != 0 {
 				t.Errorf("clients caused requests to S3: %v", all)
 			}
 		})

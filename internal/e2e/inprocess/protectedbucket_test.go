@@ -40,10 +40,10 @@ func openEveryBucket(protect bool) file {
 
 // copyStatus copies an object into the bucket "drop".
 func (c *testCluster) copyStatus(source string) int {
-	c.t.Helper()
+	c.T.Helper()
 	u := c.target(0, "")
 	u.Path = "/drop/copy"
-	return web.Do(c.t, c.client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).Status
+	return web.Do(c.T, c.Client.Do, http.MethodPut, u.String(), web.Header("X-Amz-Copy-Source", source), proxySigner.Sign).Status
 }
 
 // The object is cached under its name at S3 before a reload protects it.
@@ -52,7 +52,7 @@ func TestOpenEveryBucketHidesAProtectedOne(t *testing.T) {
 	r := newReloading(t, 1, openEveryBucket(false))
 	r.putAt("acme-payroll", "hr/x", 100)
 	r.putAt("news", "x", 100)
-	r.s3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })
+	r.S3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })
 	for step, protect := range []bool{false, true, false} {
 		if step > 0 {
 			r.reload(0, openEveryBucket(protect))
@@ -87,7 +87,7 @@ func TestPrewarmingEndsWhenItsBucketIsProtected(t *testing.T) {
 	r := newReloading(t, 1, openEveryBucket(false))
 	r.putAt("acme-payroll", "hr/x", 100)
 	r.putAt("acme-payroll", "hr/y", 100)
-	gate := r.s3.Hold("acme-payroll", "hr/x", 0)
+	gate := r.S3.Hold("acme-payroll", "hr/x", 0)
 	defer gate.Open()
 	var task prewarm.Task
 	status := r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll", "concurrency": 1}`, &task)
@@ -101,7 +101,7 @@ func TestPrewarmingEndsWhenItsBucketIsProtected(t *testing.T) {
 		r.getAdmin(0, "/admin/cache/prewarm/"+task.ID, &task)
 		return task.State.Ended()
 	})
-	if gets := r.s3.Count(http.MethodGet, "acme-payroll", "hr/y"); gets != 0 || task.Failed == 0 {
+	if gets := r.S3.Count(http.MethodGet, "acme-payroll", "hr/y"); gets != 0 || task.Failed == 0 {
 		t.Errorf("%d GETs after the reload: %+v", gets, task)
 	}
 }

@@ -229,7 +229,7 @@ func TestRequestSmugglingThroughProxies(t *testing.T) {
 			t.Parallel()
 			needFronts(t, p.program)
 			c := newCluster(t, 1, nil)
-			node := newRelay(t, c.nodes[0].PublicAddr().String())
+			node := newRelay(t, c.Address(0))
 			p.start(t, node.ln.Addr().String())
 			c.passes(p)
 			opened := node.opened.Load()
@@ -246,29 +246,29 @@ func (c *testCluster) passes(p *proxy) {
 	o, other := c.put("o", 700, s3test.Meta{}), c.put("other", 900, s3test.Meta{})
 	c.read(0, o)
 	c.read(0, other)
-	testkit.Until(c.t, "the reads are logged", func() bool { return len(c.logged(0, "request", nil)) == 2 })
+	testkit.Until(c.T, "the reads are logged", func() bool { return len(c.logged(0, "request", nil)) == 2 })
 	seconds, last := make([]pattern.Object, len(shapes)), ""
 	for n := range shapes {
 		s := &shapes[n]
 		seconds[n] = c.put(fmt.Sprintf("second-%d", n), int64(300+n), s3test.Meta{})
 		text := s.text(pieces{path: "/b/o", host: "h", hidden: "/b/" + seconds[n].Key, n: n})
-		for _, answer := range exchange(c.t, p.address, text, strings.HasPrefix(s.line, "HEAD")) {
+		for _, answer := range exchange(c.T, p.address, text, strings.HasPrefix(s.line, "HEAD")) {
 			switch {
 			case answer.Status != http.StatusOK || len(answer.Body) == 0:
 			case int64(len(answer.Body)) == o.Size:
-				wantObject(c.t, answer, o)
+				wantObject(c.T, answer, o)
 			default:
-				wantObject(c.t, answer, seconds[n])
+				wantObject(c.T, answer, seconds[n])
 			}
 		}
 		for range 3 {
 			last = c.victim(p, other, s.name)
 		}
 	}
-	c.client.CloseIdleConnections()
-	testkit.Until(c.t, "both logs have the last answer", func() bool {
+	c.Client.CloseIdleConnections()
+	testkit.Until(c.T, "both logs have the last answer", func() bool {
 		return len(c.logged(0, "request", map[string]any{"request_id": last})) == 1 &&
-			slices.ContainsFunc(p.sent(c.t), func(r sentRequest) bool { return r.id == last })
+			slices.ContainsFunc(p.sent(c.T), func(r sentRequest) bool { return r.id == last })
 	})
 	p.stop()
 	c.compareLogs(p, seconds)
@@ -276,16 +276,16 @@ func (c *testCluster) passes(p *proxy) {
 
 // victim reads an object through the proxy as another client, and returns the request's id.
 func (c *testCluster) victim(p *proxy, o pattern.Object, after string) (id string) {
-	c.t.Helper()
-	response, err := c.client.Get("http://" + p.address + "/b/" + o.Key)
+	c.T.Helper()
+	response, err := c.Client.Get("http://" + p.address + "/b/" + o.Key)
 	if err != nil {
-		c.t.Fatalf("after %s: %v", after, err)
+		c.T.Fatalf("after %s: %v", after, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		c.t.Errorf("after %s: %s", after, response.Status)
+		c.T.Errorf("after %s: %s", after, response.Status)
 	} else if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil {
-		c.t.Errorf("after %s: %v", after, err)
+		c.T.Errorf("after %s: %v", after, err)
 	}
 	return response.Header.Get("X-Request-Id")
 }
@@ -296,7 +296,7 @@ var unread = []string{"400", "417", "501", "505"}
 
 // compareLogs compares the node's log with the proxy's.
 func (c *testCluster) compareLogs(p *proxy, seconds []pattern.Object) {
-	t := c.t
+	t := c.T
 	sent, targets := map[string]string{}, map[string]bool{}
 	for _, r := range p.sent(t) {
 		if _, twice := sent[r.id]; twice {
@@ -324,7 +324,7 @@ func (c *testCluster) compareLogs(p *proxy, seconds []pattern.Object) {
 	}
 	given := 0
 	for n, o := range seconds {
-		times := c.s3.Count(http.MethodGet, bucket, o.Key)
+		times := c.S3.Count(http.MethodGet, bucket, o.Key)
 		given += times
 		if times > 1 || times == 1 && !targets["/b/"+o.Key] {
 			t.Errorf("%s: the second object was served, but %s sent no request for it", shapes[n].name, p.name)

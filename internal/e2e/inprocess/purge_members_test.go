@@ -16,8 +16,8 @@ import (
 
 // loseDisk gives node i an empty data directory, like a recreated pod without a volume.
 func (c *testCluster) loseDisk(i int) {
-	c.t.Helper()
-	testkit.Must(c.t, os.RemoveAll(c.dirs[i]))
+	c.T.Helper()
+	testkit.Must(c.T, os.RemoveAll(c.Dirs[i]))
 }
 
 // TestPurgeWhileMembersComeAndGo changes the members in many ways. The council stays the same,
@@ -32,7 +32,7 @@ func TestPurgeWhileMembersComeAndGo(t *testing.T) {
 	for i := range 3 {
 		c.start(i, "127.0.0.1:0")
 	}
-	c.awaitReady()
+	c.AwaitReady()
 	c.awaitMembers(0, 3)
 	a := c.startPurgeChecker()
 	first := c.purged(0, `"key": "k", "id": "first"`)
@@ -51,7 +51,7 @@ func TestPurgeWhileMembersComeAndGo(t *testing.T) {
 		if !t.Run(phase.name, func(t *testing.T) { phase.does(c.in(t), a) }) {
 			return
 		}
-		for _, i := range c.running() {
+		for _, i := range c.Running() {
 			if v, _ := c.council(i); v.ID != began.ID {
 				t.Fatalf("%s: rook-%d is in council %s, and was in %s", phase.name, i, v.ID, began.ID)
 			}
@@ -66,15 +66,15 @@ func TestPurgeWhileMembersComeAndGo(t *testing.T) {
 // returns as a normal member.
 func leaderLost(c *testCluster, a *purgeChecker) {
 	old := c.leader()
-	c.crash(old)
-	a.waitForMore(c.t)
+	c.Crash(old)
+	a.waitForMore(c.T)
 	if now := c.leader(); now == old {
-		c.t.Errorf("rook-%d still leads", now)
+		c.T.Errorf("rook-%d still leads", now)
 	}
-	c.start(old, c.gossip[old])
-	c.awaitReady()
+	c.start(old, c.Gossip[old])
+	c.AwaitReady()
 	c.awaitMembers(old, 3)
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 }
 
 // memberAway checks that a member that was down has applied every purge before it serves again.
@@ -82,65 +82,65 @@ func memberAway(c *testCluster, a *purgeChecker) {
 	away := c.without(c.leader())[0]
 	c.write("away", 1)
 	c.checkVersion("away", 1)
-	c.close(away)
+	c.Close(away)
 	c.write("away", 2)
 	status, p := c.purge(c.leader(), `"key": "away", "wait": "20s"`)
 	if status != 200 || !p.Complete {
-		c.t.Errorf("with a member away: %d, %+v", status, p)
+		c.T.Errorf("with a member away: %d, %+v", status, p)
 	}
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 	c.start(away, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	c.checkVersion("away", 2)
 	c.awaitMembers(away, 3)
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 }
 
 // diskLost checks that a node with a new disk is a new member of the council, and that the old
 // one is removed.
 func diskLost(c *testCluster, a *purgeChecker) {
 	lost := c.without(c.leader())[0]
-	c.crash(lost)
+	c.Crash(lost)
 	c.loseDisk(lost)
-	a.waitForMore(c.t)
-	c.start(lost, c.gossip[lost])
-	c.awaitReady()
-	for _, i := range c.running() {
+	a.waitForMore(c.T)
+	c.start(lost, c.Gossip[lost])
+	c.AwaitReady()
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 3)
 	}
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 	p := c.purged(lost, `"key": "k"`)
 	if len(p.Nodes) != 3 {
-		c.t.Errorf("a purge counts %+v", p.Nodes)
+		c.T.Errorf("a purge counts %+v", p.Nodes)
 	}
 }
 
 // rollingRestart replaces all nodes one after the other, each with an empty disk and at a new
 // address. The council continues, although all its original disks are gone.
 func rollingRestart(c *testCluster, a *purgeChecker) {
-	for _, i := range c.running() {
-		c.close(i)
+	for _, i := range c.Running() {
+		c.Close(i)
 		c.loseDisk(i)
 		c.start(i, "127.0.0.1:0")
-		c.awaitReady()
+		c.AwaitReady()
 		c.awaitMembers(i, 3)
 	}
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 }
 
 // coldStart stops all nodes and restarts each at another one's address. They are identified by
 // their names and disks.
 func coldStart(c *testCluster, a *purgeChecker) {
-	all := c.running()
+	all := c.Running()
 	for _, i := range all {
-		c.crash(i)
+		c.Crash(i)
 	}
-	old := slices.Clone(c.gossip)
+	old := slices.Clone(c.Gossip)
 	for k, i := range all {
 		c.start(i, old[all[(k+1)%len(all)]])
 	}
-	c.awaitReady()
-	a.waitForMore(c.t)
+	c.AwaitReady()
+	a.waitForMore(c.T)
 	for _, i := range all {
 		c.awaitMembers(i, 3)
 	}
@@ -157,10 +157,10 @@ func TestColdStartWithEmptyDNS(t *testing.T) {
 	c.write("k", 1)
 	c.checkVersion("k", 1)
 	began, _ := c.council(0)
-	for i := range c.nodes {
-		c.crash(i)
+	for i := range c.Nodes {
+		c.Crash(i)
 	}
-	c.noDNS = true
+	c.NoDNS = true
 	for i := range 2 {
 		c.start(i, "127.0.0.1:0")
 	}
@@ -171,13 +171,13 @@ func TestColdStartWithEmptyDNS(t *testing.T) {
 			t.Errorf("rook-%d, alone: a purge is %d, %+v; council %+v, was %s; %+v", i, status, p, v, began.ID, lease)
 		}
 	}
-	c.noDNS = false
+	c.NoDNS = false
 	c.start(2, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	for i := range 2 {
 		c.completes(i, strconv.Itoa(i))
 	}
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 3)
 		if v, _ := c.council(i); v.ID != began.ID {
 			t.Errorf("rook-%d is in council %s, and was in %s", i, v.ID, began.ID)
@@ -189,28 +189,28 @@ func TestColdStartWithEmptyDNS(t *testing.T) {
 // scaled adds members, which become voters, and removes them again with `forget`, which also
 // removes their votes.
 func scaled(c *testCluster, a *purgeChecker) {
-	for i := 3; i < len(c.nodes); i++ {
+	for i := 3; i < len(c.Nodes); i++ {
 		c.start(i, "127.0.0.1:0")
 	}
-	c.awaitReady()
-	for _, i := range c.running() {
+	c.AwaitReady()
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 5)
 	}
-	a.waitForMore(c.t)
-	for i := len(c.nodes) - 1; i >= 3; i-- {
-		c.close(i)
+	a.waitForMore(c.T)
+	for i := len(c.Nodes) - 1; i >= 3; i-- {
+		c.Close(i)
 	}
-	a.waitForMore(c.t)
-	for i := 3; i < len(c.nodes); i++ {
+	a.waitForMore(c.T)
+	for i := 3; i < len(c.Nodes); i++ {
 		var forgotten admin.Forgotten
 		if status := c.post(0, "/admin/forget", `{"name": "`+nodeName(i)+`"}`, &forgotten); status != 200 {
-			c.t.Errorf("forget rook-%d: %d", i, status)
+			c.T.Errorf("forget rook-%d: %d", i, status)
 		}
 	}
-	for _, i := range c.running() {
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 3)
 	}
-	a.waitForMore(c.t)
+	a.waitForMore(c.T)
 }
 
 // TestPurgeAcrossFingerprints runs nodes with different ring schemes, as during an upgrade.
@@ -224,15 +224,15 @@ func TestPurgeAcrossFingerprints(t *testing.T) {
 			o.Fingerprint = "of the next version"
 		}
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.start(i, "127.0.0.1:0")
 	}
-	for i := range c.nodes {
-		testkit.Until(t, "the node is ready", c.nodes[i].Ready)
+	for i := range c.Nodes {
+		testkit.Until(t, "the node is ready", c.Nodes[i].Ready)
 		c.awaitMembers(i, 3)
 	}
 	for _, i := range []int{0, 1, 2} {
-		testkit.Until(t, "the others' places are known", func() bool { return len(c.nodes[i].RingMembers()) == []int{2, 2, 1}[i] })
+		testkit.Until(t, "the others' places are known", func() bool { return len(c.Nodes[i].RingMembers()) == []int{2, 2, 1}[i] })
 	}
 	for n := 1; n <= 3; n++ {
 		c.write("k", n)

@@ -16,7 +16,7 @@ import (
 
 // ownedKey returns a key that node i owns in each of the buckets.
 func (c *testCluster) ownedKey(i int, buckets ...string) string {
-	c.t.Helper()
+	c.T.Helper()
 	for n := range 1000 {
 		key := fmt.Sprintf("k%d", n)
 		owns := func(bucket string) bool {
@@ -28,7 +28,7 @@ func (c *testCluster) ownedKey(i int, buckets ...string) string {
 			return key
 		}
 	}
-	c.t.Fatalf("rook-%d owns nothing", i)
+	c.T.Fatalf("rook-%d owns nothing", i)
 	return ""
 }
 
@@ -57,15 +57,15 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 	c.do(left, http.MethodGet, also, nil)
 	others := c.without(left)
 	for _, i := range others {
-		c.crash(i)
+		c.Crash(i)
 	}
 	testkit.Until(t, "the lease ends", func() bool { _, lease := c.council(left); return !lease.Held })
 
 	t.Run("each hit is revalidated", func(t *testing.T) { eachHitIsConfirmed(c.in(t), left, key) })
 	t.Run("nothing is served while S3 fails", func(t *testing.T) {
 		c := c.in(t)
-		c.s3.Everything(&s3test.Stub{Drop: true})
-		defer c.s3.Everything(nil)
+		c.S3.Everything(&s3test.Stub{Drop: true})
+		defer c.S3.Everything(nil)
 		c.do(left, http.MethodGet, c.target(left, key), nil).In(t).StatusIs(http.StatusServiceUnavailable)
 		response := c.do(left, http.MethodGet, also, nil)
 		if response.Status != http.StatusOK || response.Header.Get("X-Cache") != "HIT" {
@@ -77,8 +77,8 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 	if status != http.StatusAccepted || p.Complete || p.Number != 0 {
 		t.Fatalf("a purge: %d, %+v", status, p)
 	}
-	c.close(left)
-	c.start(left, c.gossip[left])
+	c.Close(left)
+	c.start(left, c.Gossip[left])
 	if status, p := c.progress(left, "kept"); status != http.StatusAccepted || p.Complete {
 		t.Errorf("after a restart: %d, %+v", status, p)
 	}
@@ -86,7 +86,7 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 		t.Errorf("%d purges wait", v.WaitingPurges)
 	}
 	for _, i := range others {
-		c.start(i, c.gossip[i])
+		c.start(i, c.Gossip[i])
 	}
 	for _, i := range []int{left, others[0], others[1]} {
 		if i != left {
@@ -95,7 +95,7 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 		}
 		c.completes(i, "kept")
 	}
-	c.awaitReady()
+	c.AwaitReady()
 	c.checkVersion(key, 2)
 	if v, _ := c.council(left); v.WaitingPurges != 0 {
 		t.Errorf("%d purges still wait", v.WaitingPurges)
@@ -103,26 +103,26 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 }
 
 func eachHitIsConfirmed(c *testCluster, left int, key string) {
-	c.s3.Forget()
+	c.S3.Forget()
 	for n := range 3 {
 		if got, response, err := c.version(left, key); err != nil || got != 1 {
-			c.t.Fatalf("version %d, %v (%v)", got, err, response)
+			c.T.Fatalf("version %d, %v (%v)", got, err, response)
 		}
-		if requests := c.s3.Count("", bucket, key); requests != n+1 {
-			c.t.Errorf("%d requests to S3 for %d hits", requests, n+1)
+		if requests := c.S3.Count("", bucket, key); requests != n+1 {
+			c.T.Errorf("%d requests to S3 for %d hits", requests, n+1)
 		}
 	}
-	if _, sent := c.s3.Bytes(bucket, key); sent != 0 {
-		c.t.Errorf("S3 sent %d bytes of a cached object", sent)
+	if _, sent := c.S3.Bytes(bucket, key); sent != 0 {
+		c.T.Errorf("S3 sent %d bytes of a cached object", sent)
 	}
-	testkit.Until(c.t, "there is no leader", func() bool { v, _ := c.council(left); return v.Leader == "" })
+	testkit.Until(c.T, "there is no leader", func() bool { v, _ := c.council(left); return v.Leader == "" })
 	var h admin.Health
 	if c.operators(left, "/health", &h); h.State != admin.HealthDegraded ||
 		!reports(h.Reasons, "no lease", "bring back most of these voters") {
-		c.t.Errorf("/health: %+v", h)
+		c.T.Errorf("/health: %+v", h)
 	}
 	if c.metrics(left)["rookery_council_quorum_lost"] != 0 {
-		c.t.Error("the quorum counts as lost, although the voters may return")
+		c.T.Error("the quorum counts as lost, although the voters may return")
 	}
 	c.probe(left, "/ready", http.StatusOK)
 }
@@ -147,7 +147,7 @@ func TestNewCouncil(t *testing.T) {
 		t.Errorf("council new, while there is a leader: %d", status)
 	}
 	for _, i := range others {
-		c.crash(i)
+		c.Crash(i)
 	}
 	testkit.Until(t, "there is no leader", func() bool { v, _ := c.council(left); return v.Leader == "" })
 	var began admin.CouncilView
@@ -156,18 +156,18 @@ func TestNewCouncil(t *testing.T) {
 	}
 	c.loseDisk(others[0])
 	for _, i := range others { // the second one's disk belongs to the old council
-		c.start(i, c.gossip[i])
+		c.start(i, c.Gossip[i])
 	}
-	c.awaitReady()
-	for _, i := range c.running() {
+	c.AwaitReady()
+	for _, i := range c.Running() {
 		c.awaitMembers(i, 3)
 		testkit.Until(t, "a lease in the new council", func() bool { v, lease := c.council(i); return v.ID == began.ID && lease.Held })
 	}
-	c.s3.Forget()
+	c.S3.Forget()
 	for range 2 {
 		c.checkVersion(key, 1)
 	}
-	if requests := c.s3.Count("", bucket, key); requests == 0 {
+	if requests := c.S3.Count("", bucket, key); requests == 0 {
 		t.Error("an object from before the new council is served without revalidation")
 	}
 	// The ids of old purges are lost with the old council, so the same purge counts as new,
@@ -190,11 +190,11 @@ func TestTwoCouncilsAreReported(t *testing.T) {
 	for i := range 2 { // one after the other, without contact between them
 		c.start(i, "127.0.0.1:0")
 		testkit.Until(t, "a council", func() bool { v, lease := c.council(i); return v.ID != "" && lease.Held })
-		c.close(i)
+		c.Close(i)
 	}
 	c.start(0, "127.0.0.1:0")
 	c.start(1, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	for i := range 2 {
 		other := nodeName(1 - i)
 		testkit.Until(t, "both report it", func() bool {
@@ -224,11 +224,11 @@ func TestNodeWaitsForACouncil(t *testing.T) {
 	if !strings.Contains(r.Reasons[0], "rook-0 founds one") {
 		t.Errorf("reasons: %q", r.Reasons)
 	}
-	status, text, err := c.tryPost(t.Context(), c.nodes[1].AdminAddr().String(), purgePath, `{"all": true}`)
+	status, text, err := c.tryPost(t.Context(), c.AdminAddress(1), purgePath, `{"all": true}`)
 	if err != nil || status != http.StatusServiceUnavailable {
 		t.Errorf("a purge without a council: %d, %s (%v)", status, text, err)
 	}
-	testkit.Until(t, "it serves without", c.nodes[1].Ready)
+	testkit.Until(t, "it serves without", c.Nodes[1].Ready)
 	var h admin.Health
 	if c.operators(1, "/health", &h); h.State != admin.HealthDegraded ||
 		!strings.Contains(strings.Join(h.Reasons, " "), "rook-0 founds one") {
@@ -239,7 +239,7 @@ func TestNodeWaitsForACouncil(t *testing.T) {
 	c.write("k", 2)
 	c.checkVersion("k", 2) // each hit is revalidated
 	c.start(0, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	testkit.Until(t, "the lease", func() bool { _, lease := c.council(1); return lease.Held })
 	if c.operators(1, "/health", &h); h.State != admin.HealthOK {
 		t.Errorf("/health: %+v", h)

@@ -32,7 +32,7 @@ var similarNames = []string{
 // at returns the URL of a name under a route at node i.
 func (c *testCluster) at(i int, route, key string) *url.URL {
 	u := c.target(i, key)
-	return web.URL(c.t, strings.Replace(u.String(), "/"+bucket+"/", "/"+route+"/", 1))
+	return web.URL(c.T, strings.Replace(u.String(), "/"+bucket+"/", "/"+route+"/", 1))
 }
 
 // purgeWays are the ways to purge one object. Each purges a name in b; S3's event also purges
@@ -40,13 +40,13 @@ func (c *testCluster) at(i int, route, key string) *url.URL {
 var purgeWays = map[string]func(c *testCluster, i int, key string){
 	"JSON": func(c *testCluster, i int, key string) {
 		text, err := json.Marshal(key)
-		testkit.Must(c.t, err)
+		testkit.Must(c.T, err)
 		c.purged(i, `"key": `+string(text))
 	},
 	"short form": func(c *testCluster, i int, key string) {
 		var p admin.Purge
 		if status := c.post(i, purgePath+c.at(i, bucket, key).EscapedPath()+"?wait=20s", "", &p); status != http.StatusOK || !p.Complete {
-			c.t.Errorf("%q: %d %+v", key, status, p)
+			c.T.Errorf("%q: %d %+v", key, status, p)
 		}
 	},
 	"event": func(c *testCluster, i int, key string) {
@@ -54,9 +54,9 @@ var purgeWays = map[string]func(c *testCluster, i int, key string){
 		body := fmt.Sprintf(`{"Records":[{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":%q},"object":{"key":%q}}}]}`,
 			bucket, url.QueryEscape(key))
 		if status := c.post(i, "/admin/events/s3", body, &done); status != http.StatusOK || done.Purged != 1 || len(done.IDs) != 1 {
-			c.t.Fatalf("%q: %d %+v", key, status, done)
+			c.T.Fatalf("%q: %d %+v", key, status, done)
 		}
-		c.completes((i+1)%len(c.nodes), done.IDs[0])
+		c.completes((i+1)%len(c.Nodes), done.IDs[0])
 	},
 }
 
@@ -76,7 +76,7 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 		c.write(key, 1)
 		shown[bucket][key], shown[twin][key] = 1, 1
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.show(i, shown)
 	}
 	n := 1
@@ -113,15 +113,15 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 
 // show checks that node i serves all versions in shown.
 func (c *testCluster) show(i int, shown map[string]map[string]int) {
-	c.t.Helper()
+	c.T.Helper()
 	for route, names := range shown {
 		for key, want := range names {
-			response, err := c.send(c.t.Context(), i, http.MethodGet, c.at(i, route, key), nil)
-			testkit.Must(c.t, err)
+			response, err := c.send(c.T.Context(), i, http.MethodGet, c.at(i, route, key), nil)
+			testkit.Must(c.T, err)
 			n, err := versionOf(key, response)
 			response.Body.Close()
 			if err != nil || n != want {
-				c.t.Errorf("rook-%d serves version %d of %q under %s, want %d (%v)", i, n, key, route, want, err)
+				c.T.Errorf("rook-%d serves version %d of %q under %s, want %d (%v)", i, n, key, route, want, err)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (c *testCluster) show(i int, shown map[string]map[string]int) {
 
 // cacheWithList caches version n of a name, and a list with it.
 func (c *testCluster) cacheWithList(i int, route, key string, n int) {
-	c.t.Helper()
+	c.T.Helper()
 	c.lists(i, route, key, n)
 	c.show(i, map[string]map[string]int{route: {key: n}}) // if this finds a new version, the list is purged
 	c.lists(i, route, key, n)
@@ -138,13 +138,13 @@ func (c *testCluster) cacheWithList(i int, route, key string, n int) {
 // lists checks that the list under a route at node i has version n of a name. The list has no other name, so it
 // cannot invalidate another object.
 func (c *testCluster) lists(i int, route, key string, n int) {
-	c.t.Helper()
+	c.T.Helper()
 	u := c.at(i, route, "")
 	u.RawQuery = "list-type=2&encoding-type=url&max-keys=1&prefix=" + url.QueryEscape(key)
 	text := c.do(i, http.MethodGet, u, nil).Text()
 	var page listed
 	if err := xml.Unmarshal([]byte(text), &page); err != nil {
-		c.t.Fatalf("%v in %s", err, text)
+		c.T.Fatalf("%v in %s", err, text)
 	}
 	want := s3test.ETag(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes})
 	for _, one := range page.Contents {
@@ -152,7 +152,7 @@ func (c *testCluster) lists(i int, route, key string, n int) {
 			return
 		}
 	}
-	c.t.Errorf("rook-%d does not list version %d of %q under %s", i, n, key, route)
+	c.T.Errorf("rook-%d does not list version %d of %q under %s", i, n, key, route)
 }
 
 // TestPurgeCoversAllVersionsAndParts checks that purging an object also purges its cached
@@ -162,7 +162,7 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 	c := newCluster(t, 3, longLeases)
 	const key = "m"
 	upload := func(n int, first int64) {
-		c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes}, s3test.Meta{
+		c.S3.Put(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes}, s3test.Meta{
 			VersionID: fmt.Sprintf("v%d",
 				n), Parts: []int64{first, smallBytes - first}, Header: http.Header{"X-Amz-Meta-Version": {fmt.Sprint(n)}},
 		})
@@ -171,7 +171,7 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 	see := func(looks ...look) {
 		t.Helper()
 		for range 2 {
-			for i := range c.nodes {
+			for i := range c.Nodes {
 				for _, l := range looks {
 					u := c.target(i, key)
 					u.RawQuery = l.query
@@ -192,15 +192,15 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 		{"versionId=v1&partNumber=1", "1", "bytes 0-399/1000"},
 	}
 	see(before...)
-	c.s3.Forget()
+	c.S3.Forget()
 	upload(2, 700)
 	see(before...)
 	c.requests(key, 0, 0)
 	for i, scope := range []string{`"key": "m"`, `"prefix": "m"`, `"soft": false`} {
-		c.s3.Forget()
+		c.S3.Forget()
 		c.purged(i, scope)
 		see(look{"", "2", ""}, look{"partNumber=2", "2", "bytes 700-999/1000"}, before[1], before[3])
-		if heads, gets := c.s3.Count(http.MethodHead, bucket, key), c.s3.Count(http.MethodGet, bucket, key); heads+gets != 4 {
+		if heads, gets := c.S3.Count(http.MethodHead, bucket, key), c.S3.Count(http.MethodGet, bucket, key); heads+gets != 4 {
 			t.Errorf("%s: %d HEADs and %d GETs, want one for each of the version, the old one and a part of each", scope, heads, gets)
 		}
 	}
@@ -218,7 +218,7 @@ func TestPurgeByTagReadsEachTagHeader(t *testing.T) {
 	write := func(n int) {
 		for key, header := range tagged {
 			header.Set("X-Amz-Meta-Version", fmt.Sprint(n))
-			c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes}, s3test.Meta{Header: header})
+			c.S3.Put(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes}, s3test.Meta{Header: header})
 		}
 	}
 	write(1)

@@ -36,9 +36,9 @@ func TestPurgeOnOneNode(t *testing.T) {
 	if status := c.post(0, purgePath, `{"all": true}`, &all); status != http.StatusOK || !all.Complete {
 		t.Errorf("a purge of all: %d, %+v", status, all)
 	}
-	c.close(0)
+	c.Close(0)
 	c.start(0, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	c.checkVersion("k", 3)
 	if status, known := c.progress(0, "mine"); status != http.StatusOK || !known.Complete || known.Number != p.Number {
 		t.Errorf("after a restart: %d, %+v", status, known)
@@ -52,7 +52,7 @@ func TestPurgeThroughEachNode(t *testing.T) {
 	c := newCluster(t, 3, fastGossip)
 	keys := []string{"dir/a", "dir/b", "c"}
 	n := 0
-	for via := range c.nodes {
+	for via := range c.Nodes {
 		for _, scopes := range [][]string{
 			{`"key": "dir/a"`, `"keys": ["dir/b", "c"]`}, {`"prefix": "dir/"`, `"key": "c"`}, {`"tags": ["t"]`}, {`"soft": false`},
 		} {
@@ -78,7 +78,7 @@ func TestPurgeDuringAFill(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, fastGossip)
 	c.write("k", 1)
-	gate := c.s3.Hold(bucket, "k", 100)
+	gate := c.S3.Hold(bucket, "k", 100)
 	owner, others := c.owner("k", 0)
 	type versionRead struct {
 		n   int
@@ -123,7 +123,7 @@ func TestPurgeOnTwoNodes(t *testing.T) {
 	c.write("k", 1)
 	c.checkVersion("k", 1)
 
-	c.crash(other)
+	c.Crash(other)
 	c.write("k", 2)
 	status, p := c.purge(voter, `"key": "k", "id": "alone", "wait": "20s"`)
 	if status != http.StatusOK || !p.Complete || len(p.Pending) != 0 || len(p.Nodes) != 2 {
@@ -132,19 +132,19 @@ func TestPurgeOnTwoNodes(t *testing.T) {
 	if !p.Nodes[other].Excused || p.Nodes[other].Applied || !p.Nodes[voter].Applied {
 		t.Errorf("nodes: %+v", p.Nodes)
 	}
-	c.start(other, c.gossip[other])
-	c.awaitReady()
+	c.start(other, c.Gossip[other])
+	c.AwaitReady()
 	c.checkVersion("k", 2)
 
-	c.crash(voter)
+	c.Crash(voter)
 	c.write("k", 3)
 	status, p = c.purge(other, `"key": "k", "id": "kept", "wait": "0s"`)
 	if status != http.StatusAccepted || p.Complete || p.Number != 0 {
 		t.Fatalf("with the voter away: %d, %+v", status, p)
 	}
-	c.start(voter, c.gossip[voter])
+	c.start(voter, c.Gossip[voter])
 	c.completes(voter, "kept")
-	c.awaitReady()
+	c.AwaitReady()
 	c.checkVersion("k", 3)
 }
 
@@ -159,14 +159,14 @@ func TestPurgeAfterAnOrderlyStop(t *testing.T) {
 	c.awaitMembers(1, 1)
 	voter := c.leader()
 	testkit.Until(t, "a lease", func() bool { _, lease := c.council(1 - voter); return lease.Held })
-	c.close(1 - voter)
+	c.Close(1 - voter)
 	c.purged(voter, `"key": "k"`)
 }
 
 // completes waits until node i reports that a purge is complete.
 func (c *testCluster) completes(i int, id string) {
-	c.t.Helper()
-	testkit.Until(c.t, fmt.Sprintf("purge %s is complete at rook-%d", id, i), func() bool {
+	c.T.Helper()
+	testkit.Until(c.T, fmt.Sprintf("purge %s is complete at rook-%d", id, i), func() bool {
 		status, p := c.progress(i, id)
 		return status == http.StatusOK && p.Complete
 	})

@@ -37,8 +37,8 @@ type addresses struct{ public, admin string }
 // startPurgeChecker starts a checker that runs until the cluster stops.
 func (c *testCluster) startPurgeChecker() *purgeChecker {
 	a := &purgeChecker{c: c}
-	c.checker = a
-	a.setNodes(c)
+	c.OnChange = a.setNodes
+	a.setNodes()
 	ctx, stop := context.WithCancel(context.Background())
 	a.stop = stop
 	for object := range a.minVersions {
@@ -48,7 +48,7 @@ func (c *testCluster) startPurgeChecker() *purgeChecker {
 	for range 3 {
 		a.runs.Go(func() { a.read(ctx) })
 	}
-	c.t.Cleanup(func() { a.end(c.t) })
+	c.T.Cleanup(func() { a.end(c.T) })
 	return a
 }
 
@@ -66,13 +66,10 @@ func (a *purgeChecker) end(t *testing.T) {
 }
 
 // setNodes updates the list of running nodes.
-func (a *purgeChecker) setNodes(c *testCluster) {
-	if a == nil {
-		return
-	}
+func (a *purgeChecker) setNodes() {
 	var targets []addresses
-	for _, i := range c.running() {
-		targets = append(targets, addresses{c.nodes[i].PublicAddr().String(), c.nodes[i].AdminAddr().String()})
+	for _, i := range a.c.Running() {
+		targets = append(targets, addresses{a.c.Address(i), a.c.AdminAddress(i)})
 	}
 	a.targets.Store(&targets)
 }
@@ -151,7 +148,7 @@ func (a *purgeChecker) read(ctx context.Context) {
 }
 
 func (a *purgeChecker) request(ctx context.Context, at addresses, key string) (n int, hit bool, err error) {
-	response, err := web.Open(ctx, a.c.client.Do, http.MethodGet, "http://"+at.public+"/"+bucket+"/"+key)
+	response, err := web.Open(ctx, a.c.Client.Do, http.MethodGet, "http://"+at.public+"/"+bucket+"/"+key)
 	if err != nil {
 		return 0, false, err
 	}

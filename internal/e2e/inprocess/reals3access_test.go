@@ -160,19 +160,19 @@ func TestRealS3DecidesAboutClients(t *testing.T) {
 	}
 	for _, pathStyle := range []bool{true, false} {
 		at := func(i int, access, secret string) *s3.Client {
-			return clientAt(t, c.nodes[i].PublicAddr().String(), access, secret, pathStyle)
+			return clientAt(t, c.Address(i), access, secret, pathStyle)
 		}
 		for _, version := range []string{"1", "2"} {
 			o.Version = version
 			testkit.Must(t, put(at(0, aliceKey, aliceSecret)))
-			for i := range c.nodes { // the second one has the former version
+			for i := range c.Nodes { // the second one has the former version
 				if err := read(at(i, aliceKey, aliceSecret), ""); err != nil {
 					t.Errorf("version %s through node %d: %v", version, i, err)
 				}
 			}
 		}
 		before := origin.bytes.Load()
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			for _, ranged := range []string{"", "bytes=10-99"} {
 				if err := read(at(i, aliceKey, aliceSecret), ranged); err != nil {
 					t.Error(err)

@@ -28,7 +28,7 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 		{Status: 403, Code: "RequestTimeTooSkewed"},
 		{Status: 400, Code: "ExpiredToken"},
 	} {
-		c.s3.Everything(&e)
+		c.S3.Everything(&e)
 		c.read(0, stale)
 		if status, text := c.status(0, "/"+bucket+"/other"); status != http.StatusBadGateway {
 			t.Errorf("%s: %d %s", e.Code, status, text)
@@ -46,7 +46,7 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 			t.Errorf("%s: /health: %s", e.Code, text)
 		}
 	}
-	c.s3.Everything(nil)
+	c.S3.Everything(nil)
 	c.read(0, other)
 	var ready admin.Ready
 	if text := c.operators(0, "/ready", &ready).Text(); len(ready.Reasons) > 0 {

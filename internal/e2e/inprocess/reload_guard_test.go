@@ -65,14 +65,14 @@ func TestReloadAppliesGuardAndBucketTogether(t *testing.T) {
 		}
 		r.reload(0, func(*config.Config) error { return nil })
 	}
-	if n := r.s3.Count("", "secret", ""); n != 0 {
+	if n := r.S3.Count("", "secret", ""); n != 0 {
 		t.Errorf("S3 received %d requests for the closed bucket", n)
 	}
 }
 
 // getK reads the object k without credentials.
 func (c *testCluster) getK(t *testing.T) string {
-	u := &url.URL{Scheme: "http", Host: c.nodes[0].PublicAddr().String(), Path: "/" + bucket + "/k"}
+	u := &url.URL{Scheme: "http", Host: c.Address(0), Path: "/" + bucket + "/k"}
 	response, err := c.send(t.Context(), 0, http.MethodGet, u, nil)
 	if err != nil {
 		t.Error(err)

@@ -41,7 +41,7 @@ func withAuthFile(t *testing.T, jwtSection, authSection string) file {
 
 // with reads an object with a token, and returns the status.
 func (r *reloading) with(token, key string) int {
-	r.t.Helper()
+	r.T.Helper()
 	return r.do(0, http.MethodGet, r.target(0, key), http.Header{"Authorization": {"Bearer " + token}}).Status
 }
 

@@ -54,7 +54,7 @@ func (r *reloading) load(started *config.Config) (*config.Config, []config.Warni
 	next := *started
 	i := int(started.Node.Name[len("rook-")] - '0')
 	next.Buckets = r.config(i).Buckets
-	next.Server.Port, next.Admin.Port, next.Cluster = 0, 0, r.nodes[i].Config().Cluster
+	next.Server.Port, next.Admin.Port, next.Cluster = 0, 0, r.Nodes[i].Config().Cluster
 	return &next, nil, write(&next)
 }
 
@@ -62,13 +62,13 @@ func (r *reloading) load(started *config.Config) (*config.Config, []config.Warni
 func (r *reloading) write(i int, f file) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.files[r.nodes[i].Config().Node.Name] = f
+	r.files[r.Nodes[i].Config().Node.Name] = f
 }
 
 // post requests a reload of node i, with its current admin token.
 func (r *reloading) post(i int) (status int, done admin.Reloaded, text string) {
-	r.t.Helper()
-	got := r.admin(i, http.MethodPost, "/admin/reload", web.Bearer(string(r.nodes[i].Config().Admin.Token)))
+	r.T.Helper()
+	got := r.admin(i, http.MethodPost, "/admin/reload", web.Bearer(string(r.Nodes[i].Config().Admin.Token)))
 	if got.Status == http.StatusOK {
 		got.RequireJSON(&done)
 	}
@@ -77,7 +77,7 @@ func (r *reloading) post(i int) (status int, done admin.Reloaded, text string) {
 
 // last returns the generation and the last reload that node i reports.
 func (r *reloading) last(i int) (generation uint64, last *admin.LastReload) {
-	r.t.Helper()
+	r.T.Helper()
 	var seen admin.Cluster
 	r.operators(i, "/admin/cluster", &seen)
 	return seen.Generation, seen.Reload
@@ -85,11 +85,11 @@ func (r *reloading) last(i int) (generation uint64, last *admin.LastReload) {
 
 // reload writes node i's file and reloads it.
 func (r *reloading) reload(i int, f file) admin.Reloaded {
-	r.t.Helper()
+	r.T.Helper()
 	r.write(i, f)
 	status, done, text := r.post(i)
 	if status != http.StatusOK {
-		r.t.Fatalf("rook-%d: reload: %d %s", i, status, text)
+		r.T.Fatalf("rook-%d: reload: %d %s", i, status, text)
 	}
 	return done
 }
@@ -115,6 +115,6 @@ func addBucket(name, at string) file {
 // putAt stores an object in an S3 bucket.
 func (c *testCluster) putAt(at, key string, size int64) pattern.Object {
 	o := pattern.Object{Bucket: at, Key: key, Version: "1", Size: size}
-	c.s3.Put(o, s3test.Meta{})
+	c.S3.Put(o, s3test.Meta{})
 	return o
 }

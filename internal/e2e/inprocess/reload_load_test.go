@@ -29,7 +29,7 @@ func signedWith(key string) file {
 // keysOf counts S3's requests for an object by the access key that signed them.
 func (c *testCluster) keysOf(o pattern.Object) map[string]int {
 	all := map[string]int{}
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		if r.Key == o.Key {
 			_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 			key, _, _ := strings.Cut(credential, "/")
@@ -61,12 +61,12 @@ func TestReadsKeepTheirConfigurationAcrossAReload(t *testing.T) {
 			if _, err := o.CheckReader(io.LimitReader(response.Body, 1000), from, from+1000); err != nil {
 				t.Fatal(err)
 			}
-			before := c.s3.Count(http.MethodGet, bucket, o.Key)
+			before := c.S3.Count(http.MethodGet, bucket, o.Key)
 			c.reload(0, next)
 			if _, err := o.CheckReader(response.Body, from+1000, o.Size); err != nil {
 				t.Error(err)
 			}
-			if after := c.s3.Count(http.MethodGet, bucket, o.Key); after == before {
+			if after := c.S3.Count(http.MethodGet, bucket, o.Key); after == before {
 				t.Error("no GET was sent after the reload, so nothing was tested")
 			}
 			if keys := c.keysOf(o); len(keys) != 1 || keys["OLD"] == 0 {
@@ -107,7 +107,7 @@ func (s *storm) begin(readers int) {
 				}
 				if err := s.readOne(random); err != nil {
 					s.failures.Add(1)
-					s.t.Error(err)
+					s.T.Error(err)
 					return
 				}
 				s.reads.Add(1)
@@ -130,11 +130,11 @@ func (s *storm) readOne(random *rand.Rand) error {
 // readSwap reads an object that exists in both S3 buckets of swap. All its bytes must be from
 // the same one.
 func (s *storm) readSwap(i int) error {
-	u, err := url.Parse("http://" + s.nodes[i].PublicAddr().String() + "/swap/" + s.one.Key)
+	u, err := url.Parse("http://" + s.Address(i) + "/swap/" + s.one.Key)
 	if err != nil {
 		return err
 	}
-	response, err := s.send(s.t.Context(), i, http.MethodGet, u, nil)
+	response, err := s.send(s.T.Context(), i, http.MethodGet, u, nil)
 	if err != nil {
 		return err
 	}

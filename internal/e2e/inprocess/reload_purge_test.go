@@ -58,7 +58,7 @@ func TestPurgesRemainValidAcrossReloads(t *testing.T) {
 				c.purged(0, scope)
 				c.give(keys, n, 0, 1, 2)
 				absent := fmt.Sprintf("dir/late%d", i)
-				for k := range c.nodes {
+				for k := range c.Nodes {
 					if _, response, _ := c.version(k, absent); response == nil || response.StatusCode != http.StatusNotFound {
 						t.Errorf("rook-%d serves a removed bucket", k)
 					}
@@ -75,7 +75,7 @@ func TestPurgesRemainValidAcrossReloads(t *testing.T) {
 				overwrite()
 				c.testCluster.write(absent, n)
 				c.purgedThrough(i%3, scope, name != "removed")
-				for k := range c.nodes {
+				for k := range c.Nodes {
 					c.reload(k, unchanged)
 					c.give(keys, n, k)
 				}
@@ -121,30 +121,30 @@ func TestCachedListsBelongToOneS3Bucket(t *testing.T) {
 // purgedThrough purges through node i. A node without the bucket must refuse the purge; then
 // everything is purged instead.
 func (r *reloading) purgedThrough(i int, scope string, has bool) {
-	r.t.Helper()
+	r.T.Helper()
 	if has {
 		r.purged(i, scope)
 		return
 	}
-	status, text, err := r.tryPost(r.t.Context(), r.nodes[i].AdminAddr().String(),
+	status, text, err := r.tryPost(r.T.Context(), r.AdminAddress(i),
 		purgePath, fmt.Sprintf(`{"bucket": %q, %s}`, bucket, scope))
 	if err != nil || status != http.StatusBadRequest || !strings.Contains(text, "no bucket") {
-		r.t.Errorf("a purge in a missing bucket: %d %s (%v)", status, text, err)
+		r.T.Errorf("a purge in a missing bucket: %d %s (%v)", status, text, err)
 	}
 	if status := r.testCluster.post(i, purgePath, `{"all": true, "wait": "20s"}`, nil); status != http.StatusOK {
-		r.t.Errorf("a purge of everything: %d", status)
+		r.T.Errorf("a purge of everything: %d", status)
 	}
 }
 
 // give reads each key twice from the nodes and checks that it is version n. The second read is
 // a hit.
 func (r *reloading) give(keys []string, n int, nodes ...int) {
-	r.t.Helper()
+	r.T.Helper()
 	for range 2 {
 		for _, i := range nodes {
 			for _, key := range keys {
 				if got, _, err := r.version(i, key); err != nil || got != n {
-					r.t.Errorf("rook-%d serves version %d of %s, want %d (%v)", i, got, key, n, err)
+					r.T.Errorf("rook-%d serves version %d of %s, want %d (%v)", i, got, key, n, err)
 				}
 			}
 		}

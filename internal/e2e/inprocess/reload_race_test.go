@@ -57,7 +57,7 @@ func (r *race) overwrite(k, n int) {
 	for _, at := range s3Buckets {
 		o := pattern.Object{Bucket: at, Key: r.keys[k], Version: v, Size: smallBytes}
 		r.etags.Store(s3test.ETag(o), n)
-		r.s3.Put(o, s3test.Meta{
+		r.S3.Put(o, s3test.Meta{
 			Header: http.Header{"X-Amz-Meta-Version": {v}, "X-Amz-Meta-At": {at}, "X-Amz-Meta-Cache-Tag": {"t" + strconv.Itoa(k)}},
 		})
 	}
@@ -66,7 +66,7 @@ func (r *race) overwrite(k, n int) {
 // fail reports an error, unless the race is over.
 func (r *race) fail(err error) {
 	r.failed.Store(true)
-	r.t.Error(err)
+	r.T.Error(err)
 }
 
 func (r *race) ended() bool {
@@ -100,7 +100,7 @@ func (r *race) purges(k int) {
 			scope = [...]string{`"bucket": "b"`, `"all": true`}[random.IntN(2)]
 		}
 		i := random.IntN(3)
-		status, text, err := r.tryPost(r.t.Context(), r.nodes[i].AdminAddr().String(), purgePath, "{"+scope+`, "wait": "20s"}`)
+		status, text, err := r.tryPost(r.T.Context(), r.AdminAddress(i), purgePath, "{"+scope+`, "wait": "20s"}`)
 		if err != nil || status != http.StatusOK {
 			r.fail(fmt.Errorf("rook-%d: purge of %s: %d %s (%w)", i, scope, status, text, err))
 			return
@@ -131,7 +131,7 @@ func (r *race) looks(seed uint64) {
 
 func (r *race) read(i, k int) error {
 	bound := r.bounds[k].Load()
-	response, err := r.send(r.t.Context(), i, http.MethodGet, r.target(i, r.keys[k]), nil)
+	response, err := r.send(r.T.Context(), i, http.MethodGet, r.target(i, r.keys[k]), nil)
 	if err != nil {
 		return err
 	}
@@ -161,11 +161,11 @@ func (r *race) newEnough(i int, how string, k int, etag string, bound int64, res
 
 func (r *race) list(i, k int) error {
 	bound := r.bounds[k].Load()
-	u, err := url.Parse("http://" + r.nodes[i].PublicAddr().String() + "/" + bucket + "?list-type=2")
+	u, err := url.Parse("http://" + r.Address(i) + "/" + bucket + "?list-type=2")
 	if err != nil {
 		return err
 	}
-	response, err := r.send(r.t.Context(), i, http.MethodGet, u, nil)
+	response, err := r.send(r.T.Context(), i, http.MethodGet, u, nil)
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func TestPurgesAndReloadsRace(t *testing.T) {
 		purges += r.bounds[k].Load()
 	}
 	hits := 0
-	for i := range r.nodes {
+	for i := range r.Nodes {
 		var s admin.Stats
 		r.operators(i, "/admin/cache/stats", &s)
 		hits += int(s.Reads.Hot.Hits + s.Reads.Disk.Hits)

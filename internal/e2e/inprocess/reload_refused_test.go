@@ -60,7 +60,7 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 	for name, one := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := &reloading{testCluster: c.in(t), files: c.files}
-			was := c.nodes[0].Config()
+			was := c.Nodes[0].Config()
 			c.write(0, func(cfg *config.Config) error { // valid changes, and an error
 				cfg.Admin.Token, cfg.Buckets[0].PathPrefix = "stolen", "/moved"
 				return errors.Join(addBucket("more", bucket)(cfg), one.bad(cfg))
@@ -74,7 +74,7 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 					t.Errorf("%q is not in %s", word, text)
 				}
 			}
-			if c.nodes[0].Config() != was {
+			if c.Nodes[0].Config() != was {
 				t.Error("another configuration is in use")
 			}
 			if generation, last := c.last(0); generation != 1 || last == nil || !strings.Contains(last.Refused, one.says[0]) {
@@ -155,7 +155,7 @@ func TestConcurrentReloads(t *testing.T) {
 		return nil
 	})
 	first := make(chan error)
-	go func() { first <- c.nodes[0].Reload(t.Context()) }()
+	go func() { first <- c.Nodes[0].Reload(t.Context()) }()
 	<-begun
 	if status, _, text := c.post(0); status != http.StatusConflict || !strings.Contains(text, "reload_under_way") {
 		t.Errorf("%d %s", status, text)

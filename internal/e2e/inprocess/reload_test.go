@@ -8,14 +8,12 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/testkit/s3test"
-	"rookery/internal/testkit/web"
 )
 
 // status requests a path from node i, and returns the status and the body.
 func (c *testCluster) status(i int, path string) (int, string) {
-	c.t.Helper()
-	u := web.URL(c.t, "http://"+c.nodes[i].PublicAddr().String()+path)
-	response := c.do(i, http.MethodGet, u, nil)
+	c.T.Helper()
+	response := c.visit(i, path)
 	return response.Status, response.Text()
 }
 
@@ -104,9 +102,9 @@ func TestReloadChangesTheS3Bucket(t *testing.T) {
 	c.reload(1, swap)
 	shows("two are told", true, true, false)
 	c.reload(2, swap)
-	c.s3.Forget()
+	c.S3.Forget()
 	shows("all are told", true, true, true)
-	if n := len(c.s3.Requests()); n != 0 {
+	if n := len(c.S3.Requests()); n != 0 {
 		t.Errorf("S3 received %d requests for objects that are cached for the old bucket", n)
 	}
 	for i := range 3 {

@@ -60,7 +60,7 @@ func queryOf(random *rand.Rand, client, k int) string {
 func (c *testCluster) readWith(i int, o pattern.Object, query string) error {
 	u := *c.target(i, o.Key)
 	u.RawQuery = query
-	response, err := c.send(c.t.Context(), i, http.MethodGet, &u, nil)
+	response, err := c.send(c.T.Context(), i, http.MethodGet, &u, nil)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ var hostile = http.Header{
 // not tested, because net/http sets them.
 func TestOriginsCannotInjectHeaders(t *testing.T) {
 	c := newCluster(t, 2, nil)
-	c.s3.Everything(&s3test.Stub{Header: hostile})
+	c.S3.Everything(&s3test.Stub{Header: hostile})
 	o := c.put("o", 300_000, s3test.Meta{Header: http.Header{"X-Amz-Meta-Colour": {"blue"}}})
 	own := []string{
 		"Accept-Ranges", "Age", "Cache-Status", "Content-Length", "Content-Range", "Content-Type", "Date", "Etag", "Last-Modified",
@@ -111,7 +111,7 @@ func TestOriginsCannotInjectHeaders(t *testing.T) {
 	}
 	missing := c.do(owner, http.MethodGet, c.target(owner, "none"), nil)
 	c.onlyFields("an error", missing.Header, own)
-	if n := c.s3.Count(http.MethodGet, bucket, "o"); n != 1 { // a failed If-Match causes a HEAD, once a second
+	if n := c.S3.Count(http.MethodGet, bucket, "o"); n != 1 { // a failed If-Match causes a HEAD, once a second
 		t.Errorf("S3 got %d GETs", n)
 	}
 }
@@ -119,10 +119,10 @@ func TestOriginsCannotInjectHeaders(t *testing.T) {
 // onlyFields checks that an answer has only the named headers, without any of the hostile
 // values.
 func (c *testCluster) onlyFields(what string, h http.Header, fields []string) {
-	c.t.Helper()
+	c.T.Helper()
 	for name, values := range h {
 		if !slices.Contains(fields, name) || strings.Contains(strings.Join(values, " "), "evil") {
-			c.t.Errorf("%s has %s: %q", what, name, values)
+			c.T.Errorf("%s has %s: %q", what, name, values)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func TestClientHeadersAreNotSentToS3(t *testing.T) {
 	}
 	c.sameBytes(o, response.Text(), 0, o.Size)
 	c.do(1, http.MethodHead, c.target(1, "none"), secret)
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		for name, values := range r.Header {
 			if strings.Contains(strings.Join(values, " "), "of-the-client") || name == "Accept-Encoding" && values[0] != "gzip" {
 				t.Errorf("%s has %s: %q", r, name, values)
@@ -178,13 +178,13 @@ func TestHeadMatchesGet(t *testing.T) {
 			c.compareHead(i, o.Key, "any", false)
 		}
 	}
-	c.s3.Everything(&s3test.Stub{Drop: true})
+	c.S3.Everything(&s3test.Stub{Drop: true})
 	for i := range 3 {
 		if h := c.compareHead(i, "expired", "stale", false); h.Get("X-Cache") != "STALE" {
 			t.Errorf("X-Cache is %s", h.Get("X-Cache"))
 		}
 	}
-	c.s3.Everything(nil)
+	c.S3.Everything(nil)
 	for i := range 3 {
 		c.compareHead(i, "none", "absent", false)
 	}
@@ -192,7 +192,7 @@ func TestHeadMatchesGet(t *testing.T) {
 
 // compareHead sends a HEAD and a GET for a key, and returns the GET's headers.
 func (c *testCluster) compareHead(i int, key, what string, headFirst bool) http.Header {
-	c.t.Helper()
+	c.T.Helper()
 	request := func(method string) web.Response {
 		return c.do(i, method, c.target(i, key), http.Header{"Accept-Encoding": {"gzip, br"}})
 	}
@@ -205,7 +205,7 @@ func (c *testCluster) compareHead(i int, key, what string, headFirst bool) http.
 		head = request(http.MethodHead)
 	}
 	if head.Status != get.Status {
-		c.t.Errorf("%s, %s: HEAD %d, GET %d", key, what, head.Status, get.Status)
+		c.T.Errorf("%s, %s: HEAD %d, GET %d", key, what, head.Status, get.Status)
 	}
 	a, b := ofTheObject(head.Header), ofTheObject(get.Header)
 	if get.Status == http.StatusNotFound {
@@ -213,7 +213,7 @@ func (c *testCluster) compareHead(i int, key, what string, headFirst bool) http.
 		delete(b, "Content-Length")
 	}
 	if !maps.EqualFunc(a, b, slices.Equal) {
-		c.t.Errorf("%s, %s:\nHEAD %v\nGET  %v", key, what, a, b)
+		c.T.Errorf("%s, %s:\nHEAD %v\nGET  %v", key, what, a, b)
 	}
 	return get.Header
 }
@@ -234,7 +234,7 @@ func TestCORS(t *testing.T) {
 			AllowedOrigins: []string{"https://app.example"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"},
 		}}
 	})
-	c.s3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}, "Vary": {"Origin", "Accept-Encoding"}}})
+	c.S3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}, "Vary": {"Origin", "Accept-Encoding"}}})
 	c.put("o", 1000, s3test.Meta{})
 	const vary = "Accept-Encoding, Origin, Access-Control-Request-Headers, Access-Control-Request-Method"
 	for turn := range 4 {
@@ -266,7 +266,7 @@ func TestCORS(t *testing.T) {
 // TestS3sCORSRules checks that s3_cors lets pages read what S3 allows them to, from the cache too.
 func TestS3sCORSRules(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) { cfg.Buckets[0].S3CORS = true })
-	c.s3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}}})
+	c.S3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}}})
 	c.put("o", 1000, s3test.Meta{})
 	for range 2 {
 		for origin, want := range map[string]string{"https://app.example": "*", "": ""} {

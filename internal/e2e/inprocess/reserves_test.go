@@ -33,7 +33,7 @@ func TestAReservedModelSurvivesScansAndALeavingNode(t *testing.T) {
 	readMany("scan/", 80)
 	testkit.Until(t, "the model is counted", func() bool {
 		var used int64
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			var stats admin.Stats
 			c.operators(i, "/admin/cache/stats", &stats)
 			used += stats.Reserves[0].UsedBytes
@@ -45,11 +45,11 @@ func TestAReservedModelSurvivesScansAndALeavingNode(t *testing.T) {
 		t.Errorf("the metrics lack %s", gauge)
 	}
 
-	c.nodes[1].Drain()
+	c.Nodes[1].Drain()
 	testkit.Until(t, "the hand-over has ended", func() bool {
 		return len(c.logged(1, "offered this node's objects to their new owners", nil)) > 0
 	})
-	c.close(1)
+	c.Close(1)
 	readMany("other/", 40)
 	for _, o := range model {
 		c.read(0, o)

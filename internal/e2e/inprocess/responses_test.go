@@ -69,7 +69,7 @@ func everySource(c *testCluster) {
 		{large, largeOwner, "HIT", "detail=disk"},
 		{large, largeOthers[0], "HIT", "detail=peer"},
 	} {
-		c.t.Run(fmt.Sprintf("%s, %s %s", at.object.Key, at.cache, at.where), func(t *testing.T) {
+		c.T.Run(fmt.Sprintf("%s, %s %s", at.object.Key, at.cache, at.where), func(t *testing.T) {
 			c := c.in(t)
 			h := c.read(at.node, at.object).Header
 			if h.Get("X-Cache") != at.cache || !strings.HasSuffix(h.Get("Cache-Status"), at.where) {
@@ -84,8 +84,8 @@ func everySource(c *testCluster) {
 		})
 	}
 	for _, key := range []string{"small", "large"} { // a failed If-Match causes a HEAD, once a second
-		if gets := c.s3.Count(http.MethodGet, bucket, key); gets != 1 {
-			c.t.Errorf("%s: %d GETs", key, gets)
+		if gets := c.S3.Count(http.MethodGet, bucket, key); gets != 1 {
+			c.T.Errorf("%s: %d GETs", key, gets)
 		}
 	}
 }
@@ -97,10 +97,10 @@ func (c *testCluster) ownerOf(key string) int {
 
 // checkAge checks that only cached answers have an age and a lifetime.
 func (c *testCluster) checkAge(h http.Header, hit bool) {
-	c.t.Helper()
+	c.T.Helper()
 	if !hit {
 		if h.Get("Age") != "" {
-			c.t.Errorf("Age: %s, fresh from S3", h.Get("Age"))
+			c.T.Errorf("Age: %s, fresh from S3", h.Get("Age"))
 		}
 		return
 	}
@@ -110,17 +110,17 @@ func (c *testCluster) checkAge(h http.Header, hit bool) {
 	ttl, ttlErr := strconv.Atoi(text)
 	// Both are rounded down: 599.5 s and 0.5 s.
 	if err != nil || ttlErr != nil || age < 0 || age > 60 || age+ttl != 599 && age+ttl != 600 {
-		c.t.Errorf("Age: %s, Cache-Status: %s, of an object fresh for 600 s", h.Get("Age"), h.Get("Cache-Status"))
+		c.T.Errorf("Age: %s, Cache-Status: %s, of an object fresh for 600 s", h.Get("Age"), h.Get("Cache-Status"))
 	}
 }
 
 // checkRich checks that all of S3's headers about the object are there, and none about S3
 // itself.
 func (c *testCluster) checkRich(h http.Header, o pattern.Object) {
-	c.t.Helper()
+	c.T.Helper()
 	for field, want := range rich.Header {
 		if !slices.Equal(h[field], want) {
-			c.t.Errorf("%s: %q, want %q", field, h[field], want)
+			c.T.Errorf("%s: %q, want %q", field, h[field], want)
 		}
 	}
 	for field, want := range map[string]string{
@@ -129,14 +129,14 @@ func (c *testCluster) checkRich(h http.Header, o pattern.Object) {
 		"Server": "", "X-Amz-Id-2": "", "X-Amz-Request-Id": h.Get("X-Request-Id"),
 	} {
 		if h.Get(field) != want {
-			c.t.Errorf("%s: %q, want %q", field, h.Get(field), want)
+			c.T.Errorf("%s: %q, want %q", field, h.Get(field), want)
 		}
 	}
 }
 
 // checkHead checks that HEAD returns the same headers as GET.
 func (c *testCluster) checkHead(i int, o pattern.Object, get http.Header) {
-	c.t.Helper()
+	c.T.Helper()
 	response := c.do(i, http.MethodHead, c.target(i, o.Key), nil).StatusIs(http.StatusOK).BodyIs("")
 	ofOneAnswer := func(field string, _ []string) bool {
 		return slices.Contains([]string{"Age", "Date", "Cache-Status", "X-Cache", "X-Request-Id", "X-Amz-Request-Id"}, field)
@@ -145,24 +145,24 @@ func (c *testCluster) checkHead(i int, o pattern.Object, get http.Header) {
 	maps.DeleteFunc(head, ofOneAnswer)
 	maps.DeleteFunc(get, ofOneAnswer)
 	if !maps.EqualFunc(head, get, slices.Equal) {
-		c.t.Errorf("HEAD: %v\nGET: %v", head, get)
+		c.T.Errorf("HEAD: %v\nGET: %v", head, get)
 	}
 }
 
 // checkPart checks that a range has the object's headers, but no checksum of the whole object.
 func (c *testCluster) checkPart(i int, o pattern.Object) {
-	c.t.Helper()
+	c.T.Helper()
 	response, err := c.fetch(i, o, 100, 200)
-	testkit.Must(c.t, err)
+	testkit.Must(c.T, err)
 	h := response.Header
 	if want := fmt.Sprintf("bytes 100-199/%d", o.Size); h.Get("Content-Range") != want || h.Get("X-Amz-Checksum-Crc32c") != "" ||
 		h.Get("X-Amz-Meta-Colour") != "grün" || h.Get("Content-Encoding") != "gzip" {
-		c.t.Errorf("a part's headers: %v", h)
+		c.T.Errorf("a part's headers: %v", h)
 	}
 }
 
 func (c *testCluster) checkConditions(i int, o pattern.Object) {
-	c.t.Helper()
+	c.T.Helper()
 	etag, modified := s3test.ETag(o), s3test.LastModified.Format(http.TimeFormat)
 	const before = "Thu, 01 Jan 2026 00:00:00 GMT"
 	for _, want := range []struct {
@@ -186,7 +186,7 @@ func (c *testCluster) checkConditions(i int, o pattern.Object) {
 		}
 		response := c.do(i, http.MethodGet, c.target(i, o.Key), header)
 		if response.Status != want.status {
-			c.t.Errorf("%s: %s: %s", want.field, want.value, response)
+			c.T.Errorf("%s: %s: %s", want.field, want.value, response)
 			continue
 		}
 		switch want.status {
@@ -198,7 +198,7 @@ func (c *testCluster) checkConditions(i int, o pattern.Object) {
 			h := response.Header
 			if response.Text() != "" || h.Get("Etag") != etag || h.Get("Cache-Control") == "" ||
 				h.Get("Content-Length") != "" || h.Get("X-Amz-Version-Id") == "" {
-				c.t.Errorf("304: %v, %q", h, response.Text())
+				c.T.Errorf("304: %v, %q", h, response.Text())
 			}
 		case http.StatusPreconditionFailed:
 			c.checkError(response, "PreconditionFailed", o.Key)
@@ -207,30 +207,30 @@ func (c *testCluster) checkConditions(i int, o pattern.Object) {
 }
 
 func (c *testCluster) sameBytes(o pattern.Object, text string, from, to int64) {
-	c.t.Helper()
+	c.T.Helper()
 	if _, err := o.CheckReader(strings.NewReader(text), from, to); err != nil {
-		c.t.Error(err)
+		c.T.Error(err)
 	}
 }
 
 // checkError checks that the answer is an error in S3's format.
 func (c *testCluster) checkError(response web.Response, code, key string) {
-	c.t.Helper()
+	c.T.Helper()
 	var document struct {
 		XMLName                            xml.Name `xml:"Error"`
 		Code, Message, Resource, RequestID string
 	}
 	text := strings.ReplaceAll(response.Text(), "RequestId>", "RequestID>")
 	if err := xml.Unmarshal([]byte(text), &document); err != nil {
-		c.t.Errorf("%v in %s", err, text)
+		c.T.Errorf("%v in %s", err, text)
 	}
 	if document.Code != code || document.Message == "" || document.Resource != "/"+bucket+"/"+key ||
 		document.RequestID == "" || document.RequestID != response.Header.Get("X-Request-Id") {
-		c.t.Errorf("%+v, want %s and X-Request-ID %s", document, code, response.Header.Get("X-Request-Id"))
+		c.T.Errorf("%+v, want %s and X-Request-ID %s", document, code, response.Header.Get("X-Request-Id"))
 	}
 	h := response.Header
 	if h.Get("Content-Type") != "application/xml" || !strings.HasPrefix(h.Get("Cache-Status"), "rookery; ") || h.Get("X-Cache") == "" {
-		c.t.Errorf("an error's headers: %v", h)
+		c.T.Errorf("an error's headers: %v", h)
 	}
 }
 
@@ -246,13 +246,13 @@ func oddKeys(c *testCluster) {
 	for _, key := range keys {
 		all = append(all, c.put(key, 100, s3test.Meta{}))
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for _, o := range all {
 			if _, err := c.fetch(i, o, 0, o.Size); err != nil {
-				c.t.Errorf("%q: %v", o.Key, err)
+				c.T.Errorf("%q: %v", o.Key, err)
 			}
 			if _, err := c.fetch(i, o, 50, 60); err != nil {
-				c.t.Errorf("%q: %v", o.Key, err)
+				c.T.Errorf("%q: %v", o.Key, err)
 			}
 		}
 	}
@@ -265,24 +265,24 @@ func withoutStrongETag(c *testCluster) {
 	weak := c.put("weak", 2*mib+5, s3test.Meta{ETag: `W/"weak"`})
 	none := c.put("none", 2*mib+5, s3test.Meta{NoETag: true, NoLastModified: true})
 	for _, o := range []pattern.Object{weak, none} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			c.read(i, o)
 			if _, err := c.fetch(i, o, mib-10, mib+10); err != nil {
-				c.t.Error(err)
+				c.T.Error(err)
 			}
 		}
 		c.fetchedOnce(o)
 		c.requests(o.Key, 0, 1)
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for field, want := range map[string]int{"If-None-Match": http.StatusNotModified, "If-Match": http.StatusPreconditionFailed} {
 			response := c.do(i, http.MethodGet, c.target(i, "weak"), http.Header{field: {`W/"weak"`}})
 			if response.Status != want || want == http.StatusNotModified && response.Header.Get("Etag") != `W/"weak"` {
-				c.t.Errorf("rook-%d: %s: %v", i, field, response)
+				c.T.Errorf("rook-%d: %s: %v", i, field, response)
 			}
 		}
 		if h := c.read(i, none).Header; h.Get("Etag") != "" || h.Get("Last-Modified") != "" {
-			c.t.Errorf("rook-%d: validators that S3 did not send: %v", i, h)
+			c.T.Errorf("rook-%d: validators that S3 did not send: %v", i, h)
 		}
 	}
 }
@@ -291,10 +291,10 @@ func emptyObjects(c *testCluster) {
 	first := http.Header{"Range": {"bytes=0-0"}}
 	ranged := c.put("empty, ranged first", 0, rich)
 	whole := c.put("empty", 0, rich)
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		response := c.do(i, http.MethodGet, c.target(i, ranged.Key), first)
 		if response.Status != http.StatusRequestedRangeNotSatisfiable || response.Header.Get("Content-Range") != "bytes */0" {
-			c.t.Errorf("rook-%d: a range of an empty object: %v", i, response)
+			c.T.Errorf("rook-%d: a range of an empty object: %v", i, response)
 		}
 		c.checkError(response, "InvalidRange", ranged.Key)
 		for _, o := range []pattern.Object{whole, ranged} {
@@ -310,23 +310,23 @@ func versions(c *testCluster) {
 	var all []pattern.Object
 	for _, v := range []string{"one", "two", "+/=&"} {
 		o := pattern.Object{Bucket: bucket, Key: "versioned", Version: v, Size: 1000}
-		c.s3.Put(o, s3test.Meta{VersionID: v})
+		c.S3.Put(o, s3test.Meta{VersionID: v})
 		all = append(all, o)
 	}
 	for range 2 { // from S3, then from the cache
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			for _, o := range all {
 				u := c.target(i, o.Key)
 				u.RawQuery = "versionId=" + strings.NewReplacer("+", "%2B", "/", "%2F", "=", "%3D", "&", "%26").Replace(o.Version)
 				response := c.do(i, http.MethodGet, u, nil)
 				if response.Status != http.StatusOK || response.Header.Get("X-Amz-Version-Id") != o.Version {
-					c.t.Errorf("rook-%d: version %s: %v", i, o.Version, response)
+					c.T.Errorf("rook-%d: version %s: %v", i, o.Version, response)
 					continue
 				}
 				c.sameBytes(o, response.Text(), 0, o.Size)
 			}
 			if h := c.read(i, all[2]).Header; h.Get("X-Amz-Version-Id") != "+/=&" {
-				c.t.Errorf("rook-%d: the newest is %s", i, h.Get("X-Amz-Version-Id"))
+				c.T.Errorf("rook-%d: the newest is %s", i, h.Get("X-Amz-Version-Id"))
 			}
 		}
 	}
@@ -335,8 +335,8 @@ func versions(c *testCluster) {
 
 func errorsOfS3(c *testCluster) {
 	c.put("secret", 100, s3test.Meta{})
-	for range 3 * len(c.nodes) {
-		c.s3.Script(bucket, "secret", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
+	for range 3 * len(c.Nodes) {
+		c.S3.Script(bucket, "secret", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	}
 	for key, want := range map[string]struct {
 		status int
@@ -345,18 +345,18 @@ func errorsOfS3(c *testCluster) {
 		"absent": {http.StatusNotFound, "NoSuchKey"},
 		"secret": {http.StatusForbidden, "AccessDenied"},
 	} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			response := c.do(i, http.MethodGet, c.target(i, key), nil).StatusIs(want.status)
 			c.checkError(response, want.code, key)
 			response = c.do(i, http.MethodHead, c.target(i, key), nil)
 			if response.Status != want.status || response.Text() != "" {
-				c.t.Errorf("rook-%d: HEAD of %s: %v", i, key, response)
+				c.T.Errorf("rook-%d: HEAD of %s: %v", i, key, response)
 			}
 		}
 		c.requests(key, 0, 1) // the absence is cached for a while on all nodes
 	}
-	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError, Code: "InternalError"})
-	defer c.s3.Everything(nil)
+	c.S3.Everything(&s3test.Stub{Status: http.StatusInternalServerError, Code: "InternalError"})
+	defer c.S3.Everything(nil)
 	response := c.do(0, http.MethodGet, c.target(0, "broken"), nil).StatusIs(http.StatusBadGateway)
 	c.checkError(response, "InternalError", "broken")
 }

@@ -34,7 +34,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 	})
 	o := c.put("dir/k", 3*mib, s3test.Meta{})
 	read := func(i int) int {
-		client := clientAt(t, c.nodes[i].PublicAddr().String(), aliceKey, aliceSecret, true)
+		client := clientAt(t, c.Address(i), aliceKey, aliceSecret, true)
 		got, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &o.Key})
 		if responseErr, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
 			return responseErr.HTTPStatusCode()
@@ -46,17 +46,17 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		}
 		return http.StatusOK
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		if got := read(i); got != http.StatusOK {
 			t.Fatalf("node %d: %d", i, got)
 		}
 		c.awaitFetches()
 	}
-	if got := c.s3.Count("", bucket, o.Key); got != 3 {
+	if got := c.S3.Count("", bucket, o.Key); got != 3 {
 		t.Errorf("S3 got %d requests, want one of each client and the node's", got)
 	}
 	c.awaitDetails(0, admin.TrafficDetails{}, 1) // S3 was asked about the second read too
-	for _, r := range c.s3.Requests()[1:] {      // the first one was closed when it showed the size
+	for _, r := range c.S3.Requests()[1:] {      // the first one was closed when it showed the size
 		switch signer := r.Header.Get("Authorization"); {
 		case !strings.Contains(signer, aliceKey) && !strings.Contains(signer, "AKNODE"):
 			t.Errorf("%s was signed by %q", r, signer)
@@ -71,7 +71,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		http.StatusInternalServerError: http.StatusBadGateway,
 	} {
 		own.Status, own.Code = status, "Scripted"
-		c.s3.Script(bucket, o.Key, own)
+		c.S3.Script(bucket, o.Key, own)
 		if got := read(1); got != want {
 			t.Errorf("S3 answers %d, and the client gets %d for a cached object", status, got)
 		}
@@ -80,7 +80,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		t.Errorf("S3 allows it again: %d", got)
 	}
 	c.do(0, http.MethodGet, c.target(0, o.Key), nil).StatusIs(http.StatusForbidden)
-	c.s3.Close()
+	c.S3.Close()
 	if got := read(1); got != http.StatusBadGateway {
 		t.Errorf("without S3: %d for a cached object", got)
 	}

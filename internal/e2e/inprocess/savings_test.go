@@ -15,23 +15,23 @@ import (
 
 // savings asks node i for the savings of the cluster.
 func (c *testCluster) savings(i int, query string) (v admin.Savings) {
-	c.t.Helper()
+	c.T.Helper()
 	c.getAdmin(i, "/admin/savings?"+query, &v)
 	return v
 }
 
 // getAdmin sends a GET to the admin listener of node i, and decodes the answer into v.
 func (c *testCluster) getAdmin(i int, path string, v any) {
-	c.t.Helper()
+	c.T.Helper()
 	c.admin(i, http.MethodGet, path).RequireStatus(http.StatusOK).RequireJSON(v)
 }
 
 // leave shuts a node down, and waits until gossip has told all others.
 func (c *testCluster) leave(node int) {
-	c.t.Helper()
-	c.close(node)
-	for _, i := range c.running() {
-		testkit.Until(c.t, "the others detect that it left", func() bool { return c.members(i)[nodeName(node)] == "" })
+	c.T.Helper()
+	c.Close(node)
+	for _, i := range c.Running() {
+		testkit.Until(c.T, "the others detect that it left", func() bool { return c.members(i)[nodeName(node)] == "" })
 	}
 }
 
@@ -47,22 +47,22 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 		o := c.put(fmt.Sprintf("dir%d/%d", k%2, k), size, s3test.Meta{})
 		owner, _ := c.owner(o.Key, 0)
 		for range rounds {
-			for i := range c.nodes {
+			for i := range c.Nodes {
 				c.read(i, o)
 				testkit.Until(t, "the owner has stored the object", func() bool { return c.has(owner, o, 0) })
 			}
 		}
 	}
-	requests, sent := len(c.s3.Requests()), int64(0)
+	requests, sent := len(c.S3.Requests()), int64(0)
 	for k := range objects {
-		_, of := c.s3.Bytes(bucket, fmt.Sprintf("dir%d/%d", k%2, k))
+		_, of := c.S3.Bytes(bucket, fmt.Sprintf("dir%d/%d", k%2, k))
 		sent += of
 	}
 	check := func(i int) {
 		t.Helper()
 		v := c.savings(i, "by=prefix")
 		reads, bytes := v.Total.Requests.Objects(), v.Total.Bytes.Objects()
-		if want := uint64(objects * rounds * len(c.nodes)); reads != want || bytes != want*size {
+		if want := uint64(objects * rounds * len(c.Nodes)); reads != want || bytes != want*size {
 			t.Errorf("rook-%d: %d reads of %d bytes, want %d of %d", i, reads, bytes, want, want*size)
 		}
 		// The second read of an object may begin before the fetch of the first one has ended, and
@@ -79,9 +79,9 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	}
 	testkit.Until(t, "the last read is counted", func() bool { // a node counts an answer after it has sent it
 		v := c.savings(0, "")
-		return v.Total.Requests.Objects() >= uint64(objects*rounds*len(c.nodes))
+		return v.Total.Requests.Objects() >= uint64(objects*rounds*len(c.Nodes))
 	})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		check(i)
 	}
 	var forecast admin.WhatIf
@@ -89,7 +89,7 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	if len(forecast.Nodes) != 3 || len(forecast.Capacities) != 6 || forecast.Capacities[2].S3Gets != c.savings(0, "").Total.S3.Gets {
 		t.Errorf("prediction %+v", forecast)
 	}
-	c.closeAll()
+	c.CloseAll()
 	c.startAll()
 	check(0)
 	c.leave(2)
@@ -100,7 +100,7 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	c.leave(0)
 	check(1) // has the copies of both
 	c.start(2, "127.0.0.1:0")
-	c.awaitReady()
+	c.AwaitReady()
 	check(1)
 }
 
@@ -142,6 +142,6 @@ func TestSavingsWarnOfUnknownZones(t *testing.T) {
 		if len(warnings) != min(row.without, 1) || !slices.Equal(forecast.Warnings, warnings) || without != float64(row.without) {
 			t.Errorf("zones %q: %q, %q, and %g nodes without a zone", row.zones, warnings, forecast.Warnings, without)
 		}
-		c.closeAll()
+		c.CloseAll()
 	}
 }

@@ -101,7 +101,7 @@ func secretsFor(accessKey, token string) map[string]string {
 // rotating is a cluster with an S3 that verifies signatures, and secrets in files.
 type rotating struct {
 	*testCluster
-	s3      *signedS3
+	signed  *signedS3
 	secrets *volume
 }
 
@@ -113,7 +113,7 @@ func newRotating(t *testing.T) *rotating {
 		o.Loopback = true
 		o.FileInterval = 20 * time.Millisecond
 		text := strings.NewReplacer("anonymous: true", fmt.Sprintf("credentials_file: %q", r.secrets.path("credentials")),
-			"token: "+token, fmt.Sprintf("token_file: %q", r.secrets.path("token")), r.testCluster.s3.URL, r.s3.URL).
+			"token: "+token, fmt.Sprintf("token_file: %q", r.secrets.path("token")), r.S3.URL, r.signed.URL).
 			Replace(r.configText(int(cfg.Node.Name[len("rook-")] - '0')))
 		path := filepath.Join(t.TempDir(), "rookery.yaml")
 		writeFile(t, path, []byte(text))
@@ -121,15 +121,15 @@ func newRotating(t *testing.T) *rotating {
 		testkit.Must(t, err)
 		*cfg = *loaded
 	})
-	r.s3 = newSignedS3(t, r.testCluster.s3.URL)
-	r.s3.accept("OLD")
+	r.signed = newSignedS3(t, r.S3.URL)
+	r.signed.accept("OLD")
 	r.startAll()
 	return r
 }
 
 // admits returns the status of a request to node i's admin API with this token.
 func (r *rotating) admits(i int, token string) int {
-	r.t.Helper()
+	r.T.Helper()
 	return r.admin(i, http.MethodGet, "/admin/cluster", web.Bearer(token)).Status
 }
 
@@ -147,11 +147,11 @@ func TestSecretsRotateUnderLoad(t *testing.T) {
 	}
 	flow, stop := c.load()
 	flow()
-	c.s3.accept("OLD", "NEW")
+	c.signed.accept("OLD", "NEW")
 	c.secrets.set(secretsFor("NEW", "new-token"))
 	c.awaitFileReloads("secrets", 1)
 	flow() // requests that were signed before the reload have arrived
-	c.s3.accept("NEW")
+	c.signed.accept("NEW")
 	flow()
 	if _, err := large.CheckReader(early.Body, from+1000, large.Size); err != nil {
 		t.Error(err)
@@ -159,14 +159,14 @@ func TestSecretsRotateUnderLoad(t *testing.T) {
 	if keys := c.keysOf(large); keys["OLD"] == 0 || keys["NEW"] == 0 {
 		t.Errorf("the read that began before was signed with %v, want both", keys)
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		if was, is := c.admits(i, token), c.admits(i, "new-token"); was != 401 || is != 200 {
 			t.Errorf("rook-%d: the old token gets %d, the new one %d", i, was, is)
 		}
 	}
 	reads, failed := stop()
 	t.Logf("%d reads, %d failed", reads, failed)
-	if refused := c.s3.refused.Load(); refused != 0 {
+	if refused := c.signed.refused.Load(); refused != 0 {
 		t.Errorf("S3 refused %d requests", refused)
 	}
 }
@@ -181,7 +181,7 @@ func TestUnusableSecretsKeepTheFormer(t *testing.T) {
 	broken["credentials"] = "[default]\naws_access_key_id = NEW\n"
 	c.secrets.set(broken)
 	c.awaitFileReloads("secrets", 1)
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		testkit.Until(t, "the node is degraded", func() bool {
 			return strings.Contains(health(i), "a changed file with secrets is refused, its former content stays in use: see ")
 		})
@@ -195,7 +195,7 @@ func TestUnusableSecretsKeepTheFormer(t *testing.T) {
 		}
 	}
 	c.secrets.set(secretsFor("OLD", "new-token"))
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		testkit.Until(t, "the node is healthy", func() bool { return strings.Contains(health(i), `"ok"`) })
 	}
 }

@@ -28,7 +28,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	o := c.put("o", 3*mib, s3test.Meta{})
 	c.put("broken", 1000, s3test.Meta{})
 	for range 20 {
-		c.s3.Script(bucket, "broken", s3test.Stub{Status: 500, Code: "InternalError"})
+		c.S3.Script(bucket, "broken", s3test.Stub{Status: 500, Code: "InternalError"})
 	}
 	signed := url.Values{
 		"X-Amz-Algorithm":  {"AWS4-HMAC-SHA256"},
@@ -57,7 +57,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	versioned.RawQuery = "versionId=7" // gives the node's own request to S3 a query
 	c.do(0, http.MethodGet, versioned, nil)
 	requests++
-	c.closeAll()
+	c.CloseAll()
 	text := written.String()
 	if slow := strings.Count(text, `"slow request"`); slow != requests {
 		t.Errorf("%d slow requests are logged, want %d", slow, requests)

@@ -37,12 +37,12 @@ func newSharedCluster(t *testing.T) *testCluster {
 
 // withToken calls the admin API of the first node.
 func (c *testCluster) withToken(token, method, path, body string) web.Response {
-	c.t.Helper()
+	c.T.Helper()
 	return c.withTokenAt(0, token, method, path, body)
 }
 
 func (c *testCluster) withTokenAt(i int, token, method, path, body string) web.Response {
-	c.t.Helper()
+	c.T.Helper()
 	return c.admin(i, method, path, web.Bearer(token), web.Body(body))
 }
 
@@ -108,7 +108,7 @@ func TestWhoAndWhyInTailLogAndSavings(t *testing.T) {
 	c.awaitFetches()
 	c.read(0, o)
 	poll(2)
-	web.Do(t, c.client.Do, http.MethodGet, c.target(1, "a").String(), web.Header("X-Amz-Checksum-Mode", "ENABLED"), forger.Sign)
+	web.Do(t, c.Client.Do, http.MethodGet, c.target(1, "a").String(), web.Header("X-Amz-Checksum-Mode", "ENABLED"), forger.Sign)
 	poll(3)
 	if got := c.logged(1, "request", map[string]any{"client": "team-ml", "reason": "uncached"}); len(got) != 1 {
 		t.Errorf("the log has %v, want the miss of team-ml", got)
@@ -124,7 +124,7 @@ func TestWhoAndWhyInTailLogAndSavings(t *testing.T) {
 		t.Errorf("after a node has left, the clients are %q, want %q", rows, want)
 	}
 	poll(3)
-	c.s3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
+	c.S3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
 	c.do(0, http.MethodGet, c.target(0, "sealed"), nil)
 	poll(4)
 	want := []string{

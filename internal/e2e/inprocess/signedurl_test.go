@@ -37,7 +37,7 @@ func TestSignedURLs(t *testing.T) {
 		{o.Key, sign("", "127.0.0.1", time.Hour), http.StatusOK},
 		{o.Key, sign("response-content-type=text/html", "", time.Hour), http.StatusOK},
 	} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			u := c.target(i, q.key)
 			u.RawQuery = q.query
 			answer, err := c.send(t.Context(), i, http.MethodGet, u, nil)

@@ -24,8 +24,8 @@ const signingSecret = "a secret of the proxy's own"
 func (c *testCluster) sdk(i int, access, secret string) *s3.Client {
 	return s3.New(s3.Options{
 		Region: "eu-central-1", Credentials: credentials.NewStaticCredentialsProvider(access, secret, ""),
-		BaseEndpoint: aws.String("http://" + c.nodes[i].PublicAddr().String()),
-		UsePathStyle: true, RetryMaxAttempts: 1, HTTPClient: c.client,
+		BaseEndpoint: aws.String("http://" + c.Address(i)),
+		UsePathStyle: true, RetryMaxAttempts: 1, HTTPClient: c.Client,
 	})
 }
 
@@ -36,7 +36,7 @@ func TestSDKWithProxyCredentials(t *testing.T) {
 		withAuth(t, "{enabled: false}", "{enabled: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: "+signingSecret+"}]}}"))
 	for _, key := range []string{"o", "a b/ü+~*'()!@$&=,;:?#[]%25", "//x//", "a/../b/./c"} {
 		o := c.put(key, 1000, s3test.Meta{})
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			got, err := c.sdk(i, "AKIDPROXY", signingSecret).GetObject(t.Context(),
 				&s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String(key), Range: aws.String("bytes=10-99")})
 			if err != nil {
@@ -62,7 +62,7 @@ func TestSDKWithProxyCredentials(t *testing.T) {
 		}
 	}
 	c.presigned(t)
-	for _, r := range c.s3.Requests() {
+	for _, r := range c.S3.Requests() {
 		for name, values := range r.Header {
 			if all := strings.Join(values, " "); strings.Contains(all, "AKIDPROXY") || strings.Contains(all, "Signature") {
 				t.Errorf("S3 was sent %s: %s", name, all)

@@ -31,17 +31,17 @@ func TestSlowRequestsNameThePhase(t *testing.T) {
 		o := c.put(test.key, test.size, s3test.Meta{})
 		if test.fails {
 			fault := s3test.Stub{Status: 500, Code: "InternalError"}
-			c.s3.Script(bucket, o.Key, fault, fault, fault)
+			c.S3.Script(bucket, o.Key, fault, fault, fault)
 		}
 		at, others := c.owner(o.Key, 0)
 		if !test.atOwner {
 			at = others[0]
 		}
-		gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
+		gate := c.S3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 		arrived := make(chan struct{})
 		go func() {
 			defer close(arrived)
-			_ = c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 && all[len(all)-1].Key == o.Key })
+			_ = c.S3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 && all[len(all)-1].Key == o.Key })
 			time.AfterFunc(400*time.Millisecond, gate.Open)
 		}()
 		if response := c.do(at, http.MethodGet, c.target(at, o.Key), nil); (response.Status != http.StatusOK) != test.fails {

@@ -192,7 +192,7 @@ func TestRequestSmugglingOverHTTP2(t *testing.T) {
 		cfg.Server.TLS = &config.TLS{Cert: files.Cert, Key: files.Key, MinVersion: tls.VersionTLS12}
 	})
 	roots := &tls.Config{RootCAs: files.Pool(t), ServerName: "localhost", NextProtos: []string{"h2"}}
-	address := c.nodes[0].PublicAddr().String()
+	address := c.Address(0)
 	o := c.put("o", 700, s3test.Meta{})
 	c.put("second", 300, s3test.Meta{})
 	for i := range streams {

@@ -81,10 +81,10 @@ func TestRequestSmuggling(t *testing.T) {
 }
 
 func (c *testCluster) checkShape(n int, o pattern.Object) {
-	t, s := c.t, &shapes[n]
+	t, s := c.T, &shapes[n]
 	second := c.put(fmt.Sprintf("second-%d", n), 300, s3test.Meta{})
 	heads := strings.HasPrefix(s.line, "HEAD")
-	answers := exchange(t, c.nodes[0].PublicAddr().String(),
+	answers := exchange(t, c.Address(0),
 		s.text(pieces{path: "/b/o", host: "h", hidden: "/b/" + second.Key, n: n}), heads)
 	// the number of answers, and how often each object is served
 	want := map[reading][3]int{refused: {1, 0, 0}, single: {1, 1, 0}, both: {3, 1, 1}}[s.reads]

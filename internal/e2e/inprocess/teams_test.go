@@ -36,10 +36,10 @@ func newTwoTeams(t *testing.T) *testCluster {
 
 // decoded calls the admin API of a node with a token, and decodes the response.
 func decoded[T any](c *testCluster, i int, token, method, path, body string) (v T) {
-	c.t.Helper()
+	c.T.Helper()
 	got := c.withTokenAt(i, token, method, path, body)
 	if err := json.Unmarshal(got.Body, &v); err != nil || got.Status >= http.StatusMultipleChoices {
-		c.t.Fatalf("%s %s with the token %s: got %d, %s", method, path, token, got.Status, got.Text())
+		c.T.Fatalf("%s %s with the token %s: got %d, %s", method, path, token, got.Status, got.Text())
 	}
 	return v
 }
@@ -130,7 +130,7 @@ func TestAnyNodeAnswersForAnyTask(t *testing.T) {
 	}
 	check := c.warm(0, `{"bucket": "b", "prefix": "set/", "check": true}`)
 	_, slow := c.prewarm(0, http.MethodPost, "", `{"bucket": "b", "prefix": "set/", "requests_per_second": 1}`)
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		if _, got := c.prewarm(i, http.MethodGet, "/"+check.ID, ""); got.State != prewarm.Complete || got.Uncached != 200 {
 			t.Errorf("node %d has the check as %+v, want 200 objects that are not cached", i, got)
 		}
@@ -162,7 +162,7 @@ func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
 		o.Load = func() (*config.Config, []config.Warning, error) {
 			next, warnings, err := config.Load(path, os.LookupEnv)
 			if err == nil { // the test has chosen the ports
-				running := c.nodes[0].Config()
+				running := c.Nodes[0].Config()
 				next.Server.Port, next.Admin.Port, next.Cluster = running.Server.Port, running.Admin.Port, running.Cluster
 			}
 			return next, warnings, err

@@ -15,6 +15,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/videotest"
 	"rookery/internal/testkit/web"
@@ -33,8 +34,7 @@ func withTiers(t *testing.T, c *testCluster, s *shouter, tiers string) file {
      cache: {tiers: %s, on_write: true, lists: 1m}, writes: true, video: {enabled: true}, compress: {enabled: true},
      auth: {enabled: true, public: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: %q, actions: [read, list, write]}]}},
      `, tiers, signingSecret), 1)
-	parsed, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	testkit.Must(t, err)
+	parsed := inproc.Config(t, text)
 	s.addTo(&parsed.Buckets[0])
 	return func(cfg *config.Config) error {
 		cfg.Buckets = parsed.Buckets
@@ -49,9 +49,9 @@ func newTraces(t *testing.T) *traces {
 		cfg.Cache.MemoryObjectBytes, cfg.Cache.DiskBytes, cfg.Cluster.Copies = 2*mib, 512*mib, 0.2
 		return nil
 	})
-	c.s3.Accept(func(r *s3test.Request, body []byte) string {
+	c.S3.Accept(func(r *s3test.Request, body []byte) string {
 		o := pattern.Object{Bucket: bucket, Key: r.Key, Version: "1", Size: int64(len(body))}
-		c.s3.Put(o, s3test.Meta{})
+		c.S3.Put(o, s3test.Meta{})
 		return s3test.ETag(o)
 	})
 	return c
@@ -62,13 +62,13 @@ func (c *traces) mark(what string, body []byte) { c.markers[what] = body[len(bod
 
 // readMarked reads a path and query through each node, often enough for copies to be made, and marks the body.
 func (c *traces) readMarked(what, target string, header ...string) string {
-	c.t.Helper()
+	c.T.Helper()
 	var body string
-	for _, i := range slices.Repeat(c.running(), 4) {
+	for _, i := range slices.Repeat(c.Running(), 4) {
 		u, _ := c.target(i, "").Parse(target)
 		got := c.do(i, http.MethodGet, u, web.Fields(header...))
 		if got.Status >= 300 {
-			c.t.Fatalf("%s: got %v, want a success", target, got)
+			c.T.Fatalf("%s: got %v, want a success", target, got)
 		}
 		body = got.Text()
 	}
@@ -83,7 +83,7 @@ func (c *traces) readObjects(dir string) {
 	for what, size := range map[string]int64{"small": 1000, "medium": mib + 5, "large": 2*mib + 1} {
 		o := c.put(dir+what, size, s3test.Meta{Header: web.Fields("X-Amz-Meta-Note", "the header of "+dir+what)})
 		if err := o.Check([]byte(c.readMarked(what, o.Key)), 0); err != nil {
-			c.t.Error(err)
+			c.T.Error(err)
 		}
 		c.markers[what+" header"] = []byte("the header of " + o.Key)
 
@@ -96,7 +96,7 @@ func (c *traces) readObjects(dir string) {
 
 		o = c.put(dir+"range/"+what, size, s3test.Meta{})
 		if err := o.Check([]byte(c.readMarked(what+" range", o.Key, "Range", "bytes=100-899")), 100); err != nil {
-			c.t.Error(err)
+			c.T.Error(err)
 		}
 	}
 	c.warm(0, fmt.Sprintf(`{"bucket": %q, "prefix": "%swarm/"}`, bucket, dir))
@@ -108,7 +108,7 @@ func (c *traces) readVariants(dir string) {
 	text := fmt.Sprintf("%x", pattern.Object{Key: dir}.Bytes(0, 5000))
 	c.put(dir+"text", int64(len(text)), s3test.Meta{Text: text, Header: web.Fields("Content-Type", "text/plain")})
 	if c.readMarked("compressed", dir+"text", "Accept-Encoding", "gzip") == text {
-		c.t.Error("the text is not compressed")
+		c.T.Error("the text is not compressed")
 	}
 	c.readMarked("transform", dir+"text?transform=shout")
 
@@ -130,7 +130,7 @@ func (c *traces) readVariants(dir string) {
 // found returns the markers that are in a file of any node, or in a temporary file.
 func (c *traces) found() []string {
 	found := map[string]bool{}
-	for _, dir := range append([]string{c.temporary}, c.dirs...) {
+	for _, dir := range append([]string{c.temporary}, c.Dirs...) {
 		err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if err != nil || !e.Type().IsRegular() {
 				return err
@@ -144,7 +144,7 @@ func (c *traces) found() []string {
 			}
 			return err
 		})
-		testkit.Must(c.t, err)
+		testkit.Must(c.T, err)
 	}
 	return slices.Sorted(maps.Keys(found))
 }
@@ -156,7 +156,7 @@ func TestNoByteReachesADisk(t *testing.T) {
 	c, service := newTraces(t), newShouter(t, "service")
 	var markers []map[string][]byte
 	for round, tiers := range []string{"[memory, disk]", "[memory]"} {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			c.reload(i, withTiers(t, c.testCluster, service, tiers))
 		}
 		dir := fmt.Sprint(round, "/")
@@ -170,11 +170,11 @@ func TestNoByteReachesADisk(t *testing.T) {
 	if body := c.sendSigned(http.MethodGet, 0, pattern.Object{}, nil); !bytes.Contains(body, c.markers["list"]) {
 		t.Errorf("the list lacks %s: %s", listed.Key, body)
 	}
-	c.nodes[2].Drain()
+	c.Nodes[2].Drain()
 	testkit.Until(t, "the hand-over has ended", func() bool {
 		return len(c.logged(2, "offered this node's objects to their new owners", nil)) > 0
 	})
-	c.closeAll()
+	c.CloseAll()
 	if found := c.found(); len(found) > 0 {
 		t.Errorf("without the disk, files have bytes of: %q", found)
 	}
@@ -189,7 +189,7 @@ func TestLargeHitsReturnTheirMemory(t *testing.T) {
 	c := newTraces(t)
 	o := c.put("k", 2*mib, s3test.Meta{})
 	c.readMarked("", "k")
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		if status := c.read(i, o).Header.Get("Cache-Status"); !strings.Contains(status, "detail=hot") {
 			t.Errorf("rook-%d: %s", i, status)
 		}
@@ -206,7 +206,7 @@ func TestLargeHitsReturnTheirMemory(t *testing.T) {
 		}
 		c.mustBegin(t.Context(), i, o).Body.Close()
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.reload(i, changeBucket(func(b *config.Bucket) { b.Tiers.NoMemory = true }))
 		testkit.Until(t, "the hot set is empty", func() bool {
 			return strings.Contains(c.operators(i, "/metrics", nil).Text(), "\nrookery_hot_used_bytes 0\n")

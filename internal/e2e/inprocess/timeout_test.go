@@ -22,12 +22,12 @@ func answersWithin(d time.Duration) file {
 func TestAnAnswerThatDoesNotBegin(t *testing.T) {
 	c := newReloading(t, 1, answersWithin(3*time.Second))
 	o := c.put("slow", 300_000, s3test.Meta{})
-	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
+	gate := c.S3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	defer gate.Open()
 
 	impatient, patient := make(chan web.Response, 1), make(chan error, 1)
 	target, asSDK := c.target(0, o.Key).String(), web.Header("X-Amz-Checksum-Mode", "ENABLED")
-	go func() { impatient <- web.Try(t.Context(), c.client.Do, http.MethodGet, target, asSDK) }()
+	go func() { impatient <- web.Try(t.Context(), c.Client.Do, http.MethodGet, target, asSDK) }()
 	testkit.Until(t, "it waits for S3", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 1 })
 	if done := c.reload(0, answersWithin(0)); len(done.Changed) != 1 || done.Changed[0] != "server.request_timeout" {
 		t.Errorf("changed: %v", done.Changed)

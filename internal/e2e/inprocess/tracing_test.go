@@ -135,7 +135,7 @@ func TestATraceAcrossNodes(t *testing.T) {
 	for range 2 {
 		c.read(others[0], o)
 	}
-	c.closeAll()
+	c.CloseAll()
 
 	want := []string{
 		"node GET",
@@ -194,7 +194,7 @@ func TestTrustedProxiesStartTraces(t *testing.T) {
 		o := c.put("o", 5000, s3test.Meta{})
 		c.do(0, http.MethodGet, c.target(0, o.Key), http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
 		c.read(0, o)
-		c.closeAll()
+		c.CloseAll()
 		if got := r.paths(clientsTrace, strings.NewReplacer()); len(got) > 0 != trusted || len(got) != len(r.spans) {
 			t.Errorf("trusted %t: %q of %d spans", trusted, got, len(r.spans))
 		}
@@ -209,7 +209,7 @@ func TestAListIsTraced(t *testing.T) {
 	u := c.target(0, "")
 	u.RawQuery = "list-type=2"
 	c.do(0, http.MethodGet, u, http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-00"}})
-	c.closeAll()
+	c.CloseAll()
 	want := []string{"rook-0 GET", "rook-0 GET > rook-0 fetch", "rook-0 GET > rook-0 fetch > rook-0 GET", "rook-0 GET > rook-0 send"}
 	if got := r.paths(clientsTrace, strings.NewReplacer()); !slices.Equal(got, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -221,16 +221,16 @@ func TestSharedFetchesAreLinked(t *testing.T) {
 	r := startReceiver(t)
 	c := newCluster(t, 1, r.traced(1))
 	o := c.put("o", 3*mib, s3test.Meta{})
-	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
+	gate := c.S3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	defer gate.Open()
 	var readers sync.WaitGroup
 	readers.Go(func() { c.read(0, o) })
-	testkit.Must(t, c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 }))
+	testkit.Must(t, c.S3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 }))
 	readers.Go(func() { c.read(0, o) })
 	testkit.Until(t, "two reads wait", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 2 })
 	gate.Open()
 	readers.Wait()
-	c.closeAll()
+	c.CloseAll()
 	fetch := make(map[string]string) // trace by span
 	for _, s := range r.spans {
 		if s.name == "fetch" || s.name == "fetch chunks" {
@@ -259,7 +259,7 @@ func TestOnlyJoinedFetchesAreWaitedFor(t *testing.T) {
 			r := startReceiver(t)
 			c := newCluster(t, 1, r.traced(1))
 			o := c.put("o", size, s3test.Meta{})
-			gate := c.s3.Hold(bucket, o.Key, 100)
+			gate := c.S3.Hold(bucket, o.Key, 100)
 			defer gate.Open()
 			first, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key),
 				http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
@@ -273,7 +273,7 @@ func TestOnlyJoinedFetchesAreWaitedFor(t *testing.T) {
 					t.Fatalf("%d bytes: %v", n, err)
 				}
 			}
-			c.closeAll()
+			c.CloseAll()
 			waits := slices.DeleteFunc(r.spans, func(s span) bool { return s.name != "wait for another read's fetch" })
 			if len(waits) == 0 {
 				t.Error("the second read has not waited")

@@ -18,15 +18,15 @@ func withHeader(name, value string) s3test.Meta {
 
 // awaitDetails waits until the traffic that node i shows has these details, and so many confirmed hits of any source.
 func (c *testCluster) awaitDetails(i int, want admin.TrafficDetails, wantConfirmed uint64) {
-	c.t.Helper()
+	c.T.Helper()
 	var got admin.TrafficDetails
 	var confirmed uint64
 	defer func() {
 		if got != want || confirmed != wantConfirmed {
-			c.t.Logf("got %+v and %d confirmed hits, want %+v and %d", got, confirmed, want, wantConfirmed)
+			c.T.Logf("got %+v and %d confirmed hits, want %+v and %d", got, confirmed, want, wantConfirmed)
 		}
 	}()
-	testkit.Until(c.t, "the traffic has the details", func() bool { // a client has its response before it is counted
+	testkit.Until(c.T, "the traffic has the details", func() bool { // a client has its response before it is counted
 		var v admin.TrafficHistory
 		c.operators(i, "/admin/traffic", &v)
 		got, confirmed = admin.TrafficDetails{}, 0
@@ -42,7 +42,7 @@ func (c *testCluster) awaitDetails(i int, want admin.TrafficDetails, wantConfirm
 
 // expectStatus sends a request without credentials to node i.
 func (c *testCluster) expectStatus(want, i int, method, key, query string, header http.Header) {
-	c.t.Helper()
+	c.T.Helper()
 	u := c.target(i, key)
 	u.RawQuery = query
 	c.do(i, method, u, header).RequireStatus(want)
@@ -61,7 +61,7 @@ func withSignedWrites(cfg *config.Config, o *run.Options) {
 func TestTrafficTellsResponsesApart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, withSignedWrites)
-	c.s3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
+	c.S3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
 	confirmed := c.put("confirmed", 1000, withHeader("Cache-Control", "no-cache"))
 	for k := range 7 {
 		c.read(k%2, confirmed)
@@ -69,7 +69,7 @@ func TestTrafficTellsResponsesApart(t *testing.T) {
 			return c.metrics(0)["rookery_flights"]+c.metrics(1)["rookery_flights"] == 0
 		})
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.expectStatus(200, i, "GET", "", "list-type=2", nil)
 		c.sendSigned(http.MethodPut, i, c.put("upload", 1, s3test.Meta{}), []byte("x"))
 		c.expectStatus(403, i, "PUT", "upload", "", nil)
@@ -101,7 +101,7 @@ func TestARefusingBucketIsShownOnlyToOperators(t *testing.T) {
 	if got := v.Refusing[0].Text; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want %q at its beginning", got, want)
 	}
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for _, path := range []string{"/health", "/ready"} {
 			if res := c.operators(i, path, nil); res.Status != http.StatusOK || strings.Contains(res.Text(), "most requests") {
 				t.Errorf("%s of rook-%d: got %d %s, want 200 without the bucket", path, i, res.Status, res.Text())

@@ -45,14 +45,14 @@ func (s *shouter) addTo(b *config.Bucket) {
 func (c *testCluster) wantShouted(i int, key, want string) {
 	u := c.target(i, key)
 	u.RawQuery = "transform=shout"
-	response, err := c.send(c.t.Context(), i, http.MethodGet, u, nil)
+	response, err := c.send(c.T.Context(), i, http.MethodGet, u, nil)
 	if err != nil {
-		c.t.Error(err)
+		c.T.Error(err)
 		return
 	}
 	defer response.Body.Close()
 	if got, err := io.ReadAll(response.Body); err != nil || string(got) != want {
-		c.t.Errorf("rook-%d: %s with %d bytes, %.200q, %v; want %.20q", i, response.Status, len(got), got, err, want)
+		c.T.Errorf("rook-%d: %s with %d bytes, %.200q, %v; want %.20q", i, response.Status, len(got), got, err, want)
 	}
 }
 
@@ -83,13 +83,13 @@ func TestTransformRunsOnceForTheCluster(t *testing.T) {
 
 	// A read of the variant confirms the source with a HEAD, and a read of the source with a conditional GET.
 	for _, status := range []int{http.StatusOK, http.StatusNotModified} {
-		c.s3.Forget()
+		c.S3.Forget()
 		c.purged(2, `"key": "text", "soft": true`)
 		if status == http.StatusNotModified {
 			c.do(0, http.MethodGet, c.target(0, "text"), nil)
 		}
 		readAll(2)
-		if all := c.s3.Requests(); len(all) == 0 || all[0].Status != status {
+		if all := c.S3.Requests(); len(all) == 0 || all[0].Status != status {
 			t.Errorf("S3 has not confirmed the source with a %d: %v", status, all)
 		}
 	}

@@ -52,7 +52,7 @@ func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 		cfg.Buckets = append(cfg.Buckets, own)
 	})
 	testkit.Until(t, "the node has a lease", func() bool { _, lease := c.council(0); return lease.Held })
-	address := c.nodes[0].PublicAddr().String()
+	address := c.Address(0)
 	expect := func(text string, fetched int64) {
 		t.Helper()
 		target := c.target(0, "k")

@@ -17,7 +17,7 @@ func TestIndexAndErrorDocument(t *testing.T) {
 	})
 	c.put("docs/index.html", 111, s3test.Meta{})
 	c.put("404.html", 222, s3test.Meta{})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		for target, want := range map[string][2]int{
 			"/b/docs/": {200, 111}, "/b/docs": {200, 111}, "/b/nosuch": {404, 222}, "/b/": {404, 222},
 		} {

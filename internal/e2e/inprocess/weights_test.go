@@ -35,7 +35,7 @@ func withLocalNode(t *testing.T, keys string) application {
 			cfg.Cluster.Weight, cfg.Cluster.Voter = 0, false
 		}
 	})
-	for i := range a.nodes {
+	for i := range a.Nodes {
 		a.start(i, "127.0.0.1:0")
 	}
 	a.awaitOwners(local)
@@ -44,12 +44,12 @@ func withLocalNode(t *testing.T, keys string) application {
 
 // awaitOwners waits until all running nodes are ready and leased, with so many members in their rings.
 func (c *testCluster) awaitOwners(count int) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(c.T.Context(), time.Minute)
 	defer cancel()
-	for _, i := range c.running() {
-		testkit.Must(c.t, c.nodes[i].AwaitReady(ctx, count))
-		testkit.Until(c.t, nodeName(i)+" has a lease", func() bool {
+	for _, i := range c.Running() {
+		testkit.Must(c.T, c.Nodes[i].AwaitReady(ctx, count))
+		testkit.Until(c.T, nodeName(i)+" has a lease", func() bool {
 			_, lease := c.council(i)
 			return lease.Held
 		})
@@ -63,17 +63,17 @@ func (c *testCluster) asked(i int) int {
 
 // awaitRelays waits until the local node has stored what it has read. It stores behind its readers.
 func (a application) awaitRelays() {
-	testkit.Until(a.t, "the relays have ended", func() bool { return a.metrics(local)["rookery_flight_bytes"] == 0 })
+	testkit.Until(a.T, "the relays have ended", func() bool { return a.metrics(local)["rookery_flight_bytes"] == 0 })
 }
 
 // readsAlone checks that the local node reads an object without a request to another node.
 func (a application) readsAlone(o pattern.Object) {
-	a.t.Helper()
+	a.T.Helper()
 	a.awaitRelays()
-	requests := func() int { return a.asked(local) + len(a.s3.Requests()) }
+	requests := func() int { return a.asked(local) + len(a.S3.Requests()) }
 	before := requests()
 	if a.download(local, o); requests() != before {
-		a.t.Errorf("%s: the read has caused %d requests to other nodes or S3, want none", o.Key, requests()-before)
+		a.T.Errorf("%s: the read has caused %d requests to other nodes or S3, want none", o.Key, requests()-before)
 	}
 }
 
@@ -92,14 +92,14 @@ func TestANodeThatOwnsNothingKeepsWhatItsClientsRead(t *testing.T) {
 		all = append(all, o)
 	}
 	changes := a.metrics(0)["rookery_ring_changes_total"]
-	a.close(local)
+	a.Close(local)
 	a.start(local, "127.0.0.1:0")
 	a.awaitOwners(local)
 	for _, o := range all {
 		a.readsAlone(o)
 	}
-	for _, i := range a.running() {
-		if got := a.nodes[i].RingMembers(); !slices.Equal(got, []string{"rook-0", "rook-1"}) {
+	for _, i := range a.Running() {
+		if got := a.Nodes[i].RingMembers(); !slices.Equal(got, []string{"rook-0", "rook-1"}) {
 			t.Errorf("rook-%d has the ring %v, want the two owners", i, got)
 		}
 	}
@@ -107,8 +107,8 @@ func TestANodeThatOwnsNothingKeepsWhatItsClientsRead(t *testing.T) {
 		t.Errorf("the restart has changed the ring %v times, want none", got-changes)
 	}
 
-	a.close(0)
-	a.close(1)
+	a.Close(0)
+	a.Close(1)
 	a.download(local, a.put("without owners", 3*mib, s3test.Meta{}))
 }
 
@@ -136,9 +136,9 @@ func TestANodeThatOwnsNothingKeepsRanges(t *testing.T) {
 
 // listEverywhere lists the bucket through node i, and waits until the others have the list. A node waits only briefly.
 func (a application) listEverywhere(i int) {
-	want := a.listMessages(i) + float64(len(a.running())-1)
+	want := a.listMessages(i) + float64(len(a.Running())-1)
 	a.call(i, http.MethodGet, "b?list-type=2", nil)
-	testkit.Until(a.t, "all nodes have the list", func() bool { return a.listMessages(i) >= want })
+	testkit.Until(a.T, "all nodes have the list", func() bool { return a.listMessages(i) >= want })
 }
 
 func TestChangesReachANodeThatOwnsNothing(t *testing.T) {
@@ -147,7 +147,7 @@ func TestChangesReachANodeThatOwnsNothing(t *testing.T) {
 	a := withLocalNode(t, "")
 	replace := func(o pattern.Object) pattern.Object {
 		o.Version = "2"
-		a.s3.Put(o, s3test.Meta{})
+		a.S3.Put(o, s3test.Meta{})
 		return o
 	}
 	for name, change := range map[string]func(o pattern.Object) pattern.Object{
@@ -184,7 +184,7 @@ func TestANodeThatOwnsNothingRevalidatesWithoutBytes(t *testing.T) {
 			t.Errorf("%s: got %v bytes from other nodes, and then %v more; want the object once", o.Key, before, received()-before)
 		}
 		o.Version = "2"
-		a.s3.Put(o, s3test.Meta{})
+		a.S3.Put(o, s3test.Meta{})
 		a.download(local, o)
 	}
 }
@@ -212,11 +212,11 @@ func TestGrowthCostsS3Little(t *testing.T) {
 		c.start(i, "127.0.0.1:0")
 		c.awaitOwners(i + 1)
 	}
-	c.s3.Forget()
+	c.S3.Forget()
 	for n, o := range all {
 		c.read(n%last, o)
 	}
-	if got := len(c.s3.Requests()); got > objects*3/100 {
+	if got := len(c.S3.Requests()); got > objects*3/100 {
 		t.Errorf("S3 got %d requests for %d cached objects, want at most 3 %%", got, objects)
 	}
 }

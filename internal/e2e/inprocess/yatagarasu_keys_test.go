@@ -18,6 +18,7 @@ import (
 	"rookery/internal/origin/s3client"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
 )
@@ -40,29 +41,23 @@ buckets:
 cache: {disk: {cache_dir: %q, max_disk_cache_size_mb: 600}, %s}
 admin: {token: %s} # the only key that is not of the old program
 %s
-`, o.server, c.s3.URL, o.s3, o.bucket, c.dirs[0], o.cache, token, o.rest)
-	c.change = func(cfg *config.Config, _ *run.Options) {
-		file, _, err := config.Parse("old.yaml", []byte(text), func(string) (string, bool) { return "", false })
-		if err != nil {
-			t.Fatalf("%v in %s", err, text)
-		}
-		*cfg = *file
-	}
+`, o.server, c.S3.URL, o.s3, o.bucket, c.Dirs[0], o.cache, token, o.rest)
+	c.change = func(cfg *config.Config, _ *run.Options) { *cfg = *inproc.Config(t, text) }
 	c.startAll()
 	return c
 }
 
 // from requests a path from another loopback address, and returns the status.
 func (c *testCluster) from(address, path string) int {
-	c.t.Helper()
+	c.T.Helper()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 	client := &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}}
-	return web.Do(c.t, client.Do, http.MethodGet, "http://"+c.nodes[0].PublicAddr().String()+path).Status
+	return web.Do(c.T, client.Do, http.MethodGet, "http://"+c.Address(0)+path).Status
 }
 
 // get reads a key and returns the status.
 func (c *testCluster) get(key string) int {
-	c.t.Helper()
+	c.T.Helper()
 	return c.do(0, http.MethodGet, c.target(0, key), nil).Status
 }
 
@@ -144,7 +139,7 @@ func TestOldKeysForClients(t *testing.T) {
 			"observability",
 			old{rest: "observability: {request_logging: {enabled: false}, slow_query: {threshold_ms: 1}}"},
 			func(t *testing.T, c *testCluster) {
-				gate := c.s3.Hold(bucket, "slow", s3test.BeforeHeaders)
+				gate := c.S3.Hold(bucket, "slow", s3test.BeforeHeaders)
 				slow := c.put("slow", 1000, s3test.Meta{})
 				timer := time.AfterFunc(50*time.Millisecond, gate.Open)
 				defer timer.Stop()
@@ -179,16 +174,16 @@ func isStale(stale bool) func(*testing.T, *testCluster) {
 
 // raw sends text and returns the first data that comes back.
 func (c *testCluster) raw(text string) string {
-	c.t.Helper()
-	conn, err := net.Dial("tcp", c.nodes[0].PublicAddr().String())
-	testkit.Must(c.t, err)
+	c.T.Helper()
+	conn, err := net.Dial("tcp", c.Address(0))
+	testkit.Must(c.T, err)
 	defer conn.Close()
 	if _, err := conn.Write([]byte(text)); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	answer := make([]byte, 1000)
 	n, err := conn.Read(answer)
-	testkit.Must(c.t, err)
+	testkit.Must(c.T, err)
 	return string(answer[:n])
 }
 
@@ -204,10 +199,10 @@ func TestOldKeysForS3(t *testing.T) {
 	}{
 		{"region, access_key, secret_key", old{}, func(t *testing.T, c *testCluster) {
 			c.get("o")
-			signedBy(t, c.s3, "b", "AK", "SK", "eu-1")
+			signedBy(t, c.S3, "b", "AK", "SK", "eu-1")
 		}},
 		{"timeout", old{s3: once + "timeout: 1"}, func(t *testing.T, c *testCluster) {
-			c.s3.Everything(&s3test.Stub{Silent: true})
+			c.S3.Everything(&s3test.Stub{Silent: true})
 			start := time.Now()
 			status, took := c.get("o"), time.Since(start)
 			if status != http.StatusGatewayTimeout || took < time.Second || took >= s3client.DefaultTimeout {
@@ -215,14 +210,14 @@ func TestOldKeysForS3(t *testing.T) {
 			}
 		}},
 		{"connection_pool_size", old{s3: "connection_pool_size: 1"}, func(t *testing.T, c *testCluster) {
-			gate := c.s3.Hold(bucket, "o", s3test.BeforeHeaders)
+			gate := c.S3.Hold(bucket, "o", s3test.BeforeHeaders)
 			defer gate.Open()
 			all := make(chan int, 2)
 			go func() { all <- c.get("o") }()
 			<-gate.Reached()
 			go func() { all <- c.get("absent") }()
 			testkit.Until(t, "both wait", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 2 })
-			if n := len(c.s3.Requests()); n != 1 {
+			if n := len(c.S3.Requests()); n != 1 {
 				t.Errorf("%d requests at once", n)
 			}
 			gate.Open()
@@ -231,9 +226,9 @@ func TestOldKeysForS3(t *testing.T) {
 			}
 		}},
 		{"retry", old{s3: "retry: {max_attempts: 4, initial_backoff_ms: 1, max_backoff_ms: 2}"}, func(t *testing.T, c *testCluster) {
-			c.s3.Everything(fails)
+			c.S3.Everything(fails)
 			c.get("o")
-			if n := c.s3.Count(http.MethodGet, bucket, "o"); n != 4 {
+			if n := c.S3.Count(http.MethodGet, bucket, "o"); n != 4 {
 				t.Errorf("%d attempts, want 4", n)
 			}
 		}},
@@ -241,15 +236,15 @@ func TestOldKeysForS3(t *testing.T) {
 			"circuit_breaker", old{
 				s3: once + "circuit_breaker: {failure_threshold: 2, timeout_seconds: 1, half_open_max_requests: 1, success_threshold: 1}",
 			}, func(t *testing.T, c *testCluster) {
-				c.s3.Everything(fails)
+				c.S3.Everything(fails)
 				c.get("o")
 				c.get("another") // failures of a single key do not open the breaker
 				opened := time.Now()
 				c.get("o")
-				if n := c.s3.Count(http.MethodGet, bucket, ""); n != 2 && time.Since(opened) < time.Second {
+				if n := c.S3.Count(http.MethodGet, bucket, ""); n != 2 && time.Since(opened) < time.Second {
 					t.Errorf("S3 received %d requests, the last one while its breaker was open", n)
 				}
-				c.s3.Everything(nil)
+				c.S3.Everything(nil)
 				testkit.Until(t, "S3 is asked again", func() bool { return c.get("o") == http.StatusOK })
 			},
 		},
@@ -297,7 +292,7 @@ func TestOldReplicas(t *testing.T) {
 		s3: "retry: {max_attempts: 1}, replicas: [" + fmt.Sprintf(replica, "third", third.URL, 9) +
 			", " + fmt.Sprintf(replica, "second", second.URL, 2) + "]",
 	})
-	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
+	c.S3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	if status := c.get("o"); status != http.StatusNotFound {
 		t.Errorf("an object that no replica has: %d", status)
 	}
@@ -320,7 +315,7 @@ func TestOldSizesOfTheCache(t *testing.T) {
 		if stats.Disk.CapacityBytes != 600*mib {
 			t.Errorf("the disk's capacity is %d", stats.Disk.CapacityBytes)
 		}
-		if files, err := os.ReadDir(filepath.Join(c.dirs[0], "cache")); err != nil || len(files) == 0 {
+		if files, err := os.ReadDir(filepath.Join(c.Dirs[0], "cache")); err != nil || len(files) == 0 {
 			t.Errorf("%v, %v", files, err)
 		}
 		return stats.Hot.CapacityBytes
@@ -334,7 +329,7 @@ func TestOldSizesOfTheCache(t *testing.T) {
 func TestOldBoundOfRequests(t *testing.T) {
 	c := startOldFile(t, old{server: "max_concurrent_requests: 1"})
 	o := c.put("o", 1000, s3test.Meta{})
-	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
+	gate := c.S3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	defer gate.Open()
 	first := make(chan int)
 	go func() { first <- c.get(o.Key) }()

@@ -20,32 +20,31 @@ import (
 // TestAnOldFileServes starts a node with a complete configuration file of Yatagarasu. It checks
 // public and protected buckets, address filters, rate limits and the audit log.
 func TestAnOldFileServes(t *testing.T) {
-	s3, dir := s3test.Start(t), t.TempDir()
+	transport := &http.Transport{}
+	defer transport.CloseIdleConnections()
+	w := inproc.NewWorld(t, transport.RoundTrip)
 	text := testkit.ReadFile(t, "../../config/testdata/yatagarasu.yaml")
-	audited := filepath.Join(dir, "audit.log")
+	audited := filepath.Join(w.Dir, "audit.log")
 	here := strings.NewReplacer(
-		"http://127.0.0.1:9000", s3.URL, "/var/cache/yatagarasu", dir, "/var/log/yatagarasu/audit.log",
+		"http://127.0.0.1:9000", w.S3.URL, "/var/cache/yatagarasu", w.Dir, "/var/log/yatagarasu/audit.log",
 		audited, "requests_per_second: 50}", "requests_per_second: 6}",
 	).Replace(string(text))
 	secrets := map[string]string{"S3_ACCESS_KEY": "A", "S3_SECRET_KEY": "S", "JWT_SECRET": tokenSecret}
-	cfg, _, err := inproc.Parse(here, func(name string) (string, bool) { v, ok := secrets[name]; return v, ok })
-	testkit.Must(t, err)
-	n := inproc.Start(t, cfg, run.Options{})
+	w.Getenv = func(name string) (string, bool) { v, ok := secrets[name]; return v, ok }
+	w.Listen(func() string { return here }, run.Options{})
 	token := func(role string) string {
 		return web.Token(tokenSecret, web.Claims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()})
 	}
-	transport := &http.Transport{}
-	defer transport.CloseIdleConnections()
 	get := func(path, header, value string) (int, []byte) {
 		var options []web.Option
 		if header != "" {
 			options = append(options, web.Header(header, value))
 		}
-		got := web.Do(t, transport.RoundTrip, http.MethodGet, "http://"+n.PublicAddr().String()+path, options...)
+		got := w.Get(path, options...)
 		return got.Status, got.Body
 	}
 	for _, bucket := range []string{"acme-public", "acme-private"} {
-		s3.Put(pattern.Object{Bucket: bucket, Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
+		w.S3.Put(pattern.Object{Bucket: bucket, Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
 	}
 	for i, c := range []struct {
 		path, header, value string
@@ -79,7 +78,7 @@ func TestAnOldFileServes(t *testing.T) {
 	if status, _ := get("/health", "", ""); !limited || status != 200 {
 		t.Errorf("limited: %v; /health: %d", limited, status)
 	}
-	if err := n.Close(t.Context()); err != nil {
+	if err := w.Node.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
 	var reasons []string

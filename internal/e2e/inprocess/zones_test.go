@@ -7,6 +7,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -17,20 +18,18 @@ func newZones(t *testing.T, spread string) *testCluster {
 		cfg.Node.Zone = "z" + string(cfg.Node.Name[len(cfg.Node.Name)-1]%zones+'0')
 		cfg.Cluster.Spread = spread
 	})
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		c.start(i, "127.0.0.1:0")
 	}
-	for _, n := range c.nodes {
-		testkit.Must(t, n.AwaitReady(t.Context(), zones*each))
-	}
+	inproc.AwaitReady(t, c.Nodes...)
 	return c
 }
 
 // readAll reads an object twice through each node.
 func (c *testCluster) readAll(o pattern.Object) {
-	c.t.Helper()
+	c.T.Helper()
 	for range 2 {
-		for i := range c.nodes {
+		for i := range c.Nodes {
 			c.read(i, o)
 		}
 	}
@@ -38,21 +37,21 @@ func (c *testCluster) readAll(o pattern.Object) {
 
 // expectFetches checks how often S3 has sent each chunk.
 func (c *testCluster) expectFetches(o pattern.Object, want int) {
-	c.t.Helper()
-	chunks := c.s3.Fetches(bucket, o.Key)
+	c.T.Helper()
+	chunks := c.S3.Fetches(bucket, o.Key)
 	if len(chunks) != 3 {
-		c.t.Errorf("%d chunks were fetched", len(chunks))
+		c.T.Errorf("%d chunks were fetched", len(chunks))
 	}
 	for chunk, times := range chunks {
 		if times != want {
-			c.t.Errorf("chunk %d was fetched %d times, want %d", chunk, times, want)
+			c.T.Errorf("chunk %d was fetched %d times, want %d", chunk, times, want)
 		}
 	}
 }
 
 // fromOtherZones returns how many bytes of objects the nodes have read from other zones.
 func (c *testCluster) fromOtherZones() (sum float64) {
-	for i := range c.nodes {
+	for i := range c.Nodes {
 		sum += c.metrics(i)[`rookery_zone_bytes_total{bucket="b"}`]
 	}
 	return sum

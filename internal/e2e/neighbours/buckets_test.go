@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"rookery/internal/testkit/nodes/inproc"
 )
 
 // pair is the bucket of two features, or of one alone.
@@ -96,7 +98,7 @@ func (w *world) allPairs(t *testing.T) (all []*pair) {
 		all = append(all, newPair(t, fmt.Sprintf("b%02d", i), one))
 		for j, other := range features[i+1:] {
 			p := newPair(t, fmt.Sprintf("b%02d-%02d", i, i+1+j), one, other)
-			switch _, err := w.load(p); {
+			switch _, _, err := inproc.Parse(w.configuration(p), inproc.NoEnv); {
 			case slices.Contains(one.excludes, other.name) != (err != nil):
 				t.Errorf("%s: the row's excludes do not agree with the configuration, which says: %v", p.name, err)
 			case err == nil:

@@ -65,7 +65,6 @@ type visit struct {
 	*world
 	t       *testing.T
 	pair    *pair
-	node    string // the address
 	clients []client
 	random  *rand.Rand
 	allowed map[string]facts // by client: what its S3 requests have shown
@@ -76,7 +75,7 @@ func newVisit(t *testing.T, w *world, p *pair) *visit {
 	name := fnv.New64()
 	name.Write([]byte(p.name))
 	return &visit{
-		world: w, t: t, pair: p, node: w.node.PublicAddr().String(), clients: p.clients(),
+		world: w, t: t, pair: p, clients: p.clients(),
 		random: rand.New(rand.NewPCG(*seed, name.Sum64())), allowed: map[string]facts{}, shown: map[string]bool{},
 	}
 }
@@ -127,7 +126,7 @@ func (v *visit) checkEffect(f feature) {
 func (v *visit) learn(c client, ways []way) facts {
 	known := facts{}
 	for _, one := range ways {
-		maps.Copy(known, factsIn(v.send(v.t, v.node, read{way: one, client: c}), one))
+		maps.Copy(known, factsIn(v.send(v.t, v.Address, read{way: one, client: c}), one))
 	}
 	return known
 }
@@ -155,7 +154,7 @@ func (v *visit) readAll(ways []way) {
 		seen := map[string]bool{}
 		for _, turn := range v.random.Perm(2 * len(v.clients)) {
 			q := read{ways[i], v.clients[turn%len(v.clients)], v.preferences()}
-			want := v.send(v.t, v.node, q)
+			want := v.send(v.t, v.Address, q)
 			v.checkFacts(q, factsIn(want, q.way))
 			v.shown[q.target] = v.shown[q.target] || want.Header.Get("Location") != ""
 			for _, c := range v.caches {
@@ -213,7 +212,7 @@ func (v *visit) compare(c *cache, q read, want web.Response, seen map[string]boo
 	if want.Status == http.StatusForbidden || q.client.signsForAWS {
 		without := q
 		without.client = q.client.withoutCredentials()
-		if contentOf(got) == contentOf(v.send(v.t, v.node, without)) {
+		if contentOf(got) == contentOf(v.send(v.t, v.Address, without)) {
 			return
 		}
 	}
@@ -232,7 +231,7 @@ func (v *visit) follow(streams []way) {
 	for _, one := range streams {
 		for _, c := range v.clients {
 			q := read{one, c, http.Header{"Accept": {"text/event-stream"}}}
-			response := v.open(ctx, v.t, v.node, q)
+			response := v.open(ctx, v.t, v.Address, q)
 			defer response.Body.Close()
 			checks = append(checks, func() { v.checkStream(q, response) })
 		}

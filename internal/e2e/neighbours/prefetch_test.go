@@ -16,7 +16,7 @@ func (v *visit) causeGuesses() {
 	sorted := slices.SortedFunc(slices.Values(v.pair.objects), func(a, b stored) int { return strings.Compare(a.path(), b.path()) })
 	for _, one := range expand(v.pair.bucket, sorted[:lead], []string{"?list-type=2", v.pair.features[0].directWays()[0]}) {
 		for _, c := range v.clients {
-			v.send(v.t, v.node, read{way: one, client: c})
+			v.send(v.t, v.Address, read{way: one, client: c})
 		}
 	}
 	if len(v.pair.features) == 1 || v.pair.features[0].hides != "" {
@@ -33,4 +33,4 @@ func (v *visit) checkGuesses() {
 	}
 }
 
-func (v *visit) getsAtS3(o stored) int { return v.s3.Count(http.MethodGet, v.pair.bucket, o.path()) }
+func (v *visit) getsAtS3(o stored) int { return v.S3.Count(http.MethodGet, v.pair.bucket, o.path()) }

@@ -36,7 +36,7 @@ func (q read) String() string {
 // open sends a read to a node or a cache. The caller closes the response's body.
 func (w *world) open(ctx context.Context, t *testing.T, address string, q read) *http.Response {
 	t.Helper()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+q.target, nil)
+	r, err := web.NewRequest(ctx, http.MethodGet, "http://"+host+q.target)
 	if err == nil {
 		err = q.client.prepare(w, r)
 	}

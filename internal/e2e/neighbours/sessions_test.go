@@ -54,7 +54,7 @@ func withSession(name string, open opener, sign func(w *world, s sigtest.Signer,
 	var err error
 	return client{name: name, signsForAWS: true, prepare: func(w *world, r *http.Request) error {
 		once.Do(func() {
-			s, err = open(context.WithoutCancel(r.Context()), w.node.PublicAddr().String())
+			s, err = open(context.WithoutCancel(r.Context()), w.Address)
 			s.Region = region
 		})
 		if err == nil {

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
@@ -25,57 +24,50 @@ import (
 func TestMain(m *testing.M) { inproc.Main(m) }
 
 const (
-	secret = "0123456789abcdef0123456789abcdef"
+	secret = inproc.Secret
 	region = "eu-central-1"
 	host   = "cache.test"
 )
 
 // world is a node with the buckets of all pairs, the servers that it calls, and the caches in front of it.
 type world struct {
-	dir          string
+	*inproc.World
 	started      time.Time
 	servers      *strings.Replacer // puts the servers' addresses into a configuration
 	certificates map[string]string // the values of Client-Cert, by name
-	s3           *s3test.Server
-	node         *run.Node
 	caches       []*cache
 	pairs        []*pair
 }
 
 func start(t *testing.T) *world {
 	t.Helper()
-	w := &world{dir: t.TempDir(), started: time.Now(), s3: s3test.Start(t)}
+	w := &world{World: inproc.NewWorld(t, transport.RoundTrip), started: time.Now()}
 	serve := func(h http.HandlerFunc) string { return web.Serve(t, h).URL }
 	w.servers = strings.NewReplacer(
-		"STORE", serve(checkingKeys(w.s3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
+		"STORE", serve(checkingKeys(w.S3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
 	ca := certtest.NewCA(t, "clients")
 	w.certificates = map[string]string{"staff": ca.Issue(t, "staff").Field(), "ann": ca.Issue(t, "ann").Field()}
-	testkit.Must(t, os.WriteFile(filepath.Join(w.dir, "ca.pem"), certtest.PEM(ca), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(w.Dir, "ca.pem"), certtest.PEM(ca), 0o600))
 	w.pairs = w.allPairs(t)
 	for _, p := range w.pairs {
-		putObjects(w.s3, p.bucket, p.objects)
+		putObjects(w.S3, p.bucket, p.objects)
 	}
-	cfg, err := w.load(w.pairs...)
-	testkit.Must(t, err)
-	w.node = inproc.Start(t, cfg, run.Options{})
+	w.Start(func() string { return w.configuration(w.pairs...) }, run.Options{})
 	t.Cleanup(transport.CloseIdleConnections)
-	inproc.AwaitReady(t, w.node)
-	w.caches = startCaches(t, w.node.PublicAddr().String())
+	w.caches = startCaches(t, w.Address)
 	return w
 }
 
-// load parses the configuration of a node with the buckets of some pairs.
-func (w *world) load(pairs ...*pair) (*config.Config, error) {
-	file := fmt.Sprintf(`
+// configuration returns the configuration of a node with the buckets of some pairs.
+func (w *world) configuration(pairs ...*pair) string {
+	return fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, drain: 0s, trusted_proxies: [127.0.0.1], client_cert_header: true, tls: {client_ca: %q}}
 admin: {address: 127.0.0.1, token: %s}
 cache: {memory: 256MiB, disk: 2GiB}
 log: {access: false}
 buckets: %s
-`, filepath.Join(w.dir, "data"), filepath.Join(w.dir, "ca.pem"), secret, w.servers.Replace(bucketsOf(pairs)))
-	cfg, _, err := inproc.Parse(file+sessionSections, inproc.NoEnv)
-	return cfg, err
+`, filepath.Join(w.Dir, "data"), filepath.Join(w.Dir, "ca.pem"), secret, w.servers.Replace(bucketsOf(pairs))) + sessionSections
 }
 
 // checkingKeys is an S3 at which the key GUEST may read only the folder "open".
@@ -113,6 +105,5 @@ func decide(w http.ResponseWriter, r *http.Request) {
 func (w *world) purge(t *testing.T, bucket string, keys []string) {
 	t.Helper()
 	order := fmt.Sprintf(`{"bucket": %q, "keys": ["%s"], "wait": "1m"}`, bucket, strings.Join(keys, `", "`))
-	web.Do(t, transport.RoundTrip, http.MethodPost, "http://"+w.node.AdminAddr().String()+"/admin/cache/purge",
-		web.Body(order), web.Bearer(secret)).RequireStatus(http.StatusOK)
+	web.Do(t, w.Via, http.MethodPost, w.AdminURL+"/admin/cache/purge", web.Body(order), web.Bearer(secret)).RequireStatus(http.StatusOK)
 }

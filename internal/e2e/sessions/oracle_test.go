@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/testkit/stores"
 	"rookery/internal/testkit/web"
@@ -137,14 +138,15 @@ func (p *probe) isAllowedAtMinIO(to *node, s sigtest.Signer, name, prefix string
 // TestRealPoliciesDecideAsAtMinIO sends 10,000 requests with a session of MinIO, and with one of a node before it.
 func TestRealPoliciesDecideAsAtMinIO(t *testing.T) {
 	root := sigtest.Signer{AccessKey: "root", Secret: "the-secret-of-root"}
-	minio := new(node)
-	minio.connect(t, stores.Start(t, stores.Options{
+	minio := &node{World: inproc.NewWorldWithoutS3(t, transport.RoundTrip)}
+	minio.Address = stores.Start(t, stores.Options{
 		Program: stores.MinIO, Tools: os.Getenv("ROOKERY_SESSIONS_TOOLS"), AccessKey: root.AccessKey, SecretKey: root.Secret,
-	}))
+	})
+	minio.URL = "http://" + minio.Address
 	testkit.Until(t, "MinIO has the bucket", func() bool { return minio.Do("PUT", "/lake", root.Sign).Status == 200 })
 	n := start(t, settings{keys: oldKey, bucket: ownFolder, more: fmt.Sprintf(
 		"  - {name: lake, writes: true, passthrough: list, %s,\n     s3: {bucket: lake, region: us-east-1, endpoint: %q, "+
-			"access_key: %s, secret_key: %s}}\n", ofCatalog, "http://"+minio.address, root.AccessKey, root.Secret)})
+			"access_key: %s, secret_key: %s}}\n", ofCatalog, minio.URL, root.AccessKey, root.Secret)})
 	random, allowed, differences := rand.New(rand.NewPCG(1, 2)), 0, map[string]int{}
 	const policies, requests = 100, 100
 	for i := range policies {

@@ -55,7 +55,7 @@ func TestSDKsRenewTheirSessions(t *testing.T) {
 	} {
 		t.Run(c.name+"/"+c.route, func(t *testing.T) {
 			n := start(t, usual())
-			file := filepath.Join(n.dir, "token")
+			file := filepath.Join(n.Dir, "token")
 			testkit.Must(t, os.WriteFile(file, []byte(token(t, "ann")), 0o600))
 			read := c.start(t, environment(n, c.route, shortening(n, c.left), file))
 			if ann, bob := read("ann/a"), read("bob/a"); ann != "ann/a" || bob == "bob/a" {
@@ -77,9 +77,9 @@ func TestSDKsKeepTheirSessions(t *testing.T) {
 	for name, client := range map[string]sdk{"go": goSDK, "boto3": python("boto3"), "pyarrow": python("pyarrow")} {
 		t.Run(name, func(t *testing.T) {
 			n := start(t, usual())
-			file := filepath.Join(n.dir, "token")
+			file := filepath.Join(n.Dir, "token")
 			testkit.Must(t, os.WriteFile(file, []byte(token(t, "ann", "exp", time.Now().Add(10*time.Minute).Unix())), 0o600))
-			read := client(t, environment(n, "credentials", "http://"+n.address, file))
+			read := client(t, environment(n, "credentials", n.URL, file))
 			read("ann/a")
 			first := n.exchanges("credentials", "issued")
 			for range 20 {
@@ -97,7 +97,7 @@ func TestSDKsKeepTheirSessions(t *testing.T) {
 // shortening returns the URL of a front before the node, which reports that each session ends after left.
 func shortening(n *node, left time.Duration) string {
 	expiration := regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.address})
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Address})
 	proxy.Transport = transport
 	proxy.ModifyResponse = func(r *http.Response) error {
 		defer r.Body.Close()
@@ -111,11 +111,11 @@ func shortening(n *node, left time.Duration) string {
 // environment returns the variables of docs/features/sessions.md for a route, or for its named profile.
 func environment(n *node, route, issuer, tokenFile string) []string {
 	const role = "arn:aws:iam::000000000000:role/rookery"
-	config := filepath.Join(n.dir, "aws-config")
+	config := filepath.Join(n.Dir, "aws-config")
 	env := []string{
-		"AWS_EC2_METADATA_DISABLED=true", "AWS_REGION=us-east-1", "AWS_DEFAULT_REGION=us-east-1", "HOME=" + n.dir,
-		"AWS_CONFIG_FILE=" + config, "AWS_SHARED_CREDENTIALS_FILE=" + filepath.Join(n.dir, "none"),
-		"AWS_ENDPOINT_URL_S3=http://" + n.address,
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_REGION=us-east-1", "AWS_DEFAULT_REGION=us-east-1", "HOME=" + n.Dir,
+		"AWS_CONFIG_FILE=" + config, "AWS_SHARED_CREDENTIALS_FILE=" + filepath.Join(n.Dir, "none"),
+		"AWS_ENDPOINT_URL_S3=" + n.URL,
 	}
 	switch route {
 	case "sts":
@@ -127,7 +127,7 @@ func environment(n *node, route, issuer, tokenFile string) []string {
 			"services = rookery\n[services rookery]\nsts =\n  endpoint_url = %s\n", role, tokenFile, issuer+sts), 0o600))
 		return append(env, "AWS_PROFILE=rookery")
 	case "process":
-		script := filepath.Join(n.dir, "rookery-credentials")
+		script := filepath.Join(n.Dir, "rookery-credentials")
 		text := fmt.Appendf(nil, "#!/bin/sh\nsed 's/^/Authorization: /' %s | curl -fsS -H @- %s\n", tokenFile, issuer+credentials)
 		testkit.Must(n.T, os.WriteFile(script, text, 0o700), os.WriteFile(config, []byte("[default]\ncredential_process = "+script), 0o600))
 		return append(env, "PATH="+os.Getenv("PATH"))

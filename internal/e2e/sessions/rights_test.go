@@ -32,11 +32,11 @@ func TestWarmReadsCostS3Nothing(t *testing.T) {
 	const reads = 1000
 	cost := func(n *node, sign func(*http.Request)) int {
 		n.Get("/ml/ann/a", sign).StatusIs(200).BodyContains("ann/a")
-		n.s3.Forget()
+		n.S3.Forget()
 		for i := range reads { // SDKs sign an id for each request
 			n.Get("/ml/ann/a", web.AddHeader("Amz-Sdk-Invocation-Id", strconv.Itoa(i)), sign).StatusIs(200).BodyContains("ann/a")
 		}
-		return len(n.s3.Requests())
+		return len(n.S3.Requests())
 	}
 	n := start(t, settings{keys: oldKey, bucket: ownFolder})
 	withSession := cost(n, n.session("ann").Sign)

@@ -68,7 +68,7 @@ var annsTable = policyOf(allow("GetObject PutObject DeleteObject", "ml/ann/*"), 
 
 func (n *node) assume(key sigtest.Signer, policy string) sigtest.Signer {
 	n.T.Helper()
-	s, err := key.AssumeRole(n.T.Context(), n.address, policy)
+	s, err := key.AssumeRole(n.T.Context(), n.Address, policy)
 	testkit.Must(n.T, err)
 	return s
 }
@@ -121,7 +121,7 @@ func TestASessionNeverHasMoreThanItsKey(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ofCatalog})
 	sameName := sigtest.Signer{AccessKey: catalog.AccessKey, Secret: "the-secret-of-another-team"}
 	other := fmt.Sprintf("  - {name: other, s3: {bucket: ml, region: us-east-1, endpoint: %q, anonymous: true}, %s}\n",
-		n.s3.URL, withKey(sameName, "read", ""))
+		n.S3.URL, withKey(sameName, "read", ""))
 	for _, policy := range []string{"", policyOf(allow("*", "*"))} {
 		n.reload(settings{keys: oldKey, bucket: ofCatalog, more: other})
 		s, ofOther := n.assume(catalog, policy), n.assume(sameName, policy)
@@ -149,7 +149,7 @@ func TestABucketWithoutTokensRefusesTheirSessions(t *testing.T) {
 
 func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ofCatalog + ", writes: true, passthrough: all, events: true, images: {enabled: true}"})
-	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
+	n.S3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
 	s, tagger := n.assume(catalog, annsTable), n.assume(catalog, policyOf(allow("GetObjectTagging ListBucketMultipartUploads", "ml*")))
 	deleting := func(entries string) string {
 		return "<Delete><Object><Key>ann/b</Key></Object>" + entries + "</Delete>"
@@ -159,7 +159,7 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 		n.Get("/ml/ann/missing", sign).StatusIs(404).BodyContains("NoSuchKey")
 		n.Get("/ml?list-type=2&prefix=ann/", sign).StatusIs(200).BodyContains("ann/a")
 		n.Do("PUT", "/ml/ann/b", web.Body("b"), sign).StatusIs(200)
-		n.s3.Forget()
+		n.S3.Forget()
 		for _, target := range []string{
 			"/ml/bob/a", "/ml/bob/a?w=10", "/ml/ann/../bob/a", "/ml/ann/..%5Cbob/a", "/ml/ann/a?versionId=1", "/ml/ann/a?tagging",
 			"/ml/ann/a?acl", "/ml?list-type=2", "/ml?prefix=ann", "/ml?prefix=ann/../", "/ml?versions&prefix=ann/", "/ml?uploads",
@@ -185,7 +185,7 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 			}
 			n.Do(c.method, c.target, web.Body(c.body), header, sign).StatusIs(403).BodyContains("policy")
 		}
-		if got := n.s3.Requests(); len(got) > 0 {
+		if got := n.S3.Requests(); len(got) > 0 {
 			t.Errorf("S3 got %v, want none of the refused requests", got)
 		}
 	}
@@ -194,9 +194,9 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 			t.Errorf("%s: got %.200q, want tags or a refusal", target, got.Text())
 		}
 	}
-	n.s3.Forget()
-	if n.Get("/ml?uploads&events", tagger.Sign); len(n.s3.Requests()) != 1 || !strings.Contains(n.s3.Requests()[0].Target, "uploads") {
-		t.Errorf("S3 got %v, want a list of uploads in place of a stream", n.s3.Requests())
+	n.S3.Forget()
+	if n.Get("/ml?uploads&events", tagger.Sign); len(n.S3.Requests()) != 1 || !strings.Contains(n.S3.Requests()[0].Target, "uploads") {
+		t.Errorf("S3 got %v, want a list of uploads in place of a stream", n.S3.Requests())
 	}
 }
 
@@ -222,8 +222,8 @@ func TestASessionCountsAsItsKeyAndShowsItsName(t *testing.T) {
 	n.Get("/ml?list-type=2&prefix=ann/", s.Sign).StatusIs(200).BodyContains("ann/a")
 	n.Get("/ml/ann/a", catalog.Sign).StatusIs(429).BodyContains("SlowDown")
 	testkit.Until(t, "the logs have the key and the session's name", func() bool {
-		audit, _ := os.ReadFile(filepath.Join(n.dir, "audit")) // it may not exist yet
+		audit, _ := os.ReadFile(filepath.Join(n.Dir, "audit")) // it may not exist yet
 		return strings.Contains(string(audit), `"subject":"catalog","session":"engine","reason":"session_policy"`) &&
-			strings.Contains(n.log.String(), `"client":"catalog","session":"engine"`)
+			strings.Contains(n.Log.String(), `"client":"catalog","session":"engine"`)
 	})
 }

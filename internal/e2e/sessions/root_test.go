@@ -48,7 +48,7 @@ func TestOtherRequestsToTheRootStayAsTheyAre(t *testing.T) {
 	)
 	on, off := start(t, usual()), start(t, usual())
 	for _, n := range []*node{on, off} {
-		n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
+		n.S3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
 	}
 	for _, more := range []string{"", ", writes: true", ", path_prefix: /", ", path_prefix: /, writes: true, graphql: {enabled: true}"} {
 		on.reload(settings{keys: oldKey, bucket: tokens + more, server: ", domain: cache.test"})

@@ -136,7 +136,7 @@ func TestTokensAndSecretsReachNoLog(t *testing.T) {
 	s.bucket += ", audit: reads, writes: true"
 	s.more = fmt.Sprintf("log: {slow: 1ms}\nobservability: {tracing: {enabled: true, endpoint: %q, sampling_ratio: 1}}", collector.URL)
 	n, jwt, refused := start(t, s), token(t, "ann", "role", "editor"), token(t, "ann", "aud", "other")
-	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
+	n.S3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
 	session := signerIn(n.Do(http.MethodPost, sts+"?"+assume+jwt).StatusIs(200))
 	n.Get(credentials, web.AddHeader("Authorization", jwt)).StatusIs(200)
 	forged := session
@@ -149,14 +149,14 @@ func TestTokensAndSecretsReachNoLog(t *testing.T) {
 		n.Get("/ml?list-type=2&prefix=ann/", sign).StatusIs(200).BodyContains("ann/a")
 		n.Do(http.MethodPut, "/ml/ann/new", web.Body("text"), sign).StatusIs(200)
 	}
-	testkit.Must(t, n.Close(t.Context()))
-	audit := testkit.ReadFile(t, filepath.Join(n.dir, "audit"))
+	testkit.Must(t, n.Node.Close(t.Context()))
+	audit := testkit.ReadFile(t, filepath.Join(n.Dir, "audit"))
 	atS3 := ""
-	for _, r := range n.s3.Requests() {
+	for _, r := range n.S3.Requests() {
 		atS3 += fmt.Sprintln(r.Target, r.Header)
 	}
 	for name, c := range map[string]struct{ text, has string }{
-		"the log": {n.log.String(), sts}, "traces": {traces.String(), sts}, "errors": {errors, "InvalidIdentityToken"},
+		"the log": {n.Log.String(), sts}, "traces": {traces.String(), sts}, "errors": {errors, "InvalidIdentityToken"},
 		"the audit log": {string(audit), sts}, "requests to S3": {atS3, "ann/new"},
 	} {
 		if !strings.Contains(c.text, c.has) {

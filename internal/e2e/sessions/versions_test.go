@@ -18,11 +18,11 @@ const versioned = `auth: {enabled: true, public: true, sessions: true, jwt: {wri
 
 func startVersioned(t *testing.T, bucket string) *node {
 	n := start(t, settings{keys: oldKey, bucket: bucket})
-	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
+	n.S3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
 	for _, version := range []string{"null", "v2"} {
 		text := "version " + version
 		doc := pattern.Object{Bucket: "ml", Key: "doc", Version: version, Size: int64(len(text))}
-		n.s3.Put(doc, s3test.Meta{VersionID: version, Text: text})
+		n.S3.Put(doc, s3test.Meta{VersionID: version, Text: text})
 	}
 	return n
 }
@@ -35,7 +35,7 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 		n.reload(settings{keys: oldKey, bucket: bucket + ", anonymous_versions: false"})
 		n.Get("/ml/doc").StatusIs(200).BodyContains("version v2")
 		n.Get("/ml?list-type=2").StatusIs(200).BodyContains("doc")
-		n.s3.Forget()
+		n.S3.Forget()
 		for _, request := range []string{
 			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?version%49d=v2", "GET /doc?partNumber=1&versionId=null",
 			"GET /doc?tagging&versionId=null", "GET /doc?attributes&versionId=null", "GET /doc?acl&versionId=null",
@@ -49,7 +49,7 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.Status, other.Status)
 			}
 		}
-		if got := n.s3.Requests(); len(got) > 0 {
+		if got := n.S3.Requests(); len(got) > 0 {
 			t.Errorf("S3 got %s, want no request", got[0].Target)
 		}
 	}
@@ -57,7 +57,7 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 
 func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
 	n := startVersioned(t, versioned)
-	open := "  - {name: open, anonymous_versions: false, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.s3.URL + "}}"
+	open := "  - {name: open, anonymous_versions: false, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.S3.URL + "}}"
 	n.reload(settings{keys: oldKey, bucket: versioned + ", anonymous_versions: false", more: open})
 	ann := n.session("ann")
 	n.Get("/ml/doc?versionId=null", ann.Sign).StatusIs(200).BodyContains("version null")

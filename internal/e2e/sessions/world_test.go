@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/VictoriaMetrics/metrics"
-
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/run"
@@ -45,37 +43,25 @@ func usual() settings { return settings{keys: oldKey, bucket: ownFolder} }
 
 // node is a node in this process, with all that it has logged.
 type node struct {
-	*run.Node
-	web.Client
-	s3       *s3test.Server
-	dir      string
-	address  string
-	metrics  *metrics.Set
-	log      testkit.Log
+	*inproc.World
 	settings settings
 }
 
 // start starts a node, and an S3 with the objects ann/a and bob/a.
 func start(t *testing.T, s settings) *node {
 	t.Helper()
-	n := &node{s3: s3test.Start(t), dir: t.TempDir(), metrics: metrics.NewSet(), settings: s}
+	n := &node{World: inproc.NewWorld(t, transport.RoundTrip), settings: s}
 	for _, name := range []string{"ann/a", "bob/a"} {
-		n.s3.Put(pattern.Object{Bucket: "ml", Key: name, Version: "1", Size: int64(len(name))}, s3test.Meta{Text: name})
+		n.S3.Put(pattern.Object{Bucket: "ml", Key: name, Version: "1", Size: int64(len(name))}, s3test.Meta{Text: name})
 	}
-	log := slog.New(slog.NewJSONHandler(&n.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	n.Node = inproc.Start(t, nil, run.Options{Load: n.load, Log: log, Metrics: n.metrics, FileInterval: 10 * time.Millisecond})
-	inproc.AwaitReady(t, n.Node)
-	n.connect(t, n.PublicAddr().String())
+	log := slog.New(slog.NewJSONHandler(&n.Log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	n.Start(nil, run.Options{Load: n.load, Log: log, FileInterval: 10 * time.Millisecond})
 	return n
 }
 
-// connect directs the node's client to an address.
-func (n *node) connect(t *testing.T, address string) {
-	n.address, n.Client = address, web.Client{T: t, Via: transport.RoundTrip, URL: "http://" + address}
-}
-
+// load reads the configuration from a file, because only then are the files with secrets read too.
 func (n *node) load() (*config.Config, []config.Warning, error) {
-	s, path := n.settings, filepath.Join(n.dir, "rookery.yaml")
+	s, path := n.settings, filepath.Join(n.Dir, "rookery.yaml")
 	if s.keys != "" {
 		s.more += "\nsessions: {keys: [" + s.keys + "]}"
 	}
@@ -88,7 +74,7 @@ audit_log: {enabled: true, file: {path: %q}}
 jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}
 buckets:
   - {name: ml, s3: {bucket: ml, region: us-east-1, endpoint: %q, access_key: NODE, secret_key: node}, %s}
-%s`, filepath.Join(n.dir, "data"), s.server, filepath.Join(n.dir, "audit"), authtest.Secret, n.s3.URL, s.bucket, s.more)
+%s`, filepath.Join(n.Dir, "data"), s.server, filepath.Join(n.Dir, "audit"), authtest.Secret, n.S3.URL, s.bucket, s.more)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return nil, nil, err
 	}
@@ -102,7 +88,7 @@ buckets:
 func (n *node) reload(s settings) {
 	n.T.Helper()
 	n.settings = s
-	testkit.Must(n.T, n.Reload(n.T.Context()))
+	n.Reload()
 }
 
 func token(t *testing.T, subject string, changes ...any) string {
@@ -112,13 +98,13 @@ func token(t *testing.T, subject string, changes ...any) string {
 
 func (n *node) session(subject string, changes ...any) sigtest.Signer {
 	n.T.Helper()
-	s, err := sigtest.Session(n.T.Context(), n.address, token(n.T, subject, changes...))
+	s, err := sigtest.Session(n.T.Context(), n.Address, token(n.T, subject, changes...))
 	testkit.Must(n.T, err)
 	return s
 }
 
 func (n *node) exchanges(route, outcome string) uint64 {
-	return n.metrics.GetOrCreateCounter(fmt.Sprintf("rookery_session_exchanges_total{route=%q,outcome=%q}", route, outcome)).Get()
+	return n.Count(fmt.Sprintf("rookery_session_exchanges_total{route=%q,outcome=%q}", route, outcome))
 }
 
 var transport = &http.Transport{DisableCompression: true}

@@ -64,8 +64,8 @@ func (w *world) put(path string, body []byte, meta ...s3test.Meta) {
 
 func (w *world) purge(bucket string) {
 	w.T.Helper()
-	w.Do(http.MethodPost, "http://"+w.Node.AdminAddr().String()+"/admin/cache/purge", web.Body(fmt.Sprintf(`{"bucket": %q}`, bucket)),
-		web.Header("Content-Type", "application/json"), web.Bearer(secret)).RequireStatus(200)
+	w.Admin(http.MethodPost, "/admin/cache/purge", web.Body(fmt.Sprintf(`{"bucket": %q}`, bucket)),
+		web.Header("Content-Type", "application/json")).RequireStatus(200)
 }
 
 // jobs returns the number of jobs of a kind with an outcome.

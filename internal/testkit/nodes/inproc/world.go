@@ -27,22 +27,30 @@ func Main(m *testing.M) {
 // World is one node in the test's process, its S3, and a client of the node.
 type World struct {
 	web.Client
-	S3      *s3test.Server
-	Dir     string // a temporary folder; the node's data is in its folder "data"
-	Metrics *metrics.Set
-	Log     testkit.Log // for the options of Start, if the test reads the log
+	S3  *s3test.Server // nil in a world without S3
+	Dir string         // a temporary folder; the node's data is in its folder "data"
+	Log testkit.Log    // for the options of Start, if the test reads the log
 	// Getenv supplies the variables in the configuration. By default there are none.
 	Getenv func(string) (string, bool)
 
-	Node    *run.Node // nil before Start or Listen
-	Address string    // where the node listens for clients
+	// Start and Listen set these fields.
+	Node     *run.Node
+	Metrics  *metrics.Set
+	Address  string // where the node listens for clients
+	AdminURL string // the scheme and host of its listener for operators
 }
 
 // NewWorld starts S3, but no node yet. The client sends its requests through via.
 func NewWorld(t *testing.T, via web.Via) *World {
 	t.Helper()
-	client := web.Client{T: t, Via: via}
-	return &World{Client: client, S3: s3test.Start(t), Dir: t.TempDir(), Metrics: metrics.NewSet(), Getenv: NoEnv}
+	w := NewWorldWithoutS3(t, via)
+	w.S3 = s3test.Start(t)
+	return w
+}
+
+// NewWorldWithoutS3 is NewWorld for a node with another origin. It opens no socket, so it works in a synctest bubble.
+func NewWorldWithoutS3(t *testing.T, via web.Via) *World {
+	return &World{Client: web.Client{T: t, Via: via}, Dir: t.TempDir(), Getenv: NoEnv}
 }
 
 // Config returns the text of a usual configuration, which trusts a proxy on loopback. server and admin are further
@@ -68,8 +76,8 @@ func Bucket(name string, keys ...string) string {
 	return fmt.Sprintf("\n  - {name: %s, s3: {S3, bucket: %s}, %s}", name, name, strings.Join(keys, ", "))
 }
 
-// Start starts the node, and waits until it is ready. text returns its configuration, also for each reload. The world
-// sets o.Load and o.Metrics.
+// Start starts the node, and waits until it is ready. text returns its configuration, also for each reload. It is nil
+// if the caller sets o.Load instead. The world sets o.Metrics. Start may be called again after the node is closed.
 func (w *World) Start(text func() string, o run.Options) {
 	w.T.Helper()
 	w.Listen(text, o)
@@ -79,11 +87,20 @@ func (w *World) Start(text func() string, o run.Options) {
 // Listen is Start, but does not wait until the node is ready.
 func (w *World) Listen(text func() string, o run.Options) {
 	w.T.Helper()
+	w.Metrics = metrics.NewSet()
 	o.Metrics = w.Metrics
-	o.Load = func() (*config.Config, []config.Warning, error) { return Parse(text(), w.Getenv) }
+	if text != nil {
+		o.Load = func() (*config.Config, []config.Warning, error) { return Parse(text(), w.Getenv) }
+	}
 	w.Node = Start(w.T, nil, o)
 	w.Address = w.Node.PublicAddr().String()
-	w.URL = "http://" + w.Address
+	w.URL, w.AdminURL = "http://"+w.Address, "http://"+w.Node.AdminAddr().String()
+}
+
+// Admin sends a request to the listener for operators, with Secret as its token.
+func (w *World) Admin(method, path string, options ...web.Option) web.Response {
+	w.T.Helper()
+	return w.Do(method, w.AdminURL+path, web.Bearer(Secret), web.All(options...))
 }
 
 // Reload makes the node read its configuration again, which must succeed.
