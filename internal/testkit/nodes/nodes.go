@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -106,7 +107,11 @@ func Start(ctx context.Context, o Options) ([]*Process, error) {
 	for i, n := range planned {
 		text := n.config(o)
 		if o.Nodes > 1 {
-			text += n.clusterConfig(o, planned[0].gossip, base64.StdEncoding.EncodeToString(key))
+			seeds := planned[:1]
+			if i == 0 {
+				seeds = planned[:2] // after a restart with an empty disk, the first node must find the others too
+			}
+			text += n.clusterConfig(o, seeds, base64.StdEncoding.EncodeToString(key))
 		}
 		n.options, n.program = o, program
 		if err := os.WriteFile(n.ConfigFile(), []byte(text), 0o600); err != nil {
@@ -205,13 +210,17 @@ buckets:
 		o.MemoryMiB, o.DiskMiB, o.Cache, log, o.Buckets)
 }
 
-func (n *Process) clusterConfig(o Options, first, key string) string {
+func (n *Process) clusterConfig(o Options, seeds []*Process, key string) string {
+	var join []string
+	for _, seed := range seeds {
+		join = append(join, strconv.Quote(seed.gossip))
+	}
 	owners, keys := o.Nodes-o.Weightless, o.Cluster
 	if n.index >= owners {
 		keys = "weight: 0, voter: false, " + keys
 	}
-	return fmt.Sprintf("cluster: {bind: %q, peer_bind: %q, join: [%q], gossip_key: %q, expect: %d, %s}\n",
-		n.gossip, n.peer, first, key, owners, keys)
+	return fmt.Sprintf("cluster: {bind: %q, peer_bind: %q, join: [%s], gossip_key: %q, expect: %d, %s}\n",
+		n.gossip, n.peer, strings.Join(join, ", "), key, owners, keys)
 }
 
 // ConfigFile returns the path of the node's configuration.
