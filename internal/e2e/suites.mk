@@ -33,6 +33,7 @@ test-real: setup = .ci/stores
 test-real: env = ROOKERY_REAL_ORIGINS=$(TOOLS) ROOKERY_ACCESS=$(PROGRAM)
 test-real: suite = ./internal/origin/... ./admin ./internal/e2e/inprocess ./internal/e2e/access
 test-real: flags = -run Real
+test-real: limit = 20m
 
 SUITES += test-clients
 test-clients: build ## Test with aws-cli, boto3, rclone, s3cmd, mc, restic, docker-registry, the Go and JavaScript SDKs
