@@ -112,8 +112,8 @@ func (h *herd) wantAtMost(took []time.Duration, most time.Duration, copies float
 			h.t.Errorf("%s has sent the file %.2f times, want at most %g", host.Name, got, copies)
 		}
 	}
-	if got := h.log.counts["read: GET HIT"] + h.log.counts["read: GET MISS"]; got < len(took) {
-		h.t.Errorf("got %d reads with a body, want at least %d: %v", got, len(took), h.log.counts)
+	if got := h.served(); got < len(took) {
+		h.t.Errorf("got %d reads with a body, want at least %d: %v", got, len(took), h.log.counted())
 	}
 }
 
@@ -343,7 +343,7 @@ func TestAHealthyHerdDropsNobody(t *testing.T) {
 		inHerd(t, equalWeights(), func(h *herd) {
 			h.load(1, func(reader int, x *read) { x.rate = rate + rate*int64(reader)/8 })
 			h.countTrees()
-			if got := h.log.counts[treeLine+"parents left"]; got != 0 {
+			if got := h.log.counted()[treeLine+"parents left"]; got != 0 {
 				h.t.Errorf("with clients of %d bytes a second, %d referrals failed, want none", rate, got)
 			}
 		})

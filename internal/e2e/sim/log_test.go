@@ -41,6 +41,13 @@ func (l *eventLog) countMany(what string, n int) {
 	l.counts[what] += n
 }
 
+// counted returns the counts so far. Nodes go on counting in the background.
+func (l *eventLog) counted() tally {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.counts)
+}
+
 // history returns the last events that concern an object, up to a time.
 func (l *eventLog) history(subject string, until time.Time) string {
 	l.mu.Lock()

@@ -48,9 +48,8 @@ func (w *world) readAll(p *process, files ...*file) (longest time.Duration) {
 
 // served returns how many GETs have had their whole body.
 func (w *world) served() int {
-	w.log.mu.Lock()
-	defer w.log.mu.Unlock()
-	return w.log.counts["read: GET HIT"] + w.log.counts["read: GET MISS"]
+	counts := w.log.counted()
+	return counts["read: GET HIT"] + counts["read: GET MISS"]
 }
 
 func requestsFor(files []*file) (count int) {
@@ -191,7 +190,7 @@ func TestSuccessorsRefreshForAnOwnerWithoutS3(t *testing.T) {
 			before := w.served()
 			w.readAll(nodes[i], f)
 			if w.served() == before {
-				w.t.Errorf("the second read at %s is no hit, want the object revalidated: %v", nodes[i].Name, w.log.counts)
+				w.t.Errorf("the second read at %s is no hit, want the object revalidated: %v", nodes[i].Name, w.log.counted())
 			}
 		}
 	})
@@ -231,7 +230,7 @@ func TestOnlyTheOwnerAsksAnS3ThatIsDownForAll(t *testing.T) {
 			reads.Wait()
 			w.outage.Store(nil)
 			time.Sleep(time.Minute)
-			if got, want := requestsFor(files), w.log.counts["S3: down for "+owner.Name]; got != want || want == 0 {
+			if got, want := requestsFor(files), w.log.counted()["S3: down for "+owner.Name]; got != want || want == 0 {
 				w.t.Errorf("%s: S3 got %d requests for objects, want only the %d of their owner", name, got, want)
 			}
 		})

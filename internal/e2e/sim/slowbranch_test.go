@@ -55,7 +55,7 @@ func TestNobodyLeavesAnEvenlySlowTree(t *testing.T) {
 					}
 					h.wantAtMost(h.load(1, nil), 30*time.Second, 2.1)
 					h.countTrees()
-					if got := h.log.counts[treeLine+"parents left"]; got != 0 {
+					if got := h.log.counted()[treeLine+"parents left"]; got != 0 {
 						t.Errorf("%d referrals failed, want none", got)
 					}
 				})

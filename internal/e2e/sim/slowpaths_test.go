@@ -130,11 +130,7 @@ func TestPathsAreProbedOnlyWhileTheResultMatters(t *testing.T) {
 		"an idle cluster":   {weights: []float64{1, 1, 1}, delay: time.Second, after: time.Minute},
 	} {
 		inFixedWorld(t, c.weights, func(w *world) {
-			probes := func() int {
-				w.log.mu.Lock()
-				defer w.log.mu.Unlock()
-				return w.log.counts["S3: a probe"]
-			}
+			probes := func() int { return w.log.counted()["S3: a probe"] }
 			for _, p := range w.processes() {
 				p.s3Delay.Store(int64(c.delay))
 			}

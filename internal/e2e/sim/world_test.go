@@ -67,7 +67,7 @@ func simulate(t *testing.T, p plan) tally {
 		w.closeDuringARead()
 	}
 	w.log.count("schedule: " + p.weather.String())
-	return w.log.counts
+	return w.log.counted()
 }
 
 func (w *world) openS3() {
