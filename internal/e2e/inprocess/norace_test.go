@@ -7,3 +7,6 @@ const coldBytes = 64 * mib
 
 // randomQueries is the number of queries of all clients together.
 const randomQueries = 100_000
+
+// mostMembers is the size to which a cluster of three nodes grows. Five of them vote.
+const mostMembers = 9

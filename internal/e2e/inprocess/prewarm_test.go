@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/prewarm"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
@@ -37,6 +38,12 @@ func (c *testCluster) warm(i int, body string) prewarm.Task {
 		return task.State.Ended()
 	})
 	return task
+}
+
+// withoutProbes returns the log of S3 without the nodes' probes. On a busy machine, S3 seems slow to the nodes, so they
+// measure their paths to it.
+func (c *testCluster) withoutProbes() []s3test.Request {
+	return slices.DeleteFunc(c.S3.Requests(), func(r s3test.Request) bool { return r.Key == s3client.ProbeKey })
 }
 
 // After prewarming, clients of every node read without a request to S3. S3 has sent each byte once, including the
@@ -82,7 +89,7 @@ func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 			c.read(i, o)
 		}
 	}
-	if all := c.S3.Requests(); len(all) != 0 {
+	if all := c.withoutProbes(); len(all) != 0 {
 		t.Errorf("clients caused requests to S3: %v", all)
 	}
 }
@@ -209,7 +216,7 @@ func TestPrewarmingSurvivesANode(t *testing.T) {
 			}
 			// On a busy machine a node may briefly lack a lease. S3 then confirms the cached object.
 			isConfirmation := func(r s3test.Request) bool { return r.Status == http.StatusNotModified }
-			if all := slices.DeleteFunc(c.S3.Requests(), isConfirmation); len(all) != 0 {
+			if all := slices.DeleteFunc(c.withoutProbes(), isConfirmation); len(all) != 0 {
 				t.Errorf("clients caused requests to S3: %v", all)
 			}
 		})

@@ -25,7 +25,7 @@ func (c *testCluster) loseDisk(i int) {
 func TestPurgeWhileMembersComeAndGo(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	c := newStoppedCluster(t, 9, func(cfg *config.Config, o *run.Options) {
+	c := newStoppedCluster(t, mostMembers, func(cfg *config.Config, o *run.Options) {
 		shortLeases(cfg, o)
 		cfg.Cluster.Expect = 3
 	})
@@ -46,7 +46,7 @@ func TestPurgeWhileMembersComeAndGo(t *testing.T) {
 		{"a member loses its disk", diskLost},
 		{"rolling restart without volumes", rollingRestart},
 		{"cold start at each other's addresses", coldStart},
-		{"three, nine and three members", scaled},
+		{"members are added and forgotten", scaled},
 	} {
 		if !t.Run(phase.name, func(t *testing.T) { phase.does(c.in(t), a) }) {
 			return

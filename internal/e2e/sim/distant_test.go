@@ -48,8 +48,9 @@ func (w *world) crowd(p *process, clients int, method string, files []*file, pau
 
 func TestADistantNodeIsPassedOverAtAnyLoad(t *testing.T) {
 	testkit.Slow(t)
-	for _, method := range []string{http.MethodGet, http.MethodHead} {
-		for clients, reads := range map[int]int{1: 60, 15: 480, 63: 1800} {
+	for _, method := range cases(http.MethodGet, http.MethodHead) {
+		for _, clients := range cases(15, 1, 63) {
+			reads := map[int]int{1: 60, 15: 480, 63: 1800}[clients]
 			t.Run(fmt.Sprint(method, " by ", clients), func(t *testing.T) {
 				inTrio(t, func(w *world, nodes []*process) {
 					reader, far := nodes[0], nodes[2]

@@ -36,6 +36,15 @@ type herd struct {
 	readers []*host
 }
 
+// cases returns the cases of a table. With the race detector, which makes a herd cost many seconds, it returns only the
+// first.
+func cases[T any](all ...T) []T {
+	if testkit.RaceEnabled {
+		return all[:1]
+	}
+	return all
+}
+
 // inFixedWorld runs a test on nodes with these weights, without random clients and faults.
 func inFixedWorld(t *testing.T, weights []float64, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -121,7 +130,7 @@ func TestAHerdTakesTwiceTheTimeOfOneReader(t *testing.T) {
 	for name, weights := range map[string][]float64{
 		"owners": equalWeights(), "nodes that own nothing": oneOwner, "both": {1, 1, 1, 0, 0, 0, 0, 0, 0},
 	} {
-		for _, ranges := range []int64{1, 6} {
+		for _, ranges := range cases[int64](6, 1) {
 			t.Run(name, func(t *testing.T) {
 				inHerd(t, weights, func(h *herd) {
 					h.wantAtMost(h.load(ranges, nil), oneTransfer*23/10, 2.1)
@@ -178,7 +187,7 @@ func TestASickParentCostsItsChildrenAShortWait(t *testing.T) {
 		"a paused client": {change: func(x *read) { x.pauseAt, x.pause = 2*mib, 40*time.Second }},
 		"a client leaves": {change: func(x *read) { x.leaveAt = 2 * mib }},
 	} {
-		for _, weights := range [][]float64{equalWeights(), oneOwner} {
+		for _, weights := range cases(equalWeights(), oneOwner) {
 			t.Run(name, func(t *testing.T) {
 				inHerd(t, weights, func(h *herd) {
 					if c.strike != nil {
@@ -269,7 +278,7 @@ func TestTheKeysOwnerFetchesNoOtherExtentForATree(t *testing.T) {
 }
 
 func TestARangeDoesNotWaitForADownloadOnItsNode(t *testing.T) {
-	for _, from := range []int64{12 * mib, 16*mib + 5, 21 * mib} {
+	for _, from := range cases[int64](12*mib, 16*mib+5, 21*mib) {
 		inHerd(t, oneOwner, func(h *herd) {
 			p := h.readers[0].process.Load()
 			var download sync.WaitGroup
@@ -288,17 +297,18 @@ func TestARangeDoesNotWaitForADownloadOnItsNode(t *testing.T) {
 
 func TestASlowClientDoesNotSetThePaceOfOthers(t *testing.T) {
 	testkit.Slow(t)
-	for _, c := range []struct {
+	type clients struct {
 		slow  int
 		rate  int64
 		apart time.Duration
-	}{
+	}
+	for _, c := range cases([]clients{
 		{slow: 2, rate: linkRate / 100, apart: time.Second},
 		{slow: 2, rate: linkRate / 30, apart: 12 * time.Second},
 		{slow: 3, rate: linkRate / 100, apart: 3 * time.Second},
 		{slow: 4, rate: linkRate / 30, apart: time.Second},
 		{slow: 5, rate: linkRate / 100, apart: 10 * time.Millisecond},
-	} {
+	}...) {
 		inHerd(t, equalWeights(), func(h *herd) {
 			var crawlers sync.WaitGroup
 			defer crawlers.Wait()
@@ -321,7 +331,7 @@ func TestASlowClientDoesNotSetThePaceOfOthers(t *testing.T) {
 // A client that is slow from the start looks like one that pauses, so it may hold up the others once.
 func TestASlowClientThatHasJustBegunIsDropped(t *testing.T) {
 	testkit.Slow(t)
-	for _, slow := range []int{2, 3, 4} {
+	for _, slow := range cases(2, 3, 4) {
 		inHerd(t, equalWeights(), func(h *herd) {
 			var crawlers sync.WaitGroup
 			defer crawlers.Wait()
@@ -339,7 +349,7 @@ func TestASlowClientThatHasJustBegunIsDropped(t *testing.T) {
 
 func TestAHealthyHerdDropsNobody(t *testing.T) {
 	testkit.Slow(t)
-	for _, rate := range []int64{0, linkRate / 3, linkRate / 10} {
+	for _, rate := range cases[int64](0, linkRate/3, linkRate/10) {
 		inHerd(t, equalWeights(), func(h *herd) {
 			h.load(1, func(reader int, x *read) { x.rate = rate + rate*int64(reader)/8 })
 			h.countTrees()

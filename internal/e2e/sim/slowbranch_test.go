@@ -23,8 +23,8 @@ func (h *herd) withFastLinks() {
 func TestChildrenLeaveAMachineThatReceivesSlowly(t *testing.T) {
 	testkit.Slow(t)
 	for name, weights := range map[string][]float64{"owners": equalWeights(), "nodes that own nothing": oneOwner} {
-		for slow := range 3 {
-			for _, ranges := range []int64{1, 6} {
+		for _, slow := range cases(1, 0, 2) {
+			for _, ranges := range cases[int64](1, 6) {
 				t.Run(fmt.Sprintf("%s, reader %d, %d ranges", name, slow, ranges), func(t *testing.T) {
 					inHerd(t, weights, func(h *herd) {
 						h.withFastLinks()
@@ -46,7 +46,7 @@ func TestNobodyLeavesAnEvenlySlowTree(t *testing.T) {
 		"the owner is slow":  func(h *herd, _ int) { h.owner.link.rate.Store(2 * mib) },
 		"S3 is slow":         func(h *herd, _ int) { h.s3.Limit(mib) },
 	} {
-		for _, weights := range [][]float64{equalWeights(), oneOwner} {
+		for _, weights := range cases(oneOwner, equalWeights()) {
 			t.Run(name, func(t *testing.T) {
 				inHerd(t, weights, func(h *herd) {
 					h.withFastLinks()
