@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"rookery/internal/lib/stack"
 	"rookery/internal/object"
 	"rookery/internal/serve"
 )
@@ -123,23 +124,13 @@ func Serve(s *http.Server, ln net.Listener) error {
 // plain 400.
 func (c *Core) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoMajor == 2 {
-			growStack(0)
+		if r.ProtoMajor == 2 { // each request has a new goroutine
+			stack.Grow()
 		}
 		if c.serveHTTP(w, r) {
 			returnToFront(w, r)
 		}
 	})
-}
-
-// growStack grows a goroutine's stack to 16 KiB, which is enough for a hit. Each HTTP/2 request has a new goroutine,
-// and Go moves a stack frame by frame. One move now costs far less than two deep in the read path. The index and the
-// result keep the compiler from removing the array.
-//
-//go:noinline
-func growStack(index int) byte {
-	var frame [8 << 10]byte
-	return frame[index]
 }
 
 // serveHTTP answers a request. isDone says that net/http has nothing more to read or write for it, and that an HTTP/1.1

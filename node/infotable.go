@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"rookery/internal/lib/machine"
+	"rookery/internal/lib/stack"
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/entries"
@@ -146,7 +147,7 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 // infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
 	f.begin(ctx, t)
-	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished
+	if !t.Tasks.Start(func() { stack.Grow(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished
 		f.span.End(flight.ErrClosed)
 		return share{}, flight.ErrClosed
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"runtime"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
@@ -127,14 +126,4 @@ func (f *flightNode) FormerOwner(
 		}
 	}
 	return nil, 0
-}
-
-// growStack grows a new goroutine's stack to the 16 KiB that a request to S3 needs. Go would otherwise grow the stack
-// in the middle of the request, when many frames must be copied. That copying takes 2 % of the time of a cache miss for
-// a small object.
-//
-//go:noinline
-func growStack() {
-	var frame [10 << 10]byte
-	runtime.KeepAlive(&frame)
 }
