@@ -13,6 +13,9 @@ var ErrAfter200 = errors.New("an error inside a 200")
 // ErrNotBegun means that the node has sent nothing of a write to S3. It is also an ErrUnreachable.
 var ErrNotBegun = fmt.Errorf("the write was not begun: %w", ErrUnreachable)
 
+// ErrClientLeft accompanies the ErrNotBegun or the ErrUpload of a write whose client has closed its connection.
+var ErrClientLeft = errors.New("the client has left")
+
 // ErrDiskStalled accompanies the ErrNotBegun of a write that the node could not record in time.
 var ErrDiskStalled = errors.New("the disk has not synced the journal in time")
 
@@ -40,6 +43,9 @@ type Write struct {
 	Deletes *Deletes
 	// Changes are the names of the objects that may have changed afterwards.
 	Changes []string
+	// MayKeepVersion says that the request may change only an object's headers, such as its tags. It need not be set
+	// for a copy onto itself that has a Source.
+	MayKeepVersion bool
 	// Signed is set for a request that its client has signed for S3; nil if the node signs. S3 gets such a request with
 	// exactly this Query, Header and Body. Length may be -1, and Hash, Trailer and Source are not used.
 	Signed *Signed
@@ -59,7 +65,7 @@ type Write struct {
 // through another node, and a node without a lease may be unable to purge.
 func (w *Write) CheckBegin() error {
 	if w.ClientLeft != nil && w.ClientLeft() {
-		return fmt.Errorf("the client has left: %w", ErrNotBegun)
+		return fmt.Errorf("%w: %w", ErrClientLeft, ErrNotBegun)
 	}
 	if w.LeaseLost != nil && w.LeaseLost() {
 		return fmt.Errorf("a node without a lease takes no writes: %w", ErrNotBegun)

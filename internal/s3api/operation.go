@@ -29,6 +29,8 @@ type Operation struct {
 	Also []Action
 	// Changes says that the object may be another one afterwards.
 	Changes bool
+	// Replaces says that the operation creates or deletes versions. Other changes may affect only an object's headers.
+	Replaces bool
 	// HasUnknown says that the query has parameters that the operation does not take.
 	HasUnknown bool
 	// Err is the first fault in the request, an *Error. Only authorised clients may learn of it, so the fields above
@@ -64,7 +66,7 @@ func Parse(r *Request) Operation {
 	if isForeign && resource == "" && rule.kind != PostObject {
 		rule, listed = unlisted(r.Method, r.Name != ""), false
 	}
-	o.Resource = resource
+	o.Resource, o.Replaces = resource, rule.replaces
 	o.Kind, o.Right, o.Also, o.Changes = rule.kind, Right{rule.action, r.Name}, rule.also, rule.changes
 	if o.Kind.IsForS3() {
 		o.readForS3(r, &rule, listed)

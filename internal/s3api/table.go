@@ -43,6 +43,8 @@ type rule struct {
 	action  Action
 	also    []Action // further actions that it needs
 	changes bool     // the object may be another one afterwards
+	// replaces says that the operation creates or deletes versions. Other changes may affect only an object's headers.
+	replaces bool
 	// required must have a value. allowed may be there. S3 gets no other parameters, apart from the sub-resource.
 	required, allowed string
 }
@@ -71,7 +73,7 @@ var ofObjects = map[selector]rule{
 		kind: ListParts, action: Write, required: "uploadId", allowed: "max-parts part-number-marker encoding-type",
 	},
 
-	{put, ""}:           {kind: ChangeObject, action: Write, changes: true}, // PutObject, CopyObject
+	{put, ""}:           {kind: ChangeObject, action: Write, changes: true, replaces: true}, // PutObject, CopyObject
 	{put, "acl"}:        {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{put, "legal-hold"}: {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{put, "retention"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
@@ -82,11 +84,11 @@ var ofObjects = map[selector]rule{
 	// CreateMultipartUpload
 	{post, "uploads"}: {kind: ChangeObject, action: Write},
 	// CompleteMultipartUpload
-	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, required: "uploadId"},
+	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, replaces: true, required: "uploadId"},
 	{post, "restore"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{post, "select"}:   {kind: Other, action: Write, also: []Action{Read}, allowed: "select-type"},
 
-	{del, ""}:         {kind: ChangeObject, action: Delete, changes: true, allowed: "versionId"},
+	{del, ""}:         {kind: ChangeObject, action: Delete, changes: true, replaces: true, allowed: "versionId"},
 	{del, "tagging"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{del, "uploadId"}: {kind: ChangeObject, action: Write, required: "uploadId"}, // AbortMultipartUpload
 }
@@ -104,8 +106,8 @@ var ofBuckets = withSettings(map[selector]rule{
 		kind: ListVersions, action: List,
 		allowed: "prefix delimiter encoding-type key-marker version-id-marker max-keys",
 	},
-	{post, ""}:       {kind: PostObject, action: Write},
-	{post, "delete"}: {kind: DeleteObjects, action: Delete},
+	{post, ""}:       {kind: PostObject, action: Write, replaces: true},
+	{post, "delete"}: {kind: DeleteObjects, action: Delete, replaces: true},
 	{put, ""}:        {kind: CreateBucket, action: Write},
 	{del, ""}:        {kind: DeleteBucket, action: Delete},
 })

@@ -51,7 +51,7 @@ func (w *world) PurgeWritten(_ context.Context, _ []string, orders []purge.Order
 
 func TestACoveredWriteSucceedsAndIsStillPurged(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.exclusive, w.outcome = "twin", covered
+		w.exclusive, w.outcome, w.relies = "twin", covered, onlyIn("twin")
 		written, err := w.start().Write(t.Context(), req)
 		if err != nil || !written.Pending {
 			t.Fatalf("got %+v and %v, want a pending success", written, err)
@@ -70,6 +70,7 @@ func TestClaimsCoverNoBucketThatTheyDoNotReach(t *testing.T) {
 	} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.exclusive, w.outcome = "b", covered
+			w.relies = func(key object.Key) bool { return key.Bucket == w.exclusive }
 			prepare(w)
 			if _, err := w.start().Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
 				t.Errorf("with %s: got %v, want ErrPurgePending", what, err)
@@ -128,7 +129,7 @@ func TestNoWriteIsSentWithoutItsClaim(t *testing.T) {
 func TestPendingWriteFailsAndKeepsItsClaim(t *testing.T) {
 	for _, exclusive := range []string{"b", "twin"} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.outcome = exclusive, incomplete
+			w.exclusive, w.outcome, w.relies = exclusive, incomplete, onlyIn(exclusive)
 			first := w.start()
 			if _, err := first.Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
 				t.Errorf("got %v, want ErrPurgePending", err)
@@ -177,4 +178,69 @@ func TestRefusalsThatEndTheCachedState(t *testing.T) {
 			w.expect(append([]string{"0s claim twin", "0s S3 k"}, c.want...)...)
 		})
 	}
+}
+
+func TestACoveredWriteNeedsEveryBucketThatReliesOnPurges(t *testing.T) {
+	for _, exclusive := range []string{"b", "twin"} {
+		for _, hasLifetime := range []bool{false, true} {
+			bubble(t, func(t *testing.T, w *world) {
+				w.exclusive, w.outcome = exclusive, covered
+				w.relies = func(key object.Key) bool { return key.Bucket == exclusive || hasLifetime }
+				var want error
+				if hasLifetime {
+					want = object.ErrPurgePending
+				}
+				if _, err := w.start().Write(t.Context(), req); !errors.Is(err, want) {
+					t.Errorf("%s is exclusive, the other has a lifetime: %t: got %v, want %v", exclusive, hasLifetime, err, want)
+				}
+			})
+		}
+	}
+}
+
+func TestNoClaimCoversAChangeOfHeaders(t *testing.T) {
+	for name, c := range map[string]struct {
+		exclusive      string
+		mayKeepVersion bool
+		source         *object.Key
+		outcome        outcome
+		want           error
+	}{
+		"tags":                           {exclusive: "b", mayKeepVersion: true, outcome: covered, want: object.ErrPurgePending},
+		"tags with a complete purge":     {exclusive: "b", mayKeepVersion: true, outcome: applied},
+		"tags in another kind of bucket": {mayKeepVersion: true, outcome: incomplete},
+		"a copy onto itself":             {exclusive: "b", source: &req.Key, outcome: covered, want: object.ErrPurgePending},
+		"a copy of its own version": {
+			exclusive: "b", source: &object.Key{Bucket: "b", Name: "k", Version: "1"}, outcome: covered, want: object.ErrPurgePending,
+		},
+		"a copy from another spelling": {
+			exclusive: "b", source: &object.Key{Bucket: "b", Name: "a/../k"}, outcome: covered, want: object.ErrPurgePending,
+		},
+		"a copy of another object":   {exclusive: "b", source: &object.Key{Bucket: "b", Name: "k.tmp"}, outcome: covered},
+		"a copy from another bucket": {exclusive: "b", source: &object.Key{Bucket: "c", Name: "k"}, outcome: covered},
+	} {
+		bubble(t, func(t *testing.T, w *world) {
+			w.exclusive, w.outcome, w.relies = c.exclusive, c.outcome, onlyIn("b")
+			write := *req
+			write.MayKeepVersion, write.Source = c.mayKeepVersion, c.source
+			if _, err := w.start().Write(t.Context(), &write); !errors.Is(err, c.want) {
+				t.Errorf("%s: got %v, want %v", name, err, c.want)
+			}
+		})
+	}
+}
+
+func TestACopyFromAnotherNameOfItsTargetIsNotCovered(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.exclusive, w.outcome, w.relies = "twin", covered, onlyIn("twin")
+		write := &object.Write{Key: object.Key{Bucket: "twin", Name: "k"}, Method: "PUT", Changes: []string{"k"}, Source: &req.Key}
+		if _, err := w.start().Write(t.Context(), write); !errors.Is(err, object.ErrPurgePending) {
+			t.Errorf("got %v, want ErrPurgePending", err)
+		}
+	})
+}
+
+// onlyIn returns a ReliesOnPurges that holds for one bucket.
+func onlyIn(bucket string) func(object.Key) bool {
+	return func(key object.Key) bool { return key.Bucket == bucket }
 }

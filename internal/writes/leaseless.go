@@ -29,12 +29,14 @@ func (w *Writer) needsPromptPurge(req *object.Write) bool {
 }
 
 // readersRelyOn reports whether some reader of the objects relies on these purges.
-func (w *Writer) readersRelyOn(orders []purge.Order) bool {
-	return slices.ContainsFunc(orders, func(o purge.Order) bool {
-		return slices.ContainsFunc(o.Scopes, func(s purge.Scope) bool {
-			return w.o.ReliesOnPurges(object.Key{Bucket: s.Bucket, Name: s.Name})
-		})
-	})
+func (w *Writer) readersRelyOn(orders []purge.Order) bool { return hasScope(orders, w.readersRelyOnScope) }
+
+func (w *Writer) readersRelyOnScope(s purge.Scope) bool {
+	return w.o.ReliesOnPurges(object.Key{Bucket: s.Bucket, Name: s.Name})
+}
+
+func hasScope(orders []purge.Order, matches func(purge.Scope) bool) bool {
+	return slices.ContainsFunc(orders, func(o purge.Order) bool { return slices.ContainsFunc(o.Scopes, matches) })
 }
 
 // IsFull reports whether so many purges are pending that the node takes no writes without a lease.

@@ -9,14 +9,18 @@ import (
 	"rookery/internal/purge/council"
 )
 
-// purgeWritten purges the objects of a write that S3 has done, and returns the result for its client.
-func (w *Writer) purgeWritten(ctx context.Context, e *entry, written *object.Written) (*object.Written, error) {
-	exclusive := w.exclusiveBuckets(e.orders)
+// purgeWritten purges the objects of a write that S3 has done, and returns the result for its client. mayKeepVersion
+// says that the write may have changed only headers. A claim leads to a revalidation, and a 304 would renew the former
+// headers, so no claim can stand in for the purge of such a write.
+func (w *Writer) purgeWritten(
+	ctx context.Context, e *entry, written *object.Written, mayKeepVersion bool,
+) (*object.Written, error) {
+	isExclusive := len(w.exclusiveBuckets(e.orders)) > 0
 	var isComplete, isCovered bool
-	if w.claimsCanCover(e, exclusive) {
+	if isExclusive && !mayKeepVersion && w.claimsCanCover(e) {
 		isComplete, isCovered = w.purgeClaimed(ctx, e)
 	} else {
-		isComplete, isCovered = w.purgeNow(ctx, e), len(exclusive) == 0
+		isComplete, isCovered = w.purgeNow(ctx, e), !isExclusive
 	}
 	switch {
 	case isComplete:
@@ -30,12 +34,23 @@ func (w *Writer) purgeWritten(ctx context.Context, e *entry, written *object.Wri
 	return written, nil
 }
 
-// claimsCanCover reports whether an entry's claims can stand in for its purge in the exclusive buckets. They cannot if
-// a reload has made a further bucket exclusive, or if nodes serve a bucket without a lease.
-func (w *Writer) claimsCanCover(e *entry, exclusive []string) bool {
-	return len(exclusive) > 0 && !slices.ContainsFunc(exclusive, func(bucket string) bool {
-		isClaimed := slices.Contains(e.claimed, bucket) || slices.Contains(e.claimed, object.Every)
-		return !isClaimed || w.o.ServesWithoutLease(bucket)
+// claimsCanCover reports whether an entry's claims can stand in for its purge in every bucket that shows its objects,
+// and whose readers rely on purges.
+func (w *Writer) claimsCanCover(e *entry) bool {
+	return !hasScope(e.orders, func(s purge.Scope) bool { return w.readersRelyOnScope(s) && !w.claimsReach(e, s.Bucket) })
+}
+
+// claimsReach reports whether an entry's claims end a bucket's former state. They do not if the bucket is not
+// exclusive, if a reload has made it exclusive during the write, or if nodes serve it without a lease.
+func (w *Writer) claimsReach(e *entry, bucket string) bool {
+	isClaimed := slices.Contains(e.claimed, bucket) || slices.Contains(e.claimed, object.Every)
+	return isClaimed && w.o.IsExclusive(bucket) && !w.o.ServesWithoutLease(bucket)
+}
+
+// isSameObject reports whether a copy's source, which may be nil, is its target under any name.
+func (w *Writer) isSameObject(source *object.Key, target object.Key) bool {
+	return slices.ContainsFunc(w.twinsOf(source), func(twin object.Key) bool {
+		return twin.Bucket == target.Bucket && object.Resolve(twin.Name) == object.Resolve(target.Name)
 	})
 }
 

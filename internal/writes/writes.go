@@ -4,7 +4,7 @@
 // The names of the objects are on the disk before S3 gets the request. After a crash, or when it is unclear whether
 // S3 has done what was asked, they are purged later. Until a purge is complete, this node revalidates its objects for
 // every read. In an exclusive bucket a claim covers the loss of the disk (claims.go), and the write succeeds only once
-// the claim has ended the former state on all nodes.
+// its purge or the claim has ended the former state on all nodes, in every bucket that shows the object.
 //
 // A node without a lease takes only the writes on whose purges no reader relies (leaseless.go).
 package writes
@@ -172,7 +172,7 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 		if (len(changed) < len(req.Changes) || details != nil) && w.o.Events.originOf(req.Key.Bucket) == origin {
 			e.orders = w.ordersOf(req.Key.Bucket, changed, details)
 		}
-		return w.purgeWritten(ctx, e, written)
+		return w.purgeWritten(ctx, e, written, req.MayKeepVersion || w.isSameObject(source, req.Key))
 	}
 	return nil, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
@@ -36,6 +37,7 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 	// S3 gets unknown parameters, and may do another operation.
 	if x.Op.Name != "" && (x.Op.Changes || x.Op.HasUnknown) {
 		q.write.Changes = []string{x.Op.Name}
+		q.write.MayKeepVersion = x.Op.HasUnknown || mayCopyOntoItself(x)
 	}
 	switch {
 	case x.Op.Kind == s3api.DeleteObjects:
@@ -51,6 +53,20 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 		}
 	}
 	return h.passOnWrite(ctx, x, q, body)
+}
+
+// mayCopyOntoItself reports whether a write is a copy whose source may be its target.
+func mayCopyOntoItself(x *serve.Exchange) bool {
+	header, _ := upload.Header(x) // signedBody has checked it
+	values := header.Values("X-Amz-Copy-Source")
+	if len(values) == 0 {
+		return false
+	}
+	source, err := s3api.ParseCopySource(values, func(string) bool { return false })
+	// Stores differ in how they read a plus and dot segments.
+	plain := func(name string) string { return object.Resolve(strings.ReplaceAll(name, "+", " ")) }
+	isTarget := source.Bucket == x.Key().Bucket && plain(source.Name) == plain(x.Op.Name)
+	return err != nil || isTarget || strings.HasPrefix(source.Bucket, "arn:")
 }
 
 // refuses reports whether S3 does not get a kind of write. A form has its signature in the body. Tools such as rclone
