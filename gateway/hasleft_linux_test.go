@@ -2,7 +2,10 @@ package gateway_test
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -47,6 +50,40 @@ func TestAWaitingWriteNoticesThatItsClientHasLeft(t *testing.T) {
 				leave()
 				testkit.Until(t, "the write is withheld", func() bool { return w.CheckBegin() != nil })
 			})
+		}
+	}
+}
+
+// TestAWriteWhoseClientHasLeftIsLoggedAs499 has a writer that notices the closed socket before the request's context
+// ends, at the start of the write or at the end of its body.
+func TestAWriteWhoseClientHasLeftIsLoggedAs499(t *testing.T) {
+	for _, body := range []string{"", "unread"} {
+		for _, isAtEnd := range []bool{false, true} {
+			var access testkit.Log
+			arrived := make(chan struct{})
+			f := newSlowFront(t, &slowWriter{}, func(o *gateway.Options) {
+				o.AccessLog = slog.New(slog.NewTextHandler(&access, nil))
+				o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
+					close(arrived)
+					for !w.ClientLeft() {
+						runtime.Gosched()
+					}
+					if isAtEnd {
+						return fmt.Errorf("%w: %w", object.ErrUpload, object.ErrClientLeft)
+					}
+					return w.CheckBegin()
+				})
+			})
+			r := f.NewRequest(http.MethodPut, "/written/k", body, nil)
+			gatewaytest.Writer.Sign(r)
+			ctx, leave := context.WithCancel(t.Context())
+			go f.Server.Client().Do(r.WithContext(ctx))
+			<-arrived
+			leave()
+			testkit.Until(t, "the write is logged", func() bool { return access.String() != "" })
+			if got := access.String(); !strings.Contains(got, "status=499") {
+				t.Errorf("the body %q, at its end: %t: got %s, want status=499", body, isAtEnd, got)
+			}
 		}
 	}
 }

@@ -71,7 +71,7 @@ func ErrorOf(ctx context.Context, err error) *Error {
 	switch {
 	case errors.As(err, &own):
 		return own
-	case errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(ctx.Err(), context.Canceled), errors.Is(err, object.ErrClientLeft):
 		return errClientGone
 	case errors.As(err, &derive):
 		retryAfter := int((derive.RetryAfter + time.Second - 1) / time.Second)

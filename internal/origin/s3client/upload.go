@@ -19,7 +19,6 @@ const maxIgnoredBody = 8 << 10
 
 var (
 	errLongBody    = errors.New("the body is longer than announced")
-	errClientLeft  = errors.New("the client has left")
 	errChecksum    = errors.New("the checksum after the body does not have its length")
 	errIgnoredBody = &object.OriginError{
 		Status: http.StatusBadRequest, Code: "MaxMessageLengthExceeded", Message: "Your request was too big.",
@@ -118,7 +117,7 @@ func (u *upload) readAt(p []byte, offset int64) (int, error) {
 	n, err := u.readChecked(p)
 	// A client's close arrives after its last byte. So check at the end of the body whether the client has left.
 	if errors.Is(err, io.EOF) && u.w.ClientLeft != nil && u.w.ClientLeft() {
-		err = errClientLeft
+		err = object.ErrClientLeft
 	}
 	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is a failure, not the end
 		failure := fmt.Errorf("%w: %w", object.ErrUpload, err)

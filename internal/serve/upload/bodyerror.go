@@ -43,7 +43,7 @@ func BodyError(x *serve.Exchange, err error) error {
 	if slow := slowUpload(x, err); slow != nil {
 		return slow
 	}
-	if _, ok := errors.AsType[*s3api.Error](err); ok {
+	if _, ok := errors.AsType[*s3api.Error](err); ok || errors.Is(err, object.ErrClientLeft) {
 		return err
 	}
 	if errors.Is(err, sigv4.ErrChecksum) {
