@@ -3,6 +3,7 @@ package s3client
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http/httptrace"
 	"sync/atomic"
 	"time"
@@ -70,6 +71,11 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 // Read passes the client's body to net/http. The timeout for S3 runs only between calls of Read, so that the wait for
 // the client does not count against S3.
 func (a *attempt) Read(p []byte) (int, error) {
+	// net/http reads once more after the last byte, perhaps after S3 has responded. An error would then make it close
+	// the connection, and cut a response that streams.
+	if length := a.upload.w.Length; length > 0 && a.given.Load() == length {
+		return 0, io.EOF
+	}
 	if a.state.Load() == attemptUnread && a.answered.Load() && !a.continued.Load() {
 		a.awaitEnd()
 	}
