@@ -2,6 +2,7 @@ package s3client
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -190,6 +191,8 @@ func (c *Client) head(ctx context.Context, k kind, key object.Key, ifNoneMatch s
 		}
 	}
 	switch {
+	case errors.Is(err, errPartIgnored):
+		return c.partByGet(ctx, f.Key)
 	case err != nil:
 		return nil, err
 	case info.Size < 0:

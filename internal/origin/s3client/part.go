@@ -1,15 +1,38 @@
 package s3client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"rookery/internal/object"
 )
+
+// errPartIgnored means that S3 has described a whole object of several parts in place of one of them. SeaweedFS does so
+// for a HEAD, but not for a GET.
+var errPartIgnored = fmt.Errorf("%w: a 200 for one of several parts", object.ErrBroken)
+
+// partByGet returns the info of a part from the header of a GET, and discards the body.
+func (c *Client) partByGet(ctx context.Context, key object.Key) (*object.Info, error) {
+	ctx, x := c.begin(ctx, getKind, key.Name)
+	defer x.cancel(nil)
+	res, err := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key}})
+	if err != nil {
+		return nil, x.unanswered(err)
+	}
+	defer res.Body.Close()
+	info, err := c.responses.partHead(res, key.Part, x.start)
+	if err == nil {
+		err = checkInfoSize(info)
+	}
+	x.answered(err)
+	return info, err
+}
 
 // partHead converts the response to a HEAD with a part number into an info that describes only that part of a multipart
 // upload. The info's size is the size of the part. Its header keeps Content-Range, which gives the part's offset in the
@@ -24,7 +47,10 @@ func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time)
 		return nil, err
 	}
 	contentRange := res.Header.Get("Content-Range")
+	parts, _ := strconv.Atoi(res.Header.Get("X-Amz-Mp-Parts-Count"))
 	switch {
+	case res.StatusCode == http.StatusOK && parts > 1:
+		return nil, errPartIgnored
 	case res.ContentLength < 0:
 		return nil, fmt.Errorf("%w: no Content-Length", object.ErrBroken)
 	case part == 1 && (res.StatusCode == http.StatusOK || isEmptyObject(res)):

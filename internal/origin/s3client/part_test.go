@@ -3,6 +3,8 @@ package s3client
 import (
 	"errors"
 	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"testing"
 	"time"
 
@@ -61,6 +63,35 @@ func TestOnlyPartOfAnEmptyObject(t *testing.T) {
 		info, err := s.responses.partHead(res, 1, time.Time{})
 		if (err == nil) != isEmpty || isEmpty && (info.Size != 0 || info.Get("Content-Range") != "") {
 			t.Errorf("%q: %+v, %v", contentRange, info, err)
+		}
+	}
+}
+
+func TestAStoreThatIgnoresThePartInAHead(t *testing.T) {
+	ranges := map[string]string{"1": "bytes 0-9/20", "2": "bytes 10-19/20"}
+	for _, alsoInAGet := range []bool{false, true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("ETag", `"e-2"`)
+			w.Header().Set("X-Amz-Mp-Parts-Count", "2")
+			if r.Method == http.MethodHead || alsoInAGet {
+				_, _ = w.Write(make([]byte, 20))
+				return
+			}
+			w.Header().Set("Content-Range", ranges[r.URL.Query().Get("partNumber")])
+			w.WriteHeader(http.StatusPartialContent)
+			_, _ = w.Write(make([]byte, 10))
+		}))
+		t.Cleanup(server.Close)
+		s := script(t, 0, s3test.Meta{}, func(o *Options) { o.Endpoint = server.URL })
+		for s.key.Part = 1; s.key.Part <= 2; s.key.Part++ {
+			info, err := s.Head(within(t), s.key, "")
+			want := ranges[strconv.Itoa(s.key.Part)]
+			if alsoInAGet && !errors.Is(err, object.ErrBroken) {
+				t.Errorf("part %d of a store that locates no parts: got %+v and %v, want ErrBroken", s.key.Part, info, err)
+			}
+			if !alsoInAGet && (err != nil || info.Size != 10 || info.Get("Content-Range") != want) {
+				t.Errorf("part %d: got %+v and %v, want %s", s.key.Part, info, err, want)
+			}
 		}
 	}
 }

@@ -18,9 +18,9 @@ type request struct {
 	object.Fetch
 }
 
-// part returns the part number that a HEAD asks for, or 0 if the request is not a HEAD of a part.
+// part returns the part number that the request asks for, or 0. A request with a range has none.
 func (r *request) part() int {
-	if r.method == http.MethodHead {
+	if r.IsWhole() {
 		return r.Key.Part
 	}
 	return 0
@@ -57,13 +57,14 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 	if r.IsWhole() {
 		with = append(with, s3.WithAPIOptions(smithyhttp.SetHeaderValue(checksumMode, enabled)))
 	}
+	var part *int32
+	if r.part() != 0 {
+		part = aws.Int32(int32(r.part()))
+	}
 	if r.method == http.MethodHead {
 		in := &s3.HeadObjectInput{
 			Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
-			IfNoneMatch: optional(r.IfNoneMatch),
-		}
-		if part := r.part(); part != 0 {
-			in.PartNumber = aws.Int32(int32(part))
+			IfNoneMatch: optional(r.IfNoneMatch), PartNumber: part,
 		}
 		out, err := b.client.HeadObject(ctx, in, with...)
 		if err != nil {
@@ -74,6 +75,7 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{
 		Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
 		IfMatch: optional(r.IfMatch), IfNoneMatch: optional(r.IfNoneMatch), Range: optional(r.ranged()),
+		PartNumber: part,
 	}, with...)
 	if err != nil {
 		return nil, err
