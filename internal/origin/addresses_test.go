@@ -22,6 +22,7 @@ type hostStore struct {
 	deniesRoot bool
 	forgery    bool // every object exists, and looks like a list of "bkt"
 	isDown     bool
+	hangs      bool
 	code       string // of a 400 for every request
 }
 
@@ -32,6 +33,8 @@ func (s *hostStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	const list = "<ListBucketResult><Name>%s</Name><Prefix>%s</Prefix></ListBucketResult>"
 	switch {
+	case s.hangs:
+		<-r.Context().Done()
 	case s.isDown:
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case s.code != "":
@@ -129,32 +132,75 @@ func TestAnOwnBucketStandsInForRelayedOnes(t *testing.T) {
 	}
 }
 
-func TestProbesOfAddressesAreRepeated(t *testing.T) {
-	with, without := hostStore{domain: "s3.test"}, hostStore{}
-	o := openProbed(t, "bkt", with)
-	for i, step := range []struct {
-		after    time.Duration
-		store    hostStore
-		want     string
-		requests int64
-	}{
-		{0, with, "proved", 1},
-		{provedFor - time.Second, without, "proved", 0},
-		{time.Second, without, "refuted", 1},
-		{unprovedFor - time.Second, with, "refuted", 0},
-		{time.Second, with, "proved", 1},
-		{provedFor, hostStore{isDown: true}, "failed", 1},
-		{0, hostStore{code: "RequestTimeout"}, "failed", 1},
-		{0, hostStore{code: "ExpiredToken"}, "failed", 1},
-		{0, with, "proved", 1},
-	} {
+var virtualHost = object.Address{Bucket: "bkt", Host: "bkt.s3.test", IsVirtual: true}
+
+// probeStep is a request at virtualHost. requests includes those of a renewal that it starts.
+type probeStep struct {
+	after    time.Duration
+	store    hostStore
+	want     string
+	requests int64
+}
+
+func (o *probedOrigin) follow(t *testing.T, steps ...probeStep) {
+	t.Helper()
+	for i, step := range steps {
 		o.store.Store(&step.store)
 		o.elapsed.Add(int64(step.after))
-		got := verdictOf(o.CheckAddress(t.Context(), object.Address{Bucket: "bkt", Host: "bkt.s3.test", IsVirtual: true}))
+		got := verdictOf(o.CheckAddress(t.Context(), virtualHost))
+		o.addresses.wait()
 		if requests := o.requests.Swap(0); got != step.want || requests != step.requests {
 			t.Errorf("step %d: got %s after %d requests, want %s after %d", i, got, requests, step.want, step.requests)
 		}
 	}
+}
+
+var withDomain, withoutDomain = hostStore{domain: "s3.test"}, hostStore{}
+
+func TestProbesOfAddressesAreRepeated(t *testing.T) {
+	for verdict, store := range map[string]hostStore{"refuted": withoutDomain, "unknown": {domain: "s3.test", denial: "named"}} {
+		openProbed(t, "bkt", withDomain).follow(t,
+			probeStep{0, withDomain, "proved", 1},
+			probeStep{provedFor - time.Second, withDomain, "proved", 0},
+			probeStep{time.Second, withDomain, "proved", 1},
+			probeStep{provedFor - time.Second, store, "proved", 0},
+			probeStep{time.Second, store, "proved", 1},
+			probeStep{0, store, verdict, 0},
+			probeStep{unprovedFor - time.Second, withDomain, verdict, 0},
+			probeStep{time.Second, withDomain, "proved", 1},
+		)
+	}
+}
+
+func TestAProofInUseOutlastsFailedProbes(t *testing.T) {
+	for _, failing := range []hostStore{{isDown: true}, {code: "RequestTimeout"}, {code: "ExpiredToken"}} {
+		o := openProbed(t, "bkt", withDomain)
+		o.follow(t, probeStep{0, failing, "failed", 1}, probeStep{0, withDomain, "proved", 1})
+		for range 20 {
+			o.follow(t, probeStep{provedFor / 2, failing, "proved", 0}, probeStep{provedFor / 2, failing, "proved", 1})
+		}
+		if o.replicas[0].breaker.doubted() {
+			t.Errorf("%+v: the breaker has counted the failed renewals", failing)
+		}
+	}
+}
+
+func TestNoRequestWaitsForARenewal(t *testing.T) {
+	o := openProbed(t, "bkt", withDomain)
+	o.follow(t, probeStep{0, withDomain, "proved", 1})
+	o.store.Store(&hostStore{hangs: true})
+	for range 3 {
+		o.elapsed.Add(int64(provedFor / 2))
+		testkit.Must(t, o.CheckAddress(t.Context(), virtualHost))
+	}
+	testkit.Until(t, "the renewal reaches S3", func() bool { return o.requests.Load() == 1 })
+}
+
+func TestAProofEndsWhenItIsUnusedOrForgotten(t *testing.T) {
+	o, down := openProbed(t, "bkt", withDomain), hostStore{isDown: true}
+	o.follow(t, probeStep{0, withDomain, "proved", 1}, probeStep{provedFor, down, "failed", 1}, probeStep{0, withDomain, "proved", 1})
+	o.ForgetAddresses()
+	o.follow(t, probeStep{0, down, "failed", 1}, probeStep{0, withoutDomain, "refuted", 1})
 }
 
 func TestTheHostsOfAWSNeedNoProbe(t *testing.T) {

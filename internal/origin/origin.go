@@ -62,12 +62,12 @@ func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, e
 		o.replicas, m.anyIsHealthy = append(o.replicas, m), o.Healthy
 	}
 	o.replicas[0].isOnlyOne = len(by) == 1
-	o.addresses = newAddresses(&by[0])
 	if protection.IsForCDN != nil {
 		o.cdn = newCDN(by[0].Name, o.replicas[0], protection)
 	}
 	o.router = newRouter(protection.Routing, o.replicas, o.replicas[0].now)
 	o.probing, o.cancel = context.WithCancel(context.Background())
+	o.addresses = newAddresses(o.probing, o.replicas[0], by[0].Log)
 	o.probeEvery = cmp.Or(protection.probeEvery, probeEvery)
 	for _, m := range o.replicas {
 		o.probers.Go(func() { o.probe(o.probing, m, o.probeEvery) })
@@ -138,6 +138,7 @@ func (o *Origin) Hide() {
 func (o *Origin) Close() {
 	o.cancel()
 	o.probers.Wait()
+	o.addresses.wait()
 	for _, m := range o.protected() {
 		if m.hedge != nil {
 			m.hedge.close()

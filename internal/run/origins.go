@@ -172,7 +172,7 @@ func hasLiteralNames(b *config.Bucket, at *origin.Origin) bool {
 }
 
 // useS3 is called when a reload puts a draft into use. It replaces the metrics of the origins that have changed, and
-// renews the credentials of all.
+// renews the credentials of all. Any change of the configuration ends the proofs of addresses.
 func (o *origins) useS3(d *draft) {
 	for name, at := range d.before.origins {
 		if d.next.origins[name] != at {
@@ -181,9 +181,13 @@ func (o *origins) useS3(d *draft) {
 	}
 	o.resizeGrowth(d.next.cfg)
 	o.show(d)
+	changed, _ := config.Compare(d.before.cfg, d.next.cfg)
 	for i := range d.next.cfg.Buckets {
 		b := &d.next.cfg.Buckets[i]
 		renewCredentials(d.next.origins[b.Name], &b.S3)
+		if len(changed) > 0 {
+			d.next.origins[b.Name].ForgetAddresses()
+		}
 	}
 }
 

@@ -18,12 +18,14 @@ import (
 	"rookery/internal/testkit/web"
 )
 
+func letS3Decide(b *config.Bucket) {
+	b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+	b.Freshness.OnHead = object.ConfirmNever
+}
+
 // newDelegating returns three nodes with auth.s3. S3 refuses them the objects below secret/.
 func newDelegating(t *testing.T) *reloading {
-	c := newReloading(t, 3, changeBucket(func(b *config.Bucket) {
-		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
-		b.Freshness.OnHead = object.ConfirmNever
-	}))
+	c := newReloading(t, 3, changeBucket(letS3Decide))
 	c.S3.Choose(func(r s3test.Request) s3test.Stub {
 		if strings.HasPrefix(r.Key, "secret/") && !strings.Contains(r.Header.Get("Authorization"), aliceKey) {
 			return s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"}
@@ -202,5 +204,27 @@ func TestAPurgeCoversAClientsResponseOnItsWay(t *testing.T) {
 		if got := c.readOwn(i, o, ownRead{}).Get("X-Cache"); got != "MISS" {
 			t.Errorf("node %d: got a %s after the purge, want a MISS", i, got)
 		}
+	}
+}
+
+func TestOnlyAReloadThatChangesSomethingEndsTheProofOfAnAddress(t *testing.T) {
+	t.Parallel()
+	c := newDelegating(t)
+	o := c.put("k", 1000, s3test.Meta{})
+	probes := func() (n int) {
+		c.readOwn(0, o, ownRead{})
+		for _, r := range c.S3.Requests() {
+			if r.Host == realS3Name && strings.Contains(r.Target, "max-keys=1") {
+				n++
+			}
+		}
+		return n
+	}
+	first := probes()
+	c.reload(0, changeBucket(letS3Decide))
+	same := probes()
+	c.reload(0, changeBucket(func(b *config.Bucket) { letS3Decide(b); b.Auth.S3.Remember = time.Second }))
+	if changed := probes(); first == 0 || same != first || changed != 2*first {
+		t.Errorf("got %d probes, %d after an empty reload and %d after a change; want new ones only then", first, same, changed)
 	}
 }
