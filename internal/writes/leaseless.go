@@ -29,7 +29,9 @@ func (w *Writer) needsPromptPurge(req *object.Write) bool {
 }
 
 // readersRelyOn reports whether some reader of the objects relies on these purges.
-func (w *Writer) readersRelyOn(orders []purge.Order) bool { return hasScope(orders, w.readersRelyOnScope) }
+func (w *Writer) readersRelyOn(orders []purge.Order) bool {
+	return hasScope(orders, w.readersRelyOnScope)
+}
 
 func (w *Writer) readersRelyOnScope(s purge.Scope) bool {
 	return w.o.ReliesOnPurges(object.Key{Bucket: s.Bucket, Name: s.Name})

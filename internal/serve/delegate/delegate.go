@@ -24,17 +24,21 @@ func New(r *serve.Route, sender *upload.Sender) serve.Middleware {
 	}
 	return func(serve.Handler) serve.Handler {
 		hop := "rookery-" + serve.RandomID()
-		return &handler{access: r.S3Access, sender: sender, granted: newPermissions(), misses: newMisses(), hop: hop}
+		return &handler{
+			access: r.S3Access, sender: sender, hop: hop,
+			granted: newPermissions(), personal: newPersonalHeaders(), misses: newMisses(),
+		}
 	}
 }
 
 type handler struct {
-	access  *serve.S3Access
-	sender  *upload.Sender
-	granted *permissions
-	misses  *misses
-	v2      proofOfV2
-	hop     string // this route's name in Via
+	access   *serve.S3Access
+	sender   *upload.Sender
+	granted  *permissions
+	personal *personalHeaders
+	misses   *misses
+	v2       proofOfV2
+	hop      string // this route's name in Via
 }
 
 // signedRequest is a request that S3 verifies.

@@ -111,8 +111,8 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 		revalidated        bool
 	}{
 		{"not cached", "", "1", nil, "", "", false},
-		{"cached", "1", "1", nil, "", "bytes=0-0", false},
-		{"changed", "1", "2", nil, "", "bytes=0-0", true},
+		{"cached", "1", "1", nil, `"1"`, "bytes=0-0", false},
+		{"changed", "1", "2", nil, `"1"`, "bytes=0-0", true},
 		{"encrypted with KMS", "kms", "1", nil, "", "bytes=0-0", false},
 		{"a range", "1", "1", http.Header{"Range": {"bytes=1-2"}}, `"1"`, "bytes=1-2", false},
 		{"a range that is not cached", "", "1", http.Header{"Range": {"bytes=1-2"}}, "", "bytes=1-2", false},

@@ -140,7 +140,7 @@ func (o *ownReader) fillCache(ctx context.Context) (object.Filled, error) {
 		return object.Filled{IsCacheable: true}, nil
 	}
 	info := *got.Info
-	info.Header = slices.DeleteFunc(slices.Clone(info.Header), dependsOnRights)
+	info.Header = withoutRights(info.Header)
 	info.Partial = info.Partial || !strings.EqualFold(o.exchange.Request.First("X-Amz-Checksum-Mode"), "ENABLED")
 	filled := o.fill(ctx, &info, got.Offset, body)
 	if filled.IsComplete { // the owner may have kept another info, which only the node's own request replaces

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,8 @@ func TestClientsGetTheirOwnHeader(t *testing.T) {
 // TestPreparedLinesAreNotShared has two clients read an object from memory, whose header lines the gateway caches.
 func TestPreparedLinesAreNotShared(t *testing.T) {
 	f, j := gatewaytest.StartDelegated(t, nil, nil)
-	f.Node.Hold(object.Key{Bucket: "acme", Name: "k"}, "1", 1000).Result.Prepared = new(object.Prepared)
+	held := &f.Node.Hold(object.Key{Bucket: "acme", Name: "k"}, "1", 1000).Result
+	held.Prepared, held.Info.Header = new(object.Prepared), []object.Field{{Name: lockField, Value: "GOVERNANCE"}}
 	for _, lock := range []string{"COMPLIANCE", "GOVERNANCE"} {
 		j.Header = []object.Field{{Name: lockField, Value: lock}}
 		if got := sendToS3(f, "/acme/k", http.Header{"Referer": {lock}}).Header.Get(lockField); got != lock {
@@ -84,6 +86,7 @@ func TestARememberedHeaderEndsWithItsEntry(t *testing.T) {
 	} {
 		f, j := gatewaytest.StartDelegated(t, nil, nil)
 		held := f.Node.Hold(object.Key{Bucket: "acme", Name: "k"}, "1", 1000)
+		held.Result.Info.Header = []object.Field{{Name: lockField, Value: "GOVERNANCE"}} // S3 is asked for its header
 		sendToS3(f, "/acme/k", nil)
 		write(&held.Result.Info, j)
 		j.Header = []object.Field{{Name: colourField, Value: "new"}}
@@ -153,6 +156,77 @@ func TestVariantsNeedTheAllowedSource(t *testing.T) {
 		isVariant := got.Header.Get("Content-Type") == "image/webp"
 		if got.Status != want || isVariant != (want == http.StatusOK) || got.Header.Get(lockField) != "" {
 			t.Errorf("S3 allows %s: got %d %v, want %d without a lock", etag, got.Status, got.Header, want)
+		}
+	}
+}
+
+// TestAHitAsksForAByteOnlyIfItsHeaderMayBePersonal prepares an object, and looks at the requests of the next hit.
+func TestAHitAsksForAByteOnlyIfItsHeaderMayBePersonal(t *testing.T) {
+	lock := object.Field{Name: lockField, Value: "COMPLIANCE"}
+	type world struct {
+		*gatewaytest.Gateway
+		s3     *gatewaytest.VerifyingS3
+		cached *object.Info
+	}
+	for name, c := range map[string]struct {
+		prepare      func(world)
+		signed       http.Header
+		conditions   []string // If-None-Match of each request
+		lock, colour string
+	}{
+		"an ordinary object": {prepare: func(world) {}, conditions: []string{`"1"`}, colour: "cached"},
+		"a lock that no node has seen": {
+			prepare: func(w world) { w.s3.Header = append(w.s3.Header, lock) }, conditions: []string{`"1"`}, colour: "cached",
+		},
+		"a lock that only the node may see": {
+			prepare: func(w world) { w.cached.Header = append(w.cached.Header, lock) }, conditions: []string{""}, colour: "own",
+		},
+		"a lock that a HEAD has shown": {
+			prepare: func(w world) {
+				w.s3.Header = append(w.s3.Header, lock)
+				w.Do("HEAD", w.s3.Presign(alice, "HEAD", "/acme/k"), "Host", "s3.test")
+			},
+			conditions: []string{""}, lock: lock.Value, colour: "own",
+		},
+		"a replica's copy": {prepare: func(w world) { w.cached.Replica = true }, conditions: []string{""}, colour: "own"},
+		"another date": {
+			prepare: func(w world) { w.s3.Modified = w.s3.Modified.Add(time.Second) }, conditions: []string{`"1"`, ""}, colour: "own",
+		},
+		"another date, again": {
+			prepare: func(w world) {
+				w.s3.Modified = w.s3.Modified.Add(time.Second)
+				sendToS3(w.Gateway, "/acme/k", http.Header{"Referer": {"first"}})
+			},
+			conditions: []string{""}, colour: "own",
+		},
+		"a store whose 304 has had no date": {
+			prepare: func(w world) {
+				w.HoldInAcme("other")
+				w.s3.Modified = time.Time{}
+				sendToS3(w.Gateway, "/acme/other", nil)
+			},
+			conditions: []string{""}, colour: "own",
+		},
+		"a date of the client": {
+			prepare: func(world) {}, signed: http.Header{"If-Modified-Since": {"Mon, 01 Jan 2001 00:00:00 GMT"}},
+			conditions: []string{""}, colour: "own",
+		},
+	} {
+		f, s3 := gatewaytest.StartDelegated(t, nil, nil)
+		cached := &f.Node.Hold(object.Key{Bucket: "acme", Name: "k"}, "1", 1000).Result.Info
+		cached.Header, s3.Header = []object.Field{{Name: colourField, Value: "cached"}}, []object.Field{{Name: colourField, Value: "own"}}
+		c.prepare(world{f, s3, cached})
+		s3.TakeRequests()
+		got := sendToS3(f, "/acme/k", c.signed)
+		var conditions []string
+		for _, r := range s3.TakeRequests() {
+			conditions = append(conditions, gatewaytest.HeaderOf(r).Get("If-None-Match"))
+		}
+		if !slices.Equal(conditions, c.conditions) {
+			t.Errorf("%s: S3 got the conditions %q, want %q", name, conditions, c.conditions)
+		}
+		if h := got.Header; len(got.Body) != 1000 || h.Get(lockField) != c.lock || h.Get(colourField) != c.colour {
+			t.Errorf("%s: got %d %v, want the lock %q and the colour %q", name, got.Status, h, c.lock, c.colour)
 		}
 	}
 }

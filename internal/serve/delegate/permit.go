@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"rookery/internal/object"
@@ -18,6 +19,7 @@ type permit struct {
 	request  *signedRequest
 	s3       *serve.S3Access
 	granted  *permissions
+	personal *personalHeaders
 
 	allowed      permission
 	isRemembered bool // S3 has given allowed to an earlier request
@@ -52,23 +54,48 @@ func (p *permit) renew(ctx context.Context, cached *object.Info) error {
 
 // verify sends the client's request to S3 for at most one byte. stored is the cached info, or nil.
 //
-// A GET gets the range of the first byte, so that the response has the client's own header. A signed range and a part
-// allow no other range, so they get a condition under which S3 does not send the cached version. SigV4 allows unsigned
-// fields apart from x-amz-*.
+// A GET gets the range of the first byte, unless it has a range or a part of its own. A store may read a whole block
+// for that byte, so the GET also gets a condition under which S3 does not send the cached version. The 304 has none of
+// the object's header, so the condition is left out if the cached header may not be the one that the client would get.
+// SigV4 allows unsigned fields apart from x-amz-*.
 func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permission, error) {
 	q, isPart := p.request, p.exchange.Op.Part != 0
-	request, firstByte := q.forS3(), object.Range{Kind: object.FromTo}
+	firstByte := object.Range{Kind: object.FromTo}
 	if isEmpty := stored != nil && stored.Size == 0; isEmpty || isPart {
 		firstByte = object.Range{}
 	}
-	hasOwnRange := request.Method == http.MethodGet && (isPart || q.signs("Range"))
+	isGet, hasOwnRange := q.write.Method == http.MethodGet, isPart || q.signs("Range")
 	mayCompare := stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match")
-	if hasOwnRange && mayCompare {
-		request.Header = append(request.Header, object.Field{Name: "If-None-Match", Value: stored.ETag})
+	if !isGet || !mayCompare || !hasOwnRange && p.needsOwnHeader(stored) {
+		return p.ask(ctx, q.forS3(), firstByte)
 	}
-	answer, err := p.ask(ctx, request, firstByte)
-	if err == nil && hasOwnRange && mayCompare && isBare304(answer) {
-		answer.ETag, p.allowed.etag = stored.ETag, stored.ETag
+	answer, err := p.askIfOther(ctx, stored.ETag, firstByte)
+	switch {
+	case err != nil || hasOwnRange || answer.Status != http.StatusNotModified:
+		return answer, err
+	case answer.LastModified.IsZero() && !stored.LastModified.IsZero():
+		p.personal.addAll() // this store's 304s cannot show new metadata
+	case !confirms(answer, stored):
+		p.personal.add(p.exchange.Key()) // the same bytes have another date, and perhaps other metadata
+	default:
+		return answer, nil
+	}
+	return p.ask(ctx, q.forS3(), firstByte)
+}
+
+// needsOwnHeader reports whether a 304 cannot stand for a GET's header. A replica's date cannot be compared with that
+// of the first store, and a 304 without an ETag could answer the client's own If-Modified-Since.
+func (p *permit) needsOwnHeader(stored *object.Info) bool {
+	return stored.Replica || p.request.signs("If-Modified-Since") || p.personal.has(p.exchange.Key(), stored)
+}
+
+// askIfOther is ask with the condition that the object has another ETag.
+func (p *permit) askIfOther(ctx context.Context, etag string, r object.Range) (*object.Permission, error) {
+	request := p.request.forS3()
+	request.Header = append(request.Header, object.Field{Name: "If-None-Match", Value: etag})
+	answer, err := p.ask(ctx, request, r)
+	if err == nil && isBare304(answer) {
+		answer.ETag, p.allowed.etag = etag, etag
 	}
 	return answer, err
 }
@@ -105,6 +132,9 @@ func (p *permit) ask(ctx context.Context, request *object.Write, r object.Range)
 	case request.Key.Name != "" && answer.Status < 300 && answer.ETag == "" && answer.LastModified.IsZero():
 		closeObject(answer)
 		return nil, errNoObject
+	}
+	if answer.Shown != nil && slices.ContainsFunc(answer.Shown.Header, dependsOnRights) {
+		p.personal.add(p.exchange.Key())
 	}
 	p.isRemembered = false
 	p.allowed = permission{

@@ -13,7 +13,7 @@ import (
 // readPermitted answers a read after S3 has allowed the client's own request. The object comes from the cache, from the
 // response to that request, or from S3 with the node's credentials, so that one fetch serves all clients.
 func (h *handler) readPermitted(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
-	own := newOwnReader(permit{exchange: x, request: q, s3: h.access, granted: h.granted})
+	own := newOwnReader(permit{exchange: x, request: q, s3: h.access, granted: h.granted, personal: h.personal})
 	defer own.discard()
 	isChanged, err := h.permit(ctx, x, own)
 	x.CORS.AddFields(ctx, x, err == nil)
