@@ -45,6 +45,9 @@ func TestCompat(t *testing.T) {
 				t.Run("own lists", l.ownLists)
 				t.Run("roles", l.roles)
 			}
+			if r.format >= 7 {
+				t.Run("shared roles", l.sharedRoles)
+			}
 			if r.Number != release010.Number { // 0.2.0 has moved its packages
 				t.Run("api", l.api)
 			}

@@ -1,4 +1,4 @@
-// Package compat compares today's build with the releases 0.1.0 to 0.6.0. Their commands,
+// Package compat compares today's build with the releases 0.1.0 to 0.7.0. Their commands,
 // configuration keys, routes, headers and metrics must still exist, each build must open the
 // other's disks, and nodes of both must form one cluster during an upgrade and a rollback. Go
 // programs that import the public packages of 0.2.0 or later must still compile.
@@ -31,5 +31,7 @@
 //     and purge one mirror.
 //   - own lists, for 0.6.0 only: a list that a node sends for itself ends replaced versions on both builds, and renews
 //     nothing on the other one.
+//   - shared roles, from 0.7.0 on: each build accepts the sessions that the other makes for AssumeRole, and applies
+//     their policies.
 //   - api, from 0.2.0 on: apidiff on the public packages. docs/dev/testing.md says which changes pass.
 package compat

@@ -64,7 +64,13 @@ var (
 		exits:         slices.Concat(exitsSince060, release050.exits),
 		adminRequests: slices.Concat(adminRequestsSince060, release050.adminRequests),
 	}
-	allReleases = []release{release010, release020, release030, release040, release050, release060}
+	release070 = release{
+		Release: releases.V070, format: 7, configPackage: "internal/config", filesKit: "files-0.2.0.go.txt",
+		routesPage: "docs/reference/admin.md", metricsPage: "docs/metrics.md",
+		exits:         release060.exits,
+		adminRequests: slices.Concat(adminRequestsSince070, release060.adminRequests),
+	}
+	allReleases = []release{release010, release020, release030, release040, release050, release060, release070}
 )
 
 // unpack takes the release's source out of the repository's history and returns its folder.

@@ -248,5 +248,9 @@ var adminRequestsSince060 = []request{
 	{method: "GET", path: "/admin/objects?bucket=open&limit=2&cached=true", header: operator},
 }
 
+var adminRequestsSince070 = []request{
+	{method: "GET", path: "/admin/token", header: operator},
+}
+
 // drain ends the node.
 var drain = request{method: "POST", path: "/admin/drain", header: operator}

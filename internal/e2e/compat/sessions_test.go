@@ -63,8 +63,7 @@ func (l *lab) sharedSessions(t *testing.T) {
 func (l *lab) roles(t *testing.T) {
 	s3 := s3test.Start(t)
 	all := l.startWithSessions(t, s3, 0)
-	const policy = `{"Statement": {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/ann/*"}}`
-	session, err := catalogKey.AssumeRole(t.Context(), all[1].address+":8080", policy)
+	session, err := catalogKey.AssumeRole(t.Context(), all[1].address+":8080", annsPolicy)
 	testkit.Must(t, err)
 	for key, status := range map[string]int{"ann/a": http.StatusOK, "bob/a": http.StatusForbidden} {
 		o := pattern.Object{Bucket: "b", Key: key, Version: "1", Size: 5000}
@@ -75,6 +74,27 @@ func (l *lab) roles(t *testing.T) {
 		}
 	}
 }
+
+// sharedRoles checks that nodes of each build accept a session from the other's AssumeRole, and apply its policy.
+func (l *lab) sharedRoles(t *testing.T) {
+	s3 := s3test.Start(t)
+	all := l.startWithSessions(t, s3, 0)
+	own := pattern.Object{Bucket: "b", Key: "ann/a", Version: "1", Size: 5000}
+	other := pattern.Object{Bucket: "b", Key: "bob/a", Version: "1", Size: 5000}
+	s3.Put(own, s3test.Meta{})
+	s3.Put(other, s3test.Meta{})
+	for _, issuer := range all {
+		session, err := catalogKey.AssumeRole(t.Context(), issuer.address+":8080", annsPolicy)
+		testkit.Must(t, err)
+		for _, n := range all {
+			n.answers(own, session.Sign, http.StatusOK)
+			n.answers(other, session.Sign, http.StatusForbidden)
+		}
+	}
+}
+
+// annsPolicy is a session policy that allows only reads of the folder ann/.
+const annsPolicy = `{"Statement": {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/ann/*"}}`
 
 var catalogKey = sigtest.Signer{AccessKey: "catalog", Secret: "the-secret-of-the-catalog"}
 

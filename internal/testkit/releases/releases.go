@@ -24,6 +24,7 @@ var (
 	V040 = Release{"0.4.0", "b729ab997661725827c1899ad6cbdcf15020bf9c"}
 	V050 = Release{"0.5.0", "32c2945761f042b00e57e04efc3bd56c878a8bc2"}
 	V060 = Release{"0.6.0", "8a3c7bb1b8c8333f7e432888a4e72ac6ac71665c"}
+	V070 = Release{"0.7.0", "ffb36a4da7f9b405fbb72357af1097612337b49c"}
 )
 
 // ErrNoHistory means that the repository lacks a release's commit.
