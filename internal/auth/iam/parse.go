@@ -25,11 +25,15 @@ func Parse(text string) (*Policy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the policy is not valid: %w", err)
 	}
-	if err := onlyElements(document, "Version", "Statement"); err != nil {
+	if err := onlyElements(document, "Version", "Id", "Statement"); err != nil {
 		return nil, err
 	}
 	if version, ok := document["Version"]; ok && version != "2012-10-17" && version != "2008-10-17" {
 		return nil, inElement("Version", errors.New("must be 2012-10-17"))
+	}
+	if _, hasID := document["Id"]; hasID { // it means nothing, and nodes of 0.7.0 would refuse a token with it
+		delete(document, "Id")
+		source, _ = json.Marshal(document) // it has been parsed
 	}
 	var compact bytes.Buffer
 	_ = json.Compact(&compact, source) // it has been parsed

@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/auth/authn"
 	"rookery/internal/s3api"
+	"rookery/internal/testkit"
 )
 
 const reads = `"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/t/*"`
@@ -27,7 +28,7 @@ var refusals = map[string]string{
 	`{"Statement": []}`:            "Statement",
 	`{"Statement": "a"}`:           "Statement",
 	`{"Version": {}}`:              "Version",
-	`{"Id": "a", "Statement": []}`: `"Id"`,
+	`{"ID": "a", "Statement": []}`: `"ID"`,
 	policyOf(reads + `, "NotAction": "s3:*"`):                                                       "NotAction",
 	policyOf(reads + `, "NotResource": "*"`):                                                        "NotResource",
 	policyOf(reads + `, "Principal": "*"`):                                                          "Principal",
@@ -64,6 +65,7 @@ func TestUnknownElementsAreRefusedByName(t *testing.T) {
 
 var accepted = []string{
 	policyOf(reads),
+	`{"Id": "Policy1700000000000", "Statement": {"Sid": "<&>", ` + reads + `}}`,
 	"\ufeff" + strings.ReplaceAll(policyOf(reads), ", ", ",\r\n\t"),
 	`{"Statement": {"Sid": "a", ` + reads + `, "Condition": {}}}`,
 	policyOf(`"Effect": "Allow", "Action": ["S3:geto*", "s3:PutBucketPolicy"], "Resource": ["arn:aws-cn:s3:::b/*"]`),
@@ -80,6 +82,16 @@ func TestSpellingsOfOnePolicy(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: got %v, want t/a to be readable", text, err)
 		}
+	}
+}
+
+// Nodes of 0.7.0 refuse a token whose policy has an Id.
+func TestTheTextHasNoID(t *testing.T) {
+	const want = `{"Statement":{"Action":"*","Effect":"Allow","Resource":"*"}}`
+	p, err := Parse(`{"Id": "a", ` + want[1:])
+	testkit.Must(t, err)
+	if got := p.Text(); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -21,7 +21,7 @@ type statement struct {
 	prefixes  []anyOf // the conditions on s3:prefix, which must all be met
 }
 
-// Text returns the policy as compact JSON.
+// Text returns the policy as compact JSON, without its Id.
 func (p *Policy) Text() string { return p.text }
 
 var (

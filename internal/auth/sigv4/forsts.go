@@ -48,7 +48,7 @@ func readForSTS(r *authn.Request, body []byte) (*signedRequest, error) {
 		return nil, &authn.Denied{Reason: authn.NoRight, Err: errors.New("a session cannot make another")}
 	}
 	sum := sha256.Sum256(body)
-	q := &signedRequest{service: "sts", host: cmp.Or(authority, r.Host), payload: hex.EncodeToString(sum[:])}
+	q := &signedRequest{service: serviceSTS, host: cmp.Or(authority, r.Host), payload: hex.EncodeToString(sum[:])}
 	credential, err := q.readFields(value)
 	if err == nil {
 		_, err = q.readTarget(path, query, false)

@@ -248,15 +248,17 @@ func (q *signedRequest) setTime(value string) (err error) {
 	return nil
 }
 
-// readCredential parses <access key>/<date>/<region>/s3/aws4_request. If q.service is set, it replaces s3.
+// readCredential parses <access key>/<date>/<region>/s3/aws4_request. If q.service is set, it replaces s3. The
+// region may be empty for sts, because minio-js has no default there.
 func (q *signedRequest) readCredential(value string) error {
 	var parts [5]string
 	rest := value
 	for i := range parts {
 		parts[i], rest, _ = strings.Cut(rest, "/")
 	}
+	lacksRegion := parts[2] == "" && q.service != serviceSTS
 	switch {
-	case strings.Count(value, "/") != len(parts)-1 || parts[0] == "" || parts[2] == "" || len(parts[2]) > 64:
+	case strings.Count(value, "/") != len(parts)-1 || parts[0] == "" || lacksRegion || len(parts[2]) > 64:
 		return errors.New("the credential is not <access key>/<date>/<region>/s3/aws4_request")
 	case parts[3] != cmp.Or(q.service, serviceS3) || parts[4] != terminator:
 		return errors.New("the credential is not for s3")

@@ -15,6 +15,7 @@ import (
 
 const (
 	serviceS3  = "s3"
+	serviceSTS = "sts"
 	terminator = "aws4_request"
 	// maxDerived is the largest number of cached signing keys. There is one for each access key, day and region.
 	maxDerived = 1024

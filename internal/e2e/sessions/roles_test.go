@@ -100,6 +100,44 @@ func TestAssumeRoleNeedsASignatureOverItsForm(t *testing.T) {
 	}
 }
 
+func TestOnlySTSAcceptsAnEmptyRegion(t *testing.T) {
+	n := start(t, settings{keys: oldKey, bucket: ofCatalog})
+	key := catalog
+	key.NoRegion = true
+	s := n.assume(key, annsTable)
+	n.Get("/ml/ann/a", s.Sign).StatusIs(200).BodyContains("ann/a")
+	n.Get("/ml/bob/a", s.Sign).StatusIs(403).BodyContains("AccessDenied")
+	s.NoRegion = true
+	for _, signer := range []sigtest.Signer{key, s} {
+		n.Get("/ml/ann/a", signer.Sign).StatusIs(400).BodyContains("AuthorizationHeaderMalformed")
+		n.Get("/ml/ann/a", presigned(signer)).StatusIs(400).BodyContains("AuthorizationQueryParametersError")
+	}
+	const form = "Action=AssumeRole"
+	key.Secret = "wrong"
+	n.callSTS("/", key, form, form).StatusIs(403).BodyContains("SignatureDoesNotMatch")
+}
+
+func TestADurationOnlyShortensASession(t *testing.T) {
+	n := start(t, settings{keys: oldKey, bucket: ofCatalog})
+	const refused, lifetime = 0, time.Hour
+	for seconds, want := range map[int]time.Duration{
+		899: refused, 900: 15 * time.Minute, 3601: lifetime, 43201: lifetime, 604800: lifetime, 604801: refused,
+	} {
+		for _, action := range []string{"Action=AssumeRole", assume + token(t, "ann")} {
+			form, before := fmt.Sprint(action, "&DurationSeconds=", seconds), time.Now().Truncate(time.Second)
+			got := n.callSTS("/", catalog, form, form)
+			if want == refused {
+				got.StatusIs(400).BodyContains("between 900 and 604800")
+				continue
+			}
+			end, err := time.Parse(time.RFC3339, element(got, "Expiration"))
+			if err != nil || end.Before(before.Add(want)) || time.Until(end) > want {
+				t.Errorf("%.40s for %d s: got %s, want an end in %v", action, seconds, got.Text(), want)
+			}
+		}
+	}
+}
+
 func TestAssumeRoleIgnoresNoRestriction(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: ofCatalog})
 	var large string

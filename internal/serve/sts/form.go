@@ -20,8 +20,8 @@ const (
 	namespace       = `xmlns="https://sts.amazonaws.com/doc/2011-06-15/"`
 	// maxFormBytes limits the body. It has room for the longest JWT.
 	maxFormBytes = 32 << 10
-	// The bounds of DurationSeconds are those of STS.
-	minSeconds, maxSeconds = 900, 43200
+	// The bounds of DurationSeconds are 15 minutes, as at STS, and seven days, which clients of MinIO ask for.
+	minSeconds, maxSeconds = 900, 7 * 24 * 3600
 )
 
 // forms is the protocol of AWS_ENDPOINT_URL_STS.

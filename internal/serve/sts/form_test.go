@@ -36,7 +36,7 @@ func FuzzParseForm(f *testing.F) {
 			return
 		}
 		form, _ := url.ParseQuery(text)
-		isInBounds := wanted.atMost == 0 || wanted.atMost >= 15*time.Minute && wanted.atMost <= 12*time.Hour
+		isInBounds := wanted.atMost == 0 || wanted.atMost >= 15*time.Minute && wanted.atMost <= 7*24*time.Hour
 		if wanted.token == "" || !strings.Contains(form.Get("WebIdentityToken"), wanted.token) || !isInBounds || form.Get("Policy") != "" {
 			t.Errorf("%+v", wanted)
 		}

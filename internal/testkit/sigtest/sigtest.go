@@ -33,6 +33,8 @@ type Signer struct {
 	Token string
 	// Region is the region of the signature's scope. Empty means us-east-1.
 	Region string
+	// NoRegion leaves the region of the scope empty, as minio-js does for STS.
+	NoRegion bool
 	// At is the time of signing. Zero means the time of each call.
 	At time.Time
 	// Payload is the hash of the body: see Hash. Empty means UnsignedPayload.
@@ -95,7 +97,14 @@ func (s Signer) SignText(text string) string {
 }
 
 func (s Signer) scope() []string { return []string{s.Date()[:8], s.region(), "s3", "aws4_request"} }
-func (s Signer) region() string  { return cmp.Or(s.Region, "us-east-1") }
+
+func (s Signer) region() string {
+	if s.NoRegion {
+		return ""
+	}
+	return cmp.Or(s.Region, "us-east-1")
+}
+
 func (s Signer) payload() string { return cmp.Or(s.Payload, UnsignedPayload) }
 
 func (s Signer) now() time.Time {
