@@ -44,6 +44,7 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 	}
 	if rule.takes("prefix") {
 		o.readPrefix(values["prefix"])
+		o.List.Delimiter, o.HasDelimiter = values["delimiter"]
 	}
 }
 

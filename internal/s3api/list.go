@@ -42,6 +42,7 @@ func (o *Operation) readList(r *Request) {
 		}
 	}
 	o.List = object.List{Prefix: values["prefix"], Delimiter: values["delimiter"], After: values["marker"], MaxKeys: -1}
+	_, o.HasDelimiter = values["delimiter"]
 	o.List.URLEncoded = values["encoding-type"] == "url"
 	if most, ok := SmallNumber(values["max-keys"]); ok && values["max-keys"] != "" {
 		o.List.MaxKeys = min(most, object.MaxListKeys)

@@ -40,8 +40,10 @@ type Operation struct {
 	Version   string         // versionId; "" for none
 	Part      int            // partNumber; 0 for none
 	Overrides []object.Field // response-*, by the header field that each replaces
-	List      object.List    // for ListObjects; the other lists only have a Prefix
+	List      object.List    // for ListObjects; the other lists only have a Prefix and a Delimiter
 	ListV2    bool
+	// HasDelimiter says that the query of a list has the parameter delimiter, which may be empty.
+	HasDelimiter bool
 
 	// The following are set if Kind.IsForS3.
 

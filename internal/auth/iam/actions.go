@@ -45,8 +45,8 @@ const (
 
 	// ofBuckets apply to the bucket's ARN, and all others to an object's.
 	ofBuckets = listBucket | listVersions | listUploads | getLocation | getVersioning
-	// withPrefix are the actions whose requests have the condition key s3:prefix.
-	withPrefix = listBucket | listVersions
+	// withKeys are the actions for which AWS documents the condition keys s3:prefix and s3:delimiter.
+	withKeys = listBucket | listVersions
 )
 
 var actionNames = map[actions]string{

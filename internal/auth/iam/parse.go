@@ -99,8 +99,8 @@ func parseStatement(object map[string]any) (s statement, err error) {
 	if s.resources, err = parseEach(object["Resource"], parseResource); err != nil {
 		return s, inElement("Resource", err)
 	}
-	if condition, ok := object["Condition"]; ok {
-		if s.prefixes, err = parseCondition(condition); err != nil {
+	if element, ok := object["Condition"]; ok {
+		if s.conditions, err = parseCondition(element); err != nil {
 			return s, inElement("Condition", err)
 		}
 	}
@@ -137,7 +137,7 @@ func parseResource(text string) (pattern, error) {
 	return p, nil
 }
 
-func parseCondition(element any) (all []anyOf, err error) {
+func parseCondition(element any) (all []condition, err error) {
 	operators, ok := element.(map[string]any)
 	if !ok {
 		return nil, errors.New("must be an object")
@@ -146,32 +146,40 @@ func parseCondition(element any) (all []anyOf, err error) {
 		return nil, err
 	}
 	for _, operator := range slices.Sorted(maps.Keys(operators)) {
-		values, err := parsePrefixes(operators[operator], operator == "StringLike")
+		conditions, err := parseKeys(operators[operator], operator == "StringLike")
 		if err != nil {
 			return nil, inElement(operator, err)
 		}
-		all = append(all, values)
+		all = append(all, conditions...)
 	}
 	return all, nil
 }
 
-// parsePrefixes parses the keys of one operator.
-func parsePrefixes(element any, hasWildcards bool) (anyOf, error) {
+// parseKeys parses the keys of one operator.
+func parseKeys(element any, hasWildcards bool) (all []condition, err error) {
 	keys, _ := element.(map[string]any)
-	names := slices.Sorted(maps.Keys(keys))
-	for _, name := range names {
-		if !strings.EqualFold(name, "s3:prefix") {
+	if len(keys) == 0 {
+		return nil, errors.New("a key is missing")
+	}
+	for _, name := range slices.Sorted(maps.Keys(keys)) {
+		c := condition{isOnDelimiter: strings.EqualFold(name, "s3:delimiter")}
+		if !c.isOnDelimiter && !strings.EqualFold(name, "s3:prefix") {
 			return nil, fmt.Errorf("the key %.64q is not supported", name)
 		}
-	}
-	if len(names) != 1 {
-		return nil, errors.New("must have the key s3:prefix once")
-	}
-	return parseEach(keys[names[0]], func(text string) (pattern, error) {
-		p, err := parsePattern(text, hasWildcards)
-		if err != nil {
-			return nil, fmt.Errorf("%.128q: %w", text, err)
+		if slices.ContainsFunc(all, func(other condition) bool { return other.isOnDelimiter == c.isOnDelimiter }) {
+			return nil, fmt.Errorf("the key %q must occur only once", name)
 		}
-		return p, nil
-	})
+		c.values, err = parseEach(keys[name], func(text string) (pattern, error) {
+			p, err := parsePattern(text, hasWildcards)
+			if err != nil {
+				return nil, fmt.Errorf("%.128q: %w", text, err)
+			}
+			return p, nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	return all, nil
 }

@@ -15,10 +15,16 @@ type Policy struct {
 }
 
 type statement struct {
-	isDeny    bool
-	actions   actions
-	resources anyOf   // each without the beginning of its ARN: "bucket" or "bucket/name"
-	prefixes  []anyOf // the conditions on s3:prefix, which must all be met
+	isDeny     bool
+	actions    actions
+	resources  anyOf       // each without the beginning of its ARN: "bucket" or "bucket/name"
+	conditions []condition // must all be met
+}
+
+// condition is one key of one operator.
+type condition struct {
+	isOnDelimiter bool // the key is s3:delimiter, and otherwise s3:prefix
+	values        anyOf
 }
 
 // Text returns the policy as compact JSON, without its Id.
@@ -57,9 +63,10 @@ func (p *Policy) Allow(r *authn.Request) error {
 
 // target is what the statements are compared with.
 type target struct {
-	resource  string
-	prefix    string
-	hasPrefix bool // the request has the condition key s3:prefix. A list without a prefix has an empty one
+	resource          string
+	prefix, delimiter string
+	hasPrefix         bool // the request has the condition key s3:prefix. A list without a prefix has an empty one
+	hasDelimiter      bool // the request has the condition key s3:delimiter
 	// isAmbiguous says that the name has an empty segment, so that a store may take it for any shorter one.
 	isAmbiguous bool
 	mayBeFile   bool // the name ends with a slash, which the store may drop
@@ -69,12 +76,13 @@ func targetOf(r *authn.Request, needed actions) target {
 	switch {
 	case needed == listAllBuckets: // only the resource * matches
 		return target{}
-	case needed&ofBuckets != 0:
-		hasPrefix := needed&withPrefix != 0
+	case needed&withKeys != 0:
 		return target{
-			resource: r.Bucket, prefix: r.Name, hasPrefix: hasPrefix,
-			isAmbiguous: hasPrefix && authn.HasEmptySegment(r.Name),
+			resource: r.Bucket, prefix: r.Name, hasPrefix: true, isAmbiguous: authn.HasEmptySegment(r.Name),
+			delimiter: r.Operation.List.Delimiter, hasDelimiter: r.Operation.HasDelimiter,
 		}
+	case needed&ofBuckets != 0:
+		return target{resource: r.Bucket}
 	}
 	return target{
 		resource: r.Bucket + "/" + r.Name, isAmbiguous: authn.HasEmptySegment(r.Name),
@@ -83,12 +91,22 @@ func targetOf(r *authn.Request, needed actions) target {
 }
 
 func (s *statement) covers(t *target) bool {
-	for _, condition := range s.prefixes {
-		if !t.hasPrefix || !condition.matches(t.prefix) {
+	for _, c := range s.conditions {
+		if !c.isMet(t, s.isDeny) {
 			return false
 		}
 	}
 	return s.resources.matches(t.resource)
+}
+
+// isMet reports whether the target has the condition's key with one of its values. A list without a delimiter shows the
+// same names as one with an empty delimiter, so a Deny covers both. An Allow covers only the latter, as at AWS.
+func (c *condition) isMet(t *target, isDeny bool) bool {
+	if !c.isOnDelimiter {
+		return t.hasPrefix && c.values.matches(t.prefix)
+	}
+	hasKey := t.hasDelimiter || isDeny && t.hasPrefix
+	return hasKey && c.values.matches(t.delimiter)
 }
 
 // mayCover is covers for a Deny, which applies to every name that a store could take the target for.

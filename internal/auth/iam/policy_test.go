@@ -113,3 +113,37 @@ func TestConditionsOnThePrefix(t *testing.T) {
 		}
 	}
 }
+
+func TestConditionsOnTheDelimiter(t *testing.T) {
+	queries := []string{"", "&delimiter=", "&delimiter=/", "&delimiter=%2F", "&delimiter=-", "&delimiter=//", "&Delimiter=/"}
+	for _, c := range []struct{ condition, allowed, denied string }{ // an x for each query to which the effect applies
+		{`"StringEquals": {"s3:delimiter": "/"}`, "..xx...", "..xx..."},
+		{`"StringEquals": {"S3:Delimiter": ["", "-"]}`, ".x..x..", "xx..x.x"},
+		{`"StringEquals": {"s3:delimiter": "*"}`, ".......", "......."},
+		{`"StringLike": {"s3:delimiter": "*"}`, ".xxxxx.", "xxxxxxx"},
+		{`"StringLike": {"s3:delimiter": "/*"}, "StringEquals": {"s3:delimiter": ["-", "//"]}`, ".....x.", ".....x."},
+		{`"StringEquals": {"s3:delimiter": "/", "s3:prefix": "t/"}`, "..xx...", "..xx..."},
+		{`"StringEquals": {"s3:delimiter": "/", "s3:prefix": "u/"}`, ".......", "......."},
+		{`"StringEquals": {"s3:delimiter": "t/", "s3:prefix": "/"}`, ".......", "......."},
+	} {
+		when := `, "Condition": {` + c.condition + "}"
+		for i, query := range queries {
+			check := func(request string, isAllowed, isDenied bool) {
+				t.Helper()
+				if got := allows(t, request+query, on("Allow", "*", "*")+when); got != isAllowed {
+					t.Errorf("%s%s with an Allow if %s: got %t, want %t", request, query, c.condition, got, isAllowed)
+				}
+				if got := allows(t, request+query, on("Allow", "*", "*"), on("Deny", "*", "*")+when); got == isDenied {
+					t.Errorf("%s%s with a Deny if %s: got %t, want %t", request, query, c.condition, got, !isDenied)
+				}
+			}
+			for _, list := range []string{"GET ?prefix=t/", "GET ?list-type=2&prefix=t/", "GET ?versions&prefix=t/"} {
+				check(list, c.allowed[i] == 'x', c.denied[i] == 'x')
+			}
+			for _, other := range []string{"GET k?prefix=t/", "GET k?tagging&prefix=t/", "GET ?location&prefix=t/"} {
+				check(other, false, false)
+			}
+			check("HEAD ?prefix=t/", false, c.denied[0] == 'x') // HeadBucket has no parameters
+		}
+	}
+}

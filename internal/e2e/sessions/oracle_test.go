@@ -30,13 +30,14 @@ type probe struct {
 const someTags = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
 
 var (
-	put     = probe{method: "PUT", target: "/lake/NAME", body: "rows"}
-	putTags = probe{method: "PUT", target: "/lake/NAME?tagging", body: someTags}
-	list    = probe{method: "GET", target: "/lake?list-type=2&prefix=PREFIX"}
+	put        = probe{method: "PUT", target: "/lake/NAME", body: "rows"}
+	putTags    = probe{method: "PUT", target: "/lake/NAME?tagging", body: someTags}
+	list       = probe{method: "GET", target: "/lake?list-type=2&prefix=PREFIX"}
+	listFolder = probe{method: "GET", target: "/lake?delimiter=/&prefix=PREFIX"}
 )
 
 var probes = []probe{
-	put, putTags, list,
+	put, putTags, list, listFolder,
 	{method: "GET", target: "/lake/NAME"},
 	{method: "HEAD", target: "/lake/NAME"},
 	{method: "GET", target: "/lake/NAME?tagging"},
@@ -51,8 +52,11 @@ var probes = []probe{
 	{method: "PUT", target: "/lake/NAME?uploadId=1&partNumber=1", body: "rows"},
 	{method: "GET", target: "/lake/NAME?uploadId=1"},
 	{method: "DELETE", target: "/lake/NAME?uploadId=1"},
-	{method: "GET", target: "/lake?delimiter=/&prefix=PREFIX"},
+	{method: "GET", target: "/lake?delimiter=-&prefix=PREFIX"},
+	{method: "GET", target: "/lake?list-type=2&delimiter=/&prefix=PREFIX"},
+	{method: "GET", target: "/lake?list-type=2&delimiter=&prefix=PREFIX"},
 	// MinIO lets ListBucket list versions.
+	{method: "GET", target: "/lake?versions&delimiter=/&prefix=PREFIX", impliedBy: &listFolder},
 	{method: "GET", target: "/lake?versions&prefix=PREFIX", impliedBy: &list},
 	{method: "GET", target: "/lake?uploads"},
 	{method: "GET", target: "/lake?location"},
@@ -64,7 +68,8 @@ var (
 	probedPrefixes = []string{"", "db/", "db/t", "db/t/", "db/t/data/", "db/t/secret/", "db/t2/", "db/u/"}
 )
 
-// policiesOfCatalogs have the shapes that Polaris, Lakekeeper, Unity and Nessie send, in that order.
+// policiesOfCatalogs have the shapes that Polaris, Lakekeeper, Unity and Nessie send, in that order. The last
+// is the policy for a user's folder from AWS's guide.
 var policiesOfCatalogs = []string{
 	policyOf(allow("PutObject DeleteObject", "lake/db/t/*"), allow("ListBucket", "lake").when("StringLike", "db/t/*"),
 		allow("GetBucketLocation", "lake"), allow("GetObject GetObjectVersion", "lake/db/t/*")),
@@ -74,6 +79,8 @@ var policiesOfCatalogs = []string{
 		allow("ListBucket", "lake").when("StringLike", "db/t", "db/t/", "db/t/*")),
 	policyOf(allow("ListBucket", "lake").when("StringLike", "db/t/*", "*/db/t/*"),
 		allow("GetObject GetObjectVersion PutObject DeleteObject", "lake/db/t/* lake/*/db/t/*")),
+	policyOf(allow("ListBucket", "lake").when("StringEquals", "", "db/").and("StringEquals", "/"),
+		allow("ListBucket", "lake").when("StringLike", "db/t/*"), allow("*", "lake/db/t/*")),
 }
 
 func pick(random *rand.Rand, most int, among string) []string {
@@ -87,17 +94,28 @@ func generatePolicy(random *rand.Rand) string {
 	var all []statement
 	for i := range 2 + random.IntN(4) {
 		var s statement
-		switch random.IntN(5) {
+		isDeny := i > 1 && random.IntN(2) == 0
+		switch random.IntN(6) {
 		case 0:
 			s = allow(some("ListBucket ListBucketVersions ListBucketMultipartUploads GetBucketLocation List*"), some("lake la* other"))
 		case 1:
 			s = allow(some("ListBucket ListBucketVersions"), "lake").
 				when(pick(random, 1, "StringLike StringEquals")[0], pick(random, 3, "db/t/* db/t/ db/t db/* */data/* db/u/")...)
+		case 2:
+			s = allow(some("ListBucket ListBucketVersions"), "lake")
+			if random.IntN(2) == 0 {
+				s = s.when("StringLike", pick(random, 3, "db/t/* db/t/ db/* db/u/")...)
+			}
+			delimiters := pick(random, 2, "/ - /*")
+			if !isDeny && random.IntN(2) == 0 { // at a node, a Deny for these also covers a list without a delimiter
+				delimiters = append(delimiters, []string{"", "*"}[random.IntN(2)])
+			}
+			s = s.and(pick(random, 1, "StringLike StringEquals")[0], delimiters...)
 		default:
 			s = allow(some("* GetObject PutObject DeleteObject GetO* PutO* *Tagging *Multipart* GetObjectAttributes AbortMultipartUpload"),
 				some("lake/* lake/db/* lake/db/t/* lake/db/t* lake/db/t/secret/* lake/*/t/* lake/*a lake/top lake/*.parquet other/*"))
 		}
-		if i > 1 && random.IntN(2) == 0 {
+		if isDeny {
 			s = s.denied()
 		}
 		all = append(all, s)

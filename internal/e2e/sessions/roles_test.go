@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -56,6 +57,16 @@ func (s statement) denied() statement {
 
 func (s statement) when(operator string, prefixes ...string) statement {
 	s.Condition = map[string]map[string][]string{operator: {"s3:prefix": prefixes}}
+	return s
+}
+
+// and adds a condition on the delimiter to that on the prefix, if there is one.
+func (s statement) and(operator string, delimiters ...string) statement {
+	keys := map[string][]string{"s3:delimiter": delimiters}
+	maps.Copy(keys, s.Condition[operator])
+	conditions := map[string]map[string][]string{}
+	maps.Copy(conditions, s.Condition)
+	conditions[operator], s.Condition = keys, conditions
 	return s
 }
 
@@ -235,6 +246,42 @@ func TestEveryWayToANameObeysThePolicy(t *testing.T) {
 	n.S3.Forget()
 	if n.Get("/ml?uploads&events", tagger.Sign); len(n.S3.Requests()) != 1 || !strings.Contains(n.S3.Requests()[0].Target, "uploads") {
 		t.Errorf("S3 got %v, want a list of uploads in place of a stream", n.S3.Requests())
+	}
+}
+
+func TestEveryWayToListObeysTheDelimiter(t *testing.T) {
+	n := start(t, settings{keys: oldKey, bucket: ofCatalog + ", passthrough: all, events: true, graphql: {enabled: true}"})
+	graphQL := func(text string) string { return "/ml?graphql&delimiter=/&query=" + url.QueryEscape(text) }
+	asStream := func(r *http.Request) { r.Header.Set("Accept", "text/event-stream") }
+	for _, policy := range []string{
+		policyOf(allow("List*", "ml").and("StringEquals", "/")),
+		policyOf(allow("ListBucket*", "ml"), allow("List*", "ml").and("StringEquals", "", "-").denied()),
+	} {
+		s := n.assume(catalog, policy)
+		n.Get("/ml?list-type=2", catalog.Sign).StatusIs(200).BodyContains("bob/a")
+		for _, target := range []string{"/ml?delimiter=/", "/ml?list-type=2&delimiter=/", graphQL(`{objects(delimiter: "/") {prefixes}}`)} {
+			if got := n.Get(target, s.Sign).StatusIs(200).Text(); !strings.Contains(got, "bob") || strings.Contains(got, "bob/a") {
+				t.Errorf("%s: got %s, want only the folders", target, got)
+			}
+		}
+		n.S3.Forget()
+		for _, list := range []string{"/ml?prefix=", "/ml?list-type=2", "/ml?versions"} {
+			for _, sign := range []func(*http.Request){s.Sign, presigned(s)} {
+				for _, query := range []string{"", "&delimiter=", "&delimiter=-", "&Delimiter=/"} {
+					n.Get(list+query, sign).StatusIs(403).BodyContains("policy")
+				}
+				if got := n.Get(list+"&delimiter=/&delimiter=", sign); got.Status != 400 && got.Status != 403 {
+					t.Errorf("%s with two delimiters: got %d, want a refusal", list, got.Status)
+				}
+			}
+		}
+		n.Get(graphQL(`{objects {nodes {key}}}`), s.Sign).StatusIs(200).BodyContains("AccessDenied")
+		// A stream shows the names in all subfolders, whatever its query says.
+		n.Get("/ml?events&delimiter=/", s.Sign).StatusIs(403).BodyContains("policy")
+		n.Get(graphQL(`subscription {changes {key}}`), asStream, s.Sign).BodyContains("AccessDenied")
+		if got := n.S3.Requests(); len(got) > 0 {
+			t.Errorf("S3 got %v, want none of the refused requests", got)
+		}
 	}
 }
 
