@@ -47,6 +47,8 @@ const (
 	ofBuckets = listBucket | listVersions | listUploads | getLocation | getVersioning
 	// withKeys are the actions for which AWS documents the condition keys s3:prefix and s3:delimiter.
 	withKeys = listBucket | listVersions
+	// lists are the actions that a Deny with a condition can cover.
+	lists = withKeys | listUploads
 )
 
 var actionNames = map[actions]string{

@@ -95,6 +95,9 @@ func parseStatement(object map[string]any) (s statement, err error) {
 	}
 	for _, set := range sets {
 		s.actions |= set
+		if set&lists == 0 {
+			s.withoutLists |= set
+		}
 	}
 	if s.resources, err = parseEach(object["Resource"], parseResource); err != nil {
 		return s, inElement("Resource", err)

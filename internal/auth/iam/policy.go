@@ -19,6 +19,8 @@ type statement struct {
 	actions    actions
 	resources  anyOf       // each without the beginning of its ARN: "bucket" or "bucket/name"
 	conditions []condition // must all be met
+	// withoutLists has the actions of those values of Action that match no list.
+	withoutLists actions
 }
 
 // condition is one key of one operator.
@@ -29,6 +31,17 @@ type condition struct {
 
 // Text returns the policy as compact JSON, without its Id.
 func (p *Policy) Text() string { return p.text }
+
+// CheckConditions refuses a Deny that names an action for which its condition can never be met, because its author
+// would rely on it. It is for new sessions: Parse accepts such a Deny, since tokens of 0.7.0 may have one.
+func (p *Policy) CheckConditions() error {
+	for _, s := range p.statements {
+		if s.isDeny && len(s.conditions) > 0 && s.withoutLists != 0 {
+			return fmt.Errorf("a Deny of %s cannot have a Condition, whose keys only lists have", s.withoutLists.first())
+		}
+	}
+	return nil
+}
 
 var (
 	errUnknownOperation = errors.New("a session with a policy cannot use this operation")
@@ -65,6 +78,7 @@ func (p *Policy) Allow(r *authn.Request) error {
 type target struct {
 	resource          string
 	prefix, delimiter string
+	isList            bool // of objects, versions or uploads
 	hasPrefix         bool // the request has the condition key s3:prefix. A list without a prefix has an empty one
 	hasDelimiter      bool // the request has the condition key s3:delimiter
 	// isAmbiguous says that the name has an empty segment, so that a store may take it for any shorter one.
@@ -78,9 +92,13 @@ func targetOf(r *authn.Request, needed actions) target {
 		return target{}
 	case needed&withKeys != 0:
 		return target{
-			resource: r.Bucket, prefix: r.Name, hasPrefix: true, isAmbiguous: authn.HasEmptySegment(r.Name),
+			resource: r.Bucket, isList: true, isAmbiguous: authn.HasEmptySegment(r.Name),
+			prefix: r.Name, hasPrefix: true,
 			delimiter: r.Operation.List.Delimiter, hasDelimiter: r.Operation.HasDelimiter,
 		}
+	case needed == listUploads:
+		l := &r.Operation.List
+		return target{resource: r.Bucket, isList: true, prefix: l.Prefix, delimiter: l.Delimiter}
 	case needed&ofBuckets != 0:
 		return target{resource: r.Bucket}
 	}
@@ -99,14 +117,16 @@ func (s *statement) covers(t *target) bool {
 	return s.resources.matches(t.resource)
 }
 
-// isMet reports whether the target has the condition's key with one of its values. A list without a delimiter shows the
-// same names as one with an empty delimiter, so a Deny covers both. An Allow covers only the latter, as at AWS.
+// isMet compares the target with the condition's values. An Allow needs the key, as at AWS. A Deny applies to every
+// list: one without a delimiter shows the same names as one with an empty delimiter, and MinIO has the keys for uploads
+// too.
 func (c *condition) isMet(t *target, isDeny bool) bool {
-	if !c.isOnDelimiter {
-		return t.hasPrefix && c.values.matches(t.prefix)
+	value, hasKey := t.prefix, t.hasPrefix
+	if c.isOnDelimiter {
+		value, hasKey = t.delimiter, t.hasDelimiter
 	}
-	hasKey := t.hasDelimiter || isDeny && t.hasPrefix
-	return hasKey && c.values.matches(t.delimiter)
+	isCompared := hasKey || isDeny && t.isList
+	return isCompared && c.values.matches(value)
 }
 
 // mayCover is covers for a Deny, which applies to every name that a store could take the target for.

@@ -143,7 +143,33 @@ func TestConditionsOnTheDelimiter(t *testing.T) {
 			for _, other := range []string{"GET k?prefix=t/", "GET k?tagging&prefix=t/", "GET ?location&prefix=t/"} {
 				check(other, false, false)
 			}
+			check("GET ?uploads&prefix=t/", false, c.denied[i] == 'x')
 			check("HEAD ?prefix=t/", false, c.denied[0] == 'x') // HeadBucket has no parameters
+		}
+	}
+}
+
+func TestADenyWithAConditionIsEnforcedOrRefused(t *testing.T) {
+	const when = `, "Resource": "*", "Condition": {"StringLike": {"s3:prefix": "t/*"}}`
+	requests := map[string]string{
+		"ListBucket": "GET ?prefix=", "ListBucketVersions": "GET ?versions&prefix=", "ListBucketMultipartUploads": "GET ?uploads&prefix=",
+	}
+	for _, name := range actionNames {
+		for _, form := range []string{`"s3:%s"`, `["s3:List*", "s3:%s"]`, `["*", "s3:%s*"]`} {
+			rest := `"Action": ` + fmt.Sprintf(form, name) + when
+			deny := `"Effect": "Deny", ` + rest
+			p, err := Parse(policyOf(deny)) // a token of 0.7.0 may have it
+			testkit.Must(t, err)
+			request, isList := requests[name]
+			if err := p.CheckConditions(); (err == nil) != isList {
+				t.Errorf("%s: got %v, want a refusal unless the action is a list", deny, err)
+			}
+			if all := on("Allow", "*", "*"); isList && (allows(t, request+"t/a", all, deny) || !allows(t, request+"u/a", all, deny)) {
+				t.Errorf("%s: got another decision, want t/a denied and u/a allowed", deny)
+			}
+			p, err = Parse(policyOf(`"Effect": "Allow", ` + rest))
+			testkit.Must(t, err)
+			testkit.Must(t, p.CheckConditions())
 		}
 	}
 }

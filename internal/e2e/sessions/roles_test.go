@@ -158,8 +158,9 @@ func TestAssumeRoleIgnoresNoRestriction(t *testing.T) {
 	for parameter, want := range map[string]string{
 		"PolicyArns.member.1.arn=a": "PolicyArns", "SerialNumber=1": "SerialNumber", "policy=a": "policy",
 		"Policy=": "MalformedPolicyDocument", "RoleSessionName=a%0Ab": "RoleSessionName",
-		"Policy=" + url.QueryEscape(strings.Replace(annsTable, "Action", "NotAction", 1)): "NotAction",
-		"Policy=" + url.QueryEscape(policyOf(allow("GetObject", large))):                  "PackedPolicyTooLarge",
+		"Policy=" + url.QueryEscape(strings.Replace(annsTable, "Action", "NotAction", 1)):                      "NotAction",
+		"Policy=" + url.QueryEscape(policyOf(allow("GetObject", large))):                                       "PackedPolicyTooLarge",
+		"Policy=" + url.QueryEscape(policyOf(allow("GetObject", "ml/*").when("StringLike", "bob/*").denied())): "Deny of s3:GetObject",
 	} {
 		form := "Action=AssumeRole&" + parameter
 		n.callSTS("/", catalog, form, form).StatusIs(400).BodyContains(want)
@@ -265,7 +266,7 @@ func TestEveryWayToListObeysTheDelimiter(t *testing.T) {
 			}
 		}
 		n.S3.Forget()
-		for _, list := range []string{"/ml?prefix=", "/ml?list-type=2", "/ml?versions"} {
+		for _, list := range []string{"/ml?prefix=", "/ml?list-type=2", "/ml?versions", "/ml?uploads"} {
 			for _, sign := range []func(*http.Request){s.Sign, presigned(s)} {
 				for _, query := range []string{"", "&delimiter=", "&delimiter=-", "&Delimiter=/"} {
 					n.Get(list+query, sign).StatusIs(403).BodyContains("policy")

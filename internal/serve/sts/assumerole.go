@@ -61,7 +61,10 @@ func parseRole(form url.Values) (role session.Role, refused *refusal) {
 		return role, nil
 	}
 	var err error
-	if role.Policy, err = iam.Parse(form.Get("Policy")); err != nil {
+	if role.Policy, err = iam.Parse(form.Get("Policy")); err == nil {
+		err = role.Policy.CheckConditions()
+	}
+	if err != nil {
 		return role, &refusal{http.StatusBadRequest, "MalformedPolicyDocument", err.Error(), badPolicy}
 	}
 	return role, nil
