@@ -63,7 +63,8 @@ func (l *lab) sharedSessions(t *testing.T) {
 func (l *lab) roles(t *testing.T) {
 	s3 := s3test.Start(t)
 	all := l.startWithSessions(t, s3, 0)
-	session, err := catalogKey.AssumeRole(t.Context(), all[1].address+":8080", annsPolicy)
+	const policy = `{"Statement": {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/ann/*"}}`
+	session, err := catalogKey.AssumeRole(t.Context(), all[1].address+":8080", policy)
 	testkit.Must(t, err)
 	for key, status := range map[string]int{"ann/a": http.StatusOK, "bob/a": http.StatusForbidden} {
 		o := pattern.Object{Bucket: "b", Key: key, Version: "1", Size: 5000}
@@ -75,7 +76,8 @@ func (l *lab) roles(t *testing.T) {
 	}
 }
 
-// sharedRoles checks that nodes of each build accept a session from the other's AssumeRole, and apply its policy.
+// sharedRoles checks that nodes of each build accept a session from the other's AssumeRole, unless the release cannot
+// apply its policy.
 func (l *lab) sharedRoles(t *testing.T) {
 	s3 := s3test.Start(t)
 	all := l.startWithSessions(t, s3, 0)
@@ -83,18 +85,34 @@ func (l *lab) sharedRoles(t *testing.T) {
 	other := pattern.Object{Bucket: "b", Key: "bob/a", Version: "1", Size: 5000}
 	s3.Put(own, s3test.Meta{})
 	s3.Put(other, s3test.Meta{})
-	for _, issuer := range all {
-		session, err := catalogKey.AssumeRole(t.Context(), issuer.address+":8080", annsPolicy)
+	const (
+		reads = `"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/ann/*"}`
+		when  = `, {"Effect": %q, "Action": %q, "Resource": "*", "Condition": {"StringEquals": {%q: "/"}}}]}`
+	)
+	for _, c := range []struct {
+		issuer         *node
+		policy         string
+		releaseRefuses bool
+	}{
+		{all[0], "{" + reads + "]}", false},
+		{all[0], "{" + reads + fmt.Sprintf(when, "Deny", "s3:GetObject", "s3:prefix"), false},
+		{all[1], "{" + reads + fmt.Sprintf(when, "Allow", "s3:ListBucket", "s3:prefix"), false},
+		{all[1], `{"Id": "a", ` + reads + "]}", false},
+		{all[1], "{" + reads + fmt.Sprintf(when, "Allow", "s3:ListBucket", "s3:delimiter"), true},
+		{all[1], "{" + reads + fmt.Sprintf(when, "Deny", "s3:ListBucket", "s3:delimiter"), true},
+	} {
+		session, err := catalogKey.AssumeRole(t.Context(), c.issuer.address+":8080", c.policy)
 		testkit.Must(t, err)
 		for _, n := range all {
+			if n == all[0] && c.releaseRefuses {
+				n.answers(own, session.Sign, http.StatusBadRequest)
+				continue
+			}
 			n.answers(own, session.Sign, http.StatusOK)
 			n.answers(other, session.Sign, http.StatusForbidden)
 		}
 	}
 }
-
-// annsPolicy is a session policy that allows only reads of the folder ann/.
-const annsPolicy = `{"Statement": {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/ann/*"}}`
 
 var catalogKey = sigtest.Signer{AccessKey: "catalog", Secret: "the-secret-of-the-catalog"}
 
