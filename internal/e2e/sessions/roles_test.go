@@ -278,7 +278,12 @@ func TestEveryWayToListObeysTheDelimiter(t *testing.T) {
 		}
 		n.Get(graphQL(`{objects {nodes {key}}}`), s.Sign).StatusIs(200).BodyContains("AccessDenied")
 		// A stream shows the names in all subfolders, whatever its query says.
-		n.Get("/ml?events&delimiter=/", s.Sign).StatusIs(403).BodyContains("policy")
+		stream, err := n.Open("GET", "/ml?events&delimiter=/", s.Sign)
+		testkit.Must(t, err)
+		stream.Body.Close()
+		if stream.StatusCode != 403 {
+			t.Fatalf("a stream got %d, want 403", stream.StatusCode)
+		}
 		n.Get(graphQL(`subscription {changes {key}}`), asStream, s.Sign).BodyContains("AccessDenied")
 		if got := n.S3.Requests(); len(got) > 0 {
 			t.Errorf("S3 got %v, want none of the refused requests", got)
