@@ -108,6 +108,7 @@ type Permission struct {
 	ETag   string // of the present version; "" if S3 did not send it
 	// LastModified is that of the present version; zero if S3 did not send it.
 	LastModified time.Time
+	VersionID    string // "" if S3 did not send it
 	// Shown has the header of a 2xx, which may depend on the client's rights. Its Size and Version mean nothing.
 	Shown *Info
 	// Object is set for Signed.WantsObject, if the response says where its bytes lie. It has an Info. The caller closes

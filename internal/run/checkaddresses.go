@@ -16,12 +16,8 @@ import (
 	"rookery/internal/run/status"
 )
 
-const (
-	// maxProbedBuckets is how many of the buckets that "*" matches are probed.
-	maxProbedBuckets = 200
-	// maxProbes is how many of them are probed at the same time.
-	maxProbes = 8
-)
+// maxProbedBuckets is how many of the buckets that "*" matches are probed.
+const maxProbedBuckets = 200
 
 // checkAddresses probes the addresses at which an entry's buckets accept requests that are signed for S3, and returns a
 // finding for each problem.
@@ -30,7 +26,7 @@ func checkAddresses(ctx context.Context, cfg *config.Config, b *config.Bucket, a
 	probed := names[:min(len(names), maxProbedBuckets)]
 	byBucket := make([][]Finding, len(probed))
 	var probes errgroup.Group
-	probes.SetLimit(maxProbes)
+	probes.SetLimit(maxChecks)
 	for i, name := range probed {
 		probes.Go(func() error {
 			for _, a := range addressesOf(cfg, b, name) {

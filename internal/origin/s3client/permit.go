@@ -57,7 +57,7 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 	x.bringsObject = w.Signed.WantsObject && res.StatusCode < http.StatusMultipleChoices && isOnlyRequest
 	x.answered(err)
 	p := &object.Permission{Status: res.StatusCode, ETag: res.Header.Get("ETag"), IsOfOtherBucket: c.isOther}
-	p.LastModified = lastModified(res.Header)
+	p.LastModified, p.VersionID = lastModified(res.Header), res.Header.Get("X-Amz-Version-Id")
 	if err == nil && w.Signed.WantsObject {
 		p.Object = x.objectIn(res)
 	}

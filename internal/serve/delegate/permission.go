@@ -61,6 +61,19 @@ func (p *permission) show(res *object.Result) {
 	res.Prepared = nil // other clients share it
 }
 
+// contradicts reports whether S3 has shown other metadata for the bytes of a cached info, as after a new lifecycle rule.
+func (p *permission) contradicts(cached *object.Info) bool {
+	return p.shown != nil && p.covers(cached) && !slices.Equal(p.metadataOf(p.shown), p.metadataOf(cached))
+}
+
+// metadataOf returns the fields that describe an object to all its readers. Infos have their fields sorted.
+func (p *permission) metadataOf(info *object.Info) []object.Field {
+	return slices.DeleteFunc(slices.Clone(info.Header), func(f object.Field) bool {
+		isOfObject := strings.HasPrefix(f.Name, "X-Amz-") || f.Name == "Content-Type" || f.Name == "Cache-Control"
+		return !isOfObject || p.comesFromCache(f) || dependsOnRights(f)
+	})
+}
+
 // hideRights removes the fields that depend on rights from a result of the node.
 func hideRights(res *object.Result) {
 	if slices.ContainsFunc(res.Info.Header, dependsOnRights) {

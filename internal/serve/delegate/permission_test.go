@@ -183,12 +183,24 @@ func TestAHitAsksForAByteOnlyIfItsHeaderMayBePersonal(t *testing.T) {
 		},
 		"a lock that a HEAD has shown": {
 			prepare: func(w world) {
-				w.s3.Header = append(w.s3.Header, lock)
+				w.cached.Header, w.s3.Header = w.s3.Header, append(w.s3.Header, lock)
 				w.Do("HEAD", w.s3.Presign(alice, "HEAD", "/acme/k"), "Host", "s3.test")
 			},
 			conditions: []string{""}, lock: lock.Value, colour: "own",
 		},
-		"a replica's copy": {prepare: func(w world) { w.cached.Replica = true }, conditions: []string{""}, colour: "own"},
+		"other metadata in a HEAD": {
+			prepare:    func(w world) { w.Do("HEAD", w.s3.Presign(alice, "HEAD", "/acme/k"), "Host", "s3.test") },
+			conditions: []string{""}, colour: "own",
+		},
+		"the same metadata in a HEAD": {
+			prepare: func(w world) {
+				w.s3.Header = append(w.cached.Header, object.Field{Name: "X-Ratelimit-Remaining", Value: "7"})
+				w.Do("HEAD", w.s3.Presign(alice, "HEAD", "/acme/k"), "Host", "s3.test")
+			},
+			conditions: []string{`"1"`}, colour: "cached",
+		},
+		"another version id": {prepare: func(w world) { w.s3.VersionID = "2" }, conditions: []string{`"1"`, ""}, colour: "own"},
+		"a replica's copy":   {prepare: func(w world) { w.cached.Replica = true }, conditions: []string{""}, colour: "own"},
 		"another date": {
 			prepare: func(w world) { w.s3.Modified = w.s3.Modified.Add(time.Second) }, conditions: []string{`"1"`, ""}, colour: "own",
 		},

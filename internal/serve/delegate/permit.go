@@ -67,7 +67,11 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 	isGet, hasOwnRange := q.write.Method == http.MethodGet, isPart || q.signs("Range")
 	mayCompare := stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match")
 	if !isGet || !mayCompare || !hasOwnRange && p.needsOwnHeader(stored) {
-		return p.ask(ctx, q.forS3(), firstByte)
+		answer, err := p.ask(ctx, q.forS3(), firstByte)
+		if err == nil && stored != nil && p.allowed.contradicts(stored) {
+			p.personal.add(p.exchange.Key())
+		}
+		return answer, err
 	}
 	answer, err := p.askIfOther(ctx, stored.ETag, firstByte)
 	switch {
@@ -75,8 +79,8 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 		return answer, err
 	case answer.LastModified.IsZero() && !stored.LastModified.IsZero():
 		p.personal.addAll() // this store's 304s cannot show new metadata
-	case !confirms(answer, stored):
-		p.personal.add(p.exchange.Key()) // the same bytes have another date, and perhaps other metadata
+	case !confirms(answer, stored), answer.VersionID != "" && answer.VersionID != stored.Get("X-Amz-Version-Id"):
+		p.personal.add(p.exchange.Key()) // the same bytes have been stored again, perhaps with other metadata
 	default:
 		return answer, nil
 	}

@@ -17,7 +17,7 @@ const (
 )
 
 // personalHeaders remembers the objects whose cached header cannot stand for the one that S3 shows to a client: S3 has
-// sent fields that depend on rights, or another date or none for the same bytes. Safe for concurrent use.
+// sent fields that depend on rights, or other metadata for the same bytes. Safe for concurrent use.
 type personalHeaders struct {
 	hasAll atomic.Bool
 

@@ -22,9 +22,10 @@ import (
 type VerifyingS3 struct {
 	keys *sigv4.Verifier
 	ETag string // of every object
-	// Header and Modified are those of every object.
-	Header   []object.Field
-	Modified time.Time
+	// Header, Modified and VersionID are those of every object.
+	Header    []object.Field
+	Modified  time.Time
+	VersionID string
 
 	mu       sync.Mutex
 	now      time.Time
@@ -141,7 +142,9 @@ func (j *VerifyingS3) Permit(_ context.Context, w *object.Write) (*object.Permis
 	case match != "" && match != j.ETag:
 		return &object.Permission{Status: http.StatusPreconditionFailed}, nil
 	case none == j.ETag:
-		return &object.Permission{Status: http.StatusNotModified, ETag: j.ETag, LastModified: j.Modified}, nil
+		return &object.Permission{
+			Status: http.StatusNotModified, ETag: j.ETag, LastModified: j.Modified, VersionID: j.VersionID,
+		}, nil
 	}
 	shown := &object.Info{ETag: j.ETag, LastModified: j.Modified, Header: j.Header}
 	return &object.Permission{Status: http.StatusOK, ETag: j.ETag, LastModified: j.Modified, Shown: shown}, nil
