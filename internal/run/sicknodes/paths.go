@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/cluster"
@@ -14,8 +15,9 @@ import (
 )
 
 const (
-	// pathPause is the pause between two probes of a path.
-	pathPause = 2 * time.Second
+	// pathPause is the pause between two probes of a path. If their results move no misses between nodes, as when S3
+	// is slow for all, the pause quadruples up to longestPathPause, because S3 bills each probe.
+	pathPause, longestPathPause = 2 * time.Second, 64 * time.Second
 	// fastFactor is how many times faster than a delayed node another one must be.
 	fastFactor = 4
 	// A path is fast if it has had leastProbes, and the last keptProbes were all fast. So if S3 recovers for all nodes,
@@ -35,6 +37,8 @@ type paths struct {
 // path has the times of the last probes of one origin. Safe for concurrent use.
 type path struct {
 	cancel context.CancelFunc
+	// matters says that others fetch this node's misses, or that it may fetch theirs.
+	matters atomic.Bool
 
 	mu    sync.Mutex
 	times []time.Duration
@@ -55,6 +59,7 @@ func (s *paths) update(
 		if current[at] == nil {
 			current[at] = s.pathTo(ctx, at)
 		}
+		current[at].matters.Store(relieved.Has(name) || current[at].wasWithin(othersDelay/fastFactor))
 		if delay := current[at].delay(); isSuspect && delay > 0 {
 			own.Delayed, own.Delay = own.Delayed|cluster.NameSetOf(name), min(cmp.Or(own.Delay, delay), delay)
 		} else if at.IsReachable() && current[at].isAlwaysWithin(othersDelay/fastFactor) {
@@ -77,12 +82,23 @@ func (s *paths) pathTo(ctx context.Context, at *origin.Origin) *path {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	p := &path{cancel: cancel}
-	s.probers.Go(func() {
-		for p.add(at.TimeProbe(ctx)); pause.For(ctx, pathPause) == nil; {
-			p.add(at.TimeProbe(ctx))
-		}
-	})
+	s.probers.Go(func() { p.probe(ctx, at.TimeProbe) })
 	return p
+}
+
+// probe measures the path until ctx ends.
+func (p *path) probe(ctx context.Context, timeProbe func(context.Context) (time.Duration, bool)) {
+	for wait := pathPause; ; wait = min(4*wait, longestPathPause) {
+		p.add(timeProbe(ctx))
+		for waited := time.Duration(0); waited < wait; waited += pathPause {
+			if pause.For(ctx, pathPause) != nil {
+				return
+			}
+			if p.matters.Load() {
+				wait = pathPause
+			}
+		}
+	}
 }
 
 func (p *path) add(took time.Duration, hasResponded bool) {
@@ -109,6 +125,13 @@ func (p *path) delay() (rounded time.Duration) {
 		break
 	}
 	return rounded
+}
+
+// wasWithin reports whether the last probe took less than limit.
+func (p *path) wasWithin(limit time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.times) > 0 && p.times[len(p.times)-1] < limit
 }
 
 // isAlwaysWithin reports whether there were enough probes, and all took less than limit.
