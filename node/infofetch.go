@@ -90,6 +90,7 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 		f.refs++
 	}
 	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
+	f.watch.Wait.Clients = f.hasReaders
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
 	if f.motive.Rules != nil { // a fetch that only copies another node's info has no reason (motive) to count
 		f.ctx = object.WithMotive(f.ctx, &f.motive)

@@ -314,7 +314,7 @@ func TestStaleIfErrorForEachError(t *testing.T) {
 		gets   int
 	}{
 		"500":     {s3test.Stub{Status: 500}, 500, 3},
-		"503":     {s3test.Stub{Status: 503, Code: "SlowDown"}, 503, 3},
+		"503":     {s3test.Stub{Status: 503, Code: "SlowDown"}, 503, 12}, // S3 has just served a request
 		"silence": {s3test.Stub{Silent: true}, 504, 3},
 	} {
 		runInBubble(t, name, func(t *testing.T) {

@@ -265,7 +265,7 @@ func TestEveryKeyArrives(t *testing.T) {
 					Routing:  ByWeight,
 					MaxConns: 200, CountsBodies: true,
 					Protection: Protection{
-						Retry: Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second},
+						Retry: Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second, MaxRefusedAttempts: 5},
 						Breaker: Breaker{
 							FailureThreshold: 7, SuccessThreshold: 1, Timeout: 30 * time.Second, HalfOpenRequests: 9,
 						},

@@ -16,6 +16,8 @@ type Retry struct {
 	MaxAttempts    int           // the first one included
 	InitialBackoff time.Duration // whole milliseconds, as MaxBackoff
 	MaxBackoff     time.Duration
+	// MaxRefusedAttempts also counts the attempts that successes pay for.
+	MaxRefusedAttempts int
 }
 
 // Breaker stops requests to a replica that fails.
@@ -50,6 +52,8 @@ func (r *Retry) keys() keys {
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"Total attempts after a 5xx or no response. "+
 				"[Retries](s3-failures.md) are limited to a fifth of the bucket's requests, plus ten"),
+		key("max_refused_attempts", integer(&r.MaxRefusedAttempts, 12, 12).as("", "`12`, or `max_attempts` if that is set"),
+			"6", "Total attempts up to which a [throttled read](s3-failures.md#when-s3-throttles) waits for its turn"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"Longest random wait before the first retry; it then doubles. "+
 				"The node obeys a `Retry-After` of up to 3 s, and forwards a longer one"),
@@ -59,6 +63,9 @@ func (r *Retry) keys() keys {
 }
 
 func (r *Retry) check(s *section) {
+	if s.has("max_attempts") && !s.has("max_refused_attempts") {
+		r.MaxRefusedAttempts = r.MaxAttempts
+	}
 	if r.MaxBackoff >= r.InitialBackoff {
 		return
 	}

@@ -37,6 +37,7 @@ func TestCompare(t *testing.T) {
 			[]string{
 				"buckets.b.path_prefix", "buckets.b.s3.bucket", "buckets.b.s3.connection_pool_size",
 				"buckets.b.s3.connection_pool_counts_bodies", "buckets.b.s3.connection_pool_grows", "buckets.b.s3.retry.max_attempts",
+				"buckets.b.s3.retry.max_refused_attempts",
 				"buckets.b.s3.hedge.enabled", "buckets.b.cache.freshness.default", "buckets.b.cache.freshness.negative_404",
 				"buckets.b.cache.tag_header", "buckets.b.cache.identity",
 			},

@@ -88,7 +88,7 @@ func (o *S3) keys() keys {
 				"grows. Twenty times as many requests may wait; further ones get 503"),
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
-			"true", "The pool grows while reads wait and S3 keeps its speed, and does not bound writes"),
+			"true", "The pool borrows slots up to [its full size](origins.md#the-default-pool), and does not bound writes"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)
@@ -140,7 +140,7 @@ func (o *Location) keys() keys {
 			"CAs (PEM) that verify `endpoint`. Overrides `AWS_CA_BUNDLE`"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
 			"Longest wait for headers, or within a body. At most 2 s while another replica is healthy. "+
-				"If unset, [longer in an overload](s3-failures.md#when-s3-slows-down)"),
+				"If unset, [longer in an overload](s3-failures.md#how-much-load-s3-gets)"),
 		key("long_timeout", duration(&o.LongTimeout, 10*time.Minute, 100*time.Millisecond, time.Hour).
 			as("", "`10m`, or `timeout` if that is set"), "30m",
 			"Replaces a shorter `timeout` for lists, copies, CompleteMultipartUpload and DeleteObjects. "+

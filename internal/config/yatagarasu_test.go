@@ -75,6 +75,7 @@ func TestOldFileStarts(t *testing.T) {
 		},
 		Routing: ByPriority, MaxConns: 20, CountsBodies: true, Protection: defaultProtection(),
 	}
+	want.Protection.Retry.MaxRefusedAttempts = 3 // the file sets max_attempts
 	if b := c.Buckets[0]; !reflect.DeepEqual(b.S3, want) || b.Freshness.Default != 90*time.Second || b.PathPrefix != "/products" {
 		t.Errorf("%+v", b)
 	}

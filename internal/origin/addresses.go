@@ -11,7 +11,6 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/internal/origin/congestion"
 )
 
 const (
@@ -138,7 +137,7 @@ func (s *addresses) refusal(unproved *object.AddressError) cache.Entry[*object.A
 func (s *addresses) probe(ctx context.Context, a object.Address) (*object.AddressError, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	admitted, err := s.replica.admitAlone(ctx, "", congestion.List)
+	admitted, err := s.replica.admitAlone(ctx, "")
 	if err != nil {
 		return nil, err
 	}

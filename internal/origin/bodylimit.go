@@ -35,5 +35,5 @@ func (b *Bodies) take(kind object.RequestKind) (slot, bool) {
 	if l.used >= l.max && !l.reclaim(kind) {
 		return slot{}, false
 	}
-	return l.take(anyRead(object.KindFirst)), true
+	return l.take(object.KindFirst), true
 }

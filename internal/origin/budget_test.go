@@ -38,12 +38,6 @@ func (s *queueingSource) count(delta int) {
 	s.most = max(s.most, s.busy)
 }
 
-func (s *queueingSource) forgetMost() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.most = 0
-}
-
 func (s *queueingSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {
 	s.count(1)
 	defer s.count(-1)
@@ -52,40 +46,31 @@ func (s *queueingSource) Head(ctx context.Context, _ object.Key, _ string) (*obj
 	return &object.Info{}, s.wait(ctx)
 }
 
-func TestThePoolGrowsWhileThatHelps(t *testing.T) {
-	for name, c := range map[string]struct{ readers, budget, capacity, least, most int }{
-		"nobody waits":          {readers: 50, budget: 999, capacity: 9999, least: 50, most: 50},
-		"some wait":             {readers: 150, budget: 999, capacity: 9999, least: 150, most: 150},
-		"the ceiling":           {readers: 1000, budget: 999, capacity: 9999, least: 512, most: 512},
-		"the budget":            {readers: 600, budget: 70, capacity: 9999, least: 120, most: 120},
-		"S3 is saturated":       {readers: 600, budget: 999, capacity: 40, least: 100, most: 100},
-		"S3 is saturated later": {readers: 600, budget: 999, capacity: 100, least: 200, most: 250},
+func TestThePoolBorrowsSlotsUpToItsCeiling(t *testing.T) {
+	for name, c := range map[string]struct{ readers, budget, capacity, want int }{
+		"few readers":     {readers: 50, budget: 999, capacity: 9999, want: 50},
+		"more readers":    {readers: 150, budget: 999, capacity: 9999, want: 150},
+		"the ceiling":     {readers: 1000, budget: 999, capacity: 9999, want: 512},
+		"the budget":      {readers: 600, budget: 70, capacity: 9999, want: 120},
+		"S3 is saturated": {readers: 300, budget: 999, capacity: 40, want: 300},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			s, growth := newQueueingSource(c.capacity), &Growth{Ceiling: 512}
 			growth.Reads.Resize(c.budget)
 			_, failed := headFor(t.Context(), protected(s, Protection{MaxRequests: 50, Growth: growth}), 3*time.Second, c.readers, 1)
-			if s.most < c.least || s.most > c.most || failed > 0 || growth.Reads.free() != c.budget {
-				t.Errorf("got %d at once, %.0f failures and a budget of %d; want %d to %d, none and %d",
-					s.most, failed, growth.Reads.free(), c.least, c.most, c.budget)
+			if s.most != c.want || failed > 0 || growth.Reads.free() != c.budget {
+				t.Errorf("got %d at once, %.0f failures and a budget of %d; want %d, none and %d",
+					s.most, failed, growth.Reads.free(), c.want, c.budget)
 			}
 		})
 	}
 }
 
-func TestAFixedPoolIsACeilingThatAnOverloadLowers(t *testing.T) {
+func TestAFixedPoolIsACeiling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newQueueingSource(9999)
-		m := protected(s, Protection{MaxRequests: 400})
-		headFor(t.Context(), m, time.Second, 600, 1)
-		if s.most != 400 {
-			t.Errorf("a healthy S3 got %d requests at once, want 400", s.most)
-		}
-		s.workers = make(chan struct{}, 10)
-		time.AfterFunc(10*time.Second, s.forgetMost) // S3 has then answered the earlier requests
-		headFor(t.Context(), m, 18*time.Second, 400, 1)
-		if overloads := m.slots.count.overloaded.Get(); s.most > 100 || overloads == 0 {
-			t.Errorf("got %d requests at once and %d overloads, want at most 100 and some", s.most, overloads)
+		if headFor(t.Context(), protected(s, Protection{MaxRequests: 400}), time.Second, 600, 1); s.most != 400 {
+			t.Errorf("S3 got %d requests at once, want 400", s.most)
 		}
 	})
 }

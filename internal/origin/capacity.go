@@ -1,7 +1,7 @@
 package origin
 
 // HasRoom reports whether S3 has capacity for background requests. It is true if the replicas in use have at least half
-// of their slots and of their rate limit free, and S3 shows no signs of overload. It is false if no replica is healthy.
+// of their slots and of their rate limit free, and their window has room. It is false if no replica is healthy.
 func (o *Origin) HasRoom() bool {
 	if o.cdn != nil && !o.cdn.hasRoom() {
 		return false
@@ -33,10 +33,9 @@ func (m *replica) hasRoom() bool {
 	return m.slots == nil || m.slots.isHalfFree()
 }
 
-// isHalfFree reports whether S3 shows no signs of overload, and at least half of the slots that the congestion
-// controller currently allows are free.
+// isHalfFree reports whether the window has room, and at least half of the slots are free.
 func (l *limit) isHalfFree() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.control.IsCalm(l.now()) && 2*(l.used-l.paused()) <= l.open()
+	return l.window.HasRoom(l.now()) && 2*(l.used-l.paused()) <= l.slots()
 }

@@ -10,14 +10,14 @@
 //
 // Each request passes these protections of its replica, in this order:
 //
-//   - The limit bounds the requests in progress. It has a pool of slots (limit.go, budget.go), and a controller from
-//     package congestion, which finds out how many concurrent requests S3 can handle (control.go). Further requests
-//     wait in a queue (queue.go), and can reclaim the slots of parallel parts and of GETs whose readers have paused
+//   - The limit bounds the requests in progress. It has a pool of slots (limit.go, budget.go), and a window for
+//     optional work from package congestion, which gets the outcome of every request (send.go). Further requests wait
+//     in a queue (queue.go), and can reclaim the slots of parallel parts and of GETs whose readers have paused
 //     (reclaim.go). A GET keeps its slot until its body is closed, or until it moves to a slot of the node's Bodies
 //     (bodylimit.go). Lists may use half of the slots.
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
-//     do not count, because clients can cause them. Failures of optional work do not count either, nor do failures that
-//     the controller attributes to the load.
+//     do not count, because clients can cause them. Failures of optional work do not count either, nor do the
+//     refusals of a bucket's only replica while it serves other requests.
 //   - If they are configured, the hedge sends a second request when the first is late (hedge.go), and the rate limit
 //     bounds the requests per second (rate.go).
 //
@@ -27,7 +27,8 @@
 //
 // When a protection refuses a request, the error is a 503 with object.OriginError.Unsent, which is not retried. Cache
 // hits never reach the protections, and stale-if-error treats a refusal like a failure of S3. Package flight decides
-// about retries, above this package, so each attempt may use another replica.
+// about retries, above this package, so each attempt may use another replica. After the retries, a read that S3 has
+// refused waits for its turn at that replica (refusal.go).
 //
 // The package does not use the breaker of failsafe-go, which does not release the permit of a trial request whose
 // caller has canceled it. Three such callers would keep that breaker half open for ever.

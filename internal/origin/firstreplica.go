@@ -13,8 +13,7 @@ import (
 
 // The requests in this file go to the first replica alone, because it is authoritative.
 
-// Write calls s3client.Client.Write on the first replica. Writes have concurrency limits of their own, but share the
-// congestion controller with reads.
+// Write calls s3client.Client.Write on the first replica. Writes have concurrency limits of their own.
 func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	m := o.replicas[0]
 	if w.Method != http.MethodGet || w.Key.Name != "" {
@@ -25,11 +24,7 @@ func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, e
 		return nil, err
 	}
 	defer s.leave()
-	list, err := m.write(ctx, w)
-	if m.lists.hasWaiters() {
-		m.slots.want()
-	}
-	return list, err
+	return m.write(ctx, w)
 }
 
 func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, error) {
@@ -48,7 +43,9 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 	if err != nil {
 		return nil, err
 	}
-	written, err := m.writeInTurn(ctx, w)
+	written, err := send(ctx, m, congestion.Write, func(ctx context.Context) (*object.Written, error) {
+		return m.client.Write(ctx, w)
+	})
 	if err != nil || written.Body == nil {
 		s.leave()
 		return written, err
@@ -68,49 +65,32 @@ func (b *bodyWithSlot) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// writeInTurn sends a write when the congestion controller allows it.
-func (m *replica) writeInTurn(ctx context.Context, w *object.Write) (*object.Written, error) {
-	turn, err := m.slots.enterFor(ctx, w.Key.Name, congestion.Write)
-	if err != nil {
-		return nil, err
-	}
-	defer turn.leave()
-	if turn.ticket != nil {
-		ctx = s3client.WithQueue(ctx, turn.isQueued)
-	}
-	start := m.now()
-	written, err := m.client.Write(ctx, w)
-	turn.report(outcomeOf(ctx, congestion.Write, err), m.now().Sub(start))
-	return written, err
-}
-
 // Permit calls s3client.Client.Permit on the first replica. Like a read, the request must pass the replica's limits and
 // circuit breaker.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	a, err := m.admitAlone(ctx, w.Key.Name, congestion.Head)
+	a, err := m.admitAlone(ctx, w.Key.Name)
 	if err != nil {
 		return nil, err
 	}
-	start := m.now()
-	permission, err := m.client.Permit(ctx, w)
-	if a.timed(ctx, start, err); err != nil || permission.Object == nil {
+	permission, err := send(ctx, m, congestion.Head, func(ctx context.Context) (*object.Permission, error) {
+		return m.client.Permit(ctx, w)
+	})
+	if err != nil || permission.Object == nil {
 		return permission, a.end(err)
 	}
-	if a.answered(nil); permission.Object.Length > trialBytes {
-		a.moveToBodies()
-	}
+	a.openBody(permission.Object.Length)
 	permission.Object.Body = &watched{ReadCloser: permission.Object.Body, admission: a, cancel: nothing}
 	return permission, nil
 }
 
 // admitAlone admits a read that cannot fail over to another replica. The caller must call settle and leave on the
 // admission.
-func (m *replica) admitAlone(ctx context.Context, name string, class congestion.Class) (*admission, error) {
+func (m *replica) admitAlone(ctx context.Context, name string) (*admission, error) {
 	if err := m.rateLimit.wait(ctx); err != nil {
 		return nil, err
 	}
-	return m.admit(ctx, name, class)
+	return m.admit(ctx, name)
 }
 
 // CORS calls s3client.Client.CORS on the first replica.

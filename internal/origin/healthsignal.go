@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
@@ -59,6 +60,10 @@ func culprit(name string, err error) string {
 	}
 	return name
 }
+
+// prefixOf returns a key's name up to its last slash. S3 throttles requests by prefix but does not reveal the prefixes,
+// so the node assumes this one.
+func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 
 // errNoSignal stands for a result that says nothing about the health of S3.
 var errNoSignal = &object.OriginError{Unsent: true}

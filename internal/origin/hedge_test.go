@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/origin/congestion"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -86,7 +85,7 @@ func TestAHedgeNeedsASlot(t *testing.T) {
 		if s.requests != 100 {
 			t.Errorf("%d requests with one slot", s.requests)
 		}
-		slots.max, slots.control = 2, congestion.New(2, 2)
+		slots.max = 2
 		for range 10 {
 			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
 				t.Fatal(err)

@@ -16,8 +16,8 @@ const (
 )
 
 // limit bounds the concurrent requests to an origin with a pool of slots. Further requests wait in a queue, ordered by
-// kind and then by arrival (see enter). The limit for a replica's reads also has a congestion controller (see
-// control.go). A nil limit allows everything. Safe for concurrent use.
+// kind and then by arrival (see enter). The limit for a replica's reads also has a window for optional
+// work. A nil limit allows everything. Safe for concurrent use.
 type limit struct {
 	max        int
 	base       int     // number of slots that the limit has without borrowing
@@ -28,14 +28,12 @@ type limit struct {
 	now        func() time.Time
 	count      limitCounters
 
-	mu            sync.Mutex
-	control       *congestion.Controller // nil if the limit has no congestion controller
-	pacing        *time.Timer            // set while a request waits because the controller paces requests
-	used          int
-	unreserved    int       // number of slots held by requests that may not use the reserved slots
-	waiting       []*waiter // the queued requests, in the order in which they get slots
-	waitingWrites int
-	offers        []*offer // the slots that may be reclaimed, in the order in which they are taken
+	mu         sync.Mutex
+	window     *congestion.Window // nil if the limit has none
+	used       int
+	unreserved int       // number of slots held by requests that may not use the reserved slots
+	waiting    []*waiter // the queued requests, in the order in which they get slots
+	offers     []*offer  // the slots that may be reclaimed, in the order in which they are taken
 }
 
 func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
@@ -48,26 +46,22 @@ func (l *limit) half(patience time.Duration) *limit {
 	return &limit{halfOf: l, maxWaiting: l.maxWaiting, patience: patience, now: l.now, count: l.count}
 }
 
-// need describes a request that asks for a slot. Only the congestion controller uses the fields prefix and class.
-type need struct {
-	kind   object.RequestKind
-	prefix string
-	class  congestion.Class
-}
-
-// anyRead describes a GET of the given kind that belongs to no particular prefix.
-func anyRead(kind object.RequestKind) need { return need{kind, congestion.AnyPrefix, congestion.Get} }
-
-// isWrite reports whether the request is a write. Writes take their slots from separate limits. In the limit for reads,
-// a write therefore uses no slot, and only has to pass the congestion controller.
-func (n need) isWrite() bool { return n.class == congestion.Write }
-
 // slot is a limit's permission for one request to run. A nil limit hands out the zero slot.
 type slot struct {
 	limit        *limit
-	isInPool     bool               // the slot counts in limit.used
-	isUnreserved bool               // the slot counts in limit.unreserved
-	ticket       *congestion.Ticket // nil if the limit has no congestion controller
+	isUnreserved bool // the slot counts in limit.unreserved
+	isInWindow   bool // the slot counts in limit.window
+}
+
+// leaveWindow is called when the request has its response, and keeps the slot for the body.
+func (s *slot) leaveWindow() {
+	if l := s.limit; s.isInWindow {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		s.isInWindow = false
+		l.window.Leave()
+		l.admit()
+	}
 }
 
 // leave gives the slot back. It must be called once.
@@ -86,11 +80,10 @@ func (l *limit) try() (slot, bool) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := anyRead(object.KindFirst)
-	if len(l.waiting) > 0 || !l.fits(n) {
+	if len(l.waiting) > 0 || !l.fits(object.KindFirst) {
 		return slot{}, false
 	}
-	return l.take(n), true
+	return l.take(object.KindFirst), true
 }
 
 // hasSpare reports whether a read-ahead request would get a slot now.
@@ -100,29 +93,43 @@ func (l *limit) hasSpare() bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.fits(anyRead(object.KindAhead))
+	return l.fits(object.KindAhead)
 }
 
-// hasWaiters reports whether a request is in the queue.
-func (l *limit) hasWaiters() bool {
+// observe passes a response to the window, and reports whether a queue at S3 has cut that.
+func (l *limit) observe(r congestion.Response, isOptional bool) bool {
 	if l == nil {
 		return false
 	}
-	_, _, waiting := l.load()
-	return waiting > 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.window.Observe(r, isOptional, l.now())
+}
+
+// pauseSpares calls congestion.Window.PauseSpares.
+func (l *limit) pauseSpares() {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.window.PauseSpares(l.now())
 }
 
 // load returns how many slots may be in use now, how many are in use, and how many requests are waiting.
 func (l *limit) load() (slots, used, waiting int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.open(), l.used, len(l.waiting)
+	return l.slots(), l.used, len(l.waiting)
 }
 
 // The callers of the functions below hold mu.
 
 // fits reports whether a request may be sent now.
-func (l *limit) fits(n need) bool { return (n.isWrite() || l.fitsPool(n.kind)) && l.controlAllows(n) }
+func (l *limit) fits(kind object.RequestKind) bool {
+	r := rulesOf(kind)
+	return l.fitsPool(kind) && (!r.isOptional || l.window == nil || l.window.Allows(r.onlySpare, l.now()))
+}
 
 // fitsPool reports whether the pool has a slot for a request of the given kind.
 func (l *limit) fitsPool(kind object.RequestKind) bool {
@@ -135,15 +142,12 @@ func (l *limit) fitsPool(kind object.RequestKind) bool {
 	return l.used < l.slots()
 }
 
-func (l *limit) take(n need) slot {
-	s := slot{limit: l, isInPool: !n.isWrite()}
-	if l.control != nil {
-		s.ticket = l.control.Begin(l.requestOf(n), l.now())
+func (l *limit) take(kind object.RequestKind) slot {
+	r := rulesOf(kind)
+	s := slot{limit: l, isUnreserved: !r.usesReserve, isInWindow: r.isOptional && l.window != nil}
+	if s.isInWindow {
+		l.window.Enter()
 	}
-	if !s.isInPool {
-		return s
-	}
-	s.isUnreserved = !rulesOf(n.kind).usesReserve
 	if l.used++; s.isUnreserved {
 		l.unreserved++
 	}
@@ -155,11 +159,8 @@ func (l *limit) take(n need) slot {
 
 func (l *limit) release(s slot) {
 	defer l.admit()
-	if s.ticket != nil {
-		l.control.End(s.ticket, congestion.Unknown, 0, l.now())
-	}
-	if !s.isInPool {
-		return
+	if s.isInWindow {
+		l.window.Leave()
 	}
 	if l.budget != nil && l.used > l.base {
 		l.budget.used.Add(-1)
@@ -179,16 +180,6 @@ func (l *limit) slots() int {
 		return min(l.max, max(l.base, l.used)+l.budget.free())
 	}
 	return l.max
-}
-
-// open returns how many of the pool's slots may be in use now. The congestion controller's window may allow fewer than
-// the pool has. The window counts only requests that await a response, so slots that are held for response bodies come
-// on top of the window.
-func (l *limit) open() int {
-	if l.control == nil {
-		return l.slots()
-	}
-	return min(l.slots(), max(1, l.used+l.control.Free(l.now())))
 }
 
 // slotsBesideReserve returns the number of slots that are not reserved for the first request of a read.

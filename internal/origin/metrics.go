@@ -64,14 +64,12 @@ func newBreakerCounters(l s3client.Labels) breakerCounters {
 }
 
 // limitCounters are shared by limit and rateLimit.
-type limitCounters struct{ waited, rejected, slowed, overloaded *metrics.Counter }
+type limitCounters struct{ waited, rejected *metrics.Counter }
 
 func newLimitCounters(l s3client.Labels) limitCounters {
 	return limitCounters{
-		waited:     l.Counter("rookery_origin_limit_waits_total", `,outcome="sent"`),
-		rejected:   l.Counter("rookery_origin_limit_waits_total", `,outcome="rejected"`),
-		slowed:     l.Counter("rookery_origin_slowdowns_total", ""),
-		overloaded: l.Counter("rookery_origin_overloaded_total", ""),
+		waited:   l.Counter("rookery_origin_limit_waits_total", `,outcome="sent"`),
+		rejected: l.Counter("rookery_origin_limit_waits_total", `,outcome="rejected"`),
 	}
 }
 
@@ -86,12 +84,14 @@ func newHedgeCounters(l s3client.Labels) hedgeCounters {
 	}
 }
 
-type replicaCounters struct{ failovers, explored, lacking *metrics.Counter }
+type replicaCounters struct{ failovers, explored, lacking, slowed, overloaded *metrics.Counter }
 
 func newReplicaCounters(l s3client.Labels) replicaCounters {
 	return replicaCounters{
-		failovers: l.Counter("rookery_origin_failovers_total", ""),
-		explored:  l.Counter("rookery_origin_explored_total", ""),
-		lacking:   l.Counter("rookery_origin_lacking_total", ""),
+		failovers:  l.Counter("rookery_origin_failovers_total", ""),
+		explored:   l.Counter("rookery_origin_explored_total", ""),
+		lacking:    l.Counter("rookery_origin_lacking_total", ""),
+		slowed:     l.Counter("rookery_origin_slowdowns_total", ""),
+		overloaded: l.Counter("rookery_origin_overloaded_total", ""),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"rookery/internal/object"
@@ -35,6 +36,15 @@ func (o *Origin) byPriority() plan {
 		}
 	}
 	return plan{order: append(order, rest...), healthy: len(order)}
+}
+
+// withoutFirst returns the plan without the first replica. There must be another one.
+func (p plan) withoutFirst() plan {
+	at := slices.Index(p.order, 0)
+	if p.order = slices.Delete(p.order, at, at+1); at < p.healthy {
+		p.healthy--
+	}
+	return p
 }
 
 // forBytes returns the order in which to try the replicas for a read of an object's bytes.

@@ -60,16 +60,15 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	another := slices.ContainsFunc(o.replicas,
 		func(other *replica) bool { return other != m && !other.breaker.doubted() })
 	signal := signalOf(ctx, err)
+	if m.isHealthy() && m.isThrottledAlone(err) {
+		signal = silent
+	}
 	if m.breaker.current() != closed {
 		m.speed.forget() // discard the measurements from the outage
 	}
 	m.timeHeader(ctx, start, err)
 	m.breaker.probed(signal, another)
-	if m.breaker.current() != closed {
-		m.slots.forgetFailures() // the 503s came from an outage, not from overload
-		return true
-	}
-	return signal != good
+	return !m.isHealthy() || signal != good
 }
 
 // Responds sends a probe to each replica until one succeeds, and reports whether one has. It skips replicas that are
@@ -80,13 +79,14 @@ func (o *Origin) Responds(ctx context.Context) bool {
 
 // maxPardons limits how many times in a row checkByProbe may excuse a failure because a probe has succeeded. Without
 // the limit, the breaker would never open for an S3 that responds to probes but fails all other requests.
+// Refusals have no limit, because S3 may throttle all that is asked for now, and serve other keys.
 const maxPardons = 20
 
 // checkByProbe is called when a failure is about to open the breaker. It sends a probe, and returns the result that the
 // breaker should count instead of that failure. If the probe succeeds, only some objects are broken, so the breaker
 // must stay closed to keep the other objects readable.
 func (m *replica) checkByProbe(ctx context.Context, failure error) error {
-	if m.pardons.Load() >= maxPardons {
+	if m.pardons.Load() >= maxPardons && !slowedDown(failure) {
 		return failure
 	}
 	if m.isChecking.Swap(true) {

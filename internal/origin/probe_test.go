@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"rookery/internal/testkit/s3test"
 )
@@ -29,6 +31,8 @@ func TestBrokenObjectsLeaveTheOthersReadable(t *testing.T) {
 			readBroken(12)
 			c.mustRead()
 			c.s3[0].Choose(func(s3test.Request) s3test.Stub { return broken })
+			time.Sleep(2 * time.Second) // refusals count only when S3 has served nothing for so long
+			synctest.Wait()
 			readBroken(5)
 			if c.Healthy() {
 				t.Error("the breaker is closed after five failures and a failed probe, want it open")

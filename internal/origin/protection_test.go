@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -336,38 +335,6 @@ func TestUploadsDoNotDelayReads(t *testing.T) {
 		_ = to.Close()
 		if err := <-uploaded; err == nil {
 			t.Error("an incomplete upload succeeded")
-		}
-	})
-}
-
-// If one prefix after the other is throttled, the whole bucket is slowed down.
-func TestSlowDownShrinksTheBucketsSlotsForAWhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		slow := s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
-		o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
-		for _, phase := range []struct {
-			pass           time.Duration
-			refusals, want int
-		}{
-			{0, 2, 8}, // too few to mean anything
-			{time.Minute, 4, 4},
-			{0, 2, 2},
-			{0, 8, 1}, // at least one slot stays open
-			{29 * time.Second, 0, 1},
-			{time.Second, 0, 8},
-		} {
-			o.clock.pass(phase.pass)
-			for _, key := range slices.Repeat([]string{"a/1", "b/1"}, phase.refusals/2) {
-				o.s3[0].Script("b", key, slow)
-				err := o.readOther(testkit.Context(t), key)
-				refused := asOriginError(err)
-				if refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
-					t.Errorf("got %v", err)
-				}
-			}
-			if slots, _, _ := o.replicas[0].slots.load(); slots != phase.want {
-				t.Errorf("%+v: %d slots", phase, slots)
-			}
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
-	"rookery/internal/origin/congestion"
 )
 
 // This file has the queue of a limit.
@@ -19,28 +18,24 @@ const (
 	// because the lists and copies that hold the slots may run for this long.
 	maxLongWait = 10 * time.Minute
 	// recheckEvery is how often a waiting request looks for a slot. Slots can become available even if no request ends,
-	// for example when a pause of the congestion controller expires.
+	// for example when a rest of the window is over.
 	recheckEvery = time.Second
 )
 
 // waiter is a request in the queue.
 type waiter struct {
-	need
+	kind    object.RequestKind
 	granted chan struct{} // closed when the request has been given a slot
 	slot    slot
 }
 
 // enter waits for a slot, and returns an error if it gets none. The context's object.Priority gives the request's kind.
-func (l *limit) enter(ctx context.Context) (slot, error) { return l.enterFor(ctx, "", congestion.Get) }
-
-// enterFor waits for a slot like enter, and also passes the request's prefix and class to the controller. name is the
-// request's key, or a list's prefix.
-func (l *limit) enterFor(ctx context.Context, name string, class congestion.Class) (slot, error) {
+func (l *limit) enter(ctx context.Context) (slot, error) {
 	if l == nil {
 		return slot{}, nil
 	}
 	priority := object.PriorityOf(ctx)
-	s, w, err := l.join(need{priority.Kind(), prefixOf(name), class})
+	s, w, err := l.join(priority.Kind())
 	if w == nil {
 		return s, err
 	}
@@ -56,28 +51,25 @@ func (l *limit) enterFor(ctx context.Context, name string, class congestion.Clas
 
 // join returns a slot if one is free. Otherwise it puts the request in the queue and returns the queue entry, or
 // returns an error if the request may not wait.
-func (l *limit) join(n need) (slot, *waiter, error) {
+func (l *limit) join(kind object.RequestKind) (slot, *waiter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// Slots can become available merely because time has passed. Admit the waiting requests first, so that the new
 	// request cannot take a slot that a waiting request could use.
 	l.admit()
-	switch r := rulesOf(n.kind); {
-	case l.fits(n):
-		return l.take(n), nil, nil
+	switch r := rulesOf(kind); {
+	case l.fits(kind):
+		return l.take(kind), nil, nil
 	case r.onlySpare:
 		return slot{}, nil, noSpare()
 	case len(l.waiting) >= l.maxWaiting && !r.isNeverRefused:
 		return slot{}, nil, l.reject()
 	}
-	w, at := &waiter{need: n, granted: make(chan struct{})}, len(l.waiting)
-	for at > 0 && l.waiting[at-1].kind < n.kind {
+	w, at := &waiter{kind: kind, granted: make(chan struct{})}, len(l.waiting)
+	for at > 0 && l.waiting[at-1].kind < kind {
 		at--
 	}
 	l.waiting = slices.Insert(l.waiting, at, w)
-	if n.isWrite() {
-		l.waitingWrites++
-	}
 	l.reclaimFor(w)
 	return slot{}, w, nil
 }
@@ -91,7 +83,7 @@ func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority)
 		kind, changed := priority.Watch()
 		if kind != w.kind {
 			l.giveUp(w)
-			s, w, err = l.join(need{kind, w.prefix, w.class})
+			s, w, err = l.join(kind)
 			continue
 		}
 		select {
@@ -128,7 +120,7 @@ func (l *limit) giveUp(w *waiter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.waiting, w); i >= 0 {
-		l.dequeue(i)
+		l.waiting = slices.Delete(l.waiting, i, i+1)
 	} else {
 		l.release(w.slot)
 	}
@@ -136,35 +128,19 @@ func (l *limit) giveUp(w *waiter) {
 
 // admit gives free slots to waiting requests. The caller holds mu.
 func (l *limit) admit() {
-	// blocked describes the last request that did not fit. Equal requests are skipped without a check, because most
-	// requests in a long queue are equal.
-	var blocked *need
-	for i := 0; i < len(l.waiting); {
+	for i := 0; i < len(l.waiting) && l.used < l.slots(); {
 		w := l.waiting[i]
-		if blocked != nil && w.need == *blocked {
+		if l.fits(w.kind) {
+			w.slot = l.take(w.kind)
+			close(w.granted)
+			l.waiting = slices.Delete(l.waiting, i, i+1)
+			continue
+		}
+		// The free slots are reserved for other kinds, or the window is full.
+		for i < len(l.waiting) && l.waiting[i].kind == w.kind {
 			i++
-			continue
 		}
-		if l.waitingWrites == 0 && l.isFull() {
-			return
-		}
-		if !l.fits(w.need) {
-			// Skip this request: its prefix is throttled, or the only free slots are reserved for other kinds.
-			blocked = &w.need
-			continue
-		}
-		w.slot = l.take(w.need)
-		close(w.granted)
-		l.dequeue(i)
 	}
-}
-
-// dequeue removes a request from the queue. The caller holds mu.
-func (l *limit) dequeue(i int) {
-	if l.waiting[i].isWrite() {
-		l.waitingWrites--
-	}
-	l.waiting = slices.Delete(l.waiting, i, i+1)
 }
 
 func (l *limit) reject() error {

@@ -46,7 +46,7 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 		p = o.forBytes()
 		p.pinned = true
 	} else {
-		if from := o.besidesFirst(&f); from != nil {
+		if from := o.besidesFirst(&f); from != nil && !object.WaitOf(ctx).IsOver() {
 			if fetched, done, err := o.getConfirmed(ctx, f, from); done {
 				return fetched, err
 			}
@@ -67,21 +67,31 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 }
 
 // try sends a request to each replica of the plan in turn, until a replica gives a definite response. Failover is safe
-// here, because the reader has not received any bytes yet. The second result is the index of the replica whose response
-// or error is returned.
+// here, because the reader has not received any bytes yet. If the first replica refuses to say what is current, and the
+// sender has an object.Wait, the other replicas are asked only when that is over. The second result is the index of the
+// replica whose response or error is returned.
 func try[T any](
 	ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error),
 ) (answer T, by int, err error) {
+	if object.WaitOf(ctx).IsOver() && !p.pinned {
+		p = p.withoutFirst()
+	}
 	t := tries{plan: p, by: p.order[0]}
 	for n, i := range p.order {
 		m, own := o.replicas[i], ctx
 		if n+1 < p.healthy {
 			own = s3client.WithFailover(ctx, m.breaker)
 		}
-		got, failed := besideOptional(own, m, one)
+		got, failed := one(own, m)
 		if failed == nil {
 			t.answered(m)
 			return got, i, nil
+		}
+		if refused := refusalOf(ctx, m, failed); refused != nil {
+			refused.holdsFailover = i == 0 && !p.pinned && n+1 < p.healthy && worthFailover(ctx, failed)
+			if failed = refused; refused.holdsFailover {
+				return answer, i, refused
+			}
 		}
 		if !t.failed(ctx, i, m, failed) {
 			break
@@ -140,7 +150,11 @@ func (o *Origin) getConfirmed(
 	head := o.headFirst(ctx, f.Key, cancel)
 	fetched, err = from.Get(s3client.WithFailover(reading, from.breaker), f)
 	first := <-head
-	switch {
+	switch refused := refusalOf(ctx, o.replicas[0], first.err); {
+	case refused != nil:
+		discard(fetched, cancel)
+		refused.holdsFailover = worthFailover(ctx, first.err)
+		return nil, true, refused
 	case first.err != nil && !worthFailover(ctx, first.err):
 		// The object does not exist, or the reader has left, so return the HEAD's error.
 		discard(fetched, cancel)

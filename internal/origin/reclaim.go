@@ -62,9 +62,9 @@ func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
 }
 
-// lacksSlot reports whether the request w waits because all slots are in use. A request may also wait for the
-// congestion controller, and reclaiming a slot would not help such a request. The caller holds mu.
-func (l *limit) lacksSlot(w *waiter) bool { return !w.isWrite() && !l.fitsPool(w.kind) }
+// lacksSlot reports whether the request w waits because all slots are in use. Optional work may also wait for
+// the window, and reclaiming a slot would not help then. The caller holds mu.
+func (l *limit) lacksSlot(w *waiter) bool { return !l.fitsPool(w.kind) }
 
 // reclaimFor asks a running GET to give up its slot if the waiting request w needs a slot. The caller holds mu.
 func (l *limit) reclaimFor(w *waiter) {

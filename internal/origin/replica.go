@@ -23,14 +23,16 @@ type replica struct {
 	name   string
 	client *s3client.Client
 	s3     source // the same as client, except in tests
-	// slots limits concurrent reads. Its congestion controller also applies to writes. This field and the other *limit
-	// fields may be nil, which means no limit.
+	// slots limits concurrent reads, and has the window for optional work. This field and the other *limit fields may
+	// be nil, which means no limit.
 	slots     *limit
 	bodies    *Bodies // limits long bodies; if nil, a GET keeps its slot until its body is closed
 	uploads   *limit  // limits writes separately, so that slow writes do not delay reads
 	bodiless  *limit  // limits writes without a body; the same as uploads unless the limits can grow
 	lists     *limit  // limits lists; a list needs a slot here in addition to its regular slot
 	copies    *limit  // limits copies; a copy needs a slot here before it takes a slot in bodiless
+	traffic   congestion.Traffic
+	refusals  refusals
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
@@ -79,6 +81,9 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 	m := protect(client, protection, options.Now, s3client.NewLabels(options))
 	m.name, m.client, m.near, m.weight = options.Replica, client, options.Near, max(1, options.Weight)
 	m.cutOff = cut
+	if options.Log != nil {
+		m.refusals.log = options.Log.With("bucket", options.Name, "replica", options.Replica)
+	}
 	return m, nil
 }
 
@@ -119,18 +124,24 @@ func (m *replica) setLimits(p *Protection, c limitCounters) {
 		m.slots, m.uploads = newLimit(p.MaxRequests, m.now, c), newLimit(p.MaxRequests, m.now, c)
 		m.bodiless, m.lists = m.uploads, m.slots.half(maxWait)
 	}
-	m.slots.control = congestion.New(p.MaxRequests, m.slots.max)
+	m.slots.window = new(congestion.Window)
 }
 
 func (m *replica) isHealthy() bool { return m.breaker.current() == closed }
 
+// isThrottledAlone reports whether err is a refusal of the bucket's only replica, which still serves other requests.
+// Such a refusal must not open the breaker, because that would fail those requests too.
+func (m *replica) isThrottledAlone(err error) bool {
+	return m.isOnlyOne && slowedDown(err) && !m.traffic.IsDown()
+}
+
 // Head calls s3client.Client.Head once the request is admitted.
 func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	a, err := m.admit(ctx, key.Name, congestion.Head)
+	a, err := m.admit(ctx, key.Name)
 	if err != nil {
 		return nil, err
 	}
-	return roundTrip(a, m.hedge, func(ctx context.Context) (*object.Info, error) {
+	return roundTrip(a, m.hedge, congestion.Head, func(ctx context.Context) (*object.Info, error) {
 		return m.s3.Head(ctx, key, ifNoneMatch)
 	})
 }
@@ -145,49 +156,48 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 		}
 		defer s.leave()
 	}
-	a, err := m.admit(ctx, nameOf(&q), congestion.List)
+	a, err := m.admit(ctx, nameOf(&q))
 	if err != nil {
 		return nil, err
 	}
-	return roundTrip(a, nil, func(ctx context.Context) (*object.Document, error) { return m.s3.Query(ctx, q) })
+	return roundTrip(a, nil, congestion.List, func(ctx context.Context) (*object.Document, error) {
+		return m.s3.Query(ctx, q)
+	})
 }
 
-// roundTrip sends an admitted request and releases the request's slot. Use it only if send reads the whole response
+// roundTrip sends an admitted request and releases the request's slot. Use it only if do reads the whole response
 // before it returns.
-func roundTrip[T any](a *admission, h *hedge, send func(context.Context) (T, error)) (T, error) {
-	answer, cancel, err := race(a.ctx, h, attempts(a, send), func(T) {})
+func roundTrip[T any](a *admission, h *hedge, class congestion.Class, do func(context.Context) (T, error)) (T, error) {
+	answer, cancel, err := race(a.ctx, h, attempts(a.replica, class, do), func(T) {})
 	cancel()
 	return answer, a.end(err)
 }
 
-// attempts wraps send, so that each call waits for the rate limit and has its duration recorded.
-func attempts[T any](a *admission, send func(context.Context) (T, error)) func(context.Context) (T, error) {
+// attempts wraps do, so that each call waits for the rate limit and goes through send.
+func attempts[T any](
+	m *replica, class congestion.Class, do func(context.Context) (T, error),
+) func(context.Context) (T, error) {
 	return func(ctx context.Context) (answer T, err error) {
-		if err := a.rateLimit.wait(ctx); err != nil {
+		if err := m.rateLimit.wait(ctx); err != nil {
 			return answer, err
 		}
-		start := a.now()
-		answer, err = send(ctx)
-		a.timed(ctx, start, err)
-		return answer, err
+		return send(ctx, m, class, do)
 	}
 }
 
 // Get calls s3client.Client.Get once the request is admitted.
 func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	a, err := m.admit(ctx, f.Key.Name, congestion.Get)
+	a, err := m.admit(ctx, f.Key.Name)
 	if err != nil {
 		return nil, err
 	}
-	send := func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) }
-	fetched, cancel, err := race(a.ctx, m.hedge, attempts(a, send), func(late *object.Fetched) { late.Body.Close() })
+	get := attempts(m, congestion.Get, func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) })
+	fetched, cancel, err := race(a.ctx, m.hedge, get, func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()
 		return nil, a.end(err)
 	}
-	if a.answered(nil); fetched.Length > trialBytes {
-		a.moveToBodies()
-	}
+	a.openBody(fetched.Length)
 	if m.isTimed {
 		fetched.Body = &timed{ReadCloser: fetched.Body, m: m}
 	}

@@ -35,15 +35,13 @@ func (s *spares) areRunning() bool {
 	return len(s.running) > 0
 }
 
-// cancel cancels the prefetches that no reader is waiting for yet, and reports whether there were any.
-func (s *spares) cancel() (found bool) {
+// cancel cancels the prefetches that no reader is waiting for yet.
+func (s *spares) cancel() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for a := range s.running {
 		if rulesOf(object.PriorityOf(a.ctx).Kind()).onlySpare {
 			a.cancel(object.ErrNoSpare)
-			found = true
 		}
 	}
-	return found
 }

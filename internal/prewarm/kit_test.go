@@ -22,6 +22,7 @@ type fakeNode struct {
 	disk    int64
 	ring    ring.Ring
 	hangs   string // a prefix whose reads never end
+	takes   time.Duration
 
 	mu     sync.Mutex
 	busy   string
@@ -36,6 +37,7 @@ func (f *fakeNode) Open(ctx context.Context, req *object.ReadRequest) (*object.R
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
+	time.Sleep(f.takes)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads = append(f.reads, time.Now())

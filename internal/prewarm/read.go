@@ -35,15 +35,15 @@ const (
 	busyPause = 250 * time.Millisecond
 )
 
+// S3HasNoRoom is the result of Node.Busy while optional work must yield at S3.
+const S3HasNoRoom = "clients need the requests to S3"
+
 // try sends a request when clients and the limits allow it, until it succeeds, its failure is
 // permanent, or it has failed too often.
 func (t *task) try(request func() error) error {
 	wait := time.Second
 	for attempt := 1; ; attempt++ {
-		if err := t.admit(t.ctx); err != nil {
-			return err
-		}
-		err := t.turns.send(t.ctx, &t.order, t.setPause, request)
+		err := t.tryOnce(request)
 		if err == nil || t.ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
 			return err
 		}
@@ -52,6 +52,22 @@ func (t *task) try(request func() error) error {
 		}
 		wait = min(2*wait, maxPause)
 	}
+}
+
+// tryOnce sends a request when clients and the limits allow it.
+func (t *task) tryOnce(request func() error) error {
+	if err := t.awaitRoom(t.ctx); err != nil {
+		return err
+	}
+	defer t.running.Add(-1)
+	if err := t.bytes.wait(t.ctx); err != nil {
+		return err
+	}
+	weight, _ := t.rates.weights()
+	if err := t.requests.take(t.ctx, weight); err != nil {
+		return err
+	}
+	return t.turns.send(t.ctx, &t.order, t.setPause, request)
 }
 
 // rest waits after a failure. After a 429 it waits until the origin's quota is renewed, if that takes longer.
@@ -70,13 +86,18 @@ func isTemporary(err error) bool {
 	return !errors.Is(err, object.ErrUnknownBucket)
 }
 
-// admit waits until clients do not need the node, and until the limits allow another read.
-func (t *task) admit(ctx context.Context) error {
+// awaitRoom waits until clients do not need the node, and counts a request in t.running. The task's only request does
+// not wait for room at S3.
+func (t *task) awaitRoom(ctx context.Context) error {
 	for checks := 0; ; checks++ {
 		why := t.node.Busy(t.order.Bucket)
+		if why == S3HasNoRoom && t.running.CompareAndSwap(0, 1) {
+			return nil
+		}
 		t.setPause(why)
 		if why == "" {
-			break
+			t.running.Add(1)
+			return nil
 		}
 		if checks == 0 {
 			t.met.pauses.Inc()
@@ -85,11 +106,6 @@ func (t *task) admit(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.bytes.wait(ctx); err != nil {
-		return err
-	}
-	weight, _ := t.rates.weights()
-	return t.requests.take(ctx, weight)
 }
 
 // owns reports whether this node reads an extent of an object.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/pause"
@@ -20,6 +21,7 @@ type task struct {
 	bytes    *rateLimit
 	turns    *turns
 	lane     chan struct{} // the token's element of Tasks.walking
+	running  atomic.Int32  // the requests that awaitRoom has let pass
 	ctx      context.Context
 	cancel   context.CancelFunc
 

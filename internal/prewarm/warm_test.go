@@ -99,6 +99,18 @@ func TestTasksPauseForClients(t *testing.T) {
 	})
 }
 
+func TestOneRequestRunsWhileS3HasNoRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tasks, f := newTasks(t, object.Listed{Name: "a", Size: 10}, object.Listed{Name: "b", Size: 10}, object.Listed{Name: "c", Size: 10})
+		f.takes = time.Minute
+		f.setBusy(prewarm.S3HasNoRoom)
+		v := run(t, tasks, order("x"))
+		if v.Fetched != 3 || f.reads[1].Sub(f.reads[0]) < f.takes || f.reads[2].Sub(f.reads[1]) < f.takes {
+			t.Errorf("got %+v with reads at %v, want three objects, one at a time", v, f.reads)
+		}
+	})
+}
+
 // Objects that do not fit are refused before one of them is read.
 func TestAListLargerThanTheCacheIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

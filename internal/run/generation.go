@@ -90,7 +90,7 @@ func retryOf(s *config.S3) node.Retry {
 	}
 	return node.Retry{
 		MaxAttempts: r.MaxAttempts, InitialBackoff: r.InitialBackoff, MaxBackoff: r.MaxBackoff,
-		StallLimit: max(node.DefaultStallLimit, timeout+timeout/2),
+		MaxRefusedAttempts: r.MaxRefusedAttempts, StallLimit: max(node.DefaultStallLimit, timeout+timeout/2),
 	}
 }
 

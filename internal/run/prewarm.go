@@ -99,10 +99,10 @@ func (w *warmer) Busy(bucket string) string {
 		return ""
 	case !o.Healthy():
 		return "S3 does not answer"
-	case !o.HasRoom():
-		return "clients need the requests to S3"
 	case !w.cache.HalfFree():
 		return "clients need the memory for fetches"
+	case !o.HasRoom():
+		return prewarm.S3HasNoRoom
 	}
 	return ""
 }

@@ -30,6 +30,9 @@ type Retry struct {
 	// has waited this long without receiving 64 KiB. The limit should exceed the timeout of a request. 0 means
 	// DefaultStallLimit.
 	StallLimit time.Duration
+	// MaxRefusedAttempts is the number of attempts up to which a read that S3 refuses with 503 or 429 waits for
+	// successes to pay for further ones. 0 means MaxAttempts if that is set, and otherwise 12.
+	MaxRefusedAttempts int
 }
 
 const (
@@ -64,6 +67,7 @@ const (
 
 // NewRetries returns the Retries for one bucket, and registers their metrics with the bucket's name as a label.
 func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *Retries {
+	p.MaxRefusedAttempts = cmp.Or(p.MaxRefusedAttempts, p.MaxAttempts, 12)
 	p.MaxAttempts, p.StallLimit = cmp.Or(p.MaxAttempts, 3), cmp.Or(p.StallLimit, DefaultStallLimit)
 	p.InitialBackoff = cmp.Or(p.InitialBackoff, timing.InitialBackoff)
 	p.MaxBackoff = cmp.Or(p.MaxBackoff, timing.MaxBackoff)
@@ -100,6 +104,9 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	case !r.budget.spend(1):
 		outcome = outcomeBudgetSpent
 	}
+	if outcome != outcomeRetried && r.repeatRefused(ctx, failures, err) {
+		outcome, wait = outcomeRetried, 0
+	}
 	r.count[outcome].Inc()
 	if outcome != outcomeRetried {
 		return err
@@ -108,6 +115,22 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 		return ErrClosed
 	}
 	return nil
+}
+
+// repeatRefused waits until a read that has had its usual retries may be sent again, and reports whether it may. That
+// is only for a read that S3 has refused. Its attempt neither uses nor raises the retry budget.
+func (r *Retries) repeatRefused(ctx context.Context, failures int, err error) bool {
+	refusal, ok := errors.AsType[object.Refusal](err)
+	if !ok {
+		return false
+	}
+	retryAfter := retryAfterOf(err)
+	mayWait := failures < r.policy.MaxRefusedAttempts && retryAfter <= timing.MaxRetryAfter
+	if hasTurn := mayWait && refusal.AwaitTurn(ctx, retryAfter); !hasTurn && !refusal.FailOver() {
+		return false
+	}
+	r.budget.countRequests(-1)
+	return true
 }
 
 // replace reports whether a slow request should be hedged with a second request. lag is the time by which the slow

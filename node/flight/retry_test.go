@@ -129,3 +129,57 @@ func TestRetryBudget(t *testing.T) {
 		}
 	}
 }
+
+// scriptedRefusal gives a number of turns, and then fails over if it may.
+type scriptedRefusal struct {
+	error
+	turns       int
+	mayFailOver bool
+	notBefore   time.Duration
+}
+
+func (r *scriptedRefusal) Unwrap() error { return r.error }
+
+func (r *scriptedRefusal) AwaitTurn(_ context.Context, notBefore time.Duration) bool {
+	r.turns, r.notBefore = r.turns-1, notBefore
+	return r.turns >= 0
+}
+
+func (r *scriptedRefusal) FailOver() (may bool) {
+	may, r.mayFailOver = r.mayFailOver, false
+	return may
+}
+
+func TestAttemptsOfARefusedRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		maxAttempts, retryAfter, turns int
+		isSpent, mayFailOver           bool
+		want                           int
+	}{
+		"a dozen":                     {turns: 99, want: 12},
+		"two turns":                   {turns: 2, want: 5},
+		"without a budget":            {isSpent: true, turns: 2, want: 3},
+		"a set max_attempts":          {maxAttempts: 3, turns: 99, want: 3},
+		"that without a budget":       {maxAttempts: 5, isSpent: true, turns: 99, want: 5},
+		"a single attempt":            {maxAttempts: 1, turns: 99, want: 1},
+		"a short Retry-After":         {retryAfter: 3, turns: 1, want: 4},
+		"a long Retry-After":          {retryAfter: 4, turns: 99, want: 1},
+		"another replica":             {turns: 1, mayFailOver: true, want: 5},
+		"that after a single attempt": {maxAttempts: 1, mayFailOver: true, want: 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := NewRetries(Retry{MaxAttempts: c.maxAttempts}, "b", time.Now, metrics.NewSet())
+			for c.isSpent && r.budget.spend(1) {
+				r.CountRequest()
+			}
+			refusal, attempts := &scriptedRefusal{error: slowDown(c.retryAfter), turns: c.turns, mayFailOver: c.mayFailOver}, 1
+			for ; r.Retry(t.Context(), attempts, refusal) == nil; attempts++ {
+				r.CountRequest()
+			}
+			hasWaited := refusal.turns < c.turns
+			if attempts != c.want || hasWaited && refusal.notBefore != time.Duration(c.retryAfter)*time.Second {
+				t.Errorf("%s: got %d attempts, not before %v; want %d", name, attempts, refusal.notBefore, c.want)
+			}
+		})
+	}
+}

@@ -73,7 +73,7 @@ func (r *rivals[T]) end() *answer[T] {
 // ask sends a request by calling send, and returns the response. If the request is far slower than usual, s.watch
 // hedges it with a second request, and ask returns whichever response comes first. ctx must end when the node closes.
 func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error), discard func(T)) answer[T] {
-	ctx = object.WithPriority(ctx, &s.watch.Priority)
+	ctx = object.WithWait(object.WithPriority(ctx, &s.watch.Priority), &s.watch.Wait)
 	own, cancel := context.WithCancel(ctx)
 	r := &rivals[T]{stopSlow: cancel, discard: discard}
 	var running sync.WaitGroup

@@ -114,7 +114,8 @@ func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	if s.watch != nil {
 		return s.getShared(ctx, fetch)
 	}
-	own, cancel := context.WithCancel(object.WithPriority(s.detach(ctx), object.PriorityOf(ctx)))
+	own := object.WithWait(object.WithPriority(s.detach(ctx), object.PriorityOf(ctx)), object.WaitOf(ctx))
+	own, cancel := context.WithCancel(own)
 	g := &Get{cancel: cancel}
 	if ctx != s.Context {
 		g.EndWith(ctx)

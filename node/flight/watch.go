@@ -17,6 +17,8 @@ import (
 type Watch struct {
 	// Priority is the priority of the watched requests.
 	Priority object.Priority
+	// Wait is shared by the watched requests while S3 refuses them.
+	Wait object.Wait
 	// isOnlyGet is true if the body cannot be resumed. The current readers then stay with a slow request, and only new
 	// readers get a new fetch. The new fetch is the first attempt of these new readers, so it is allowed even if
 	// retries are disabled.

@@ -17,12 +17,12 @@ var quantityKeys = setOf(`
 	jpeg_quality jwks_keep jwks_refresh_interval_secs keep lease leeway lifetime lists max_age max_answer max_attempts
 	max_backoff_ms max_body_size max_bytes max_concurrent max_concurrent_requests max_connections
 	max_connections_per_address max_cost max_expiry max_extra max_frames max_header_size max_height max_index max_input
-	max_output max_pixels max_side max_size max_streams max_uri_length max_variants max_width memory memory_max_object
-	min_rate min_size negative negative_403 negative_404 opa_cache_ttl_seconds opa_timeout_ms openfga_cache_ttl
-	openfga_timeout parallel peer_timeout per_second port prefix_depth priority quality quantile queue recover_after
-	refresh remember renditions request_timeout requests_per_second sampling_ratio size slow slower_than stale_if_error
-	stale_while_revalidate stall status success_threshold tail timeout timeout_seconds ttl webp_quality weight width
-	window workers`)
+	max_output max_pixels max_refused_attempts max_side max_size max_streams max_uri_length max_variants max_width
+	memory memory_max_object min_rate min_size negative negative_403 negative_404 opa_cache_ttl_seconds opa_timeout_ms
+	openfga_cache_ttl openfga_timeout parallel peer_timeout per_second port prefix_depth priority quality quantile
+	queue recover_after refresh remember renditions request_timeout requests_per_second sampling_ratio size slow
+	slower_than stale_if_error stale_while_revalidate stall status success_threshold tail timeout timeout_seconds ttl
+	webp_quality weight width window workers`)
 
 var quantityForm = whole(`\d+(\.\d+)?([KMGT]i?B|B)?|(\d+(\.\d+)?([nµm]?s|[mhdw]))+`)
 

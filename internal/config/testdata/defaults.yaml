@@ -119,6 +119,7 @@ buckets:
       connection_pool_grows: true
       retry:
         max_attempts: 3
+        max_refused_attempts: 12
         initial_backoff_ms: 100
         max_backoff_ms: 1000
       circuit_breaker:

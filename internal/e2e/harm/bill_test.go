@@ -11,22 +11,20 @@ const (
 	listPrice            = 12.5 // in GETs
 	guesses, guessBytes  = 96, 128 * mib
 	guessShare           = 0.1
-	retryShare           = 0.2
 	partsAbove, partSize = 16 * mib, 8 * mib
 )
 
-// bill is what a run costs at the store. Refused requests count too.
+// bill is what a run costs at the store. It omits refused, failed and hung requests, which checkFurtherAttempts bounds.
 type bill struct {
 	gets  float64 // with HEADs and lists
-	puts  int
-	bytes int64 // of objects
+	bytes int64   // of objects
 }
 
 func (o *outcome) bill() (b bill) {
 	for _, q := range o.requests {
 		switch {
-		case q.method == http.MethodPut:
-			b.puts++
+		case !q.isRead(), q.fate != served && q.fate != wasted:
+			continue
 		case q.isList:
 			b.gets += listPrice
 		default:
@@ -37,9 +35,15 @@ func (o *outcome) bill() (b bill) {
 	return b
 }
 
-// needed returns the manual's price of the clients' calls, without prefetching and without the nodes' retries. Each
-// range costs once, and once more for each attempt that failed.
-func (o *outcome) needed() (b bill) {
+// price is the manual's price of the clients' reads, without prefetching and without the nodes' retries.
+type price struct {
+	bill
+	requests int // a list counts as one
+}
+
+// needed returns the price of a run. Each range costs once, and once more for each attempt that failed. With auth.s3, hits
+// cost a request too, and a large miss costs one more.
+func (w *world) needed(o *outcome) (p price) {
 	type part struct {
 		key  string
 		from int64
@@ -47,38 +51,40 @@ func (o *outcome) needed() (b bill) {
 	isPaid := map[part]bool{}
 	for i := range o.calls {
 		c, times := &o.calls[i], len(o.calls[i].failures)
-		if p := (part{c.object.Key, c.from}); c.pieces != nil && !isPaid[p] {
-			isPaid[p] = true
+		isHit := isPaid[part{c.object.Key, c.from}] && !w.hasUsers()
+		if c.pieces != nil && !isHit {
+			isPaid[part{c.object.Key, c.from}] = true
 			times++
 		}
 		switch {
-		case c.method == http.MethodPut:
-			b.puts += times
 		case c.folder != nil:
-			b.gets += listPrice * float64(times)
-		default:
+			p.gets, p.requests = p.gets+listPrice*float64(times), p.requests+times
+		case c.method == http.MethodGet:
 			gets, bytes := priceOf(&c.operation)
-			b.gets, b.bytes = b.gets+float64(gets)*float64(times), b.bytes+bytes*int64(times)
+			if w.hasUsers() && c.length > mib {
+				gets++
+			}
+			p.gets, p.requests = p.gets+float64(gets*times), p.requests+gets*times
+			p.bytes += bytes * int64(times)
 		}
 	}
-	return b
+	return p
 }
 
 // priceOf returns the GETs and bytes of a miss, which fetches whole blocks.
-func priceOf(op *operation) (gets, bytes int64) {
+func priceOf(op *operation) (gets int, bytes int64) {
 	const block = object.BlockBytes
 	gets, bytes = 1, min(op.object.Size, (op.from+op.length+block-1)/block*block)-op.from/block*block
 	if op.length > partsAbove {
-		gets = (op.length + partSize - 1) / partSize
+		gets = int((op.length + partSize - 1) / partSize)
 	}
 	return gets, bytes
 }
 
-// promised returns the most that the manual lets the nodes spend on a run.
-func (o *outcome) promised() bill {
-	b := o.needed()
-	retries := min(float64(len(o.requests)-o.with(served)), retryShare*b.gets+few)
-	b.gets += guesses + guessShare*b.gets + retries
-	b.bytes += guessBytes + int64(guessShare*float64(b.bytes))
-	return b
+// withGuesses adds the budget for prefetching.
+func (p price) withGuesses() price {
+	p.requests += guesses + int(guessShare*float64(p.requests))
+	p.gets += guesses + guessShare*p.gets
+	p.bytes += guessBytes + int64(guessShare*float64(p.bytes))
+	return p
 }

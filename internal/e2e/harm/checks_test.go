@@ -3,7 +3,6 @@ package harm
 import (
 	"fmt"
 	"math"
-	"net/http"
 	"time"
 )
 
@@ -13,17 +12,15 @@ const (
 	rareFailures  = 1.0 / 500
 	deviations    = 3
 	wastedShare   = 0.05
-	shortestSpan  = 3 * time.Second
-	healthyRate   = 0.9
-	saturatedRate = 0.8
+	leastRate     = 0.9
+	leastWarmRate = 0.8
 )
 
-// comparison has the three runs of a world, and the harm that the checks have found in that of the default nodes.
+// comparison has both runs of a world, and the harm that the checks have found in that of the nodes.
 type comparison struct {
 	*world
-	straight, fixed, nodes *outcome
-	harms                  []string
-	known                  []string // misses within the limits of limits_test.go
+	straight, nodes *outcome
+	harms           []string
 }
 
 func (c *comparison) harm(check, format string, values ...any) {
@@ -33,35 +30,26 @@ func (c *comparison) harm(check, format string, values ...any) {
 func (c *comparison) checkAll() {
 	for team := range c.teams {
 		c.checkFailures(team)
-		c.checkPoliteTeam(team)
+		c.checkUntroubledTeam(team)
 	}
 	for _, phase := range c.phases() {
 		c.checkRates(phase)
 	}
+	c.checkFirstAttempts()
+	c.checkFurtherAttempts()
+	c.checkAttemptsOfEachKey()
 	c.checkBill()
 	c.checkWaste()
 }
 
-func (t *team) writes() bool { return t.work(0, 0).method == http.MethodPut }
-
-// checkFailures checks that no greater share of a team's attempts and calls fails than on the better of the other ways.
+// checkFailures checks that no greater share of a team's attempts and calls fails than straight.
 func (c *comparison) checkFailures(team int) {
-	got, a, b := c.nodes.tally(team), c.straight.tally(team), c.fixed.tally(team)
-	t := &c.teams[team]
-	straight := share(a.failedAttempts, a.attempts)
-	most := allowed(got.attempts, min(straight, share(b.failedAttempts, b.attempts)))
-	if t.writes() && c.nodes.with(refused) > 0 { // a node cannot repeat an upload, so finding a limit costs attempts
-		most += min(got.early, t.clients)
+	got, other, name := c.nodes.tally(team), c.straight.tally(team), c.teams[team].name
+	if most := allowed(got.attempts, share(other.failedAttempts, other.attempts)); got.failedAttempts > most {
+		c.harm("failures", "%d of %d attempts of the %s fail, want at most %d", got.failedAttempts, got.attempts, name, most)
 	}
-	if got.failedAttempts > most {
-		c.miss(c.mayBeKeptOut(team) && got.failedAttempts <= allowed(got.attempts, straight),
-			"failures", "%d of %d attempts of the %s fail, want at most %d", got.failedAttempts, got.attempts, t.name, most)
-	}
-	straight = share(a.failedCalls, a.calls)
-	most = allowed(got.calls, min(straight, share(b.failedCalls, b.calls)))
-	if got.failedCalls > most {
-		c.miss(c.mayBeKeptOut(team) && got.failedCalls <= allowed(got.calls, straight),
-			"failures", "%d of %d calls of the %s fail after retries, want at most %d", got.failedCalls, got.calls, t.name, most)
+	if most := allowed(got.calls, share(other.failedCalls, other.calls)); got.failedCalls > most {
+		c.harm("failures", "%d of %d calls of the %s fail after retries, want at most %d", got.failedCalls, got.calls, name, most)
 	}
 }
 
@@ -73,93 +61,73 @@ func allowed(tries int, share float64) int {
 	return int(expected + deviations*math.Sqrt(2*expected) + max(few, rareFailures*float64(tries)))
 }
 
-// checkPoliteTeam checks that a team that gets no error straight gets none through the nodes.
-func (c *comparison) checkPoliteTeam(team int) {
-	t := &c.teams[team]
-	wasLucky := c.store.oneIn100 != served && t.writes() // only a client can repeat an upload
-	if c.straight.tally(team).failedAttempts > 0 || wasLucky {
+// checkUntroubledTeam checks the errors and the 99th percentile of a team that has no failure straight.
+func (c *comparison) checkUntroubledTeam(team int) {
+	straight, name := c.straight.callsOf(team, math.MaxInt), c.teams[team].name
+	if tallyOf(straight).failedAttempts > 0 {
 		return
 	}
-	if got := c.nodes.tally(team).failedAttempts; got > 0 {
-		c.miss(got <= c.knownErrors(), "errors", "the %s get %d errors, want none, as straight", t.name, got)
+	turns := math.MaxInt
+	if c.store.hasRandomFaults() { // further calls may meet a fault that the straight run has not reached
+		turns = len(straight)
+	}
+	calls := c.nodes.callsOf(team, turns)
+	if got := tallyOf(calls).failedAttempts; got > 0 {
+		c.harm("errors", "the %s get %d errors, want none, as straight", name, got)
+	}
+	got, other := percentile99(c.withoutOptionalDelay(calls)), percentile99(straight)
+	if most := 2*other + c.store.roundTrip(); got > most {
+		c.harm("latency", "the 99th percentile of the %s is %v, want at most %v (straight: %v)", name, got, most, other)
 	}
 }
 
-// checkRates compares the successes a second with those of the way that has more.
+// roundTrip returns the usual time of a small request to the store.
+func (c *character) roundTrip() time.Duration { return hop + c.distance + c.takes }
+
+// checkRates compares the successes a second. Teams that compete for a store's capacity gain what the others lose, so a team
+// that the store refuses for load counts only in the sum.
 func (c *comparison) checkRates(phase span) {
-	if c.nodes.steady(phase).length() < shortestSpan {
-		if isRecovery := phase.from > 0 && phase.from == c.store.collapse.to; isRecovery {
-			c.harm("rate", "the store has earlier requests until %v, although its capacity returned at %v",
-				c.nodes.steady(phase).from-settling, phase.from)
+	least := leastRate
+	if c.teams[0].warms {
+		least = leastWarmRate
+	}
+	c.checkRate(allTeams, "all clients", phase, least)
+	isRefusedForLoad := c.store.atOnce > 0 || c.store.rate > 0
+	for i, t := range c.teams {
+		if !isRefusedForLoad || c.straight.tally(i).failedAttempts == 0 {
+			c.checkRate(i, "the "+t.name, phase, least)
 		}
-		return
-	}
-	var better *outcome
-	for _, o := range []*outcome{c.straight, c.fixed} {
-		isMeasured := o.steady(phase).length() >= shortestSpan
-		if isMeasured && (better == nil || o.rate(allTeams, phase) > better.rate(allTeams, phase)) {
-			better = o
-		}
-	}
-	if better == nil {
-		return
-	}
-	c.checkRate(allTeams, "all clients", phase, better)
-	for team := range c.teams {
-		c.checkTeamRate(team, phase, better)
+		least = leastRate
 	}
 }
 
-// checkTeamRate checks that a team that has no failure on the better way keeps its own rate. At a saturated store one
-// team gains what another loses, so there its straight rate counts, unless it has failures straight.
-func (c *comparison) checkTeamRate(team int, phase span, better *outcome) {
-	if c.straight.isSaturated(phase) && c.straight.tally(team).failedAttempts == 0 {
-		better = c.straight
+func (c *comparison) checkRate(team int, who string, phase span, least float64) {
+	got, other := c.nodes.rate(team, phase), c.straight.rate(team, phase)
+	if c.isDisplacedByOthers(team) {
+		least = displacedRate
 	}
-	other := better.tally(team)
-	isMeasured := better.steady(phase).length() >= shortestSpan
-	if len(c.teams) > 1 && isMeasured && other.failedAttempts+other.waited == 0 {
-		c.checkRate(team, "the "+c.teams[team].name, phase, better)
-	}
-}
-
-func (c *comparison) checkRate(team int, who string, phase span, better *outcome) {
-	factor := healthyRate
-	if c.straight.isSaturated(phase) {
-		factor = saturatedRate
-	}
-	got, other := c.nodes.rate(team, phase), better.rate(team, phase)
-	edges := 2 / min(c.nodes.steady(phase).length(), better.steady(phase).length()).Seconds() // a call at each end
-	if got < factor*other-edges {
-		c.miss(c.competesForTinyStore() && got >= tinyStoreRate*other-edges,
-			"rate", "%s have %.1f successes a second between %v and %v, want %.1f times the %.1f of %q",
-			who, got, c.nodes.steady(phase).from.Round(time.Second), phase.to, factor, other, better.way)
+	edges := 2 / phase.length().Seconds() // a call at each end
+	if got < least*other-edges {
+		c.harm("rate", "%s have %.1f successes a second between %v and %v, want %.1f times the straight %.1f",
+			who, got, phase.from, phase.to, least, other)
 	}
 }
 
 func (c *comparison) checkBill() {
-	got, most := c.nodes.bill(), c.nodes.promised()
+	got, most := c.nodes.bill(), c.needed(c.nodes).withGuesses()
 	if got.gets > most.gets {
 		c.harm("bill", "the reads cost %.0f GETs, want at most %.0f", got.gets, most.gets)
-	}
-	if got.puts > most.puts {
-		c.harm("bill", "the store gets %d PUTs, want at most the clients' %d", got.puts, most.puts)
 	}
 	if got.bytes > most.bytes {
 		c.harm("bill", "the store sends %d MiB, want at most %d", got.bytes/mib, most.bytes/mib)
 	}
 }
 
-// checkWaste checks the work for requests that were given up. It omits those that a node sent before it could notice a
-// collapse.
+// checkWaste checks the store's work for requests that were given up.
 func (c *comparison) checkWaste() {
-	unaware := span{0, c.store.noticeable(c.store.collapse.from)}
-	if c.store.collapse.to == 0 {
-		unaware = span{}
-	}
-	got := c.nodes.count(func(q request) bool { return q.fate == wasted && !unaware.has(q.arrived) })
-	worked := c.nodes.count(func(q request) bool { return (q.fate == wasted || q.fate == served) && !unaware.has(q.arrived) })
-	if most := few*c.world.nodes + int(wastedShare*float64(worked)); got > most {
+	got := c.nodes.with(wasted)
+	worked := got + c.nodes.with(served)
+	if most := c.straight.with(wasted) + few*c.world.nodes + int(wastedShare*float64(worked)); got > most {
 		c.harm("waste", "the store works on %d requests that were given up, of %d, want at most %d", got, worked, most)
 	}
 }

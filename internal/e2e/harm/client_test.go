@@ -2,16 +2,18 @@ package harm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/zeebo/xxh3"
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit/web"
@@ -26,7 +28,7 @@ const (
 
 const (
 	kib, mib = 1 << 10, 1 << 20
-	// hop is the round trip between a client and its endpoint, which is the same on all three ways.
+	// hop is the round trip between a client and its endpoint, which is the same on both ways.
 	hop = time.Millisecond
 )
 
@@ -41,11 +43,14 @@ type operation struct {
 
 // call is the record of an operation with its retries. Its times count from the start of the clients.
 type call struct {
-	team int
+	team, turn int
 	operation
+	began    time.Duration
 	failures []failure
 	// pieces are the times at which the successful attempt got each MiB and its end. It is nil if the call failed.
 	pieces []time.Duration
+	// waits are the times for which the client waited for each piece. The first one includes the failed attempts.
+	waits []time.Duration
 }
 
 // failure is an attempt that failed.
@@ -62,7 +67,7 @@ type client struct {
 	transport *http.Transport
 	at        door
 	address   string
-	random    *rand.Rand
+	seed      uint64
 	due       time.Duration // when the team's pace allows the next piece
 }
 
@@ -73,11 +78,15 @@ func runClients(t *testing.T, w *world, n *network, s *weakStore, at door) []cal
 	for i := range w.teams {
 		team, turns := &w.teams[i], new(atomic.Int64)
 		h := n.boot(fmt.Sprint("10.0.1.", i+1))
+		if team.warms && at.admin != "" {
+			running.Go(func() { warm(t, w, h, s, at) })
+			continue
+		}
 		for range team.clients {
 			c := &client{
 				t: t, team: team, store: s, at: at, address: at.addresses[len(each)%len(at.addresses)],
 				transport: &http.Transport{DialContext: h.Dial, DisableCompression: true, ResponseHeaderTimeout: readTimeout},
-				random:    rand.New(rand.NewPCG(w.random, uint64(len(each)))),
+				seed:      w.random,
 			}
 			calls := new([]call)
 			each = append(each, calls)
@@ -96,10 +105,7 @@ func (c *client) run(team int, turns *atomic.Int64, lasts time.Duration) (calls 
 	defer c.transport.CloseIdleConnections()
 	for c.keepPace(); c.store.now() < lasts; c.keepPace() {
 		turn := int(turns.Add(1) - 1)
-		if c.team.calls > 0 && turn >= c.team.calls {
-			break
-		}
-		one := call{team: team, operation: c.team.work(turn, c.store.now())}
+		one := call{team: team, turn: turn, began: c.store.now(), operation: c.team.work(turn, c.store.now())}
 		c.prepare(&one.operation)
 		c.call(&one)
 		calls = append(calls, one)
@@ -126,42 +132,56 @@ func (c *client) prepare(op *operation) {
 func (c *client) call(one *call) {
 	for attempt := range maxAttempts {
 		if attempt > 0 {
-			time.Sleep(time.Duration(c.random.Int64N(int64(firstBackoff << (attempt - 1)))))
+			time.Sleep(c.backoff(one, attempt))
 		}
 		began := c.store.now()
 		time.Sleep(hop)
-		status, pieces := c.attempt(&one.operation)
-		if one.pieces = pieces; pieces != nil {
+		status, ok := c.attempt(one)
+		if ok {
 			return
 		}
+		one.pieces, one.waits = nil, nil
 		one.failures = append(one.failures, failure{began: began, took: c.store.now() - began, status: status})
 	}
 }
 
-// attempt sends one request. pieces is nil if it fails.
-func (c *client) attempt(op *operation) (status int, pieces []time.Duration) {
+// backoff returns the pause before a retry. It depends only on the seed and the call, so it is equal on both ways.
+func (c *client) backoff(one *call, attempt int) time.Duration {
+	chance := xxh3.HashStringSeed(fmt.Sprint(one.team, one.turn, attempt), c.seed)
+	return time.Duration(chance % uint64(firstBackoff<<(attempt-1)))
+}
+
+// receive records a piece for which the client has waited since a time.
+func (c *client) receive(one *call, since time.Duration) {
+	one.pieces, one.waits = append(one.pieces, c.store.now()), append(one.waits, c.store.now()-since)
+}
+
+// attempt sends one request, and reports whether it has succeeded.
+func (c *client) attempt(one *call) (status int, ok bool) {
+	op := &one.operation
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
 	res, err := c.transport.RoundTrip(c.request(ctx, op))
 	if err != nil {
-		return 0, nil
+		return 0, false
 	}
 	defer res.Body.Close()
 	silence := time.AfterFunc(readTimeout, cancel)
 	defer silence.Stop()
 	if res.StatusCode < 300 && op.length > 0 {
-		return 0, c.download(op, res.Body, silence)
+		return 0, c.download(one, res.Body, silence)
 	}
 	text, err := io.ReadAll(res.Body)
 	switch {
 	case err != nil:
-		return 0, nil
+		return 0, false
 	case res.StatusCode >= 500 || res.StatusCode == http.StatusTooManyRequests:
-		return res.StatusCode, nil
+		return res.StatusCode, false
 	case res.StatusCode != http.StatusOK || bytes.Count(text, []byte("<Contents>")) != len(op.folder):
 		c.t.Errorf("%s %s: got %s, want 200 with %d objects: %.300s", op.method, op.object.Key, res.Status, len(op.folder), text)
 	}
-	return res.StatusCode, []time.Duration{c.store.now()}
+	c.receive(one, one.began)
+	return res.StatusCode, true
 }
 
 func (c *client) request(ctx context.Context, op *operation) *http.Request {
@@ -180,26 +200,32 @@ func (c *client) request(ctx context.Context, op *operation) *http.Request {
 	if op.length > 0 && op.length < op.object.Size {
 		r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", op.from, op.from+op.length-1))
 	}
-	c.at.signer.Sign(r)
+	signer := c.at.signer
+	if c.at.takesStoreKeys {
+		r.Host, signer.AccessKey = storeHost, cmp.Or(c.team.user, signer.AccessKey)
+	}
+	signer.Sign(r)
 	return r
 }
 
-// download checks every byte of a body. It returns the times of the pieces, or nil if the body is cut.
-func (c *client) download(op *operation, body io.Reader, silence *time.Timer) (pieces []time.Duration) {
+// download checks every byte of a body, and reports whether it is complete.
+func (c *client) download(one *call, body io.Reader, silence *time.Timer) bool {
+	op, since := &one.operation, one.began
 	buffer := make([]byte, min(op.length, mib))
 	for at := int64(0); at < op.length; at += mib {
 		if at > 0 {
 			c.keepPace()
+			since = c.store.now()
 		}
 		silence.Reset(readTimeout)
 		piece := buffer[:min(mib, op.length-at)]
 		if _, err := io.ReadFull(body, piece); err != nil {
-			return nil
+			return false
 		}
 		if err := op.object.Check(piece, op.from+at); err != nil {
 			c.t.Error(err)
 		}
-		pieces = append(pieces, c.store.now())
+		c.receive(one, since)
 	}
-	return pieces
+	return true
 }

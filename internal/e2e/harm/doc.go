@@ -1,55 +1,54 @@
 // Package harm looks for worlds in which nodes are worse than no cache. A world is a store with a character
-// (worlds_test.go) and a kind of client (teams_test.go), with one node or three. A second team always reads steadily in
-// a folder of its own.
+// (worlds_test.go, faults_test.go) and a kind of client (teams_test.go), with one node or three. A second team always
+// reads steadily in a folder of its own.
 //
-// The package has only tests. Five fixed worlds are part of every test run (fixed_test.go), and `make test-harm` runs
+// The package has only tests. A few fixed worlds are part of every test run (fixed_test.go), and `make test-harm` runs
 // generated ones.
 //
-// # The three ways
+// # The two ways
 //
-// The same clients run straight at the store, through nodes with a fixed pool of 50 and without prefetching, and
-// through default nodes. The nodes are those of run.Start, with the files of `rookery init --writes --memory 1GiB`. The
-// clock is simulated (testing/synctest), and the network and the disks are in memory and take no time. So all ways have
-// equal hops, and the test measures what nodes decide, not how fast they are.
+// The same clients run once straight at the store, and once through default nodes. The nodes are those of run.Start,
+// with the files of `rookery init --writes --memory 1GiB`. The clock is simulated (testing/synctest), and the network
+// and the disks are in memory and take no time. So both ways have equal hops, and the test measures what nodes decide,
+// not how fast they are.
 //
 // A client makes three attempts with full jitter, waits a minute for a response, and checks every byte. It has a pace,
 // which bounds the processor time. For the same reason most stores take longer the more clients there are, up to 0.5 s.
 //
 // # Checks
 //
-// Each check compares the default nodes with the better of the other two ways.
+//   - Failures: no greater share of a team's attempts fails than straight, and no greater share of its calls.
+//   - Rate: at least 0.9 times as many calls succeed each second, or 0.8 times for prewarming. This holds from 3 s
+//     after the start and after each change of the store. It holds for all clients together, and for each team unless
+//     the store refuses it straight because of a limit. Each MiB of a long body counts as a call.
+//   - Errors and latency: a team that gets no error straight gets none. Its 99th percentile is at most twice the
+//     straight one, plus the usual time of a request to the store.
+//   - First attempts: each upload and the first read of each key reach the store within 10 ms, except during an outage
+//     and the 3 s after it. The store gets no more PUTs than the clients send.
+//   - Further attempts: the store gets no more reads than the manual's price of the misses, the budgets for prefetching
+//     and retries, one for each success, and those that a node sends while it has no read running. It refuses a key at
+//     most a dozen times for each attempt of a client.
+//   - Bill: the store serves no more GETs and bytes than the price of the misses and the budget for prefetching.
+//   - Waste: at most one in twenty of the requests that the store works on has been given up.
 //
-//   - Failures: no greater share of a team's attempts fails, and no greater share of its calls after retries.
-//   - Rate: at least 0.9 times as many calls succeed each second, or 0.8 times if the store refuses or queues straight
-//     clients. This holds for all clients together, and for each team that has no failure on the better way; at a
-//     saturated store, a team without failures straight needs only its straight rate. It holds from 5 s after the
-//     start, and from 5 s after a store whose capacity has changed has answered the earlier requests. Each MiB of a
-//     long body counts as a call.
-//   - Errors: a team that gets no error straight gets none.
-//   - Bill: the store gets no more PUTs than the clients send, and no more GETs and bytes than the manual's price of
-//     the misses, with its budgets for prefetching and for retries. At most one in twenty of the requests that the
-//     store works on has been given up.
-//
-// # Allowances
+// # Margins
 //
 // A seed fixes the world, the clients' jitter and the store's chance, but neither the order of goroutines nor the
-// nodes' jitter. The checks therefore allow the following, and nothing else:
+// nodes' jitter. No run is repeated, and all worlds have the same margins:
 //
-//   - A 503 after the documented wait of 10 s is no failure.
-//   - A node cannot notice a collapse until a response is overdue, which is after twice the usual time. Requests from
-//     before then count as earlier requests. They may be given up, and their clients may get an error after 10 s.
-//   - Finding a limit may cost five failures, or one in 500. In the first 5 s it may also cost one attempt for each
-//     client that uploads, because a node cannot repeat an upload.
-//   - A count of failures may exceed that of the other way by three standard deviations of their difference. Uploads to
-//     a store with random faults are exempt from the check of errors, since they may have been lucky straight.
-//   - A rate may lack two calls, one at each end of its time. It is not compared if that time is shorter than 3 s, but
-//     after a collapse that is a failure.
-//   - Five more requests may be retried, and five more given up for each node: while all requests are slow, a node
-//     hedges one as a test at growing intervals.
-//   - A world that shows harm runs again, and two of three runs decide. The log marks an outvoted run with ONCE.
+//   - A count of failures may exceed the straight one by three standard deviations of their difference, plus five
+//     failures or one in 500.
+//   - A rate may lack two calls, one at each end of its time.
+//   - At a store with random faults, errors and latency are compared for the calls that both runs have made.
+//   - Each node may give up five more requests: while all requests are slow, it hedges one as a test.
 //
-// # Known limits
+// # Exceptions
 //
-// At the smallest stores, nodes miss some checks for reasons that the manual explains. limits_test.go gives those
-// worlds lower bars, and the log marks each use of one with KNOWN.
+// An exception may concern only a full pool or optional work, and must stand in docs/reference/limits.md.
+// exceptions_test.go has these:
+//
+//   - A read may take 0.5 s longer if the store refuses or queues it while it works on an optional request.
+//   - It may also wait until such requests of other nodes have ended. At a store that queues, a team with such
+//     reads needs only half of its straight rate.
+//   - A read of an object whose prefetch the store has just refused may wait for the retry of that prefetch.
 package harm

@@ -1,100 +1,95 @@
 package harm
 
 import (
-	"fmt"
 	"testing"
 	"time"
 )
 
-// The fixed worlds are part of every test run. Each has a bar of its own beside the four checks.
+// The fixed worlds are part of every test run.
 
-// runFixed runs a world on one node all three ways, and applies the four checks and a bar.
-func runFixed(t *testing.T, w *world, bar func(*comparison)) {
+// judgeFixed runs a world on one node both ways, and applies the checks and a bar, which may be nil.
+func judgeFixed(t *testing.T, w *world, bar func(*comparison)) {
 	t.Helper()
 	t.Parallel()
 	w.name, w.nodes = t.Name(), 1
-	shared := new(straightRun)
-	c := medianOfThree(t, func() *comparison {
-		c := compare(t, w, shared)
+	c := judge(t, w)
+	if bar != nil {
 		bar(c)
-		c.checkAll()
-		return c
-	})
+	}
 	c.report(t, "go test ./internal/e2e/harm -run "+t.Name())
 }
 
-func TestStoreThatSlowsDownIsNotFlooded(t *testing.T) {
-	// The store needs up to 39 s for the 300 requests that it gets before a node can notice.
-	const fallsAt, lasts = 6 * time.Second, (6 + 39 + 5 + 15) * time.Second
-	w := &world{
-		store: character{takes: 500 * time.Millisecond, collapse: collapse{from: fallsAt, to: lasts, workers: 4}},
-		teams: []team{crowd(300, 1)}, lasts: lasts,
-	}
-	runFixed(t, w, func(c *comparison) {
-		last := span{lasts - 15*time.Second, lasts}
-		if got := c.nodes.successes(allTeams, last); got < 100 {
-			c.harm("bar", "%d objects are served in the last 15 s, want 100 of the store's 120 (fixed pool: %d)",
-				got, c.fixed.successes(allTeams, last))
-		}
-	})
+func TestRandomRefusalsDoNotSlowReads(t *testing.T) {
+	judgeFixed(t, &world{
+		store: character{distance: 2 * time.Millisecond, takes: 200 * time.Millisecond, scope: scope{operation: reads}, share: 0.2},
+		teams: []team{crowd(16, 1)}, lasts: refusalsRun,
+	}, nil)
 }
 
-// takes80 refuses more than 80 requests at once.
-var takes80 = character{distance: 2 * time.Millisecond, takes: 250 * time.Millisecond, atOnce: 80}
-
-func TestReadsStayWithinTheLimitOfAStore(t *testing.T) {
-	runFixed(t, &world{store: takes80, teams: []team{crowd(300, 64)}, lasts: 2 * settling}, func(c *comparison) {
-		if got := c.nodes.tally(allTeams); (got.failedAttempts+got.waited)*500 > got.attempts {
-			c.harm("bar", "%d of %d reads fail before retries, want at most 1 in 500", got.failedAttempts+got.waited, got.attempts)
-		}
-	})
-}
-
-func TestUploadsStayWithinTheLimitOfAStore(t *testing.T) {
-	runFixed(t, &world{store: takes80, teams: []team{uploaders(200, 1)}, lasts: 2 * settling}, func(c *comparison) {
-		got := c.nodes.tally(allTeams)
-		if lost := got.calls - c.nodes.successes(allTeams, span{0, time.Hour}); lost > 0 {
-			c.harm("bar", "%d of %d PUTs fail after retries, want none", lost, got.calls)
-		}
-	})
+func TestCrowdRecoversFromAnOutageOfASecond(t *testing.T) {
+	judgeFixed(t, &world{
+		store: character{distance: 2 * time.Millisecond, takes: 500 * time.Millisecond, outage: span{time.Second, 2 * time.Second}},
+		teams: []team{crowd(48, 1)}, lasts: 2*time.Second + settling + shortestSpan,
+	}, nil)
 }
 
 func TestGuessesDoNotGetAPoliteReaderRefused(t *testing.T) {
 	w := &world{
 		store: character{distance: 2 * time.Millisecond, takes: 100 * time.Millisecond, atOnce: 4},
-		teams: []team{{name: "readers", clients: 1, work: loader{lists: true}.work, calls: 1 + folderObjects}}, lasts: time.Minute,
+		teams: []team{{name: "readers", clients: 1, work: loader{lists: true}.work}},
+		lasts: 15 * time.Second, hasOptionalWork: true,
 	}
-	runFixed(t, w, func(c *comparison) {
+	judgeFixed(t, w, func(c *comparison) {
 		got := c.nodes.tally(allTeams)
-		if failures, refusals := got.failedAttempts+got.waited, c.nodes.with(refused); failures > 0 || refusals > 100 {
-			c.harm("bar", "%d reads fail and the store refuses %d requests, want none and at most 100", failures, refusals)
+		if refusals := c.nodes.with(refused); got.failedAttempts > 0 || 3*refusals > got.calls {
+			c.harm("bar", "%d of %d reads fail and the store refuses %d requests, want none and at most a third as many",
+				got.failedAttempts, got.calls, refusals)
 		}
 	})
 }
 
-func TestPoolGrowsBeforeAHealthyStore(t *testing.T) {
-	t.Parallel()
-	w := &world{
-		name: t.Name(), nodes: 1, lasts: 2 * time.Second,
-		store: character{takes: 100 * time.Millisecond}, teams: []team{crowd(400, 1)},
-	}
-	o := simulate(t, w, defaultNodes)
-	if got, failures := o.peak(span{0, w.lasts}), o.tally(allTeams).failedAttempts; got < 400 || failures > 0 {
-		t.Errorf("within 2 s the store has %d misses at once and %d reads fail, want 400 and none\n%s",
-			got, failures, w.timeline(o, 100*time.Millisecond))
+// A crowd of 160 saturates a store that takes 80 requests at once, unless the operator shields it.
+func TestSettingsThatShieldAStore(t *testing.T) {
+	const pool, freesSlots = "connection_pool_size: 50", "connection_pool_counts_bodies: false"
+	for _, c := range []struct {
+		name     string
+		settings []string
+		shields  bool
+	}{
+		{"default", nil, false},
+		{"set pool", []string{pool, freesSlots}, true},
+		{"rate limit", []string{"rate_limit: {requests_per_second: 50}"}, true},
+		{"growing pool", []string{pool, freesSlots, "connection_pool_grows: true"}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			w := &world{
+				nodes: 1, s3Settings: c.settings, teams: []team{crowd(160, 1)}, lasts: time.Second,
+				store: character{distance: 2 * time.Millisecond, takes: 400 * time.Millisecond, atOnce: 80},
+			}
+			o := simulate(t, w, throughNodes)
+			refusals, failures := o.with(refused), o.tally(allTeams).failedAttempts
+			if c.shields && refusals+failures > 0 {
+				t.Errorf("the store refuses %d requests and %d reads fail, want none\n%s", refusals, failures, w.figures(o))
+			}
+			if !c.shields && refusals < 80 {
+				t.Errorf("the store refuses %d requests, want at least the 80 that it has no room for\n%s", refusals, w.figures(o))
+			}
+		})
 	}
 }
 
-// In these worlds a store queues, and a second team reads beside prefetching on three nodes, or beside parallel parts.
-func TestOptionalWorkYieldsAtAStoreThatQueues(t *testing.T) {
-	for _, seed := range []uint64{82, 125} {
-		w, shared := newWorld(seed), new(straightRun)
-		t.Run(w.name, func(t *testing.T) {
-			t.Parallel()
-			if !w.hasOptionalWork || w.store.workers == 0 {
-				t.Fatal("this seed now gives another kind of world")
-			}
-			judge(t, w, shared).report(t, fmt.Sprint("make test-harm SEED=", seed))
-		})
-	}
+// queuesBeyond3 has room for the clients of the two worlds below, but not for their optional work.
+var queuesBeyond3 = character{distance: 2 * time.Millisecond, takes: 50 * time.Millisecond, workers: 3}
+
+func TestPrefetchingYieldsAtAStoreThatQueues(t *testing.T) {
+	reader := team{name: "readers", clients: 1, work: loader{lists: true}.work, pace: 25 * time.Millisecond}
+	judgeFixed(t, &world{store: queuesBeyond3, teams: []team{reader, secondTeam()}, lasts: shortestRun, hasOptionalWork: true}, nil)
+}
+
+func TestPartsYieldAtAStoreThatQueues(t *testing.T) {
+	downloads := team{name: "readers", clients: 2, work: large, pace: 250 * time.Millisecond}
+	w := &world{store: queuesBeyond3, teams: []team{downloads, secondTeam()}, lasts: shortestRun, hasOptionalWork: true}
+	w.store.bandwidth = 2 * mib
+	judgeFixed(t, w, nil)
 }

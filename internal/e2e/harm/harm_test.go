@@ -6,9 +6,10 @@ package harm
 import (
 	"flag"
 	"fmt"
+	"path"
 	"runtime/debug"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ var (
 	seedsFlag    = flag.Uint64("seeds", 0, "TestWorlds runs the seeds from 1 to this one")
 	seedFlag     = flag.Uint64("seed", 0, "TestWorlds runs only this seed")
 	figuresFlag  = flag.Bool("figures", false, "print the figures also of a world that passes")
-	timelineFlag = flag.Duration("timeline", 0, "print the three runs of each world in steps of this length")
+	timelineFlag = flag.Duration("timeline", 0, "print both runs of each world in steps of this length")
 	logFlag      = flag.Bool("log", false, "print the nodes' logs")
 )
 
@@ -42,76 +43,57 @@ func TestWorlds(t *testing.T) {
 	if last == 0 {
 		t.Skip("make test-harm runs this test")
 	}
-	var shared *straightRun
 	for seed := first; seed <= last; seed++ {
-		if shared == nil || seed%2 == 1 {
-			shared = new(straightRun)
-		}
-		w, shared := newWorld(seed), shared
+		w := newWorld(seed)
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
-			judge(t, w, shared).report(t, fmt.Sprint("make test-harm SEED=", seed))
+			judge(t, w).report(t, fmt.Sprint("make test-harm SEED=", seed))
 		})
 	}
 }
 
-// judge runs a world, and applies the checks.
-func judge(t *testing.T, w *world, shared *straightRun) *comparison {
-	t.Helper()
-	return medianOfThree(t, func() *comparison {
-		c := compare(t, w, shared)
-		c.checkAll()
-		return c
-	})
-}
-
-// medianOfThree returns the first run if it shows no harm. Otherwise two of three runs decide, because a seed does not
-// fix the order of goroutines.
-func medianOfThree(t *testing.T, run func() *comparison) *comparison {
-	t.Helper()
-	first := run()
-	if len(first.harms) == 0 {
-		return first
+func TestSeedsCoverEachStoreWithEachClient(t *testing.T) {
+	const seeds = 300 // of make test-harm
+	met, sharesOf := map[string]bool{}, map[scope][]float64{}
+	for seed := range uint64(seeds) {
+		w := newWorld(seed + 1)
+		met[path.Dir(w.name)] = true
+		sharesOf[w.store.scope] = append(sharesOf[w.store.scope], w.store.share)
 	}
-	if second := run(); len(second.harms) > 0 {
-		return second
+	for _, store := range stores {
+		for _, kind := range append([]kind{store.first}, kinds...) {
+			if !met[store.name+"/"+kind.name] {
+				t.Errorf("no seed up to %d has the store %s with the clients %s", seeds, store.name, kind.name)
+			}
+		}
 	}
-	t.Logf("ONCE %s", strings.Join(first.harms, "\nONCE "))
-	return run()
+	for _, share := range shares {
+		if !slices.Contains(sharesOf[scope{operation: reads}], share) {
+			t.Errorf("no seed up to %d refuses a share of %v of the reads", seeds, share)
+		}
+	}
 }
 
-// straightRun is the straight run of the worlds that differ only in their nodes.
-type straightRun struct {
-	once    sync.Once
-	outcome *outcome
-}
-
-// compare runs a world all three ways.
-func compare(t *testing.T, w *world, shared *straightRun) *comparison {
+// judge runs a world once each way, and applies the checks.
+func judge(t *testing.T, w *world) *comparison {
 	t.Helper()
 	defer time.AfterFunc(stuckAfter, func() {
 		debug.SetTraceback("all")
 		panic(w.name + " does not end. Look for a goroutine that spins, or waits for a mutex")
 	}).Stop()
-	c := &comparison{world: w, fixed: simulate(t, w, fixedPool), nodes: simulate(t, w, defaultNodes)}
-	shared.once.Do(func() { shared.outcome = simulate(t, w, straight) })
-	if c.straight = shared.outcome; c.straight == nil {
-		t.Fatal("the straight run has failed in the other seed of this world")
-	}
+	c := &comparison{world: w, straight: simulate(t, w, straight), nodes: simulate(t, w, throughNodes)}
+	c.checkAll()
 	return c
 }
 
 // report fails the test if the checks have found harm. command repeats the world.
 func (c *comparison) report(t *testing.T, command string) {
 	t.Helper()
-	runs := []*outcome{c.straight, c.fixed, c.nodes}
+	runs := []*outcome{c.straight, c.nodes}
 	if len(c.harms) > 0 {
 		t.Errorf("%v\n%sHARM %s\nrepeat with: %s", c.world, c.figures(runs...), strings.Join(c.harms, "\nHARM "), command)
 	} else if *figuresFlag {
 		t.Logf("%v\n%s", c.world, c.figures(runs...))
-	}
-	for _, miss := range c.known {
-		t.Logf("KNOWN %s", miss)
 	}
 	for _, o := range runs {
 		if *timelineFlag > 0 {

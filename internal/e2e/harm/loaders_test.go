@@ -41,19 +41,19 @@ func places(first, step int) (all []int) {
 
 // work is a team's work.
 func (l loader) work(n int, _ time.Duration) operation {
-	order, lists := l.order, 0
+	order, listings := l.order, 0
 	if order == nil {
 		order = ascending
 	}
 	if l.lists {
-		lists = 1
+		listings = 1
 	}
-	folder, call := n/(lists+len(order)), n%(lists+len(order))
+	folder, call := n/(listings+len(order)), n%(listings+len(order))
 	prefix := fmt.Sprintf("%sphotos%d/", firstTeam, folder)
-	if call < lists {
+	if call < listings {
 		return operation{method: http.MethodGet, object: objectOf(prefix, 0), folder: l.photos(prefix)}
 	}
-	op := get(l.photo(prefix, order[call-lists]))
+	op := get(l.photo(prefix, order[call-listings]))
 	if call == 0 {
 		op.manifest = l.photos(prefix)
 	}

@@ -1,16 +1,14 @@
 package harm
 
 import (
-	"net/http"
+	"math"
+	"slices"
 	"time"
 )
 
 const (
-	// settling is the time that the nodes get to adapt: after the start, and after a store whose capacity has changed
-	// has answered the earlier requests.
-	settling = 5 * time.Second
-	// slotWait is how long the manual lets a request wait for a slot before it gets 503.
-	slotWait = 10 * time.Second
+	// settling is the time after the start, and after each change of the store, in which rates are not compared.
+	settling = 3 * time.Second
 	// allTeams stands for the number of a team.
 	allTeams = -1
 )
@@ -18,61 +16,56 @@ const (
 // outcome has the records of one run.
 type outcome struct {
 	way       way
-	store     *character
 	isInWaves bool
 	calls     []call
 	requests  []request
 	ended     time.Duration // when the last call did
 }
 
-// tally counts the calls of a team. The attempts that fail after a documented wait are counted only in waited.
+// tally counts the calls of a team.
 type tally struct {
 	calls, failedCalls       int
 	attempts, failedAttempts int
-	early                    int // the failed attempts that began before the nodes could know the store
-	waited                   int
 }
 
-func (o *outcome) tally(team int) (t tally) {
+func (o *outcome) tally(team int) tally { return tallyOf(o.callsOf(team, math.MaxInt)) }
+
+// callsOf returns a team's first calls.
+func (o *outcome) callsOf(team, turns int) (calls []*call) {
 	for i := range o.calls {
-		if c := &o.calls[i]; team == allTeams || c.team == team {
-			t.add(c, o.hasWaited)
+		isOfTeam := team == allTeams || o.calls[i].team == team
+		if isOfTeam && o.calls[i].turn < turns {
+			calls = append(calls, &o.calls[i])
+		}
+	}
+	return calls
+}
+
+func tallyOf(calls []*call) (t tally) {
+	for _, c := range calls {
+		t.calls++
+		t.attempts += c.attempts()
+		t.failedAttempts += len(c.failures)
+		if c.pieces == nil {
+			t.failedCalls++
 		}
 	}
 	return t
 }
 
-// hasWaited reports whether a node has given up an attempt as the manual says: after the wait for a slot, or after
-// s3.timeout because the store's capacity collapsed under it.
-func (o *outcome) hasWaited(f failure) bool {
-	wasSurprised := o.store.collapse.to > 0 && f.began < o.store.noticeable(o.store.collapse.from)
-	return o.way != straight && f.took >= slotWait && (f.status == http.StatusServiceUnavailable || wasSurprised)
-}
+func (c *call) attempts() int { return len(c.failures) + min(1, len(c.pieces)) }
 
-// noticeable returns when a node can first notice a change of the store's capacity. Until then no response is overdue.
-func (c *character) noticeable(change time.Duration) time.Duration {
-	return change + 2*(c.distance+c.takes)
-}
-
-func (t *tally) add(c *call, isWait func(failure) bool) {
-	t.calls++
-	t.attempts += len(c.failures)
-	hasWaited := false
-	for _, f := range c.failures {
-		if hasWaited = isWait(f); hasWaited {
-			t.waited++
-			continue
-		}
-		t.failedAttempts++
-		if f.began < settling {
-			t.early++
-		}
+// percentile99 returns the 99th percentile of the waits for the calls' pieces, or 0 if there are none.
+func percentile99(calls []*call) time.Duration {
+	var waits []time.Duration
+	for _, c := range calls {
+		waits = append(waits, c.waits...)
 	}
-	if c.pieces != nil {
-		t.attempts++
-	} else if !hasWaited {
-		t.failedCalls++
+	if len(waits) == 0 {
+		return 0
 	}
+	slices.Sort(waits)
+	return waits[(len(waits)*99+99)/100-1]
 }
 
 // span is a part of a run's time.
@@ -82,31 +75,12 @@ func (s span) has(at time.Duration) bool { return s.from <= at && at < s.to }
 
 func (s span) length() time.Duration { return max(0, s.to-s.from) }
 
-// phases returns the times between the changes of the store's capacity.
+// phases returns the times in which rates are compared. Each begins when the start or a change of the store has settled.
 func (w *world) phases() []span {
-	c := w.store.collapse
-	switch {
-	case c.to == 0:
-		return []span{{0, w.lasts}}
-	case c.to >= w.lasts:
-		return []span{{0, c.from}, {c.from, w.lasts}}
+	if c := w.store.collapse; c.to > 0 {
+		return []span{{settling, c.from}, {c.from + settling, c.to}, {c.to + settling, w.lasts}}
 	}
-	return []span{{0, c.from}, {c.from, c.to}, {c.to, w.lasts}}
-}
-
-// steady returns the part of a phase in which the nodes must have adapted. In a collapse, the earlier requests include
-// those that were sent before it was noticeable.
-func (o *outcome) steady(phase span) span {
-	drained, earlier := phase.from, phase.from
-	if c := o.store.collapse; c.to > 0 && phase.from == c.from {
-		earlier = o.store.noticeable(c.from)
-	}
-	for _, q := range o.requests {
-		if q.arrived < earlier {
-			drained = max(drained, min(q.answered, phase.to))
-		}
-	}
-	return span{drained + settling, min(phase.to, o.ended)}
+	return []span{{w.store.outage.to + settling, w.lasts}}
 }
 
 // successes counts a team's successful calls that end within a span. Each MiB of a long body counts as a call.
@@ -121,17 +95,12 @@ func (o *outcome) successes(team int, within span) (count int) {
 	return count
 }
 
-// rate returns the successes a second in the steady part of a phase, and 0 if it has none. It counts only whole
-// waves.
+// rate returns the successes a second in a phase. It counts only whole waves.
 func (o *outcome) rate(team int, phase span) float64 {
-	steady := o.steady(phase)
 	if o.isInWaves {
-		steady.from = steady.to - steady.length().Truncate(wave)
+		phase.from = phase.to - phase.length().Truncate(wave)
 	}
-	if steady.length() == 0 {
-		return 0
-	}
-	return float64(o.successes(team, steady)) / steady.length().Seconds()
+	return float64(o.successes(team, phase)) / phase.length().Seconds()
 }
 
 // count returns the number of the store's requests with a property.
@@ -154,9 +123,4 @@ func (o *outcome) peak(within span) (most int) {
 		}
 	}
 	return most
-}
-
-// isSaturated reports whether the store has refused or queued a request within a span.
-func (o *outcome) isSaturated(within span) bool {
-	return o.count(func(q request) bool { return within.has(q.arrived) && (q.fate == refused || q.waited) }) > 0
 }

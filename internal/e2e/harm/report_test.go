@@ -2,6 +2,7 @@ package harm
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -16,7 +17,10 @@ func (c character) String() string {
 	}
 	add(c.bandwidth > 0, "sends %d MiB/s for each request", c.bandwidth/mib)
 	add(c.atOnce > 0, "refuses beyond %d at once", c.atOnce)
-	add(c.rate > 0, "refuses beyond %.0f a second below %q", c.rate, c.ratePrefix)
+	add(c.isUneven, "unevenly")
+	add(c.rate > 0, "refuses beyond %.1f a second of %+v", c.rate, c.scope)
+	add(c.share > 0, "refuses %.0f %% of %+v", 100*c.share, c.scope)
+	add(c.outage.to > 0, "refuses everything from %v to %v", c.outage.from, c.outage.to)
 	add(c.workers > 0, "queues beyond %d at once", c.workers)
 	add(c.collapse.to > 0, "has %d workers from %v to %v", c.collapse.workers, c.collapse.from, c.collapse.to)
 	add(c.oneIn100 == failed, "fails 1 in 100")
@@ -44,18 +48,21 @@ func (w *world) figures(runs ...*outcome) string {
 	}
 	row("", func(o *outcome) string { return string(o.way) })
 	for i, t := range w.teams {
-		row(t.name+": failed attempts; calls; after 10 s", func(o *outcome) string {
+		row(t.name+": failed attempts; calls", func(o *outcome) string {
 			n := o.tally(i)
-			return fmt.Sprintf("%d/%d; %d/%d; %d", n.failedAttempts, n.attempts, n.failedCalls, n.calls, n.waited)
+			return fmt.Sprintf("%d/%d; %d/%d", n.failedAttempts, n.attempts, n.failedCalls, n.calls)
 		})
 		row(t.name+": successes a second in each phase", func(o *outcome) string { return w.rates(o, i) })
+		row(t.name+": 99th percentile", func(o *outcome) string {
+			return percentile99(o.callsOf(i, math.MaxInt)).Round(time.Millisecond).String()
+		})
 	}
 	row("store: requests; refused; given up; most at once", func(o *outcome) string {
 		return fmt.Sprintf("%d; %d; %d; %d", len(o.requests), o.with(refused), o.with(wasted), o.peak(span{0, w.lasts}))
 	})
-	row("bill: GETs; PUTs; MiB", func(o *outcome) string {
+	row("bill: GETs; MiB", func(o *outcome) string {
 		b := o.bill()
-		return fmt.Sprintf("%.0f; %d; %d", b.gets, b.puts, b.bytes/mib)
+		return fmt.Sprintf("%.0f; %d", b.gets, b.bytes/mib)
 	})
 	_ = table.Flush() // a Builder does not fail
 	return text.String()
@@ -64,10 +71,6 @@ func (w *world) figures(runs ...*outcome) string {
 func (w *world) rates(o *outcome, team int) string {
 	var all []string
 	for _, phase := range w.phases() {
-		if o.steady(phase).length() < shortestSpan {
-			all = append(all, "-")
-			continue
-		}
 		all = append(all, fmt.Sprintf("%.1f", o.rate(team, phase)))
 	}
 	return strings.Join(all, "; ")

@@ -18,17 +18,22 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// character is how a store behaves under load. A limit of 0 is no limit.
+// character is how a store behaves. A limit of 0 is no limit.
 type character struct {
 	// distance is the time of a round trip, which a refusal takes too. takes is the time for which the store works on
-	// a request before it responds; it varies by 30 % each way.
+	// a request before it responds; it varies by 30 % each way, or by 90 % if isUneven.
 	distance, takes time.Duration
+	isUneven        bool
 	bandwidth       int64 // bytes a second of each response
 
 	atOnce int // the store refuses further requests
-	// rate is how many requests a second the store accepts for the names with ratePrefix, in bursts of half as many.
-	rate       float64
-	ratePrefix string
+
+	// The store accepts rate requests a second within scope, in bursts of half as many. It also refuses a share of the
+	// requests within scope at random.
+	scope       scope
+	rate, share float64
+
+	outage span // the store refuses everything
 
 	// workers serve the requests in their order of arrival, also those whose sender has given up.
 	workers  int
@@ -36,6 +41,26 @@ type character struct {
 
 	oneIn100 fate // what happens to one request in a hundred
 }
+
+// scope selects the requests that a store may refuse. The zero value selects all.
+type scope struct {
+	prefix    string // of the key, or of a list's prefix
+	operation string // reads, uploads or lists
+	user      string // the access key
+	gets429   bool   // instead of 503
+}
+
+// The operations of a scope. Reads include lists.
+const reads, uploads, lists = "reads", "uploads", "lists"
+
+func (s scope) has(q *request) bool {
+	isOperation := s.operation == "" || s.operation == q.operation() || s.operation == reads && q.isList
+	isUser := s.user == "" || s.user == q.user
+	return isOperation && isUser && strings.HasPrefix(q.key, s.prefix)
+}
+
+// hasRandomFaults reports whether chance decides which requests fail.
+func (c *character) hasRandomFaults() bool { return c.oneIn100 != served || 0 < c.share && c.share < 1 }
 
 // collapse is a time in which the store has fewer workers.
 type collapse struct {
@@ -48,7 +73,7 @@ type fate int
 
 const (
 	served  fate = iota
-	refused      // with 503 SlowDown
+	refused      // with 503 SlowDown or 429
 	failed       // with 500
 	hung         // until the sender gave up
 	wasted       // the store worked on it for a sender that had given up
@@ -56,14 +81,30 @@ const (
 
 // request is the store's record of a request. Its times count from the start of the clients.
 type request struct {
-	arrived  time.Duration
-	answered time.Duration // when the response began; a long body that follows is no backlog
-	method   string
-	isList   bool
-	fate     fate
-	atOnce   int  // how many requests the store had with this one
-	waited   bool // for a worker
-	bytes    int64
+	arrived        time.Duration
+	answered       time.Duration // when the response began; a long body that follows is no backlog
+	finished       time.Duration // when the body ended; 0 if the store has not worked on the request
+	isFurtherRange bool          // its range begins after the first byte
+	wasQueued      bool
+	method         string
+	key            string // or the prefix of a list
+	isList         bool
+	sender, user   string // the IP address and the access key
+	fate           fate
+	atOnce         int // how many requests the store had with this one
+	bytes          int64
+}
+
+func (q *request) isRead() bool { return q.method != http.MethodPut }
+
+func (q *request) operation() string {
+	switch {
+	case q.isList:
+		return lists
+	case q.isRead():
+		return reads
+	}
+	return uploads
 }
 
 // weakStore is an S3 with a character. It is safe for concurrent use.
@@ -161,11 +202,18 @@ func (s *weakStore) serve(w http.ResponseWriter, r *http.Request, next http.Hand
 	defer time.Sleep(s.distance / 2) // net/http sends a short response when the handler returns
 	switch q.fate {
 	case refused:
+		if s.scope.gets429 {
+			refuse(w, http.StatusTooManyRequests, "TooManyRequests")
+			return
+		}
 		refuse(w, http.StatusServiceUnavailable, "SlowDown")
 	case failed:
 		refuse(w, http.StatusInternalServerError, "InternalError")
 	case hung:
 		<-r.Context().Done()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		q.answered = s.now()
 	default:
 		defer s.finish(q, counted)
 		s.work(r.Context(), q, takes)
@@ -174,23 +222,23 @@ func (s *weakStore) serve(w http.ResponseWriter, r *http.Request, next http.Hand
 }
 
 // admit records a request, and decides its fate and how long it takes. Chance depends only on the seed, the request
-// and the number of equal ones before it, so that the three ways meet the same store.
+// and the number of equal ones before it, so that both ways meet the same store.
 func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.began.IsZero() {
 		return nil, 0
 	}
-	key := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/"+bucket), "/")
-	q = &request{arrived: s.now(), answered: s.now(), method: r.Method, isList: key == "" && r.Method == http.MethodGet}
+	q = newRequest(r, s.now())
 	s.requests = append(s.requests, q)
-	if q.isList {
-		key = r.URL.Query().Get("prefix")
-	}
-	s.asked[key]++
-	chance := xxh3.HashStringSeed(key, s.seed<<20+s.asked[key])
+	s.asked[q.key]++
+	chance := xxh3.HashStringSeed(q.key, s.seed<<20+s.asked[q.key])
+	isFull := s.atOnce > 0 && s.open >= s.atOnce
+	isUnlucky := float64(chance>>32) < s.share*(1<<32)
 	switch {
-	case s.atOnce > 0 && s.open >= s.atOnce, !s.takeToken(key):
+	case isFull, s.outage.has(q.arrived):
+		q.fate = refused
+	case s.scope.has(q) && (isUnlucky || !s.takeToken()):
 		q.fate = refused
 	case chance%100 == 0:
 		q.fate = s.oneIn100
@@ -200,14 +248,31 @@ func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 		q.answered = math.MaxInt64
 	}
 	q.atOnce = s.open
+	if s.isUneven {
+		return q, s.takes * time.Duration(95+chance/100%1811) / 1000
+	}
 	return q, s.takes * time.Duration(700+chance/100%601) / 1000
+}
+
+func newRequest(r *http.Request, now time.Duration) *request {
+	q := &request{arrived: now, answered: now, method: r.Method}
+	q.key = strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/"+bucket), "/")
+	if q.isList = q.key == "" && r.Method == http.MethodGet; q.isList {
+		q.key = r.URL.Query().Get("prefix")
+	}
+	ranges := r.Header.Get("Range")
+	q.isFurtherRange = ranges != "" && !strings.HasPrefix(ranges, "bytes=0-")
+	q.sender, _, _ = strings.Cut(r.RemoteAddr, ":")
+	_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
+	q.user, _, _ = strings.Cut(credential, "/")
+	return q
 }
 
 func (s *weakStore) burst() float64 { return max(4, s.rate/2) }
 
 // takeToken reports whether the rate allows a request. The caller holds mu.
-func (s *weakStore) takeToken(key string) bool {
-	if s.rate == 0 || !strings.HasPrefix(key, s.ratePrefix) {
+func (s *weakStore) takeToken() bool {
+	if s.rate == 0 {
 		return true
 	}
 	s.tokens, s.refilled = min(s.burst(), s.tokens+(s.now()-s.refilled).Seconds()*s.rate), s.now()
@@ -224,7 +289,7 @@ func (s *weakStore) work(ctx context.Context, q *request, takes time.Duration) {
 	s.mu.Lock()
 	s.queue = append(s.queue, turn)
 	s.startWaiting()
-	q.waited = len(s.queue) > 0
+	q.wasQueued = len(s.queue) > 0
 	s.mu.Unlock()
 	<-turn
 	time.Sleep(takes)
@@ -239,7 +304,7 @@ func (s *weakStore) work(ctx context.Context, q *request, takes time.Duration) {
 func (s *weakStore) finish(q *request, sent *countingWriter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	q.bytes = sent.bytes
+	q.bytes, q.finished = sent.bytes, s.now()
 	s.open--
 	s.busy--
 	s.startWaiting()

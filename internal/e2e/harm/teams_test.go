@@ -18,8 +18,12 @@ type team struct {
 	work func(n int, at time.Duration) operation
 	// pace is the least time between the starts of a client's calls, and between the MiBs that it reads. It bounds the
 	// processor time of a world whose responses are fast.
-	pace  time.Duration
-	calls int // after which the team stops; 0 for no limit
+	pace time.Duration
+
+	user string // its access key at the store, if it has one of its own
+	// warms makes the nodes prewarm the team's objects, with as many requests at once as it has clients. Only the
+	// straight run has the clients.
+	warms bool
 }
 
 // kind is a kind of client.
@@ -53,7 +57,15 @@ var kinds = []kind{
 	{name: "mixed", pieces: 320, teams: func(folders int) []team { return []team{crowd(120, folders), uploaders(40, folders)} }},
 }
 
-// firstTeam is the prefix of all names but those of the second team.
+// These kinds are the first ones that a store meets.
+var (
+	someReaders = kind{name: "some-readers", pieces: 160, teams: func(int) []team { return []team{crowd(16, 1)} }}
+	someWriters = kind{name: "some-writers", pieces: 160, teams: func(int) []team { return []team{uploaders(16, 1)} }}
+	smallCrowd  = kind{name: "small-crowd", pieces: 96, teams: func(int) []team { return []team{crowd(48, 1)} }}
+	warming     = kind{name: "warm", pieces: 228, hasOptionalWork: true, teams: func(int) []team { return []team{warmers()} }}
+)
+
+// firstTeam is the prefix of the names that the kinds of clients use.
 const firstTeam = "a/"
 
 const (
@@ -77,7 +89,7 @@ func crowd(clients, folders int) team {
 
 func uploaders(clients, folders int) team {
 	return team{name: "writers", clients: clients, work: func(n int, _ time.Duration) operation {
-		return operation{method: http.MethodPut, object: scattered(firstTeam+"up", folders, n)}
+		return put(scattered(firstTeam+"up", folders, n))
 	}}
 }
 
@@ -91,6 +103,8 @@ func secondTeam() team {
 func get(o pattern.Object) operation {
 	return operation{method: http.MethodGet, object: o, length: o.Size}
 }
+
+func put(o pattern.Object) operation { return operation{method: http.MethodPut, object: o} }
 
 // scattered returns the nth of some small objects whose names have no order.
 func scattered(prefix string, folders, n int) pattern.Object {

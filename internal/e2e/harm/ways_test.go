@@ -25,59 +25,72 @@ type way string
 
 const (
 	straight     way = "straight"
-	fixedPool    way = "fixed pool"
-	defaultNodes way = "default"
+	throughNodes way = "nodes"
 )
 
 const (
-	bucket  = "data"
-	storeIP = "10.0.0.100"
+	bucket    = "data"
+	storeIP   = "10.0.0.100"
+	storeHost = "s3.test" // for which clients sign with the store's keys
 )
+
+var storeSigner = sigtest.Signer{AccessKey: "client", Secret: "secret"}
 
 // door is where the clients send their requests, and how they sign them.
 type door struct {
-	addresses []string
-	signer    sigtest.Signer
+	addresses      []string
+	signer         sigtest.Signer
+	takesStoreKeys bool // clients sign for the store, with its access keys
+
+	admin, token string // of the first node; empty if the clients go straight
 }
 
 // simulate runs the clients of a world one way, in a bubble of its own.
 func simulate(t *testing.T, w *world, by way) *outcome {
 	t.Helper()
-	o := &outcome{way: by, store: &w.store, isInWaves: w.teams[0].pace == wave}
+	o := &outcome{way: by, isInWaves: w.teams[0].pace == wave}
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections end after a delay
 		n := &network{links: simkit.NewInstantNetwork()}
 		s := startStore(t, n.boot(storeIP), w)
-		at := door{addresses: []string{storeIP + ":80"}, signer: sigtest.Signer{AccessKey: "straight", Secret: "secret"}}
+		at := door{addresses: []string{storeIP + ":80"}, signer: storeSigner, takesStoreKeys: true}
 		if by != straight {
-			at = startNodes(t, n, w.nodes, by)
+			at = startNodes(t, n, w)
 		}
 		s.begin()
 		o.calls = runClients(t, w, n, s, at)
 		o.ended = s.now()
 		o.requests = s.end()
+		if by != straight && w.teams[0].warms {
+			o.calls = append(o.calls, warmedObjects(o.requests)...)
+		}
 	})
 	return o
 }
 
 // startNodes starts nodes with the files of rookery init, and waits until they are ready.
-func startNodes(t *testing.T, n *network, count int, by way) (at door) {
+func startNodes(t *testing.T, n *network, w *world) (at door) {
 	t.Helper()
 	settings := setup.Settings{
 		Buckets: []string{bucket}, Region: "us-east-1", Endpoint: "http://" + storeIP, Writes: true,
 		Memory: "1GiB", Disk: setup.DefaultDisk, DataDir: t.TempDir(),
 	}
-	for i := range count {
+	for i := range w.nodes {
 		settings.Hosts = append(settings.Hosts, fmt.Sprint("10.0.0.", i+1))
 	}
 	files, err := setup.Files(settings)
 	testkit.Must(t, err)
 	var all []*run.Node
 	for i, ip := range settings.Hosts {
-		cfg := configure(t, files[i].Text, by)
+		cfg := configure(t, files[i].Text, w)
 		cfg.Node.DataDir = filepath.Join(cfg.Node.DataDir, ip)
 		all = append(all, inproc.Start(t, cfg, nodeOptions(t, n.boot(ip))))
 		at.addresses = append(at.addresses, all[i].PublicAddr().String())
+	}
+	cfg := all[0].Config()
+	at.admin, at.token = fmt.Sprint(settings.Hosts[0], ":", cfg.Admin.Port), string(cfg.Admin.Token)
+	at.signer, at.takesStoreKeys = storeSigner, w.hasUsers()
+	if !at.takesStoreKeys {
 		key := cfg.Buckets[0].Auth.SigV4[0]
 		at.signer = sigtest.Signer{AccessKey: key.AccessKey, Secret: string(key.SecretKey)}
 	}
@@ -86,14 +99,19 @@ func startNodes(t *testing.T, n *network, count int, by way) (at door) {
 	return at
 }
 
-// configure parses a file of rookery init. It adds the credentials that a node would find in its environment.
-func configure(t *testing.T, text string, by way) *config.Config {
+// configure parses a file of rookery init. It adds the credentials that a node would find in its environment,
+// and the settings of the world.
+func configure(t *testing.T, text string, w *world) *config.Config {
 	t.Helper()
 	const region = "      region: \"us-east-1\"\n"
 	text = replace(t, text, region, region+"      access_key: node\n      secret_key: secret\n")
-	if by == fixedPool {
-		text = replace(t, text, region, region+"      connection_pool_size: 50\n")
-		text = replace(t, text, "prefetch: true", "prefetch: false")
+	for _, setting := range w.s3Settings {
+		text = replace(t, text, region, region+"      "+setting+"\n")
+	}
+	if w.hasUsers() {
+		text = replace(t, text, "passthrough: list", "")
+		text, _, _ = strings.Cut(text, "      jwt:") // the rest of the file has the nodes' own keys for clients
+		text += "      s3: {enabled: true, addressing: path, hosts: " + storeHost + "}\n"
 	}
 	cfg, _, err := config.Parse("rookery.yaml", []byte(text), inproc.NoEnv)
 	testkit.Must(t, err)

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/config"
+	"rookery/internal/run/pools"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -181,8 +183,8 @@ func TestReloadUpdatesGauges(t *testing.T) {
 			t.Errorf("%s: %q is there: %t", what, line, !want)
 		}
 	}
-	shows("at first", used+"50\n", true)
-	c.reload(0, changeBucket(func(b *config.Bucket) { b.S3.MaxConns = 7 }))
+	shows("at first", used+fmt.Sprintln(max(50, pools.Ceiling(c.Nodes[0].Config().Cache.MemoryBytes))), true)
+	c.reload(0, changeBucket(func(b *config.Bucket) { b.S3.MaxConns, b.S3.PoolGrows = 7, false }))
 	shows("fewer", used+"7\n", true)
 	c.write(0, func(cfg *config.Config) error { cfg.Buckets[0].S3.Bucket = ""; return nil })
 	if status, _, _ := c.post(0); status != http.StatusUnprocessableEntity {

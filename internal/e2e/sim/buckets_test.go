@@ -76,7 +76,8 @@ func (p *process) openOrigins() (map[string]node.Bucket, error) {
 			Origin: watchedOrigin{at, p}, Place: b.OriginID(), Freshness: b.Freshness, Parallel: s.Protection.Parallel,
 			Retry: node.Retry{
 				MaxAttempts: retry.MaxAttempts, InitialBackoff: retry.InitialBackoff, MaxBackoff: retry.MaxBackoff,
-				StallLimit: s.Timeout * 3 / 2,
+				MaxRefusedAttempts: retry.MaxRefusedAttempts,
+				StallLimit:         s.Timeout * 3 / 2,
 			},
 		}
 	}

@@ -1,40 +1,11 @@
-// Package congestion decides how many concurrent requests a node sends to one S3. It works like TCP's congestion
-// control: a window bounds the requests that wait for a response, and nodes that share a store converge on fair shares
-// as TCP flows do.
+// Package congestion bounds what a node sends to one S3 beyond its clients' first attempts. Those attempts always pass:
+// they cost S3 what the clients would cost it without a cache, and no signal tells an overload from a quota, a hot key
+// or a sick server. So nothing here needs to know why S3 has refused a request.
 //
-// The package only computes decisions. It has no lock, no timer and no clock, and its caller keeps the queue of waiting
-// requests.
-//
-// # The window
-//
-// The window grows in rounds while requests wait (growth.go). At first it doubles in each round. If the response time
-// rises as the window grows, the store has reached its maximum throughput. The window's last growth is then undone,
-// in proportion to the added delay.
-//
-// A reduction of the window is called a cut. Two signals cause a cut:
-//
-//   - More than about one request in twenty is refused or times out (window.go). The window then falls just below the
-//     number of concurrent requests that the store has accepted. The window stays there for a while, and then grows in
-//     steps that start small and double.
-//   - All HEADs and GETs take twice as long as usual (delay.go). The window then falls to 50 or less, unless the store
-//     processes more requests than that at once. The window grows again as long as its growth raises the throughput.
-//
-// Both signals can have causes other than load, and should then cost clients little. So a mix of slow and fast objects
-// does not count as overload, and the delay that is measured with a small window becomes the new usual delay. A
-// moderate failure rate that persists despite cuts is ignored (noise.go).
-//
-// A window smaller than one leaves gaps between requests. That suits a store that limits the request rate.
-//
-// # Prefixes
-//
-// S3 throttles each prefix separately, so each prefix with requests also has a window, which only refusals shrink. A
-// refusal counts against the bucket's window only if the previous refusal was for another prefix (lane.go).
-//
-// # Writes, lists and optional work
-//
-// Writes are not limited until refusals have shrunk a window. If a store refuses only writes, the refusals shrink
-// separate windows that do not apply to reads. A write or a list counts in a window for one second at most, so that
-// slow ones do not block other requests. Optional work, for which no client waits, stops at the first refusal or rise
-// in delay, and may use only half of a window that has shrunk. The parallel parts of large objects also stop when the
-// store stalls (stall.go).
+//   - Traffic records the requests that await a response, and when S3 last served one (traffic.go). A read that S3 has
+//     refused, and that has had its retries, waits there for its turn. Each success pays for one further attempt
+//     (turns.go).
+//   - Window limits optional work, for which no client waits. It grows while it is in use, and is cut by refusals,
+//     timeouts and a queue at the store (window.go, delay.go).
+//     A false alarm costs only the benefit of that work.
 package congestion

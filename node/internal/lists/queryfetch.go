@@ -29,6 +29,7 @@ type queryFetch struct {
 	span   *trace.Fetch
 	ctx    context.Context // canceled when the node closes, or when all clients have left
 	cancel context.CancelFunc
+	wait   object.Wait
 
 	// Guarded by Cache.mu:
 
@@ -228,7 +229,7 @@ func (f *queryFetch) send() (*document, error) {
 			reserved = first
 		}
 	}
-	ctx := object.WithDocumentRoom(f.ctx, func() (err error) {
+	ctx := object.WithDocumentRoom(object.WithWait(f.ctx, &f.wait), func() (err error) {
 		keepFirst()
 		// Reserve memory again only if the fetch holds none. It still holds memory if S3 responded quickly, or if this
 		// callback has already run for another replica's response.

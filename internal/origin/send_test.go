@@ -68,54 +68,18 @@ func headFor(ctx context.Context, m *replica, d time.Duration, clients, prefixes
 	return float64(good.Load()), float64(sent.Load() - good.Load())
 }
 
-func TestTheLimitFollowsTheShareOfRefusals(t *testing.T) {
-	for name, c := range map[string]struct {
-		share              float64 // of requests that S3 refuses at random
-		capacity, prefixes int     // S3 also refuses requests beyond capacity at once
-	}{
-		"1 % of one prefix":    {0.01, refusingPool, 1},
-		"1 % of many prefixes": {0.01, refusingPool, 500},
-		"an overloaded prefix": {0, 10, 1},
-		"an overloaded bucket": {0, 10, 500},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+func TestRefusalsDelayNoFirstAttempt(t *testing.T) {
+	for _, share := range []float64{0.01, 0.2, 0.5, 1} {
+		for _, prefixes := range []int{1, 500} {
+			runInBubble(t, fmt.Sprint(share, " of ", prefixes), func(t *testing.T) {
 				random := rand.New(rand.NewPCG(1, 2))
-				m := refusingReplica(func(busy int) bool { return busy >= c.capacity || random.Float64() < c.share })
-				succeeded, failed := headFor(t.Context(), m, time.Minute, 64, c.prefixes)
-				possible := float64(c.capacity) * float64(time.Minute/refusingLatency)
-				t.Logf("%.0f of %.0f possible requests succeeded, %.0f failed", succeeded, possible, failed)
-				if succeeded < 0.9*possible || failed > 0.1*succeeded {
-					t.Error("want at least 90 % of the possible requests, and at most a tenth as many failures")
+				m := refusingReplica(func(int) bool { return random.Float64() < share })
+				succeeded, failed := headFor(t.Context(), m, 10*time.Second, refusingPool, prefixes)
+				if want := refusingPool * float64(10*time.Second/refusingLatency); succeeded+failed != want {
+					t.Errorf("S3 got %.0f requests, want %.0f as without a node", succeeded+failed, want)
 				}
 			})
-		})
-	}
-}
-
-func TestReadsAfterABurstOfRefusalsSucceed(t *testing.T) {
-	for name, c := range map[string]struct {
-		lasts             time.Duration
-		clients, prefixes int
-		want              time.Duration // for 500 reads at once, which otherwise take a second
-	}{
-		"one refusal":            {0, 1, 1, 1100 * time.Millisecond},
-		"all that are under way": {0, refusingPool, 1, 1500 * time.Millisecond},
-		"5 s for a prefix":       {5 * time.Second, refusingPool, 1, 4 * time.Second},
-		"5 s for the bucket":     {5 * time.Second, refusingPool, 500, 4 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				refuses := true
-				m := refusingReplica(func(int) bool { return refuses })
-				headFor(t.Context(), m, c.lasts, c.clients, c.prefixes)
-				refuses = false
-				start := time.Now()
-				if _, failed := headFor(t.Context(), m, 0, 500, c.prefixes); failed > 0 || time.Since(start) > c.want {
-					t.Errorf("%.0f reads failed, and all took %v; want at most %v", failed, time.Since(start), c.want)
-				}
-			})
-		})
+		}
 	}
 }
 
@@ -161,31 +125,12 @@ func TestOptionalWorkStopsAtTheFirstRefusalAndReturns(t *testing.T) {
 		if _, err := head(object.KindAhead, "0/k"); !errors.Is(err, object.ErrNoSpare) {
 			t.Errorf("a read-ahead got %v, want no spare slot", err)
 		}
-		if took, err := head(object.KindAhead, "other/k"); err != nil || took != refusingLatency {
-			t.Errorf("a read-ahead below another prefix got %v after %v, want a success without a wait", err, took)
+		if took, err := head(object.KindBackground, "0/k"); err != nil || took != refusingLatency || m.hasRoom() {
+			t.Errorf("one request of prewarming got %v after %v, want a success at once, and no room for more", err, took)
 		}
-		if took, err := head(object.KindBackground, "0/k"); err != nil || took <= refusingLatency {
-			t.Errorf("prewarming got %v after %v, want a success after a wait", err, took)
-		}
-	})
-}
-
-// S3 takes two requests at once, and has two guesses.
-func TestARefusalBesideOptionalWorkIsRepeatedAfterIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := refusingReplica(func(busy int) bool { return busy >= 2 })
-		m.isOnlyOne = true
-		head := func(ctx context.Context, m *replica) (*object.Info, error) {
-			return m.Head(ctx, object.Key{Name: "k"}, "")
-		}
-		var guesses sync.WaitGroup
-		defer guesses.Wait()
-		for range 2 {
-			guesses.Go(func() { _, _ = head(object.WithPriority(t.Context(), object.NewPriority(object.KindBackground)), m) })
-		}
-		synctest.Wait()
-		if _, err := besideOptional(t.Context(), m, head); err != nil {
-			t.Errorf("a client got %v, want a success", err)
+		time.Sleep(time.Second)
+		if _, err := head(object.KindAhead, "0/k"); err != nil || !m.hasRoom() {
+			t.Errorf("after a second a read-ahead got %v, want a success and room for more", err)
 		}
 	})
 }
@@ -204,11 +149,24 @@ func TestALoneRequestThatIsRefusedTwiceEndsTheParts(t *testing.T) {
 				t.Errorf("refusal %d: want the part with a reader to go on, and the others ended: %t", i+1, want)
 			}
 		}
-		if time.Sleep(5 * time.Second); m.slots.hasSpare() {
-			t.Error("a new part may begin after 5 s, want a longer pause")
-		}
-		if time.Sleep(5 * time.Second); !m.slots.hasSpare() {
-			t.Error("no new part may begin after 10 s")
-		}
 	})
+}
+
+func TestAStalledRequestEndsThePartsUnlessOthersSucceed(t *testing.T) {
+	for _, othersSucceed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &fakeSource{}
+			m := protected(s, Protection{MaxRequests: refusingPool})
+			part := startGets(t, m, ahead, 1)[0]
+			s.takes = func(n int) time.Duration { return map[int]time.Duration{2: time.Second, 3: 400 * time.Millisecond}[n] }
+			startGets(t, m, first, 1)
+			if othersSucceed {
+				startGets(t, m, first, 1)
+			}
+			time.Sleep(900 * time.Millisecond)
+			if hasEnded, mayBegin := part.hasLostSlot(), m.slots.hasSpare(); hasEnded == othersSucceed || mayBegin != othersSucceed {
+				t.Errorf("others succeed: %t: the part has ended: %t, and a new one may begin: %t", othersSucceed, hasEnded, mayBegin)
+			}
+		})
+	}
 }

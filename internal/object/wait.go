@@ -1,0 +1,58 @@
+package object
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// Refusal is the error of a read that S3 has refused with 503 or 429. Only a request with a Wait gets one.
+type Refusal interface {
+	error
+	// AwaitTurn waits for at least notBefore, and until the read may be sent again. It returns false if the wait ends
+	// without a turn.
+	AwaitTurn(ctx context.Context, notBefore time.Duration) bool
+	// FailOver ends the Wait if the read can go to another replica, and reports whether it can. The next attempt then
+	// does so.
+	FailOver() bool
+}
+
+// Wait is what the attempts of one read share while S3 refuses them. The zero value is ready to use.
+type Wait struct {
+	// Clients reports whether a client still waits for the read; nil means that one does. Set it before the first
+	// attempt.
+	Clients func() bool
+
+	since  time.Time
+	isOver atomic.Bool
+}
+
+// Begin returns the time of its first call. Only the goroutine that repeats the read may call it.
+func (w *Wait) Begin() time.Time {
+	if w.since.IsZero() {
+		w.since = time.Now()
+	}
+	return w.since
+}
+
+// HasClients reports whether a client still waits for the read.
+func (w *Wait) HasClients() bool { return w.Clients == nil || w.Clients() }
+
+// End says that the read has given up on the first replica.
+func (w *Wait) End() { w.isOver.Store(true) }
+
+// IsOver reports whether End has been called. w may be nil.
+func (w *Wait) IsOver() bool { return w != nil && w.isOver.Load() }
+
+type waitKey struct{}
+
+// WithWait returns a context for the attempts of a read that its sender repeats after a Refusal. w may be nil.
+func WithWait(ctx context.Context, w *Wait) context.Context {
+	return context.WithValue(ctx, waitKey{}, w)
+}
+
+// WaitOf returns the Wait of a context, or nil.
+func WaitOf(ctx context.Context) *Wait {
+	w, _ := ctx.Value(waitKey{}).(*Wait)
+	return w
+}

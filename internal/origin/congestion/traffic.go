@@ -1,0 +1,148 @@
+package congestion
+
+import (
+	"container/list"
+	"sync"
+	"time"
+)
+
+const (
+	// longSilence is how long a store must have served nothing to count as down.
+	longSilence = 2 * time.Second
+	// movingQueue is the longest gap between two responses at which the store's queue still counts as moving.
+	movingQueue = 5 * time.Second
+	// A request has stalled if it has waited stallFactor times as long as the last successful request took. A wait of
+	// less than shortestStall never counts as a stall.
+	stallFactor, shortestStall = 4, 500 * time.Millisecond
+)
+
+// Class groups requests that take about equally long. The duration of a list or a write depends on its size.
+type Class uint8
+
+// The classes of requests.
+const (
+	Head Class = iota
+	Get
+	List
+	Write
+)
+
+// Outcome is how a request has ended.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Unknown  Outcome = iota // the outcome says nothing about the store's load
+	Accepted                // the store has sent a response that shows that it works
+	Refused                 // the store has responded with 503 or 429
+	TimedOut
+)
+
+// Response describes a request that has ended.
+type Response struct {
+	Class   Class
+	Outcome Outcome
+	Took    time.Duration
+	// IsRepeat says of a refusal that the store has served nothing since the previous one.
+	IsRepeat bool
+	// IsAlone says that no other read awaits a response.
+	IsAlone bool
+}
+
+// Traffic records the requests to one store. The zero value is ready to use. Safe for concurrent use.
+type Traffic struct {
+	mu sync.Mutex
+	// running has the *Tickets of the reads and lists that await a response, oldest first. Writes are left out, because
+	// an upload takes as long as its client does.
+	running    list.List
+	servedAt   time.Time
+	refusedAt  time.Time                // the first refusal since servedAt; zero if there was none
+	newestTook [Write + 1]time.Duration // duration of the latest success of each class
+	turns      turns
+}
+
+// Ticket tracks a request from Begin until End.
+type Ticket struct {
+	traffic *Traffic
+	class   Class
+	began   time.Time
+	element *list.Element // in Traffic.running
+}
+
+// Begin records a request that is sent now. The caller must call End once.
+func (t *Traffic) Begin(class Class) *Ticket {
+	ticket := &Ticket{traffic: t, class: class, began: time.Now()}
+	if class != Write {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		ticket.element = t.running.PushBack(ticket)
+	}
+	return ticket
+}
+
+// End records the outcome of the request. A success gives one waiting read its turn.
+func (k *Ticket) End(outcome Outcome) Response {
+	t, now := k.traffic, time.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if k.element != nil {
+		t.running.Remove(k.element)
+		k.element = nil
+	}
+	r := Response{Class: k.class, Outcome: outcome, Took: now.Sub(k.began), IsAlone: t.running.Len() == 0}
+	r.IsRepeat = outcome == Refused && !t.refusedAt.IsZero()
+	if outcome == Accepted {
+		t.servedAt, t.refusedAt, t.newestTook[k.class] = now, time.Time{}, r.Took
+		t.turns.pay()
+	} else if outcome == Refused && !r.IsRepeat {
+		t.refusedAt = now
+	}
+	if outcome == Refused && k.class == Write {
+		t.turns.writeRefusedAt = now
+	}
+	t.tendTurns()
+	return r
+}
+
+// IsDown reports whether the store has served nothing for two seconds, and no read that may still succeed is running.
+func (t *Traffic) IsDown() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.isDown()
+}
+
+// isDown is IsDown for callers that hold mu. With many clients some read is always running. A store is therefore also
+// down if it has only refused for two seconds, and has been working on no read for even half of that time.
+func (t *Traffic) isDown() bool {
+	oldest := t.running.Front()
+	if oldest == nil {
+		return time.Since(t.servedAt) >= longSilence
+	}
+	onlyRefuses := !t.refusedAt.IsZero() && time.Since(t.refusedAt) >= longSilence
+	return onlyRefuses && time.Since(oldest.Value.(*Ticket).began) < longSilence/2
+}
+
+// IsQueued reports whether the request is probably waiting in a moving queue at the store. It assumes so if responses
+// to other requests still arrive, and those requests have taken about as long as this request has waited.
+func (k *Ticket) IsQueued() bool {
+	t := k.traffic
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.servedAt) < movingQueue && 2*t.newestTook[k.class] > time.Since(k.began)
+}
+
+// OnStall calls stalled if the request takes far longer than usual, while the store has stopped responding to other
+// requests too. The caller stops the timer when the request has ended.
+func (k *Ticket) OnStall(stalled func()) *time.Timer {
+	t := k.traffic
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.AfterFunc(max(shortestStall, stallFactor*t.newestTook[k.class]), func() {
+		t.mu.Lock()
+		hasStalled := k.element != nil && time.Since(t.servedAt) >= time.Since(k.began)/2
+		t.mu.Unlock()
+		if hasStalled {
+			stalled()
+		}
+	})
+}

@@ -1,0 +1,93 @@
+package congestion
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// While no read is running, no success can pay for an attempt. One read then tries unpaid after a pause, which doubles
+// from firstPause up to longestPause until the store serves a request.
+const firstPause, longestPause = 25 * time.Millisecond, 200 * time.Millisecond
+
+// turns is the queue of the refused reads. Traffic.mu guards it.
+type turns struct {
+	waiting []*waiter // the longest wait first
+	pause   time.Duration
+	timer   *time.Timer // gives an unpaid turn; nil unless it is running
+
+	writeRefusedAt time.Time
+	wasLeft        bool // the last turn was left to writers
+}
+
+type waiter struct {
+	since time.Time
+	turn  chan bool // gets false if the store is down
+}
+
+// AwaitTurn waits until a read that the store has refused may try again. since is when the read first waited, so it
+// keeps its place if it is refused again. AwaitTurn returns false if ctx ends, or if the store is down. It also returns
+// false if isWanted does when the turn has come, and the next read then gets that turn.
+func (t *Traffic) AwaitTurn(ctx context.Context, since time.Time, isWanted func() bool) bool {
+	w, q := &waiter{since: since, turn: make(chan bool, 1)}, &t.turns
+	t.mu.Lock()
+	at, _ := slices.BinarySearchFunc(q.waiting, since.Add(1), func(w *waiter, after time.Time) int {
+		return w.since.Compare(after)
+	})
+	q.waiting = slices.Insert(q.waiting, at, w)
+	t.tendTurns()
+	t.mu.Unlock()
+	select {
+	case mayTry := <-w.turn:
+		if !mayTry || isWanted() {
+			return mayTry
+		}
+	case <-ctx.Done():
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := slices.Index(q.waiting, w); i >= 0 {
+		q.waiting = slices.Delete(q.waiting, i, i+1)
+	} else {
+		q.next()
+	}
+	return false
+}
+
+// tendTurns ends all waits if the store is down, and otherwise plans an unpaid turn if no read is running. The caller
+// holds mu.
+func (t *Traffic) tendTurns() {
+	q := &t.turns
+	for len(q.waiting) > 0 && t.isDown() {
+		q.waiting[0].turn <- false
+		q.waiting = q.waiting[1:]
+	}
+	if len(q.waiting) == 0 || t.running.Len() > 0 || q.timer != nil {
+		return
+	}
+	q.pause = min(max(firstPause, 2*q.pause), longestPause)
+	q.timer = time.AfterFunc(q.pause, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if q.timer = nil; t.running.Len() == 0 && !t.isDown() {
+			q.next()
+		}
+		t.tendTurns()
+	})
+}
+
+// pay gives the turn for a success. The client of a refused write tries again by itself, and would find every free
+// place at the store taken by a waiting read. So every second turn is left to writers for a second after such a refusal.
+func (q *turns) pay() {
+	if q.pause, q.wasLeft = 0, !q.wasLeft && time.Since(q.writeRefusedAt) < time.Second; !q.wasLeft {
+		q.next()
+	}
+}
+
+// next gives a turn to the read that has waited longest, if there is one.
+func (q *turns) next() {
+	if len(q.waiting) > 0 {
+		q.waiting[0].turn <- true
+		q.waiting = q.waiting[1:]
+	}
+}

@@ -1,0 +1,166 @@
+package congestion
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const ms = time.Millisecond
+
+// queue records the ends of the waits at a Traffic.
+type queue struct {
+	Traffic
+	began time.Time
+
+	lock sync.Mutex
+	ends []end
+}
+
+type end struct {
+	read   int
+	at     time.Duration
+	mayTry bool
+}
+
+// inQueue runs a test with a store that has just served a request.
+func inQueue(t *testing.T, test func(*testing.T, *queue)) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &queue{began: time.Now()}
+		q.succeed(Get)
+		test(t, q)
+	})
+}
+
+func (q *queue) succeed(class Class) {
+	q.Begin(class).End(Accepted)
+	synctest.Wait()
+}
+
+// wait starts a read that has been waiting for as many milliseconds less as its number says.
+func (q *queue) wait(ctx context.Context, read int, isWanted bool) {
+	go func() {
+		mayTry := q.AwaitTurn(ctx, q.began.Add(time.Duration(read)*ms), func() bool { return isWanted })
+		q.lock.Lock()
+		defer q.lock.Unlock()
+		q.ends = append(q.ends, end{read, time.Since(q.began), mayTry})
+	}()
+	synctest.Wait()
+}
+
+// expect checks the ends since the last call. Those of the same moment have no order.
+func (q *queue) expect(t *testing.T, want ...end) {
+	t.Helper()
+	synctest.Wait()
+	q.lock.Lock()
+	defer q.lock.Unlock()
+	slices.SortFunc(q.ends, func(a, b end) int { return a.read - b.read })
+	if !slices.Equal(q.ends, want) {
+		t.Errorf("got %v, want %v", q.ends, want)
+	}
+	q.ends = nil
+}
+
+func TestEachSuccessPaysForOneTurnInOrder(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		q.Begin(List)
+		for _, read := range []int{2, 3, 1, 4} {
+			q.wait(t.Context(), read, true)
+		}
+		for _, outcome := range []Outcome{Refused, TimedOut, Unknown} {
+			q.Begin(Get).End(outcome)
+		}
+		time.Sleep(time.Minute)
+		q.expect(t)
+		for read, class := range []Class{Head, Get, List, Write} {
+			q.succeed(class)
+			q.expect(t, end{read + 1, time.Minute, true})
+		}
+	})
+}
+
+func TestRefusedWritersGetEverySecondTurnForASecond(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		q.Begin(Get)
+		for read := 1; read <= 5; read++ {
+			q.wait(t.Context(), read, true)
+		}
+		q.Begin(Write).End(Refused)
+		for range 4 {
+			q.succeed(Get)
+		}
+		q.expect(t, end{1, 0, true}, end{2, 0, true})
+		time.Sleep(time.Second)
+		for range 3 {
+			q.succeed(Get)
+		}
+		q.expect(t, end{3, time.Second, true}, end{4, time.Second, true}, end{5, time.Second, true})
+	})
+}
+
+func TestReadsWithoutClientsUseNoTurn(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		q.Begin(Get)
+		canceled, cancel := context.WithCancel(t.Context())
+		q.wait(canceled, 1, true)
+		q.wait(t.Context(), 2, false)
+		q.wait(t.Context(), 3, true)
+		cancel()
+		q.expect(t, end{1, 0, false})
+		q.succeed(Get)
+		q.expect(t, end{2, 0, false}, end{3, 0, true})
+	})
+}
+
+func TestOneReadTriesUnpaidUntilTheStoreIsDown(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		q.Begin(Write) // an upload may take hours
+		for read := 1; read <= 3; read++ {
+			q.wait(t.Context(), read, true)
+		}
+		time.Sleep(firstPause)
+		q.expect(t, end{1, firstPause, true})
+		attempt := q.Begin(Get)
+		time.Sleep(3*time.Second - firstPause)
+		q.expect(t)
+		attempt.End(Refused)
+		q.expect(t, end{2, 3 * time.Second, false}, end{3, 3 * time.Second, false})
+	})
+}
+
+func TestUnpaidTurnsBecomeRare(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		attempts := 0
+		for q.AwaitTurn(t.Context(), q.began, func() bool { return true }) {
+			attempts++
+			q.Begin(Get).End(Refused)
+		}
+		if took := time.Since(q.began); attempts != 12 || took < longSilence || took > longSilence+longestPause {
+			t.Errorf("got %d attempts in %v, want 12 in two seconds", attempts, took)
+		}
+	})
+}
+
+// The refusals overlap, so that some read is always running.
+func TestABusyStoreIsDownOnlyIfItWorksOnNothing(t *testing.T) {
+	for _, isWorking := range []bool{false, true} {
+		inQueue(t, func(t *testing.T, q *queue) {
+			time.Sleep(time.Hour)
+			if isWorking {
+				q.Begin(Get)
+			}
+			previous := q.Begin(Get)
+			for at := 10 * ms; at <= 3*time.Second; at += 10 * ms {
+				time.Sleep(10 * ms)
+				next := q.Begin(Get)
+				previous.End(Refused)
+				if previous = next; q.IsDown() != (at > longSilence && !isWorking) {
+					t.Fatalf("with a read in work: %t: the store is down after %v: %t", isWorking, at, q.IsDown())
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,165 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/object"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/s3test"
+)
+
+var slowDown = s3test.Stub{Status: 503, Code: "SlowDown"}
+
+// refuseBelow makes the first replica refuse the keys with a prefix.
+func (c *testOrigin) refuseBelow(prefix string) {
+	c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+		if strings.HasPrefix(r.Key, prefix) {
+			return slowDown
+		}
+		return s3test.Stub{}
+	})
+}
+
+func asRefusal(t *testing.T, err error) object.Refusal {
+	t.Helper()
+	refused, ok := errors.AsType[object.Refusal](err)
+	if !ok {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	return refused
+}
+
+func TestRefusalsOpenNoBreakerWhileOthersAreServed(t *testing.T) {
+	for _, othersEvery := range []time.Duration{100 * time.Millisecond, 10 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{MaxRequests: 8, probeEvery: time.Second}, func(o *Options) { o.Now = time.Now })
+			o.refuseBelow("logs/")
+			for i := range 600 {
+				if time.Sleep(50 * time.Millisecond); i%int(othersEvery/(50*time.Millisecond)) == 0 {
+					o.mustRead()
+				}
+				failed(t, o.readOther(t.Context(), fmt.Sprint("logs/", i, "/k")))
+			}
+			if opened := o.replicas[0].breaker.count.opened.Get(); opened > 0 {
+				t.Errorf("with a success every %v, the breaker has opened %d times", othersEvery, opened)
+			}
+		})
+	}
+}
+
+func TestOnlyALastingOutageOpensTheBreaker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := openProtected(t, 1, Protection{MaxRequests: 8, probeEvery: time.Second}, func(o *Options) { o.Now = time.Now })
+		o.mustRead()
+		o.refuseBelow("")
+		began := time.Now()
+		for i := 0; o.Healthy() && i < 1000; i++ {
+			time.Sleep(10 * time.Millisecond)
+			failed(t, o.readOther(t.Context(), fmt.Sprint(i, "/k")))
+		}
+		if took := time.Since(began); took < 2*time.Second || took > 3*time.Second {
+			t.Errorf("the breaker has opened after %v, want 2 to 3 s", took)
+		}
+	})
+}
+
+func TestTheWaitOfARefusedReadEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind        object.RequestKind
+		hasLeft     bool
+		opensAfter  time.Duration
+		want        time.Duration
+		wantsATurn  bool
+		succeedsNow bool
+	}{
+		"after 10 s":                 {want: maxTurnWait},
+		"with a success":             {succeedsNow: true, want: time.Second, wantsATurn: true},
+		"when the breaker opens":     {opensAfter: 3 * time.Second, want: 3 * time.Second},
+		"when its clients have left": {hasLeft: true},
+		"at once for optional work":  {kind: background},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{MaxRequests: 8}, nil)
+			o.s3[0].Script("b", "k", slowDown)
+			gate := o.s3[0].Hold("b", "held", s3test.BeforeHeaders)
+			var others sync.WaitGroup
+			defer others.Wait()
+			defer gate.Open()
+			others.Go(func() { _ = o.readOther(t.Context(), "held") })
+			<-gate.Reached()
+			wait := &object.Wait{Clients: func() bool { return !c.hasLeft }}
+			_, err := o.read(object.WithWait(object.WithPriority(t.Context(), object.NewPriority(c.kind)), wait))
+			others.Go(func() {
+				if c.succeedsNow && pause.For(t.Context(), time.Second) == nil {
+					_ = o.readOther(t.Context(), "other")
+				} else if c.opensAfter > 0 && pause.For(t.Context(), c.opensAfter) == nil {
+					hang(t, o.replicas[0].breaker)
+				}
+			})
+			began := time.Now()
+			if got := asRefusal(t, err).AwaitTurn(t.Context(), 0); got != c.wantsATurn || time.Since(began).Round(time.Second) != c.want {
+				t.Errorf("got %t after %v, want %t after %v", got, time.Since(began), c.wantsATurn, c.want)
+			}
+		})
+	}
+}
+
+func TestAnotherReplicaSaysWhatIsCurrentOnlyAfterTheWait(t *testing.T) {
+	head := func(ctx context.Context, o *testOrigin) (*object.Info, error) { return o.Head(ctx, o.key, "") }
+	get := func(ctx context.Context, o *testOrigin) (*object.Info, error) { return o.read(ctx) }
+	for name, c := range map[string]struct {
+		read   func(context.Context, *testOrigin) (*object.Info, error)
+		isNear bool
+	}{"a HEAD": {read: head}, "a GET": {read: get}, "a GET with a near replica": {read: get, isNear: true}} {
+		runInBubble(t, name, func(t *testing.T) {
+			o := openProtected(t, 2, Protection{probeEvery: time.Hour}, func(o *Options) { o.Near = c.isNear && o.Replica != "" })
+			o.refuseBelow("")
+			ctx := object.WithWait(t.Context(), new(object.Wait))
+			_, err := c.read(ctx, o)
+			if !asRefusal(t, err).FailOver() {
+				t.Fatal("the read cannot fail over")
+			}
+			if info, err := c.read(ctx, o); err != nil || !info.Replica || o.s3[0].Count("", "b", "k") != 1 {
+				t.Errorf("got %+v and %v after %v, want the replica's word without a second refusal", info, err, o.s3[0].Requests())
+			}
+		})
+	}
+}
+
+func TestKnownBytesAndUnrepeatedRequestsFailOverAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := openProtected(t, 2, Protection{probeEvery: time.Hour}, nil)
+		o.refuseBelow("")
+		known := object.Fetch{Key: o.key, To: 10, IfMatch: s3test.ETag(o.object)}
+		got, err := o.Get(object.WithWait(t.Context(), new(object.Wait)), known)
+		testkit.Must(t, err)
+		got.Body.Close()
+		o.mustRead()
+		o.expectRequests(2, 2)
+	})
+}
+
+func TestOnlyLastingRefusalsAreLogged(t *testing.T) {
+	for _, c := range []struct {
+		every, lasts time.Duration
+		want         int
+	}{{time.Second, 110 * time.Second, 0}, {time.Second, 3 * time.Minute, 1}, {time.Second, 25 * time.Minute, 3}, {refusalGap, time.Hour, 0}} {
+		var log testkit.Log
+		r, began := refusals{log: slog.New(slog.NewTextHandler(&log, nil))}, time.Unix(1e9, 0)
+		for at := time.Duration(0); at < c.lasts; at += c.every {
+			r.add(began.Add(at))
+		}
+		if got := strings.Count(log.String(), "connection_pool_size"); got != c.want {
+			t.Errorf("a refusal every %v for %v: got %d warnings, want %d", c.every, c.lasts, got, c.want)
+		}
+	}
+}

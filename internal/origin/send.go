@@ -1,0 +1,81 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
+	"rookery/internal/origin/s3client"
+)
+
+// send sends one request to a replica by calling do, and records what its outcome shows about the load on S3.
+func send[T any](
+	ctx context.Context, m *replica, class congestion.Class, do func(context.Context) (T, error),
+) (T, error) {
+	ticket := m.traffic.Begin(class)
+	if class != congestion.List {
+		ctx = s3client.WithQueue(ctx, ticket.IsQueued)
+	}
+	if class < congestion.List && m.spares.areRunning() {
+		defer ticket.OnStall(m.stopSpares).Stop()
+	}
+	start := m.now()
+	answer, err := do(ctx)
+	if class < congestion.List {
+		m.timeHeader(ctx, start, err)
+	}
+	m.observe(ticket.End(outcomeOf(ctx, class, err)), rulesOf(object.PriorityOf(ctx).Kind()))
+	return answer, err
+}
+
+// observe makes optional work yield to a response that shows strain. If a lone read is refused twice in a row, the
+// bodies of parallel parts may be what fills the store.
+func (m *replica) observe(r congestion.Response, of rules) {
+	if m.slots.observe(r, of.isOptional) {
+		m.count.overloaded.Inc()
+	}
+	if r.Outcome != congestion.Refused {
+		return
+	}
+	m.count.slowed.Inc()
+	m.refusals.add(m.now())
+	switch {
+	case !r.IsRepeat:
+	case of.onlySpare:
+		m.slots.pauseSpares()
+	case r.IsAlone && !of.isOptional && m.spares.areRunning():
+		m.stopSpares()
+	}
+}
+
+// stopSpares ends the parallel parts and read-ahead that no reader waits for, and holds new ones back.
+func (m *replica) stopSpares() {
+	m.slots.pauseSpares()
+	m.spares.cancel()
+}
+
+// slowedDown reports whether err is S3's request to slow down. Any 429 or 503 counts, because the response to a HEAD
+// has no body that could carry the error code SlowDown.
+func slowedDown(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && !refused.Unsent && !errors.Is(err, s3client.ErrNoAddress) &&
+		(refused.Status == http.StatusServiceUnavailable || refused.Status == http.StatusTooManyRequests)
+}
+
+// outcomeOf returns what a request's result shows about the load on S3. The timeout of a write or a list shows nothing,
+// because the duration of those requests depends on their size.
+func outcomeOf(ctx context.Context, class congestion.Class, err error) congestion.Outcome {
+	signal := signalOf(ctx, err)
+	failed, _ := errors.AsType[*object.OriginError](err)
+	switch {
+	case slowedDown(err):
+		return congestion.Refused
+	case signal == good:
+		return congestion.Accepted
+	case signal >= bad && failed != nil && failed.Status == http.StatusGatewayTimeout && class < congestion.List:
+		return congestion.TimedOut
+	}
+	return congestion.Unknown
+}
