@@ -23,16 +23,23 @@ type Wait struct {
 	// attempt.
 	Clients func() bool
 
-	since  time.Time
-	isOver atomic.Bool
+	since    atomic.Pointer[time.Time]
+	refusals atomic.Int32
+	isOver   atomic.Bool
 }
 
-// Begin returns the time of its first call. Only the goroutine that repeats the read may call it.
-func (w *Wait) Begin() time.Time {
-	if w.since.IsZero() {
-		w.since = time.Now()
+// Refuse counts a refusal of the read. since is when S3 began to refuse its key; only the first call's counts.
+func (w *Wait) Refuse(since time.Time) {
+	w.since.CompareAndSwap(nil, &since)
+	w.refusals.Add(1)
+}
+
+// Refusals returns what Refuse has recorded.
+func (w *Wait) Refusals() (since time.Time, count int) {
+	if first := w.since.Load(); first != nil {
+		since = *first
 	}
-	return w.since
+	return since, int(w.refusals.Load())
 }
 
 // HasClients reports whether a client still waits for the read.

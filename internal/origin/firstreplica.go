@@ -43,7 +43,7 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 	if err != nil {
 		return nil, err
 	}
-	written, err := send(ctx, m, congestion.Write, func(ctx context.Context) (*object.Written, error) {
+	written, err := send(ctx, m, congestion.Write, w.Key.Name, func(ctx context.Context) (*object.Written, error) {
 		return m.client.Write(ctx, w)
 	})
 	if err != nil || written.Body == nil {
@@ -73,7 +73,7 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	if err != nil {
 		return nil, err
 	}
-	permission, err := send(ctx, m, congestion.Head, func(ctx context.Context) (*object.Permission, error) {
+	permission, err := send(ctx, m, congestion.Head, w.Key.Name, func(ctx context.Context) (*object.Permission, error) {
 		return m.client.Permit(ctx, w)
 	})
 	if err != nil || permission.Object == nil {

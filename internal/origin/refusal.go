@@ -2,15 +2,13 @@ package origin
 
 import (
 	"context"
-	"log/slog"
-	"sync"
 	"time"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 )
 
-// maxTurnWait is how long a refused read may wait for its turns.
+// maxTurnWait is how long reads wait for their turns, from when S3 began to refuse their key.
 const maxTurnWait = 10 * time.Second
 
 // refusal is the error of a read that a replica has refused with 503 or 429, and whose sender may repeat it.
@@ -39,11 +37,12 @@ func (r *refusal) AwaitTurn(ctx context.Context, notBefore time.Duration) bool {
 	if !r.isWanted() {
 		return false
 	}
-	since := r.wait.Begin()
+	since, refusals := r.wait.Refusals()
 	ctx, cancel := context.WithDeadline(ctx, since.Add(maxTurnWait))
 	defer cancel()
 	defer context.AfterFunc(r.by.breaker.Opening(), cancel)()
-	return r.by.isHealthy() && pause.For(ctx, notBefore) == nil && r.by.traffic.AwaitTurn(ctx, since, r.isWanted)
+	return r.by.isHealthy() && pause.For(ctx, notBefore) == nil &&
+		r.by.traffic.AwaitTurn(ctx, since, refusals, r.isWanted)
 }
 
 func (r *refusal) isWanted() bool {
@@ -57,41 +56,4 @@ func (r *refusal) FailOver() bool {
 		r.by.count.failovers.Inc()
 	}
 	return r.holdsFailover
-}
-
-const (
-	// Refusals last if they have come for lastingRefusals, without a gap of refusalGap.
-	lastingRefusals, refusalGap = 2 * time.Minute, 10 * time.Second
-	// warnOfRefusalsEvery is the least time between two warnings about them.
-	warnOfRefusalsEvery = 10 * time.Minute
-)
-
-// refusals warns the operator if a replica keeps refusing requests. Safe for concurrent use.
-type refusals struct {
-	log *slog.Logger // may be nil
-
-	mu                  sync.Mutex
-	first, last, warned time.Time
-	count               int // since first
-}
-
-func (r *refusals) add(now time.Time) {
-	r.mu.Lock()
-	if now.Sub(r.last) >= refusalGap {
-		r.first, r.count = now, 0
-	}
-	r.last = now
-	r.count++
-	count, lasts := r.count, now.Sub(r.first)
-	isDue := lasts >= lastingRefusals && now.Sub(r.warned) >= warnOfRefusalsEvery
-	if isDue {
-		r.warned = now
-	}
-	r.mu.Unlock()
-	if isDue && r.log != nil {
-		r.log.Warn("S3 keeps refusing requests, and nodes do not hold their clients back. If S3 is overloaded, set "+
-			"s3.connection_pool_size with connection_pool_counts_bodies: false, or s3.rate_limit. Both count for each "+
-			"node, and a pool with connection_pool_grows: true is no limit",
-			"refusals", count, "for", lasts.Round(time.Second).String())
-	}
 }

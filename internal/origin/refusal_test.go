@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/internal/origin/congestion"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -108,6 +109,58 @@ func TestTheWaitOfARefusedReadEnds(t *testing.T) {
 			began := time.Now()
 			if got := asRefusal(t, err).AwaitTurn(t.Context(), 0); got != c.wantsATurn || time.Since(began).Round(time.Second) != c.want {
 				t.Errorf("got %t after %v, want %t after %v", got, time.Since(began), c.wantsATurn, c.want)
+			}
+		})
+	}
+}
+
+// Each read leaves after a second, as an impatient client does, and the next one asks for the same key.
+func TestReadsOfOneKeyShareTheirWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		between func(o *testOrigin)
+		want    int // reads that have waited
+	}{
+		"refused throughout": {func(*testOrigin) {}, 10},
+		"with long gaps":     {func(*testOrigin) { time.Sleep(refusalGap) }, 15},
+		"served in between":  {func(o *testOrigin) { o.refuseBelow("none"); o.mustRead(); o.refuseBelow("k") }, 15},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{MaxRequests: 8}, nil)
+			o.refuseBelow("k")
+			defer o.replicas[0].traffic.Begin(congestion.Get).End(congestion.Unknown) // the store is not down
+			waited := 0
+			for range 15 {
+				_, err := o.read(object.WithWait(t.Context(), new(object.Wait)))
+				patience, leave := context.WithTimeout(t.Context(), time.Second)
+				began := time.Now()
+				if asRefusal(t, err).AwaitTurn(patience, 0); time.Since(began) > time.Second/2 {
+					waited++
+				}
+				leave()
+				o.replicas[0].traffic.Begin(congestion.Get).End(congestion.Accepted)
+				c.between(o)
+			}
+			if waited != c.want {
+				t.Errorf("%d reads have waited, want %d", waited, c.want)
+			}
+		})
+	}
+}
+
+func TestOnlyRefusalsOfChangingKeysKeepOptionalWorkBack(t *testing.T) {
+	for keys, wantsRoom := range map[int]bool{1: true, 3: true, 1000: false} {
+		synctest.Test(t, func(t *testing.T) {
+			var log testkit.Log
+			o := openProtected(t, 1, Protection{MaxRequests: 8}, func(o *Options) { o.Now = time.Now })
+			o.replicas[0].refusals.log = slog.New(slog.NewTextHandler(&log, nil))
+			o.refuseBelow("hot")
+			for i := range 300 {
+				time.Sleep(time.Second / 2)
+				o.mustRead()
+				failed(t, o.readOther(t.Context(), fmt.Sprint("hot", i%keys)))
+			}
+			if isWarned := log.String() != ""; o.HasRoom() != wantsRoom || isWarned == wantsRoom {
+				t.Errorf("%d keys: room for optional work: %t, want %t; the log has %q", keys, o.HasRoom(), wantsRoom, log.String())
 			}
 		})
 	}

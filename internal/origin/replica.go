@@ -168,20 +168,20 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 // roundTrip sends an admitted request and releases the request's slot. Use it only if do reads the whole response
 // before it returns.
 func roundTrip[T any](a *admission, h *hedge, class congestion.Class, do func(context.Context) (T, error)) (T, error) {
-	answer, cancel, err := race(a.ctx, h, attempts(a.replica, class, do), func(T) {})
+	answer, cancel, err := race(a.ctx, h, attempts(a, class, do), func(T) {})
 	cancel()
 	return answer, a.end(err)
 }
 
 // attempts wraps do, so that each call waits for the rate limit and goes through send.
 func attempts[T any](
-	m *replica, class congestion.Class, do func(context.Context) (T, error),
+	a *admission, class congestion.Class, do func(context.Context) (T, error),
 ) func(context.Context) (T, error) {
 	return func(ctx context.Context) (answer T, err error) {
-		if err := m.rateLimit.wait(ctx); err != nil {
+		if err := a.rateLimit.wait(ctx); err != nil {
 			return answer, err
 		}
-		return send(ctx, m, class, do)
+		return send(ctx, a.replica, class, a.name, do)
 	}
 }
 
@@ -191,7 +191,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	if err != nil {
 		return nil, err
 	}
-	get := attempts(m, congestion.Get, func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) })
+	get := attempts(a, congestion.Get, func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) })
 	fetched, cancel, err := race(a.ctx, m.hedge, get, func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()

@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/origin/congestion"
 	"rookery/internal/origin/s3client"
 )
 
-// send sends one request to a replica by calling do, and records what its outcome shows about the load on S3.
+// send sends one request to a replica by calling do, and records what its outcome shows about the load on S3. name
+// is the request's key, or a list's prefix.
 func send[T any](
-	ctx context.Context, m *replica, class congestion.Class, do func(context.Context) (T, error),
+	ctx context.Context, m *replica, class congestion.Class, name string, do func(context.Context) (T, error),
 ) (T, error) {
 	ticket := m.traffic.Begin(class)
 	if class != congestion.List {
@@ -26,21 +28,31 @@ func send[T any](
 	if class < congestion.List {
 		m.timeHeader(ctx, start, err)
 	}
-	m.observe(ticket.End(outcomeOf(ctx, class, err)), rulesOf(object.PriorityOf(ctx).Kind()))
+	m.observe(ctx, name, ticket.End(outcomeOf(ctx, class, err)))
 	return answer, err
 }
 
 // observe makes optional work yield to a response that shows strain. If a lone read is refused twice in a row, the
-// bodies of parallel parts may be what fills the store.
-func (m *replica) observe(r congestion.Response, of rules) {
+// bodies of parallel parts may be what fills the store. Without such bodies, a key that S3 keeps refusing to clients
+// shows no strain.
+func (m *replica) observe(ctx context.Context, name string, r congestion.Response) {
+	of := rulesOf(object.PriorityOf(ctx).Kind())
+	if r.Outcome == congestion.Accepted {
+		m.refusals.serve(name)
+	} else if r.Outcome == congestion.Refused {
+		m.count.slowed.Inc()
+		key := m.refusals.refuse(name, time.Now())
+		if wait := object.WaitOf(ctx); wait != nil {
+			wait.Refuse(key.unserved)
+		}
+		if !of.isOptional && key.last.Sub(key.first) >= ownFaultAfter && !m.spares.areRunning() {
+			return
+		}
+		m.refusals.add(m.now())
+	}
 	if m.slots.observe(r, of.isOptional) {
 		m.count.overloaded.Inc()
 	}
-	if r.Outcome != congestion.Refused {
-		return
-	}
-	m.count.slowed.Inc()
-	m.refusals.add(m.now())
 	switch {
 	case !r.IsRepeat:
 	case of.onlySpare:

@@ -26,6 +26,15 @@ func TestRandomRefusalsDoNotSlowReads(t *testing.T) {
 	}, nil)
 }
 
+// The throttled readers use up the retry budget, and fill the queue of the refused reads.
+func TestChanceRefusalsDoNotWaitBehindAThrottledFolder(t *testing.T) {
+	store := character{distance: 2 * time.Millisecond, takes: 100 * time.Millisecond, scope: scope{prefix: treePrefix}, share: 1}
+	store.anyShare = 0.05
+	judgeFixed(t, &world{
+		store: store, teams: []team{crowd(4, 1), demand{rate: 15, share: 0.8}.treeReaders()}, lasts: refusalsRun,
+	}, nil)
+}
+
 func TestCrowdRecoversFromAnOutageOfASecond(t *testing.T) {
 	judgeFixed(t, &world{
 		store: character{distance: 2 * time.Millisecond, takes: 500 * time.Millisecond, outage: span{time.Second, 2 * time.Second}},

@@ -32,6 +32,7 @@ type character struct {
 	// requests within scope at random.
 	scope       scope
 	rate, share float64
+	anyShare    float64 // of all requests, which the store refuses at random too
 
 	outage span // the store refuses everything
 
@@ -60,7 +61,9 @@ func (s scope) has(q *request) bool {
 }
 
 // hasRandomFaults reports whether chance decides which requests fail.
-func (c *character) hasRandomFaults() bool { return c.oneIn100 != served || 0 < c.share && c.share < 1 }
+func (c *character) hasRandomFaults() bool {
+	return c.oneIn100 != served || 0 < c.share && c.share < 1 || c.anyShare > 0
+}
 
 // collapse is a time in which the store has fewer workers.
 type collapse struct {
@@ -236,7 +239,7 @@ func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 	isFull := s.atOnce > 0 && s.open >= s.atOnce
 	isUnlucky := float64(chance>>32) < s.share*(1<<32)
 	switch {
-	case isFull, s.outage.has(q.arrived):
+	case isFull, s.outage.has(q.arrived), float64(chance>>32) < s.anyShare*(1<<32):
 		q.fate = refused
 	case s.scope.has(q) && (isUnlucky || !s.takeToken()):
 		q.fate = refused

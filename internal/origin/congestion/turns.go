@@ -18,18 +18,20 @@ type turns struct {
 
 	writeRefusedAt time.Time
 	wasLeft        bool // the last turn was left to writers
+	given          int  // counts the turns
 }
 
 type waiter struct {
-	since time.Time
-	turn  chan bool // gets false if the store is down
+	since    time.Time
+	refusals int
+	turn     chan bool // gets false if the store is down
 }
 
-// AwaitTurn waits until a read that the store has refused may try again. since is when the read first waited, so it
+// AwaitTurn waits until a read that the store has refused may try again. since is when its refusals began, so it
 // keeps its place if it is refused again. AwaitTurn returns false if ctx ends, or if the store is down. It also returns
 // false if isWanted does when the turn has come, and the next read then gets that turn.
-func (t *Traffic) AwaitTurn(ctx context.Context, since time.Time, isWanted func() bool) bool {
-	w, q := &waiter{since: since, turn: make(chan bool, 1)}, &t.turns
+func (t *Traffic) AwaitTurn(ctx context.Context, since time.Time, refusals int, isWanted func() bool) bool {
+	w, q := &waiter{since: since, refusals: refusals, turn: make(chan bool, 1)}, &t.turns
 	t.mu.Lock()
 	at, _ := slices.BinarySearchFunc(q.waiting, since.Add(1), func(w *waiter, after time.Time) int {
 		return w.since.Compare(after)
@@ -84,10 +86,16 @@ func (q *turns) pay() {
 	}
 }
 
-// next gives a turn to the read that has waited longest, if there is one.
+// next gives a turn to a waiting read, if there is one. Of three turns, one goes to the longest wait and two to
+// the fewest refusals, so that a read that was refused by chance does not wait behind those of a throttled folder.
 func (q *turns) next() {
-	if len(q.waiting) > 0 {
-		q.waiting[0].turn <- true
-		q.waiting = q.waiting[1:]
+	if len(q.waiting) == 0 {
+		return
 	}
+	at := 0
+	if q.given++; q.given%3 != 1 {
+		at = slices.Index(q.waiting, slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.refusals - b.refusals }))
+	}
+	q.waiting[at].turn <- true
+	q.waiting = slices.Delete(q.waiting, at, at+1)
 }

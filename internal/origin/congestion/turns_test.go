@@ -14,7 +14,8 @@ const ms = time.Millisecond
 // queue records the ends of the waits at a Traffic.
 type queue struct {
 	Traffic
-	began time.Time
+	began    time.Time
+	refusals map[int]int // of each read
 
 	lock sync.Mutex
 	ends []end
@@ -43,7 +44,7 @@ func (q *queue) succeed(class Class) {
 // wait starts a read that has been waiting for as many milliseconds less as its number says.
 func (q *queue) wait(ctx context.Context, read int, isWanted bool) {
 	go func() {
-		mayTry := q.AwaitTurn(ctx, q.began.Add(time.Duration(read)*ms), func() bool { return isWanted })
+		mayTry := q.AwaitTurn(ctx, q.began.Add(time.Duration(read)*ms), q.refusals[read], func() bool { return isWanted })
 		q.lock.Lock()
 		defer q.lock.Unlock()
 		q.ends = append(q.ends, end{read, time.Since(q.began), mayTry})
@@ -78,6 +79,20 @@ func TestEachSuccessPaysForOneTurnInOrder(t *testing.T) {
 		for read, class := range []Class{Head, Get, List, Write} {
 			q.succeed(class)
 			q.expect(t, end{read + 1, time.Minute, true})
+		}
+	})
+}
+
+func TestTwoTurnsOfThreeGoToTheFewestRefusals(t *testing.T) {
+	inQueue(t, func(t *testing.T, q *queue) {
+		q.Begin(Get)
+		q.refusals = map[int]int{1: 5, 2: 5, 3: 4, 4: 2, 5: 1, 6: 1}
+		for read := 1; read <= 6; read++ {
+			q.wait(t.Context(), read, true)
+		}
+		for _, read := range []int{1, 5, 6, 2, 4, 3} {
+			q.succeed(Get)
+			q.expect(t, end{read, 0, true})
 		}
 	})
 }
@@ -134,7 +149,7 @@ func TestOneReadTriesUnpaidUntilTheStoreIsDown(t *testing.T) {
 func TestUnpaidTurnsBecomeRare(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
 		attempts := 0
-		for q.AwaitTurn(t.Context(), q.began, func() bool { return true }) {
+		for q.AwaitTurn(t.Context(), q.began, 1, func() bool { return true }) {
 			attempts++
 			q.Begin(Get).End(Refused)
 		}
