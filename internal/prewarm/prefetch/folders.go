@@ -22,6 +22,7 @@ const (
 type folder struct {
 	turns   int
 	strides strides
+	scans   scans
 	// The reads of unlisted names since the last list: in the folder, also in its subfolders, and of a numbered series.
 	unlisted, below, series streak
 	isListing               bool

@@ -52,6 +52,7 @@ type trail struct {
 	size        int64
 	isReadWhole bool
 	hasFooter   bool // a reader has jumped to its end, as for the index of a Parquet file
+	isNextScan  bool // that reader has just read a file of the same folder whole
 	covered     coverage
 	stream      stream
 	guesses     []*guess
@@ -91,7 +92,7 @@ func (p *planner) read(r *report) {
 		} else {
 			p.countGuessed(r.Path)
 		}
-		t.began, t.turn, t.covered = p.now, f.turns, coverage{}
+		t.began, t.turn, t.covered, t.isNextScan = p.now, f.turns, coverage{}, false
 	}
 	whole := span{To: r.Size}
 	t.covered.add(&whole, &r.span)

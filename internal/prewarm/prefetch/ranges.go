@@ -1,6 +1,8 @@
 package prefetch
 
 import (
+	"time"
+
 	"rookery/internal/object"
 )
 
@@ -11,7 +13,34 @@ const leastPart = 8 << 20
 // stream is a reader of consecutive ranges. It has read [from, to), and the bytes up to ahead were guessed.
 type stream struct {
 	from, to, ahead int64
-	isCold          bool // it has needed S3
+	read            int64 // the bytes that it has read; fewer than to-from if it has skipped some
+	isCold          bool  // it has needed S3
+}
+
+// hasNoGap reports whether the reader has read all bytes so far, apart from a magic number at the start.
+func (s *stream) hasNoGap() bool { return s.from < object.BlockBytes && s.read >= s.to-s.from }
+
+// scans counts the large files of a folder that a client has just read whole, beginning with the footer. Each lets one
+// further file be fetched ahead despite its footer, so a client that changes its ways wastes little.
+type scans struct {
+	client string
+	count  int
+	last   time.Duration
+}
+
+func (s *scans) add(client string, now time.Duration) {
+	if client != s.client || now-s.last > recent {
+		*s = scans{client: client}
+	}
+	s.count, s.last = s.count+1, now
+}
+
+func (s *scans) take(client string, now time.Duration) bool {
+	ok := s.count > 0 && client == s.client && now-s.last <= recent
+	if ok {
+		s.count--
+	}
+	return ok
 }
 
 // followRanges fetches ahead of a reader of consecutive ranges.
@@ -20,11 +49,19 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 	// Among the guessed bytes, the reports of different nodes may overtake each other.
 	continues := r.From == s.to || (s.from < r.From && r.From < s.ahead)
 	if !continues || s.to == 0 {
-		t.hasFooter = t.hasFooter || (r.To == r.Size && r.length() < leastPart)
-		*s = stream{from: r.From, to: r.To, isCold: isCold}
+		if r.To == r.Size && r.length() < leastPart {
+			t.hasFooter = true
+			t.isNextScan = t.isNextScan || p.folderOf(r.Path.folder()).scans.take(r.Client, p.now)
+		}
+		*s = stream{from: r.From, to: r.To, read: r.length(), isCold: isCold}
 		return
 	}
-	s.to, s.isCold = max(s.to, r.To), s.isCold || isCold
+	// The reader need not come back to the footer and the indexes before it.
+	whole, before := r.Size-r.Size/20, s.read
+	s.to, s.read, s.isCold = max(s.to, r.To), s.read+r.length(), s.isCold || isCold
+	if t.hasFooter && r.Size > 2*leastPart && before < whole && s.read >= whole {
+		p.folderOf(r.Path.folder()).scans.add(r.Client, p.now)
+	}
 	if !s.isCold || r.Size <= 2*leastPart || !p.mayGuess(r.Path.key(), r.Size) {
 		return
 	}
@@ -35,12 +72,15 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 }
 
 // guessParts keeps twice the bytes under way that a reader has consumed. A reader that has begun with the footer wants
-// only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted.
+// only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted. If it
+// has just read another file whole and has skipped nothing in this one, it gets as much as it has consumed.
 func (p *planner) guessParts(t *trail, r *report) {
 	s := &t.stream
 	consumed, part := s.to-s.from, max(leastPart, r.length())
 	lead := 2 * consumed
-	if t.hasFooter {
+	if t.isNextScan && s.hasNoGap() {
+		lead = consumed
+	} else if t.hasFooter {
 		lead = consumed / 10
 	}
 	for s.ahead = max(s.ahead, object.ChunkEnd(s.to-1, r.Size)); s.ahead < r.Size; {

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"rookery/internal/object"
 )
@@ -234,6 +235,62 @@ func TestAScanOfColumnsWastesAtMostATenth(t *testing.T) {
 		}
 		if columns == 300<<20 && used < groups*columns/2 {
 			t.Errorf("%d bytes of long columns are fetched ahead, want at least half", used)
+		}
+	}
+}
+
+// readTable reads a file's footer, and then the ranges of 8 MiB with the given numbers. It returns the guessed bytes.
+func (w *world) readTable(client, name string, ranges ...int64) (guessed int64) {
+	const size = 4 + 20*leastPart + 20_000
+	at := pathOf("b", name)
+	w.read(&report{span: span{at, size - 64<<10, size, size}, Source: fromS3, Client: client})
+	for _, n := range ranges {
+		w.now, w.orders = w.now+50*time.Millisecond, orders{}
+		w.read(&report{span: span{at, 4 + n*leastPart, 4 + (n+1)*leastPart, size}, Source: fromShared, Client: client})
+		for _, s := range w.orders.guesses {
+			guessed += s.length()
+			w.ended(outcome{span: s, Requests: 1, Bytes: s.length()})
+		}
+	}
+	return guessed
+}
+
+func TestOnlyTheNextFileOfAReaderOfWholeFilesIsFetchedAheadDespiteItsFooter(t *testing.T) {
+	var all, half []int64
+	for n := range int64(20) {
+		if all = append(all, n); n%4 < 2 {
+			half = append(half, n)
+		}
+	}
+	type file struct {
+		client, name string
+		ranges       []int64
+	}
+	whole, start := file{"a", "t/0", all}, file{"a", "t/9", all[:3]}
+	for name, c := range map[string]struct {
+		before      []file
+		pause       time.Duration
+		last        file
+		least, most int64 // ranges that are guessed in the last file
+	}{
+		"a whole file after a whole one":   {before: []file{whole}, last: file{"a", "t/9", all}, least: 16, most: 18},
+		"first rows after a whole file":    {before: []file{whole}, last: start, least: 1, most: 4},
+		"columns after a whole file":       {before: []file{whole}, last: file{"a", "t/9", half}, most: 2},
+		"later columns after a whole file": {before: []file{whole}, last: file{"a", "t/9", all[1:5]}},
+		"first rows for the second time":   {before: []file{whole, {"a", "t/1", all[:3]}}, last: start},
+		"after first rows":                 {before: []file{{"a", "t/0", all[:10]}}, last: start},
+		"after half of the columns":        {before: []file{{"a", "t/0", half}}, last: start},
+		"after another client":             {before: []file{{"b", "t/0", all}}, last: start},
+		"after another folder":             {before: []file{{"a", "u/0", all}}, last: start},
+		"after a pause":                    {before: []file{whole}, pause: recent + time.Second, last: start},
+	} {
+		w := newWorld(t)
+		for _, f := range c.before {
+			w.readTable(f.client, f.name, f.ranges...)
+		}
+		w.now += c.pause
+		if got := w.readTable(c.last.client, c.last.name, c.last.ranges...); got < c.least*leastPart || got > c.most*leastPart {
+			t.Errorf("%s: %.1f ranges are guessed, want %d to %d", name, float64(got)/leastPart, c.least, c.most)
 		}
 	}
 }
