@@ -22,6 +22,7 @@ import (
 	"rookery/bench/prefetch"
 	"rookery/bench/ratio"
 	"rookery/bench/slow"
+	"rookery/bench/tail"
 	"rookery/bench/traces"
 	"rookery/bench/uploads"
 	"rookery/bench/wire"
@@ -47,6 +48,7 @@ func commands() []harness.Command {
 		prefetch.Command(),
 		ratio.Command(),
 		slow.Command(),
+		tail.Command(),
 		traces.Command(),
 		uploads.Command(),
 		wire.Command(),

@@ -83,6 +83,10 @@ bench-purge: ## Measure the duration of a purge on three nodes with real disks, 
 bench-parts: build-pgo ## Compare a cold object read in parts with the same reads from the origin
 	$(BENCH) parts $(ARGS)
 
+.PHONY: bench-tail
+bench-tail: build-pgo ## Show what hedging saves and costs at an S3 whose headers or bodies are sometimes late
+	$(BENCH) tail $(ARGS)
+
 .PHONY: bench-prefetch
 bench-prefetch: build-pgo ## Compare real clients' first reads with prefetching and straight at S3; needs micromamba (ARGS='-only hls')
 	@bench/prefetch/install

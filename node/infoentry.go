@@ -179,12 +179,13 @@ func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) 
 	f, asides := t.underWay(key)
 	for _, aside := range asides {
 		if !aside.isExact && aside.gets(need.part) {
+			aside.watch.Join(aside.part == need.part)
 			return aside.joinAside(kind), nil
 		}
 	}
 	for awaited := f; awaited != nil; awaited = awaited.prev {
 		awaited.watch.Priority.Raise(kind)
-		awaited.watch.Arrive()
+		awaited.watch.Join(awaited.request == need.request && awaited.part == need.part)
 	}
 	switch entry := t.entryTo(f, key, &need); {
 	case entry == startNew:

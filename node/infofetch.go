@@ -150,7 +150,7 @@ func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside 
 	first, end, err := f.part.Resolve(size)
 	switch isAside = f.isOpenAside(); {
 	case f.state == adopting, f.state == resolved, isAside && !f.isExact && err == nil && first < to && from < end:
-		f.watch.Arrive()
+		f.watch.Join(first <= from && from <= first+object.BlockBytes) // an aside's range is rounded to blocks
 		return f.done, isAside
 	case f.handOver != nil:
 		if first, _ := f.chunks.Covered(); from < first && first < min(to, from+flight.PartBytes) {

@@ -42,6 +42,7 @@ type connection struct {
 	maxIdle  time.Duration // S3 closes the connection if the body is not read for so long
 	slot     object.Slot
 	socket   object.Socket
+	hedger   object.Hedger
 	err      error // replaces the response
 	breaksAt int64 // the body fails after so many bytes
 }
@@ -157,7 +158,7 @@ func (s *timedS3) get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	defer s.mu.Unlock()
 	res := fetched(o, info, f)
 	res.Body = &timedBody{from: res.Body, ctx: ctx, s3: s, connection: c, request: r, lastRead: time.Now()}
-	res.Slot, res.Socket, r.isOpen = c.slot, c.socket, true
+	res.Slot, res.Socket, res.Hedger, r.isOpen = c.slot, c.socket, c.hedger, true
 	return res, nil
 }
 

@@ -89,8 +89,20 @@ type Fetched struct {
 	// Socket and Slot are for a reader that may pause, or close Body early. Either may be nil.
 	Socket Socket
 	Slot   Slot
+	// Hedger is set if the origin is configured to hedge, and knows how long its responses usually take.
+	Hedger Hedger
 	// Deprecated: Window is always nil. It stays because flight.Get, which embeds it, was released.
 	Window Window
+}
+
+// Hedger decides whether the rest of a body that pauses may be requested a second time. Calls must not overlap.
+type Hedger interface {
+	// Delay returns how long the body may pause before it is hedged.
+	Delay() time.Duration
+	// Reserve reports whether the second request may be sent now. If not, the reader may ask again later.
+	Reserve() bool
+	// End is called when the body is no longer read. isReplaced is true if a second request has taken over.
+	End(isReplaced bool)
 }
 
 // Socket is the connection that a body arrives on. Safe for concurrent use.

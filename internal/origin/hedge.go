@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"rookery/internal/object"
 )
 
 // Hedge configures hedging, which sends a request a second time when the first attempt takes longer than usual. The
@@ -35,7 +37,8 @@ type hedge struct {
 	mu     sync.Mutex
 	times  []time.Duration // ring buffer of the last hedgeSamples response times
 	oldest int
-	credit float64 // how many second requests may be sent
+	delay  time.Duration // the latest quantile of times; 0 while too few are known
+	credit float64       // how many second requests may be sent
 	closed bool
 }
 
@@ -84,6 +87,7 @@ func race[T any](
 	}
 	extra, ok := h.reserve()
 	if !ok {
+		h.count.withheld.Inc()
 		l := <-laps
 		h.took(start, l.err)
 		return l.answer, cancelFirst, l.err
@@ -141,7 +145,8 @@ func (h *hedge) begin() (delay time.Duration, known bool) {
 	// race calls Done when it returns.
 	h.losers.Add(1)
 	sorted := slices.Sorted(slices.Values(h.times))
-	return sorted[int(float64(len(sorted))*h.policy.Quantile)], true
+	h.delay = sorted[int(float64(len(sorted))*h.policy.Quantile)]
+	return h.delay, true
 }
 
 // took records how long a request has taken, unless the request has failed.
@@ -168,10 +173,50 @@ func (h *hedge) reserve() (s slot, ok bool) {
 	}
 	if ok {
 		h.credit--
-	} else {
-		h.count.withheld.Inc()
 	}
 	return s, ok
+}
+
+// forBody returns the Hedger of a new body, or nil if there is to be none. A body may pause for as long as a header may
+// take, because a second request would have its header by then. Headers and bodies share the credit.
+func (h *hedge) forBody() object.Hedger {
+	if h == nil {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.delay == 0 {
+		return nil
+	}
+	return &bodyHedge{hedge: h, delay: h.delay}
+}
+
+// bodyHedge implements object.Hedger.
+type bodyHedge struct {
+	hedge            *hedge
+	delay            time.Duration
+	wasAsked, isSent bool
+}
+
+func (b *bodyHedge) Delay() time.Duration { return b.delay }
+
+func (b *bodyHedge) Reserve() bool {
+	free, ok := b.hedge.reserve()
+	if b.wasAsked, b.isSent = true, ok; ok {
+		free.leave() // the second request is admitted like any other, and takes its own slot
+	}
+	return ok
+}
+
+func (b *bodyHedge) End(isReplaced bool) {
+	switch count := b.hedge.count; {
+	case b.isSent && isReplaced:
+		count.won.Inc()
+	case b.isSent:
+		count.lost.Inc()
+	case b.wasAsked:
+		count.withheld.Inc()
+	}
 }
 
 // close waits for the hedged requests that are still running. Later requests are not hedged.

@@ -51,6 +51,38 @@ func TestALateRequestIsHedged(t *testing.T) {
 	})
 }
 
+func TestBodiesShareTheCreditAndTheCountersOfHeaders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeSource{takes: func(int) time.Duration { return 10 * time.Millisecond }}
+		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.9, MaxExtra: 0.1}})
+		h := m.hedge
+		for range hedgeMinSamples {
+			if h.forBody() != nil {
+				t.Fatal("a body has a hedger before the usual time is known")
+			}
+			_, err := m.Head(t.Context(), object.Key{}, "")
+			testkit.Must(t, err)
+		}
+		s.takes = func(int) time.Duration { return time.Millisecond }
+		got, err := m.Get(t.Context(), object.Fetch{})
+		testkit.Must(t, err)
+		got.Body.Close()
+		if delay := got.Hedger.Delay(); delay != 10*time.Millisecond {
+			t.Errorf("a body may pause for %v, want the 10 ms of a header", delay)
+		}
+		for i, want := range []bool{true, true, false} { // 21 requests have earned two
+			body := h.forBody()
+			if body.Reserve() != want {
+				t.Errorf("hedge %d is allowed: %t, want %t", i, !want, want)
+			}
+			body.End(i == 0)
+		}
+		if won, lost, withheld := h.count.won.Get(), h.count.lost.Get(), h.count.withheld.Get(); won != 1 || lost != 1 || withheld != 1 {
+			t.Errorf("%d won, %d lost, %d withheld, want one each", won, lost, withheld)
+		}
+	})
+}
+
 // Second requests never exceed their share of all, however late the first ones are.
 func TestHedgesHaveACap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

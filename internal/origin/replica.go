@@ -202,7 +202,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 		fetched.Body = &timed{ReadCloser: fetched.Body, m: m}
 	}
 	body := &watched{ReadCloser: fetched.Body, admission: a, cancel: cancel}
-	fetched.Body, fetched.Slot = body, body
+	fetched.Body, fetched.Slot, fetched.Hedger = body, body, m.hedge.forBody()
 	return fetched, nil
 }
 

@@ -117,6 +117,9 @@ func (s *stream) watchBody() {
 			return f.sendRival(ctx, min(f.get.readTo.Load(), end-1), end)
 		}, func(error) bool { return false })
 	})
+	if left := end - s.offset; left <= smallBodyBytes {
+		f.watch.expectSmall(left, s.body.Hedger)
+	}
 }
 
 // sendRival hedges a slow GET by requesting the bytes [from, to) a second time. If S3 no longer has the version, the
@@ -145,6 +148,9 @@ func (s *stream) endWatch() *Get {
 		return nil
 	}
 	winner := s.rivals.end()
+	if s.body.Hedger != nil {
+		s.body.Hedger.End(winner != nil)
+	}
 	if s.rivals = nil; winner == nil {
 		return nil
 	}

@@ -45,6 +45,7 @@ type Watch struct {
 	isAsked bool          // true if a new reader has arrived while the request was overdue
 	waited  time.Duration // the waiting time since the last sample of the body's speed was recorded
 	bytes   int64         // the bytes received since that sample was recorded
+	early   early
 }
 
 // begin starts to time one phase of a request: the wait for the header, or the transfer of the body. The function stop
@@ -54,7 +55,7 @@ func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.retries, w.stop, w.replace, w.phase, w.allowed, w.isKnown = r, stop, replace, p, allowed, isKnown
-	w.since, w.lag, w.isAsked, w.waited, w.bytes = time.Time{}, 0, false, 0, 0
+	w.since, w.lag, w.isAsked, w.waited, w.bytes, w.early = time.Time{}, 0, false, 0, 0, early{}
 	if p == headerPhase {
 		w.since = time.Now()
 	}
@@ -77,7 +78,9 @@ func (w *Watch) end(isAnswered bool) {
 	if !w.since.IsZero() {
 		w.stall.waitedSince(w.since)
 	}
-	isAnswered = isAnswered && w.replace != nil
+	if isAnswered = isAnswered && w.replace != nil; isAnswered && w.early.smallAllowed > 0 {
+		w.retries.speeds.add(smallBodyPhase, w.early.waited, w.replaced > 0)
+	}
 	switch w.stop, w.replace = nil, nil; {
 	case isAnswered && w.phase == headerPhase && !w.since.IsZero():
 		w.retries.speeds.add(headerPhase, time.Since(w.since), w.replaced > 0)
@@ -103,7 +106,7 @@ func (w *Watch) queued(waits bool) {
 func (w *Watch) arm() {
 	if w.stop != nil && !w.isArmed {
 		w.isArmed = true
-		w.timer.Reset(timing.WatchEvery)
+		w.timer.Reset(w.untilLook())
 	}
 }
 
@@ -126,6 +129,7 @@ func (w *Watch) received(n int) {
 	if w.countRead(n, took); w.replace == nil {
 		return
 	}
+	w.early.waited += took
 	w.lag = max(0, w.lag+took-w.allowed*time.Duration(n)/object.ChunkBytes)
 	if w.waited, w.bytes = w.waited+took, w.bytes+int64(n); w.bytes >= object.ChunkBytes {
 		w.retries.speeds.add(bodyPhase, perChunk(w.waited, w.bytes), w.replaced > 0)
@@ -158,18 +162,17 @@ func (w *Watch) look(isArrival bool) {
 	}
 }
 
-// replaceIfDue starts a replacement request if the current request is overdue by a large enough margin. The caller
-// holds mu.
+// replaceIfDue starts a replacement request if the current request is overdue by a large enough margin, or if a rule
+// in early.go applies. The caller holds mu.
 func (w *Watch) replaceIfDue(isArrival bool) {
 	if !w.isKnown && w.phase == headerPhase { // look again: concurrent requests may have measured the usual time
 		w.allowed, w.isKnown = w.retries.speeds.allowed(headerPhase)
 	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
 	w.isAsked = (w.isAsked || isArrival) && lag >= timing.AskedLag<<patience
-	if !w.isAsked && (!w.isKnown || lag < timing.UnaskedLag<<patience) {
-		return
-	}
-	if (w.isOnlyGet || w.retries.policy.MaxAttempts > 1) && w.retries.replace(w.phase, lag) {
+	isDue := w.isAsked || w.isKnown && lag >= timing.UnaskedLag<<patience
+	mayRepeat := w.isOnlyGet || w.retries.policy.MaxAttempts > 1
+	if isDue && mayRepeat && w.retries.replace(w.phase, lag) || w.reserveEarly() {
 		w.replaced, w.isAsked = w.replaced+1, false
 		w.replace()
 	}
@@ -192,6 +195,8 @@ type phase uint8
 const (
 	headerPhase phase = iota // the wait for the header
 	bodyPhase                // the wait for a chunk of the body
+	// smallBodyPhase is the wait for all of a body of at most smallBodyBytes, which is timed as a bodyPhase too.
+	smallBodyPhase
 	phases
 )
 

@@ -141,10 +141,9 @@ func (f *ChunkFetch) isReceived(fl *fill) bool {
 // arrive records that a reader of the bytes [from, to) has joined the fetch. If these bytes overlap the range of
 // earlier readers, arrive records that several readers want the same bytes (a herd).
 func (f *ChunkFetch) arrive(from, to int64) {
-	f.watch.Arrive()
 	t, d := f.table, &f.demand
 	t.mu.Lock()
-	defer t.mu.Unlock()
+	isRepeat := d.from <= from && from < d.to
 	if d.to == 0 {
 		d.from = from
 	} else if from < d.to && d.from < to {
@@ -152,6 +151,8 @@ func (f *ChunkFetch) arrive(from, to int64) {
 		t.herds.Add(f.version, t.now())
 	}
 	d.from, d.to = min(d.from, from), max(d.to, to)
+	t.mu.Unlock()
+	f.watch.Join(isRepeat)
 }
 
 // skip records that the bytes [from, to) were not written to the disk.

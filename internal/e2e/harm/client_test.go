@@ -136,7 +136,7 @@ func (c *client) call(one *call) {
 		}
 		began := c.store.now()
 		time.Sleep(hop)
-		status, ok := c.attempt(one)
+		status, ok := c.send(one)
 		if ok {
 			return
 		}
@@ -156,10 +156,18 @@ func (c *client) receive(one *call, since time.Duration) {
 	one.pieces, one.waits = append(one.pieces, c.store.now()), append(one.waits, c.store.now()-since)
 }
 
+// send makes one attempt in the way of the client's team.
+func (c *client) send(one *call) (status int, ok bool) {
+	if c.team.hedgesAfter > 0 {
+		return c.hedgedAttempt(one)
+	}
+	return c.attempt(c.t.Context(), one)
+}
+
 // attempt sends one request, and reports whether it has succeeded.
-func (c *client) attempt(one *call) (status int, ok bool) {
+func (c *client) attempt(ctx context.Context, one *call) (status int, ok bool) {
 	op := &one.operation
-	ctx, cancel := context.WithCancel(c.t.Context())
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	res, err := c.transport.RoundTrip(c.request(ctx, op))
 	if err != nil {

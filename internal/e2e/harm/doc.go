@@ -2,8 +2,8 @@
 // (worlds_test.go, faults_test.go) and a kind of client (teams_test.go), with one node or three. A second team always
 // reads steadily in a folder of its own.
 //
-// The package has only tests. A few fixed worlds are part of every test run (fixed_test.go), and `make test-harm` runs
-// generated ones.
+// The package has only tests. A few fixed worlds are part of every test run (fixed_test.go, and
+// stragglers_test.go with clients that hedge). `make test-harm` runs generated ones too.
 //
 // # The two ways
 //

@@ -40,8 +40,11 @@ type character struct {
 	workers  int
 	collapse collapse
 
-	oneIn100 fate // what happens to one request in a hundred
+	oneIn100   fate    // what happens to one request in a hundred
+	stragglers float64 // the share of the requests that take stragglerTime
 }
+
+const stragglerTime = 2 * time.Second
 
 // scope selects the requests that a store may refuse. The zero value selects all.
 type scope struct {
@@ -251,6 +254,9 @@ func (s *weakStore) admit(r *http.Request) (q *request, takes time.Duration) {
 		q.answered = math.MaxInt64
 	}
 	q.atOnce = s.open
+	if float64(chance>>32) < s.stragglers*(1<<32) {
+		return q, stragglerTime
+	}
 	if s.isUneven {
 		return q, s.takes * time.Duration(95+chance/100%1811) / 1000
 	}

@@ -19,6 +19,8 @@ type team struct {
 	// pace is the least time between the starts of a client's calls, and between the MiBs that it reads. It bounds the
 	// processor time of a world whose responses are fast.
 	pace time.Duration
+	// hedgesAfter is the time after which a client sends a late request a second time; 0 for never.
+	hedgesAfter time.Duration
 
 	user string // its access key at the store, if it has one of its own
 	// warms makes the nodes prewarm the team's objects, with as many requests at once as it has clients. Only the
