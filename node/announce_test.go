@@ -62,8 +62,11 @@ func TestListIsAnnouncedFirst(t *testing.T) {
 		clients.Wait()
 
 		n.expectList(t, listOf(""), "k1", object.Hit)
-		if _, _, err := n.readDocument(t.Context(), listOf("nothing"), nil); err != nil || len(held.got) > 0 {
-			t.Errorf("a shared, cached or empty list was announced: %v", err)
+		if _, _, err := n.readDocument(t.Context(), listOf("nothing"), nil); err != nil || len(held.got) != 1 {
+			t.Fatalf("%d further lists were announced, want the empty one and no shared or cached one: %v", len(held.got), err)
+		}
+		if l := next(); len(l.Entries) > 0 || l.Page == (object.PageID{}) {
+			t.Errorf("got %+v, want only the ID of the empty page", l)
 		}
 	})
 }

@@ -27,6 +27,8 @@ type Bucket struct {
 	Retry Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
 	Parallel int
+	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
+	IsSparse bool
 	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
 	TagHeaders []string
 	// StaleWithoutLease lets the node serve stored objects while it has no lease from the cluster's leader. The node
@@ -103,7 +105,7 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes,
 		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
 	}
-	own.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes}
+	own.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes, IsSparse: b.IsSparse}
 	if before == nil || before.Retry != b.Retry {
 		own.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
 	} else {

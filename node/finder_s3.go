@@ -214,12 +214,13 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 // replica, and S3's response has the headers of the current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
-	if err != nil || from == to || !canConfirmWithGet(fd.validity.BucketOfRead(ctx, req.Key), req, info) {
+	b := fd.validity.BucketOfRead(ctx, req.Key)
+	if err != nil || from == to || !canConfirmWithGet(b, req, info) {
 		return
 	}
 	part := flight.Part{
 		Key: req.Key, Pin: info.Pin(), Floor: fd.validity.PurgeMark(req.Key, info),
-		From: from, To: object.ExtentEnd(from, to),
+		From: from, To: object.ExtentEnd(from, to), Exact: b.S3.IsSparse,
 	}
 	gap := fd.flights.HeldEnd(req.Key, part.Pin, part.Floor, from, part.To)
 	isWholeGet := req.Range.Kind == object.Whole && gap == 0 && !fd.entries.HasSomeChunk(req.Key, info)

@@ -42,6 +42,7 @@ type Peers interface {
 type Announcer interface {
 	// Announce makes every other node call ApplyListing with l, after converting l.Sent to that node's clock. Announce
 	// returns when all nodes have applied the listing, or after a short wait. It does not modify the listing.
+	// A listing without entries and without a scope only serves statistics, so Announce may delay or drop it.
 	Announce(ctx context.Context, l *object.Listing)
 }
 

@@ -56,7 +56,8 @@ type Bucket struct {
 	OnWrite     OnWrite
 	WarmWrites  []WarmWrite
 	Prefetch    bool
-	Passthrough int // 0: none; 1: lists; 2: all requests
+	FillChunks  bool // the third miss in a chunk fetches all of it
+	Passthrough int  // 0: none; 1: lists; 2: all requests
 
 	Hooks  Hooks
 	Events bool // clients may follow the changes
@@ -187,6 +188,8 @@ func (b *Bucket) check(s *section) {
 	b.warnDirectoryName(s)
 	b.warnSpecialSigning(s)
 	b.warnExclusive(s)
+	b.warnLongLists(s)
+	b.warnUnprefetched(s)
 	if b.Auth.S3.Enabled {
 		b.checkS3Access(s)
 		return
@@ -233,12 +236,14 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 			"S3's headers with up to 1,024 cache tags, separated by commas or spaces. `[]` turns tags off"),
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
 			"Honour [Cache-Control in requests](http.md#cache-control-in-requests)"),
-		key("lists", b.listsLifetime(), "5s",
-			"TTL of [listings](../guide/freshness.md#cached-lists). More than `5m` needs `profile: exclusive`"),
+		key("lists", duration(&b.Lists, 0, 0, longestLists), "5s",
+			"TTL of [listings](../guide/freshness.md#cached-lists). `check` warns above `5m`, with `exclusive` above `1h`"),
 		key("on_write", onWrite(&b.OnWrite), "lazy",
 			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB"),
 		key("prefetch", boolean(&b.Prefetch, false), "true",
 			"[Fetch ahead](../features/prefetch.md) of sequential readers"),
+		key("fill_chunks", boolean(&b.FillChunks, true), "false",
+			"Fetch all of a MiB at its third miss. Turn it off for [sparse rows](../guide/freshness.md#settings-by-workload)"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
 			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+

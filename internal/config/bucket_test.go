@@ -214,8 +214,8 @@ func TestBadBucketsAreRefused(t *testing.T) {
 			`1:36: buckets[0].path_prefix: the bucket "*" is selected by the names of S3's buckets: leave this key out`,
 		},
 		{
-			`buckets: [{name: b, s3: {bucket: o}, cache: {lists: 301s}}]`,
-			`1:53: buckets[0].cache.lists: 301s is out of range: want 0s to 5m`,
+			`buckets: [{name: b, s3: {bucket: o}, cache: {lists: 25h}}]`,
+			`1:53: buckets[0].cache.lists: 25h is out of range: want 0s to 24h`,
 		},
 		{
 			`buckets: [{name: b, s3: {bucket: o}, cache: {tag_header: [a, "b c"]}}]`,

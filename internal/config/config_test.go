@@ -146,6 +146,7 @@ buckets:
       lists: 5s
       on_write: true
       prefetch: true
+      fill_chunks: false
       warm_writes: [{match: "*.orc", max_size: 1GiB, tail: 1MiB}]
       identity: products-1
       stale_without_lease: true
@@ -277,8 +278,9 @@ func TestEveryKeyArrives(t *testing.T) {
 			},
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", AnonymousVersions: true,
-				Reserves: []Reserve{{"m/*", 1 << 30, 2 * time.Hour}},
-				S3CORS:   true, Freshness: freshness, TagHeaders: []string{},
+				FillChunks: true,
+				Reserves:   []Reserve{{"m/*", 1 << 30, 2 * time.Hour}},
+				S3CORS:     true, Freshness: freshness, TagHeaders: []string{},
 				Events: true, GraphQL: GraphQL{Enabled: true, MaxCost: 50, MaxAnswer: 1 << 20},
 				Hooks: Hooks{
 					Request: []RequestHook{

@@ -23,8 +23,9 @@ const (
 	exclusiveLists    = time.Hour
 )
 
-// longestSharedLists limits cache.lists in a bucket that may have other writers.
-const longestSharedLists = 5 * time.Minute
+// A cache.lists above longSharedLists gets a warning in a bucket that may have other writers. None may be above
+// longestLists.
+const longSharedLists, longestLists = 5 * time.Minute, 24 * time.Hour
 
 // tableFileLifetime is how long the lakehouse profile keeps table files fresh.
 const tableFileLifetime = 24 * time.Hour
@@ -67,14 +68,27 @@ func (b *Bucket) applyProfile(*section) {
 	}
 }
 
-// listsLifetime is the value of cache.lists. A long one would hide the objects of other writers.
-func (b *Bucket) listsLifetime() value {
-	return durationOf(&b.Lists, 0, 0, exclusiveLists, func(v scalar) (time.Duration, string) {
-		if b.Profile == exclusiveProfile {
-			return v.duration(0, exclusiveLists)
-		}
-		return v.duration(0, longestSharedLists)
-	})
+// warnLongLists warns of lists that are cached for so long that acting on one is dangerous.
+func (b *Bucket) warnLongLists(s *section) {
+	usual := longSharedLists
+	if b.Profile == exclusiveProfile {
+		usual = exclusiveLists
+	}
+	if b.Lists > usual {
+		s.doc.warn(s.keyAt("cache"), "%s: cache.lists is above %.0f minutes. A cached list misses what other writers and "+
+			"lifecycle rules have changed at S3, so no tool should commit, back up or delete by these lists",
+			s.name(), usual.Minutes())
+	}
+}
+
+// warnUnprefetched warns if the lakehouse profile leaves objects without the lifetime that prefetching needs.
+func (b *Bucket) warnUnprefetched(s *section) {
+	hasOwnRules := len(RuleSet{Profile: b.Profile, Base: b.Freshness, Rules: b.Rules}.Own()) > 0
+	if b.Profile == lakehouseProfile && b.Prefetch && !hasOwnRules && b.Freshness.Lifetime(&object.Info{}).Fresh == 0 {
+		s.doc.warn(s.keyAt("cache"), "%s: with cache.profile: lakehouse, cache.prefetch covers only the files of tables. "+
+			"Other objects, such as Zarr chunks, are revalidated for each read and never prefetched. If they do not "+
+			"change, give them a lifetime in cache.rules", s.name())
+	}
 }
 
 // warnExclusive warns if no write can go through the bucket, although its profile expects all to.
@@ -166,6 +180,9 @@ func (b *Bucket) addRules(patterns []string, f Freshness) {
 		}
 	}
 }
+
+// IsImmutable reports whether the bucket has the profile immutable.
+func (b *Bucket) IsImmutable() bool { return b.Profile == immutableProfile }
 
 // IsStrict reports whether the bucket has the profile strict.
 func (b *Bucket) IsStrict() bool { return b.Profile == strictProfile }

@@ -234,12 +234,21 @@ func TestExclusiveProfile(t *testing.T) {
 	}
 }
 
-func TestExclusiveProfileIsChecked(t *testing.T) {
+func TestRiskySettingsOfProfilesGetWarnings(t *testing.T) {
 	for keys, want := range map[string]string{
 		writes + "cache: {profile: exclusive, lists: 1h}": "",
-		writes + "cache: {profile: exclusive, lists: 2h}": "1h",
-		writes + "cache: {lists: 6m}":                     "want 0s to 5m",
-		"cache: {profile: exclusive}":                     "writes: true",
+		writes + "cache: {profile: exclusive, lists: 2h}": "cache.lists is above 60 minutes",
+		writes + "cache: {lists: 6m}":                     "cache.lists is above 5 minutes",
+		"cache: {lists: 5m}":                              "",
+		"cache: {profile: immutable, lists: 24h}":         "or delete by these lists",
+		"cache: {profile: lakehouse}":                     "",
+		"cache: {profile: lakehouse, prefetch: true}":     "never prefetched",
+		"cache: {profile: immutable, prefetch: true}":     "",
+
+		"cache: {profile: lakehouse, prefetch: true, freshness: {default: 1h}}":                               "",
+		"cache: {profile: lakehouse, prefetch: true, rules: [{match: '*.zarr/*', freshness: {default: 1h}}]}": "",
+
+		"cache: {profile: exclusive}": "writes: true",
 
 		"auth: {enabled: true, s3: {enabled: true}}, cache: {profile: exclusive}": "accepts none: say writes: true",
 	} {

@@ -98,7 +98,7 @@ func (h *Hedge) keys() keys {
 	}
 	return keys{
 		key("enabled", enabled, "true",
-			"Duplicate a request whose headers are late. A `hedge` section implies `true`"),
+			"Duplicate a request whose headers are late, or whose small body pauses. A `hedge` section implies `true`"),
 		key("quantile", share(&h.Quantile, 0.95), "0.99",
 			"A request is duplicated once it is slower than this share of the last 128"),
 		key("max_extra", share(&h.MaxExtra, 0.05), "0.02",

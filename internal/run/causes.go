@@ -35,6 +35,10 @@ func newExplainer(live *current, purges *purges, f *forecast.Forecast, owners *r
 			b := live.config().Bucket(bucket)
 			return b != nil && hasOwnWrites(b)
 		},
+		IsImmutable: func(bucket string) bool {
+			b := live.config().Bucket(bucket)
+			return b != nil && b.IsImmutable()
+		},
 	})
 }
 
@@ -64,7 +68,7 @@ func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 	}
 	return advice.Settings{
 		HasWrites: hasOwnWrites(b), IsExclusive: b.WritePolicy().IsExclusive, IsStrict: b.IsStrict(),
-		HasProfile: b.Profile != "", CachesUploads: b.OnWrite != config.OnWriteOff,
+		IsImmutable: b.IsImmutable(), HasProfile: b.Profile != "", CachesUploads: b.OnWrite != config.OnWriteOff,
 		FollowsClients: b.ClientCacheControl, AsksForPermissions: b.Auth.S3.Enabled,
 		Lists: b.Lists, Freshness: b.Freshness, Rules: ruleSetOf(b).Own(), OwnKeys: cfg.OwnLifetimes(b),
 		MemoryForLists: memoryForLists(cfg.Cache.MemoryBytes, t.causes.ListShortage()),
@@ -84,6 +88,9 @@ func (r listReceiver) ApplyListing(l *object.Listing) {
 	r.prefetching.listed(l)
 	r.Node.ApplyListing(l)
 }
+
+// ListedEmpty implements listings.Node.
+func (r listReceiver) ListedEmpty(page object.PageID) { r.causes.Listed(&object.Listing{Page: page}) }
 
 // s3Counter counts one bucket's use of S3 in the ledger and the metrics. Safe for concurrent use.
 type s3Counter struct {
@@ -154,7 +161,7 @@ func (c *s3Counter) exclusiveOnly(bucket, name string, u *s3client.Usage) float6
 	switch {
 	case (isMissing || u.Cause == object.CauseNoLifetime) && ruleSetOf(b).IsPointer(name):
 		return u.Avoidable
-	case (isMissing || isList) && hasOwnWrites(b):
+	case (isMissing || isList && !b.IsImmutable()) && hasOwnWrites(b):
 		return u.Avoidable - causes.AvoidableIfShared(u.Avoidable)
 	}
 	return 0

@@ -323,7 +323,7 @@ func (b *Body) missingFrom(offset int64) missing {
 	p := &b.part
 	return missing{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: offset, to: p.To, sequential: b.sequential,
-		exact: p.Exact, kind: b.kind,
+		exact: p.Exact || p.S3.IsSparse, kind: b.kind,
 	}
 }
 

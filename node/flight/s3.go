@@ -30,6 +30,8 @@ type S3 struct {
 	Context context.Context
 	// FormerBytes counts the bytes that came from an object's former owner instead of from S3.
 	FormerBytes *metrics.Counter
+	// IsSparse limits fetches to the blocks that their readers need, as Part.Exact does. Read-ahead goes on.
+	IsSparse bool
 
 	watch *Watch // times and hedges the requests of a shared fetch; nil if the requests serve a single reader
 }

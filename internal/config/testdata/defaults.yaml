@@ -157,6 +157,7 @@ buckets:
       lists: 0s
       on_write: false
       prefetch: false
+      fill_chunks: true
     writes: false
     passthrough: none
     s3_cors: false

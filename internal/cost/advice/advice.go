@@ -46,6 +46,7 @@ type Input struct {
 type Settings struct {
 	HasWrites, IsExclusive bool
 	HasProfile, IsStrict   bool
+	IsImmutable            bool
 	CachesUploads          bool // cache.on_write
 	FollowsClients         bool // cache.client_cache_control
 	AsksForPermissions     bool // auth.s3

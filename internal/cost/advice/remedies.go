@@ -155,11 +155,15 @@ func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 				"Do not set it if a tool looks for a table's next commit by its name, as Delta Lake does.",
 		}, f.NotFound < savings.AdvisedShared
 	case object.CauseRepeatedList:
+		lifetime, value, age := savings.AdvisedShared, "5m", "five minutes"
+		if s.IsImmutable {
+			lifetime, value, age = savings.AdvisedArchiveLists, "1h", "an hour"
+		}
 		return remedy{
-			setting: "cache.lists", action: "Set buckets[].cache.lists: 5m",
-			givesUp: "Unless a purge or an event of S3 reports a change, lists may be five minutes old. " +
+			setting: "cache.lists", action: "Set buckets[].cache.lists: " + value,
+			givesUp: "Unless a purge or an event of S3 reports a change, lists may be " + age + " old. " +
 				"Do not set it if a tool commits or deletes by what it lists.",
-		}, s.Lists < savings.AdvisedShared && !s.AsksForPermissions
+		}, s.Lists < lifetime && !s.AsksForPermissions
 	case object.CauseMaxAge, object.CauseNoCache:
 		return remedy{
 			setting: "cache.freshness.override.fresh", givesUp: dayLate,

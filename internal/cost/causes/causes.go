@@ -30,6 +30,8 @@ type Options struct {
 	Simulated func(key object.Key, pin object.Pin, offset, length int64) forecast.Presence
 	// HasWrites reports whether a bucket accepts writes.
 	HasWrites func(bucket string) bool
+	// IsImmutable reports whether a bucket has the profile immutable.
+	IsImmutable func(bucket string) bool
 	// ListBytes returns how many bytes of compressed lists the nodes can cache together.
 	ListBytes func() int64
 	Now       func() time.Time

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/cost/savings"
 	"rookery/internal/object"
 )
 
@@ -78,11 +79,14 @@ func (e *Explainer) explainQuery(r *object.Reply) (object.Cause, float64) {
 	case !fits, !e.o.Purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, last.index):
 		return object.CauseRepeatedList, 0
 	}
-	return object.CauseRepeatedList, avoidable(time.Duration(now.at-last.at), e.advisedForNames(q.Key.Bucket))
+	lifetime := e.advisedForNames(q.Key.Bucket)
+	if e.o.IsImmutable(q.Key.Bucket) {
+		lifetime = savings.AdvisedArchiveLists
+	}
+	return object.CauseRepeatedList, avoidable(time.Duration(now.at-last.at), lifetime)
 }
 
-// Listed records a list that S3 has sent to another node, because a cached page would have served this node too. Nodes
-// do not announce most pages without objects, so such a page is a repetition only on the same node.
+// Listed records a list that S3 has sent to another node, because a cached page would have served this node too.
 func (e *Explainer) Listed(l *object.Listing) {
 	if l.Page != (object.PageID{}) {
 		e.sight(e.sightingOf(l.Page), l.Entries)

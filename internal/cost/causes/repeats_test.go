@@ -18,9 +18,22 @@ func (noPurges) WasPurged(object.Key) bool                             { return 
 func newExplainer() *Explainer {
 	return New(Options{
 		Purges: noPurges{}, HasWrites: func(string) bool { return false },
-		ListBytes: func() int64 { return 1 << 30 },
-		Now:       func() time.Time { return time.Unix(1e9, 0) },
+		IsImmutable: func(bucket string) bool { return bucket == "archive" },
+		ListBytes:   func() int64 { return 1 << 30 },
+		Now:         func() time.Time { return time.Unix(1e9, 0) },
 	})
+}
+
+func TestOnlyAnImmutableBucketWouldSaveAListThatRepeatsAfterAQuarterOfAnHour(t *testing.T) {
+	for bucket, want := range map[string]float64{"archive": 0.75, "other": 0} {
+		e := newExplainer()
+		list := &object.Reply{Query: &object.Query{Key: object.Key{Bucket: bucket}}, Document: &object.Document{}}
+		e.Explain(list)
+		e.o.Now = func() time.Time { return time.Unix(1e9, 0).Add(15 * time.Minute) }
+		if cause, got := e.Explain(list); cause != object.CauseRepeatedList || got != want {
+			t.Errorf("%s: cause %v is %v avoidable, want a repeated list and %v", bucket, cause, got, want)
+		}
+	}
 }
 
 func TestListRepeatsOnlyTheLastPageOfTheSameRequest(t *testing.T) {

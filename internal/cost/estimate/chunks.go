@@ -40,10 +40,10 @@ func (b blockSet) bytes(length int64) int64 {
 
 // plan returns the blocks of the next GET for a reader. Some of the needed blocks must be missing. all has the
 // blocks of the chunk.
-func (e *entry) plan(needed, all blockSet) blockSet {
+func (e *entry) plan(needed, all blockSet, isSparse bool) blockSet {
 	start := bits.TrailingZeros16(uint16(needed &^ e.blocks))
 	first, end, limit := start, start+1, bits.Len16(uint16(needed))
-	if e.fetches+1 >= denseMisses {
+	if !isSparse && e.fetches+1 >= denseMisses {
 		limit = bits.Len16(uint16(all))
 		for at := first - 1; at >= 0 && first-at <= maxRefetch+1; at-- {
 			if !e.blocks.has(at) {
@@ -133,7 +133,7 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 	for needed&^e.blocks != 0 {
 		blocks := all
 		if isCold || !isSmall(q.size) {
-			blocks = e.plan(needed, all)
+			blocks = e.plan(needed, all, q.policy.isSparse)
 		}
 		c.used.bytes += float64(p.weight * blocks.bytes(length))
 		e.blocks, e.fetches = e.blocks|blocks, e.fetches+1

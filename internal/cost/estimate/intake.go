@@ -143,7 +143,7 @@ func (in *intake) applyPolicy(r *record, q *logs.Request) {
 	index, ok := in.indexes[f]
 	if !ok {
 		index = uint16(len(in.policies))
-		in.indexes[f], in.policies = index, append(in.policies, policyOf(f, b.Lists))
+		in.indexes[f], in.policies = index, append(in.policies, policyOf(f, b))
 	}
 	r.policy = index
 	isUncached := f.Unstored || f.MaxSize > 0 && max(r.size, r.to) > f.MaxSize

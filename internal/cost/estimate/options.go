@@ -26,6 +26,7 @@ type Bucket struct {
 	Freshness object.Freshness
 	Rules     object.FreshnessRules
 	Lists     time.Duration // how long lists are cached
+	IsSparse  bool          // cache.fill_chunks is false
 }
 
 // SetLifetime makes all objects fresh for that long.
@@ -77,11 +78,12 @@ type Options struct {
 type policy struct {
 	fresh, notFound, lists int64
 	onHead                 object.OnHead
+	isSparse               bool
 }
 
-func policyOf(f *object.Freshness, lists time.Duration) policy {
+func policyOf(f *object.Freshness, b *Bucket) policy {
 	life := f.Lifetime(&object.Info{})
-	p := policy{life.Fresh.Milliseconds(), f.NotFound.Milliseconds(), lists.Milliseconds(), f.OnHead}
+	p := policy{life.Fresh.Milliseconds(), f.NotFound.Milliseconds(), b.Lists.Milliseconds(), f.OnHead, b.IsSparse}
 	if life.Immutable {
 		p.onHead = object.ConfirmNever
 	}

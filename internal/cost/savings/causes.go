@@ -55,6 +55,8 @@ const (
 	// AdvisedExclusive and AdvisedShared are for 404s and lists, with and without that profile.
 	AdvisedExclusive = time.Hour
 	AdvisedShared    = 5 * time.Minute
+	// AdvisedArchiveLists is for the lists of a bucket with the immutable profile.
+	AdvisedArchiveLists = time.Hour
 )
 
 // Each cause has these figures, from firstCause on.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/peer"
 	"rookery/internal/peer/listings"
 	"rookery/internal/peer/mesh"
@@ -46,10 +47,15 @@ func (p *process) openNode() error {
 		Hit: p.node.OpenHit, Fingerprint: ring.Fingerprint(), CouncilID: p.councilID, Member: func(string) bool { return true },
 		StallTimeout: 90 * time.Second, BufferBytes: 4 * mib, ClearBodies: p.world.plan.isClear, Metrics: p.metrics,
 	}).Close)
-	lists.Handle(between.Mux(), p.node)
+	lists.Handle(between.Mux(), listReceiver{p.node})
 	p.serveMesh(between)
 	return nil
 }
+
+// listReceiver implements listings.Node. The simulation has no advice on savings, and so no use for empty pages.
+type listReceiver struct{ *node.Node }
+
+func (listReceiver) ListedEmpty(object.PageID) {}
 
 func (p *process) openClients(identity *peer.Identity, between *mesh.Mesh) (*peer.Client, *listings.Client) {
 	objects := peer.NewClient(peer.ClientOptions{

@@ -60,6 +60,10 @@ type message struct {
 // Announce implements node.Announcer. It waits for 250 ms at most. Messages that are not delivered
 // by then may still arrive later.
 func (c *Client) Announce(ctx context.Context, l *object.Listing) {
+	if len(l.Entries) == 0 && l.Scope == nil {
+		c.addEmpty(l.Page)
+		return
+	}
 	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
 	m.unscoped, m.body = len(m.body), appendScope(m.body, l.Scope)
 	m.header = encodePageID(l.Page)

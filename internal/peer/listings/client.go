@@ -58,8 +58,10 @@ type Client struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	mu    sync.Mutex
-	peers map[Member]*peer
+	mu          sync.Mutex
+	peers       map[Member]*peer
+	empty       []byte // the next batch of pages without objects
+	awaitsEmpty bool   // a goroutine waits to send that batch
 }
 
 // peer is the state of the requests to one member.

@@ -16,6 +16,7 @@ const (
 	entriesPath = "/lists/entries" // receives the time of a list request, and the encoded listing
 	scopedPath  = "/lists/scoped"  // like entriesPath, but the listing ends with its Listing.Scope
 	digestPath  = "/lists/digest"  // like entriesPath, but receives only the digest of the listing
+	emptyPath   = "/lists/empty"   // receives the IDs of pages without objects
 	pagePath    = "/lists/page"    // receives a list query, and responds with a page's metadata and text
 )
 
@@ -28,6 +29,7 @@ var errUnknownDigest = errors.New("the node has no page with this digest")
 // Node is the local node, to which the handlers pass the requests of other nodes. Safe for concurrent use.
 type Node interface {
 	ApplyListing(l *object.Listing)
+	ListedEmpty(page object.PageID)
 	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
@@ -41,6 +43,7 @@ func (c *Client) Handle(mux *http.ServeMux, n Node) {
 	mux.HandleFunc("POST "+digestPath, func(w http.ResponseWriter, r *http.Request) {
 		reportError(w, c.applyDigest(n, r))
 	})
+	mux.HandleFunc("POST "+emptyPath, func(w http.ResponseWriter, r *http.Request) { reportError(w, applyEmpty(n, r)) })
 	mux.HandleFunc("POST "+pagePath, func(w http.ResponseWriter, r *http.Request) {
 		reportError(w, servePage(n, w, r))
 	})

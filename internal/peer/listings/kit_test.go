@@ -32,6 +32,7 @@ type testNode struct {
 	requests int
 	paths    []string // of the requests
 	applied  []*object.Listing
+	empty    []object.PageID
 	client   *Client // serves its requests
 }
 
@@ -39,6 +40,12 @@ func (n *testNode) ApplyListing(l *object.Listing) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.applied = append(n.applied, l)
+}
+
+func (n *testNode) ListedEmpty(page object.PageID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.empty = append(n.empty, page)
 }
 
 func (n *testNode) OpenOwnList(_ context.Context, q object.Query, onlyIfCached bool) (*object.Result, error) {
