@@ -42,11 +42,11 @@ test-clients: env = ROOKERY_CLIENTS=$(PROGRAM) ROOKERY_CLIENTS_TOOLS=$(TOOLS)
 test-clients: flags = -parallel 2
 
 SUITES += test-data-tools
-test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu while their files change
+test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd and OpenTofu while their files change
 test-data-tools: tools = minio
-test-data-tools: setup = .ci/data-tools && .tools/data-tools/bin/ruff check --no-cache $(suite)/testdata && \
+test-data-tools: setup = .ci/data-tools && chdb=$$(.ci/chdb) && .tools/data-tools/bin/ruff check --no-cache $(suite)/testdata && \
 	.tools/data-tools/bin/ruff format --no-cache --diff $(suite)/testdata
-test-data-tools: env = ROOKERY_DATA_TOOLS=$(PROGRAM) ROOKERY_DATA_TOOLS_DIR=$(TOOLS)
+test-data-tools: env = ROOKERY_DATA_TOOLS=$(PROGRAM) ROOKERY_DATA_TOOLS_DIR=$(TOOLS) ROOKERY_CHDB=$$chdb
 test-data-tools: suite = ./internal/e2e/datatools
 test-data-tools: flags = -parallel 3
 

@@ -1,6 +1,6 @@
 // Package datatools checks what data tools read after their files have changed. The tools are DuckDB, PyArrow,
-// Polars, deltalake, PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu. Their requests go round robin to three
-// nodes in front of MinIO.
+// Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd and OpenTofu. Their requests go round robin to
+// three nodes in front of MinIO.
 //
 // The package has only tests. `make test-data-tools` runs them. Otherwise they are skipped.
 //
@@ -13,6 +13,9 @@
 // chunks nor sends a HEAD. Only in this case may a compare-and-swap with If-Match lose one attempt. OpenTofu must also
 // see each new holder of its lock, and must not create a resource twice where its state is current.
 //
-// .ci/data-tools installs the tools into .tools, and they download nothing. DuckDB runs with allow_unsigned_extensions,
+// Lance and ClickHouse also run a job on larger data: once straight, and twice through the nodes. The results must be
+// equal, and a proxy counts the requests and bytes at MinIO. docs/guide/freshness.md quotes these bills.
+//
+// .ci/data-tools and .ci/chdb install the tools, and they download nothing. DuckDB runs with allow_unsigned_extensions,
 // because conda-forge's build of httpfs has no signature.
 package datatools

@@ -24,13 +24,20 @@ type tool struct {
 	mayMix bool
 }
 
+// These tools also have a job whose bill is counted.
+var (
+	lance      = tool{name: "lance", environment: "data-tools-lance", layouts: []string{"table"}}
+	clickHouse = tool{name: "clickhouse", environment: mainEnvironment, layouts: []string{"file", "folder"}}
+)
+
 var tools = []tool{
 	{name: "duckdb", environment: mainEnvironment, layouts: []string{"file", "folder", "csv"}},
 	{name: "deltalake", environment: mainEnvironment, layouts: []string{"table"}},
 	{name: "pyarrow", environment: mainEnvironment, layouts: []string{"file", "folder"}},
 	{name: "polars", environment: mainEnvironment, layouts: []string{"file", "folder"}},
 	{name: "pyiceberg", environment: "data-tools-iceberg", layouts: []string{"table"}},
-	{name: "lance", environment: "data-tools-lance", layouts: []string{"table"}},
+	lance,
+	clickHouse,
 	{name: "zarr", environment: mainEnvironment, layouts: []string{"table"}, mayMix: true},
 	{name: "s3fs", environment: mainEnvironment, layouts: []string{"file"}},
 	{name: "s5cmd", environment: mainEnvironment, layouts: []string{"file", "folder"}},
@@ -56,6 +63,14 @@ func TestDataTools(t *testing.T) {
 			w.testTool(t, tool)
 		})
 	}
+	t.Run("lance-random-rows", func(t *testing.T) {
+		t.Parallel()
+		w.testRandomRows(t)
+	})
+	t.Run("clickhouse-scan", func(t *testing.T) {
+		t.Parallel()
+		w.testScan(t)
+	})
 	t.Run("opentofu", func(t *testing.T) {
 		t.Parallel()
 		w.testOpenTofu(t)

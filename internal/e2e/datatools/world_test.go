@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,26 +50,34 @@ func (s setup) mayBeOld() bool { return s.unseen && s.bucket == defaultBucket }
 
 // world is MinIO, and three nodes in front of it.
 type world struct {
-	tools string // the directory of MinIO and of the conda environments
-	s3    string // MinIO's URL
-	nodes []*nodes.Process
+	tools      string // the directory of MinIO and of the conda environments
+	s3         string // MinIO's URL
+	meter      *meter
+	nodes      []*nodes.Process
+	node, chdb string // the paths of Node.js, and of its module with ClickHouse
 }
 
 // newWorld starts the processes, which end with the test.
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	program, tools := testkit.Env(t, "ROOKERY_DATA_TOOLS", "test-data-tools"), testkit.Env(t, "ROOKERY_DATA_TOOLS_DIR", "test-data-tools")
-	w := &world{tools: tools}
+	node, err := exec.LookPath("node")
+	testkit.Must(t, err)
+	w := &world{tools: tools, node: node, chdb: testkit.Env(t, "ROOKERY_CHDB", "test-data-tools")}
 	w.s3 = "http://" + stores.Start(t, stores.Options{Program: stores.MinIO, Tools: tools, AccessKey: accessKey, SecretKey: secretKey})
+	w.meter = startMeter(t, strings.TrimPrefix(w.s3, "http://"))
 	w.nodes = nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048,
-		Buckets: w.addBucket(t, defaultBucket, "") + w.addBucket(t, lakehouseBucket, "profile: lakehouse"),
+		Buckets: w.addBucket(t, defaultBucket, w.s3, "") + w.addBucket(t, lakehouseBucket, w.s3, "profile: lakehouse") +
+			w.addBucket(t, archiveBucket, w.meter.url, "profile: lakehouse") +
+			w.addBucket(t, sparseBucket, w.meter.url, "profile: lakehouse, fill_chunks: false") +
+			w.addBucket(t, warehouseBucket, w.meter.url, "profile: immutable"),
 	})
 	return w
 }
 
 // addBucket creates a bucket as soon as MinIO is ready, and returns its configuration for the nodes.
-func (w *world) addBucket(t *testing.T, name, cache string) string {
+func (w *world) addBucket(t *testing.T, name, endpoint, cache string) string {
 	t.Helper()
 	_, err := client(w.s3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}, func(o *s3.Options) { o.RetryMaxAttempts = 20 })
 	testkit.Must(t, err)
@@ -78,7 +87,7 @@ func (w *world) addBucket(t *testing.T, name, cache string) string {
     cache: {%[2]s}
     s3: {bucket: %[1]s, region: %[3]s, endpoint: %[4]q, access_key: %[5]s, secret_key: %[6]s}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[5]s, secret_key: %[6]s, actions: [read, list, write, delete]}]}}
-`, name, cache, region, w.s3, accessKey, secretKey)
+`, name, cache, region, endpoint, accessKey, secretKey)
 }
 
 func client(endpoint string) *s3.Client {
@@ -132,7 +141,7 @@ func (w *world) command(ctx context.Context, home, environment, program string, 
 	cmd.Dir = home
 	cmd.Env = []string{
 		"HOME=" + home, "TMPDIR=" + home, "PATH=" + bin, "PYTHONDONTWRITEBYTECODE=1",
-		"CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
+		"CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true", "NODE=" + w.node, "CHDB=" + w.chdb,
 		"AWS_REGION=" + region, "AWS_ACCESS_KEY_ID=" + accessKey, "AWS_SECRET_ACCESS_KEY=" + secretKey,
 	}
 	return cmd

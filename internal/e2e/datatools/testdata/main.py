@@ -1,8 +1,11 @@
-"""Usage: main.py TOOL prepare|read. Reads a JSON list of cases, and prints a result for each.
+"""Usage: main.py TOOL prepare|read|write-large|job. Reads a JSON list of cases, and prints a result for each.
 
 The module use_TOOL has two functions:
     write(case, change) makes a change at case.writer: "create", "append", "overwrite" or "recreate".
     read(case, endpoint, partly) returns a digest of the data, or of a part of it.
+A tool whose bill is counted has two more:
+    write_large(case) writes the data of its job at case.writer.
+    run_job(case, endpoint) returns a digest of what the job has read.
 """
 
 import importlib
@@ -36,9 +39,18 @@ def read(tool: ModuleType, case: Case) -> dict[str, str]:
     return {"cluster": got, "s3": tool.read(case, case.s3, False)}
 
 
+def write_large(tool: ModuleType, case: Case) -> dict[str, str]:
+    tool.write_large(case)
+    return {}
+
+
+def job(tool: ModuleType, case: Case) -> dict[str, str]:
+    return {"cluster": tool.run_job(case, case.cluster)}
+
+
 def main() -> None:
     tool = importlib.import_module(f"use_{sys.argv[1]}")
-    phase = {"prepare": prepare, "read": read}[sys.argv[2]]
+    phase = {"prepare": prepare, "read": read, "write-large": write_large, "job": job}[sys.argv[2]]
     print(json.dumps([phase(tool, Case(**case)) for case in json.load(sys.stdin)]))
 
 
