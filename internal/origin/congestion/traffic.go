@@ -97,8 +97,10 @@ func (k *Ticket) End(outcome Outcome) Response {
 	} else if outcome == Refused && !r.IsRepeat {
 		t.refusedAt = now
 	}
-	if outcome == Refused && k.class == Write {
-		t.turns.writeRefusedAt = now
+	if outcome == Refused {
+		if t.turns.unrefused = 0; k.class == Write {
+			t.turns.writeRefusedAt = now
+		}
 	}
 	t.tendTurns()
 	return r

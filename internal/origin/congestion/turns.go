@@ -10,6 +10,9 @@ import (
 // from firstPause up to longestPause until the store serves a request.
 const firstPause, longestPause = 25 * time.Millisecond, 200 * time.Millisecond
 
+// After surelyBack turns without a refusal the store has recovered, and each success pays for two.
+const surelyBack = 8
+
 // turns is the queue of the refused reads. Traffic.mu guards it.
 type turns struct {
 	waiting []*waiter // the longest wait first
@@ -19,6 +22,7 @@ type turns struct {
 	writeRefusedAt time.Time
 	wasLeft        bool // the last turn was left to writers
 	given          int  // counts the turns
+	unrefused      int  // counts those since the last refusal
 }
 
 type waiter struct {
@@ -84,6 +88,9 @@ func (q *turns) pay() {
 	if q.pause, q.wasLeft = 0, !q.wasLeft && time.Since(q.writeRefusedAt) < time.Second; !q.wasLeft {
 		q.next()
 	}
+	if q.unrefused > surelyBack {
+		q.next()
+	}
 }
 
 // next gives a turn to a waiting read, if there is one. Of three turns, one goes to the longest wait and two to
@@ -93,6 +100,7 @@ func (q *turns) next() {
 		return
 	}
 	at := 0
+	q.unrefused++
 	if q.given++; q.given%3 != 1 {
 		at = slices.Index(q.waiting, slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.refusals - b.refusals }))
 	}

@@ -97,6 +97,28 @@ func TestTwoTurnsOfThreeGoToTheFewestRefusals(t *testing.T) {
 	})
 }
 
+func TestSuccessesPayDoubleOnlyWhileNothingIsRefused(t *testing.T) {
+	for refusalEvery, want := range map[int]int{1: 20, surelyBack: 20, 100: 32} {
+		inQueue(t, func(t *testing.T, q *queue) {
+			q.Begin(Get)
+			ctx, leave := context.WithCancel(t.Context())
+			defer leave()
+			for read := range 50 {
+				q.wait(ctx, read, true)
+			}
+			for i := range 20 {
+				if i%refusalEvery == 0 {
+					q.Begin(Get).End(Refused)
+				}
+				q.succeed(Get)
+			}
+			if got := len(q.ends); got != want {
+				t.Errorf("with a refusal for %d successes, 20 successes pay for %d turns, want %d", refusalEvery, got, want)
+			}
+		})
+	}
+}
+
 func TestRefusedWritersGetEverySecondTurnForASecond(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
 		q.Begin(Get)
