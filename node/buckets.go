@@ -105,7 +105,9 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes,
 		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
 	}
-	own.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes, IsSparse: b.IsSparse}
+	own.S3 = &flight.S3{
+		Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes, IsSparse: b.IsSparse,
+	}
 	if before == nil || before.Retry != b.Retry {
 		own.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
 	} else {

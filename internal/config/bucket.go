@@ -237,13 +237,15 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
 			"Honour [Cache-Control in requests](http.md#cache-control-in-requests)"),
 		key("lists", duration(&b.Lists, 0, 0, longestLists), "5s",
-			"TTL of [listings](../guide/freshness.md#cached-lists). `check` warns above `5m`, with `exclusive` above `1h`"),
+			"TTL of [listings](../guide/freshness.md#cached-lists). "+
+				"`check` warns above `5m`, with `exclusive` above `1h`"),
 		key("on_write", onWrite(&b.OnWrite), "lazy",
 			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB"),
 		key("prefetch", boolean(&b.Prefetch, false), "true",
 			"[Fetch ahead](../features/prefetch.md) of sequential readers"),
 		key("fill_chunks", boolean(&b.FillChunks, true), "false",
-			"Fetch all of a MiB at its third miss. Turn it off for [sparse rows](../guide/freshness.md#settings-by-workload)"),
+			"Fetch all of a MiB at its third miss. "+
+				"Turn it off for [sparse rows](../guide/freshness.md#settings-by-workload)"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
 			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+

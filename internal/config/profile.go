@@ -75,9 +75,9 @@ func (b *Bucket) warnLongLists(s *section) {
 		usual = exclusiveLists
 	}
 	if b.Lists > usual {
-		s.doc.warn(s.keyAt("cache"), "%s: cache.lists is above %.0f minutes. A cached list misses what other writers and "+
-			"lifecycle rules have changed at S3, so no tool should commit, back up or delete by these lists",
-			s.name(), usual.Minutes())
+		s.doc.warn(s.keyAt("cache"), "%s: cache.lists is above %.0f minutes. A cached list misses what other "+
+			"writers and lifecycle rules have changed at S3, so no tool should commit, back up or delete by these "+
+			"lists", s.name(), usual.Minutes())
 	}
 }
 
@@ -85,9 +85,9 @@ func (b *Bucket) warnLongLists(s *section) {
 func (b *Bucket) warnUnprefetched(s *section) {
 	hasOwnRules := len(RuleSet{Profile: b.Profile, Base: b.Freshness, Rules: b.Rules}.Own()) > 0
 	if b.Profile == lakehouseProfile && b.Prefetch && !hasOwnRules && b.Freshness.Lifetime(&object.Info{}).Fresh == 0 {
-		s.doc.warn(s.keyAt("cache"), "%s: with cache.profile: lakehouse, cache.prefetch covers only the files of tables. "+
-			"Other objects, such as Zarr chunks, are revalidated for each read and never prefetched. If they do not "+
-			"change, give them a lifetime in cache.rules", s.name())
+		s.doc.warn(s.keyAt("cache"), "%s: with cache.profile: lakehouse, cache.prefetch covers only the files of "+
+			"tables. Other objects, such as Zarr chunks, are revalidated for each read and never prefetched. If they "+
+			"do not change, give them a lifetime in cache.rules", s.name())
 	}
 }
 

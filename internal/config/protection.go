@@ -52,7 +52,8 @@ func (r *Retry) keys() keys {
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"Total attempts after a 5xx or no response. "+
 				"[Retries](s3-failures.md) are limited to a fifth of the bucket's requests, plus ten"),
-		key("max_refused_attempts", integer(&r.MaxRefusedAttempts, 12, 12).as("", "`12`, or `max_attempts` if that is set"),
+		key("max_refused_attempts",
+			integer(&r.MaxRefusedAttempts, 12, 12).as("", "`12`, or `max_attempts` if that is set"),
 			"6", "Total attempts up to which a [throttled read](s3-failures.md#when-s3-throttles) waits for its turn"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"Longest random wait before the first retry; it then doubles. "+

@@ -88,7 +88,8 @@ func (o *S3) keys() keys {
 				"grows. Twenty times as many requests may wait; further ones get 503"),
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
-			"true", "The pool borrows slots up to [its full size](origins.md#the-default-pool), and does not bound writes"),
+			"true",
+			"The pool borrows slots up to [its full size](origins.md#the-default-pool), and does not bound writes"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)

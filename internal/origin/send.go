@@ -39,7 +39,8 @@ func (m *replica) observe(ctx context.Context, name string, r congestion.Respons
 	of := rulesOf(object.PriorityOf(ctx).Kind())
 	if r.Outcome == congestion.Accepted {
 		m.refusals.serve(name)
-	} else if r.Outcome == congestion.Refused {
+	}
+	if r.Outcome == congestion.Refused {
 		m.count.slowed.Inc()
 		key := m.refusals.refuse(name, time.Now())
 		if wait := object.WaitOf(ctx); wait != nil {

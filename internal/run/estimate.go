@@ -17,7 +17,9 @@ func EstimateOptions(cfg *config.Config) estimate.Options {
 		Buckets:     map[string]*estimate.Bucket{object.Every: {Freshness: cfg.Cache.Freshness}},
 	}
 	for _, b := range cfg.Buckets {
-		o.Buckets[b.Name] = &estimate.Bucket{Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists, IsSparse: !b.FillChunks}
+		o.Buckets[b.Name] = &estimate.Bucket{
+			Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists, IsSparse: !b.FillChunks,
+		}
 		o.HasReserves = o.HasReserves || len(b.Reserves) > 0
 	}
 	for _, b := range cfg.Buckets { // S3's logs have the names at S3

@@ -37,7 +37,8 @@ func (w *Writer) purgeWritten(
 // claimsCanCover reports whether an entry's claims can stand in for its purge in every bucket that shows its objects,
 // and whose readers rely on purges.
 func (w *Writer) claimsCanCover(e *entry) bool {
-	return !hasScope(e.orders, func(s purge.Scope) bool { return w.readersRelyOnScope(s) && !w.claimsReach(e, s.Bucket) })
+	isUncovered := func(s purge.Scope) bool { return w.readersRelyOnScope(s) && !w.claimsReach(e, s.Bucket) }
+	return !hasScope(e.orders, isUncovered)
 }
 
 // claimsReach reports whether an entry's claims end a bucket's former state. They do not if the bucket is not

@@ -34,8 +34,8 @@ func (w *Watch) expectSmall(bytes int64, hedger object.Hedger) {
 	}
 }
 
-// Join is like Arrive. isRepeat is true if the new reader wants the same bytes as an earlier one. If such a reader comes
-// late, it is probably a client's own second request, which would have used another connection straight at S3.
+// Join is like Arrive. isRepeat is true if the new reader wants the same bytes as an earlier one. If such a reader
+// comes late, it is probably a client's own second request, which would have used another connection straight at S3.
 func (w *Watch) Join(isRepeat bool) {
 	w.mu.Lock()
 	if _, took, allowed := w.progress(); isRepeat && w.stop != nil && allowed > 0 && took >= allowed/2 {

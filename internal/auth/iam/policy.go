@@ -37,7 +37,8 @@ func (p *Policy) Text() string { return p.text }
 func (p *Policy) CheckConditions() error {
 	for _, s := range p.statements {
 		if s.isDeny && len(s.conditions) > 0 && s.withoutLists != 0 {
-			return fmt.Errorf("a Deny of %s cannot have a Condition, whose keys only lists have", s.withoutLists.first())
+			return fmt.Errorf("a Deny of %s cannot have a Condition, whose keys only lists have",
+				s.withoutLists.first())
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (t *Traffic) tendTurns() {
 }
 
 // pay gives the turn for a success. The client of a refused write tries again by itself, and would find every free
-// place at the store taken by a waiting read. So every second turn is left to writers for a second after such a refusal.
+// place at the store taken by a waiting read. So for a second after such a refusal, writers get every second turn.
 func (q *turns) pay() {
 	if q.pause, q.wasLeft = 0, !q.wasLeft && time.Since(q.writeRefusedAt) < time.Second; !q.wasLeft {
 		q.next()
@@ -102,7 +102,8 @@ func (q *turns) next() {
 	at := 0
 	q.unrefused++
 	if q.given++; q.given%3 != 1 {
-		at = slices.Index(q.waiting, slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.refusals - b.refusals }))
+		fewest := slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.refusals - b.refusals })
+		at = slices.Index(q.waiting, fewest)
 	}
 	q.waiting[at].turn <- true
 	q.waiting = slices.Delete(q.waiting, at, at+1)

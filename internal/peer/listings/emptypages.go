@@ -68,7 +68,8 @@ func (c *Client) sendEmpty() {
 func applyEmpty(n Node, r *http.Request) error {
 	batch, err := readBody(r.Body, r.ContentLength)
 	for ; len(batch) >= pageIDBytes; batch = batch[pageIDBytes:] {
-		n.ListedEmpty(object.PageID{Request: binary.BigEndian.Uint64(batch), Content: binary.BigEndian.Uint64(batch[8:])})
+		request, content := binary.BigEndian.Uint64(batch), binary.BigEndian.Uint64(batch[8:])
+		n.ListedEmpty(object.PageID{Request: request, Content: content})
 	}
 	return err
 }

@@ -56,18 +56,22 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 		*s = stream{from: r.From, to: r.To, read: r.length(), isCold: isCold}
 		return
 	}
-	// The reader need not come back to the footer and the indexes before it.
-	whole, before := r.Size-r.Size/20, s.read
 	s.to, s.read, s.isCold = max(s.to, r.To), s.read+r.length(), s.isCold || isCold
-	if t.hasFooter && r.Size > 2*leastPart && before < whole && s.read >= whole {
-		p.folderOf(r.Path.folder()).scans.add(r.Client, p.now)
-	}
+	p.countScan(t, r)
 	if !s.isCold || r.Size <= 2*leastPart || !p.mayGuess(r.Path.key(), r.Size) {
 		return
 	}
 	p.follow(r.Path)
 	if s.to-s.from >= leastPart {
 		p.guessParts(t, r)
+	}
+}
+
+// countScan records the read with which a reader has got all of a large file, apart from its footer and indexes.
+func (p *planner) countScan(t *trail, r *report) {
+	whole, read := r.Size-r.Size/20, t.stream.read
+	if t.hasFooter && r.Size > 2*leastPart && read-r.length() < whole && read >= whole {
+		p.folderOf(r.Path.folder()).scans.add(r.Client, p.now)
 	}
 }
 

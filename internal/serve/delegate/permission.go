@@ -61,7 +61,7 @@ func (p *permission) show(res *object.Result) {
 	res.Prepared = nil // other clients share it
 }
 
-// contradicts reports whether S3 has shown other metadata for the bytes of a cached info, as after a new lifecycle rule.
+// contradicts reports whether S3 has shown other metadata for a cached info's bytes, as after a new lifecycle rule.
 func (p *permission) contradicts(cached *object.Info) bool {
 	return p.shown != nil && p.covers(cached) && !slices.Equal(p.metadataOf(p.shown), p.metadataOf(cached))
 }

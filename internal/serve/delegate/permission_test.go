@@ -194,7 +194,7 @@ func TestAHitAsksForAByteOnlyIfItsHeaderMayBePersonal(t *testing.T) {
 		},
 		"the same metadata in a HEAD": {
 			prepare: func(w world) {
-				w.s3.Header = append(w.cached.Header, object.Field{Name: "X-Ratelimit-Remaining", Value: "7"})
+				w.s3.Header = append(slices.Clone(w.cached.Header), object.Field{Name: "X-Ratelimit-Remaining", Value: "7"})
 				w.Do("HEAD", w.s3.Presign(alice, "HEAD", "/acme/k"), "Host", "s3.test")
 			},
 			conditions: []string{`"1"`}, colour: "cached",

@@ -65,8 +65,7 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 		firstByte = object.Range{}
 	}
 	isGet, hasOwnRange := q.write.Method == http.MethodGet, isPart || q.signs("Range")
-	mayCompare := stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match")
-	if !isGet || !mayCompare || !hasOwnRange && p.needsOwnHeader(stored) {
+	if !isGet || !p.mayCompare(stored) || !hasOwnRange && p.needsOwnHeader(stored) {
 		answer, err := p.ask(ctx, q.forS3(), firstByte)
 		if err == nil && stored != nil && p.allowed.contradicts(stored) {
 			p.personal.add(p.exchange.Key())
@@ -74,17 +73,28 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 		return answer, err
 	}
 	answer, err := p.askIfOther(ctx, stored.ETag, firstByte)
-	switch {
-	case err != nil || hasOwnRange || answer.Status != http.StatusNotModified:
+	if err != nil || hasOwnRange || answer.Status != http.StatusNotModified || p.trusts304(answer, stored) {
 		return answer, err
+	}
+	return p.ask(ctx, q.forS3(), firstByte)
+}
+
+// mayCompare reports whether the request can get a condition on the ETag of a cached info, which may be nil.
+func (p *permit) mayCompare(stored *object.Info) bool {
+	return stored != nil && stored.ETag != "" && !isOfKMS(stored) && !p.request.signs("If-None-Match")
+}
+
+// trusts304 reports whether a 304 shows that the cached header is current. If not, later GETs ask for their own header.
+func (p *permit) trusts304(answer *object.Permission, stored *object.Info) bool {
+	switch {
 	case answer.LastModified.IsZero() && !stored.LastModified.IsZero():
 		p.personal.addAll() // this store's 304s cannot show new metadata
 	case !confirms(answer, stored), answer.VersionID != "" && answer.VersionID != stored.Get("X-Amz-Version-Id"):
 		p.personal.add(p.exchange.Key()) // the same bytes have been stored again, perhaps with other metadata
 	default:
-		return answer, nil
+		return true
 	}
-	return p.ask(ctx, q.forS3(), firstByte)
+	return false
 }
 
 // needsOwnHeader reports whether a 304 cannot stand for a GET's header. A replica's date cannot be compared with that

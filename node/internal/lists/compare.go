@@ -32,7 +32,7 @@ type pendingList struct {
 
 // Announce implements node.Node.Announce.
 func (l *Cache) Announce(list *object.Listing) {
-	if len(list.Entries) == 0 && list.Scope == nil { // there is nothing to compare, but other nodes count repeated pages
+	if len(list.Entries) == 0 && list.Scope == nil { // nothing to compare, but other nodes count repeated pages
 		if l.o.Announcer != nil && list.Page != (object.PageID{}) {
 			l.o.Announcer.Announce(l.Tasks.Context, list)
 		}
