@@ -64,8 +64,8 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 	if isEmpty := stored != nil && stored.Size == 0; isEmpty || isPart {
 		firstByte = object.Range{}
 	}
-	isGet, hasOwnRange := q.write.Method == http.MethodGet, isPart || q.signs("Range")
-	if !isGet || !p.mayCompare(stored) || !hasOwnRange && p.needsOwnHeader(stored) {
+	hasOwnRange := isPart || q.signs("Range")
+	if !p.mayCompare(stored) || !hasOwnRange && p.needsOwnHeader(stored) {
 		answer, err := p.ask(ctx, q.forS3(), firstByte)
 		if err == nil && stored != nil && p.allowed.contradicts(stored) {
 			p.personal.add(p.exchange.Key())
@@ -81,7 +81,8 @@ func (p *permit) verify(ctx context.Context, stored *object.Info) (*object.Permi
 
 // mayCompare reports whether the request can get a condition on the ETag of a cached info, which may be nil.
 func (p *permit) mayCompare(stored *object.Info) bool {
-	return stored != nil && stored.ETag != "" && !isOfKMS(stored) && !p.request.signs("If-None-Match")
+	isGet := p.request.write.Method == http.MethodGet
+	return isGet && stored != nil && stored.ETag != "" && !isOfKMS(stored) && !p.request.signs("If-None-Match")
 }
 
 // trusts304 reports whether a 304 shows that the cached header is current. If not, later GETs ask for their own header.
