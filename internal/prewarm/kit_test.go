@@ -11,6 +11,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/prewarm"
 	"rookery/ring"
@@ -37,7 +38,7 @@ func (f *fakeNode) Open(ctx context.Context, req *object.ReadRequest) (*object.R
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	time.Sleep(f.takes)
+	_ = pause.For(ctx, f.takes) // a canceled read may end early
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.reads = append(f.reads, time.Now())

@@ -37,7 +37,7 @@ func TestRetryAfter(t *testing.T) {
 	c.read(owner, hit)
 	answered := time.Now()
 	testkit.Until(t, "S3's last success is too old to excuse its refusals", func() bool {
-		return time.Since(answered) > time.Second
+		return time.Since(answered) > 2*time.Second
 	})
 	c.S3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
 	for n := range 5 {

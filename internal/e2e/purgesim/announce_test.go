@@ -20,6 +20,9 @@ const (
 
 // Announce implements node.Announcer. Late messages are still delivered.
 func (p *peers) Announce(ctx context.Context, l *object.Listing) {
+	if len(l.Entries) == 0 && l.Scope == nil { // it only serves statistics
+		return
+	}
 	w := p.world
 	page := w.memoryS3.takeUnsent(l)
 	if page == nil {
