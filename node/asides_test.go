@@ -3,10 +3,12 @@ package node_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node"
 )
@@ -178,27 +180,81 @@ func TestOnlyLongRangesOfOtherNodesWaitForTheInfo(t *testing.T) {
 	}
 }
 
-// The first range's response is of the old version, and arrives after that of the second range.
-func TestColdRangesDoNotBringBackAnOlderVersion(t *testing.T) {
+// lateResponse is a connection whose response comes long after those of the others.
+var lateResponse = connection{delay: 10 * roundTrip}
+
+func TestColdRangesDoNotWaitForTheFirstResponse(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		state := leasedState(100)
-		n, s3 := startTimedNode(t, func(o *node.Options) {
-			o.Purges, o.Purge = state, func(_ context.Context, order purge.Order, _ time.Duration) error {
-				applyPurge(state, false, order.Scopes...)
-				return nil
-			}
-		})
-		s3.serve(connection{}, connection{delay: 10 * roundTrip})
-		n.startRead(t, readOf("k", 0, 1000), s3.put("k", "1", 32*mib))
+		n, s3 := startTimedNode(t)
+		s3.serve(connection{}, lateResponse)
+		o := s3.put("k", "1", 32*mib)
+		first := n.startRead(t, readOf("k", 0, 1000), o)
 		synctest.Wait()
-		now := s3.put("k", "2", 32*mib)
-		n.read(t, readOf("k", 8*mib, 8*mib+1000), now)
-		elapse(time.Minute)
-		n.read(t, readOf("k", 0, 1000), now)
+		for from := int64(8 * mib); from < o.Size; from += 8 * mib {
+			if took := n.startRead(t, readOf("k", from, from+1000), o)(); took != roundTrip {
+				t.Errorf("the range at %d took %v, want %v", from, took, roundTrip)
+			}
+		}
+		first()
+		n.read(t, readOf("k", 8*mib, 8*mib+1000), o)
+		s3.expectRequests(t, 0, 4)
 	})
 }
 
-// The second range reaches S3 first, and gets the version that the first range finds replaced.
+// startPurgingNode starts a node that applies its own purges, and counts them.
+func startPurgingNode(t *testing.T) (n *testNode, s3 *timedS3, purges *atomic.Int32) {
+	state, purges := leasedState(100), new(atomic.Int32)
+	n, s3 = startTimedNode(t, func(o *node.Options) {
+		o.Purges, o.Purge = state, func(_ context.Context, order purge.Order, _ time.Duration) error {
+			purges.Add(1)
+			applyPurge(state, false, order.Scopes...)
+			return nil
+		}
+	})
+	return n, s3, purges
+}
+
+// The first read's response is of the old version, and arrives after that of the second range.
+func TestColdRangesDoNotBringBackAnOlderVersion(t *testing.T) {
+	for name, first := range map[string]*object.ReadRequest{"range": readOf("k", 0, 1000), "suffix": suffixOf("k", 1000)} {
+		runInBubble(t, name, func(t *testing.T) {
+			n, s3, purges := startPurgingNode(t)
+			s3.serve(connection{}, lateResponse)
+			now := s3.put("k", "2", 32*mib)
+			s3.put("k", "1", 32*mib)
+			wait := n.startRead(t, first, now)
+			synctest.Wait()
+			s3.put("k", "2", 32*mib)
+			n.read(t, readOf("k", 8*mib, 8*mib+1000), now)
+			n.read(t, first, now) // joins the first read's fetch
+			wait()
+			n.read(t, first, now)
+			if got := purges.Load(); got != 0 {
+				t.Errorf("got %d purges, want none: nobody has seen the old version", got)
+			}
+		})
+	}
+}
+
+// The second range reaches S3 first. Its reader may be another node, which keeps a copy of the replaced version.
+func TestReplacedVersionOfAColdRangeIsPurged(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		n, s3, purges := startPurgingNode(t)
+		s3.serve(connection{}, connection{queued: 10 * roundTrip})
+		now := s3.put("k", "2", 32*mib)
+		first := n.startRead(t, readOf("k", 0, 1000), now)
+		synctest.Wait()
+		n.read(t, readOf("k", 8*mib, 8*mib+1000), s3.put("k", "1", 32*mib))
+		s3.put("k", "2", 32*mib)
+		first()
+		n.read(t, readOf("k", 8*mib, 8*mib+1000), now)
+		if got := purges.Load(); got != 1 {
+			t.Errorf("got %d purges, want 1", got)
+		}
+	})
+}
+
+// The second range reaches S3 first, but its response, which is of the replaced version, arrives last.
 func TestOlderResponseOfAColdRangeCausesNoPurge(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		n, s3 := startTimedNode(t, func(o *node.Options) {
@@ -207,7 +263,7 @@ func TestOlderResponseOfAColdRangeCausesNoPurge(t *testing.T) {
 				return nil
 			}
 		})
-		s3.serve(connection{}, connection{queued: 10 * roundTrip})
+		s3.serve(connection{}, connection{queued: 5 * roundTrip}, lateResponse)
 		now := s3.put("k", "2", 32*mib)
 		first := n.startRead(t, readOf("k", 0, 1000), now)
 		synctest.Wait()

@@ -45,7 +45,11 @@ type infoFetch struct {
 	purgeIndex object.PurgeIndex // this node's position in the purge log before the last request to S3
 	refs       int               // the reference count: one for each reader, and one for the fetch's goroutine
 	hasAside   bool
-	isLatest   bool // true for the key's newest fetch: new readers join it, or queue a new fetch behind it
+	// shown is the version that asides have returned before this fetch had a response. It is nil if they have not, and
+	// it no longer changes once hasResponse is true.
+	shown       *object.Info
+	hasResponse bool
+	isLatest    bool // true for the key's newest fetch: new readers join it, or queue a new fetch behind it
 	// handOver is set while this node is handing the GET's bytes to the node that owns their extent. The channel is
 	// closed and the field is reset to nil when readers need no longer wait for that transfer.
 	handOver chan struct{}

@@ -26,6 +26,9 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 		if err == nil {
 			return a
 		}
+		if errors.Is(err, errContradicted) || validity.IsAbsent(err) && f.compareWithShown(nil) != nil {
+			continue
+		}
 		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
 			return r.giveUp(f, key, flight.AsOrigin(err))
 		}
@@ -51,6 +54,9 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 		return f.bucket.Origin.Head(ctx, key, "")
 	})
 	if err != nil {
+		return answer{}, err
+	}
+	if err := f.compareWithShown(info); err != nil {
 		return answer{}, err
 	}
 	if !info.Strong() {
@@ -105,6 +111,10 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 // useGet builds the info fetch's answer from a GET's response. A chunk fetch takes over reading the body. That chunk
 // fetch stops at the end of the extent in which it begins, because another node may own the next extent.
 func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answer, err error) {
+	if err := f.compareWithShown(get.Info); err != nil {
+		get.Close()
+		return answer{}, err
+	}
 	r.endReplaced(f, key, get.Info, nil)
 	get.Info = r.keepAfterPurge(f, key, get.Info)
 	info := get.Info

@@ -89,26 +89,9 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	r.replaced.await(r.Tasks.Context, key.Hash())
 }
 
-// awaitMain makes an aside (a parallel GET for a range; see maxAsides) wait for the key's main info fetch, and reports
-// whether the aside has waited. Without the wait, the main fetch could store an older version after the aside's reader
-// has seen a newer version. The aside does not wait if its response shows the stored version, or is not cacheable. The
-// parameter now is the info in the aside's response, or nil for a 404.
-func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) bool {
-	if f.beside == nil {
-		return false
-	}
-	if now != nil && !r.validity.Lifetime(key, now).Keep {
-		return false
-	}
-	if stored, ok := r.Store.Info(key); ok && now != nil && stored.Version == now.Version {
-		return false
-	}
-	<-f.beside.done
-	return true
-}
-
 // cachedInfo returns the key's info from the first of these sources that has it: the store, the external cache's record
-// that the fetch holds, or this node's copies of other nodes' objects. It returns nil if none has the info.
+// that the fetch holds, the fetch's asides, or this node's copies of other nodes' objects. It returns nil if none has
+// the info.
 func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	if info, ok := r.entries.CurrentInfo(key, f.absentAt); ok {
 		stored := info // copied here, so that the heap allocation happens only if an info was found
@@ -116,6 +99,9 @@ func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	}
 	if f.record != nil && r.validity.IsTrusted(key, &f.record.Info) {
 		return &f.record.Info
+	}
+	if f.shown != nil {
+		return f.shown
 	}
 	return r.copies.AnyInfo(key)
 }

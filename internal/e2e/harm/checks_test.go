@@ -14,7 +14,6 @@ const (
 	wastedShare   = 0.05
 	leastRate     = 0.9
 	leastWarmRate = 0.8
-	rateNoise     = 0.03
 )
 
 // comparison has both runs of a world, and the harm that the checks have found in that of the nodes.
@@ -108,7 +107,7 @@ func (c *comparison) checkRate(team int, who string, phase span, least float64) 
 		least = displacedRate
 	}
 	edges := 2 / phase.length().Seconds() // a call at each end
-	if got*(1+rateNoise) < least*other-edges {
+	if got < least*other-edges {
 		c.harm("rate", "%s have %.1f successes a second between %v and %v, want %.1f times the straight %.1f",
 			who, got, phase.from, phase.to, least, other)
 	}

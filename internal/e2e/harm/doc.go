@@ -38,7 +38,7 @@
 //
 //   - A count of failures may exceed the straight one by three standard deviations of their difference, plus five
 //     failures or one in 500.
-//   - A rate may lack two calls, one at each end of its time, and 3 %, by which the runs of one seed differ.
+//   - A rate may lack two calls, one at each end of its time.
 //   - At a store with random faults, errors and latency are compared for the calls that both runs have made.
 //   - Each node may give up five more requests: while all requests are slow, it hedges one as a test.
 //
