@@ -26,7 +26,7 @@ func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) boo
 		if !r.validity.Lifetime(key, now).Keep || isStored && stored.Version == now.Version {
 			return false
 		}
-		if r.cachedInfo(f, key) == nil && f.beside.acceptShown(now) {
+		if r.cachedInfo(f, key) == nil && f.beside.acceptShown(now, f) {
 			return false
 		}
 	}
@@ -36,17 +36,16 @@ func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) boo
 
 // acceptShown records that an aside returns info to its reader. It returns false if the main fetch f cannot compare its
 // own response with that version. A fetch that revalidates cannot, because it may get a 304.
-func (f *infoFetch) acceptShown(info *object.Info) bool {
+func (f *infoFetch) acceptShown(info *object.Info, aside *infoFetch) bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	awaitsS3 := f.isLatest && f.state == asking && !f.hasResponse && !f.isNewer()
-	if !awaitsS3 || !info.Strong() {
+	isOtherVersion := f.shown != nil && f.shown.Version != info.Version
+	if !awaitsS3 || !info.Strong() || isOtherVersion || len(f.shownParts) == maxAsides {
 		return false
 	}
-	if f.shown == nil {
-		f.shown = info
-	}
-	return f.shown.Version == info.Version
+	f.shown, f.shownParts = info, append(f.shownParts, aside.part)
+	return true
 }
 
 // compareWithShown returns errContradicted if the fetch's first response differs from the version that its asides have

@@ -195,8 +195,8 @@ func TestColdRangesDoNotWaitForTheFirstResponse(t *testing.T) {
 				t.Errorf("the range at %d took %v, want %v", from, took, roundTrip)
 			}
 		}
+		n.read(t, readOf("k", 8*mib, 8*mib+1000), o) // these bytes are not fetched again
 		first()
-		n.read(t, readOf("k", 8*mib, 8*mib+1000), o)
 		s3.expectRequests(t, 0, 4)
 	})
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"rookery/internal/object"
@@ -48,6 +49,7 @@ type infoFetch struct {
 	// shown is the version that asides have returned before this fetch had a response. It is nil if they have not, and
 	// it no longer changes once hasResponse is true.
 	shown       *object.Info
+	shownParts  []object.Range // the ranges of these asides, which must not be fetched again
 	hasResponse bool
 	isLatest    bool // true for the key's newest fetch: new readers join it, or queue a new fetch behind it
 	// handOver is set while this node is handing the GET's bytes to the node that owns their extent. The channel is
@@ -164,18 +166,23 @@ func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside 
 	return nil, isAside
 }
 
-// gets reports whether the GET of this fetch, or the GET of an earlier fetch that this fetch waits for, may overlap the
-// range r. The object's size is unknown, so a suffix range is assumed not to overlap other kinds of range. The caller
-// holds infoFetches.mu.
+// gets reports whether the range r may overlap the GET of this fetch, that of an earlier fetch that this fetch waits
+// for, or that of an aside that has not waited for it. The caller holds infoFetches.mu.
 func (f *infoFetch) gets(r object.Range) bool {
-	switch own := f.part; {
-	case r.Kind == object.Whole:
+	if r.Kind == object.Whole {
 		return false
-	case f.isGet && r.First < object.ExtentBytes, own.Kind == object.Suffix && r.Kind == object.Suffix,
-		own.Kind == object.FromTo && r.Kind == object.FromTo && own.First <= r.Last && r.First <= own.Last:
+	}
+	// The object's size is unknown, so a suffix range is assumed not to overlap other kinds of range.
+	overlaps := func(own object.Range) bool {
+		if own.Kind == object.FromTo && r.Kind == object.FromTo {
+			return own.First <= r.Last && r.First <= own.Last
+		}
+		return own.Kind == object.Suffix && r.Kind == object.Suffix
+	}
+	if f.isGet && r.First < object.ExtentBytes {
 		return true
 	}
-	return f.prev != nil && f.prev.gets(r)
+	return overlaps(f.part) || slices.ContainsFunc(f.shownParts, overlaps) || f.prev != nil && f.prev.gets(r)
 }
 
 // s3 returns the bucket's S3 client with this fetch's flight.Watch attached. The Watch sends a second request if the
