@@ -33,20 +33,21 @@ type Cluster struct {
 	inbox  *inbox
 	roster roster // used only by the run goroutine
 
-	members   atomic.Pointer[[]Member] // sorted; immutable
-	contacts  atomic.Pointer[[]Member] // the members and the forgotten ones, for the joiner; immutable
-	owners    atomic.Uint64            // digest of the members of all rings
-	others    atomic.Bool              // set once another node has been seen
-	alone     atomic.Bool              // set if the join entries name only this node
-	counters  counters
-	conflicts map[string]dispute // used only by the run goroutine
-	flush     chan chan struct{}
-	news      chan struct{} // tells the joiner that this node's metadata has changed; room for one
-	lost      chan struct{} // tells the joiner that a member has failed; room for one
+	members  atomic.Pointer[[]Member] // sorted; immutable
+	contacts atomic.Pointer[[]Member] // the members and the forgotten ones, for the joiner; immutable
+	owners   atomic.Uint64            // digest of the members of all rings
+	others   atomic.Bool              // set once another node has been seen
+	alone    atomic.Bool              // set if the join entries name only this node
+	counters counters
+	disputes atomic.Pointer[map[string]dispute] // by name; immutable
+	flush    chan chan struct{}
+	news     chan struct{} // tells the joiner that this node's metadata has changed; room for one
+	lost     chan struct{} // tells the joiner that a member has failed; room for one
 
 	// announce serializes changes of this node's metadata, so that the last one is also
-	// announced last. It is held while memberlist sends. No read takes it.
-	announce sync.Mutex
+	// announced last. It is held while memberlist sends. No read takes it. It is a channel with room for
+	// one, because a goroutine that waits for a mutex stops the simulated clock of tests, which the holder needs.
+	announce chan struct{}
 	own      atomic.Pointer[meta] // this node's metadata; written under announce
 	address  string               // where this node gossips
 
@@ -74,7 +75,8 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
-	c := &Cluster{opts: o, inbox: newInbox(o.Name), conflicts: map[string]dispute{}}
+	c := &Cluster{opts: o, inbox: newInbox(o.Name), announce: make(chan struct{}, 1)}
+	c.disputes.Store(&map[string]dispute{})
 	c.flush, c.news, c.lost = make(chan chan struct{}), make(chan struct{}, 1), make(chan struct{}, 1)
 	c.closing, c.close = context.WithCancel(context.Background())
 	joining, stopJoin := context.WithCancel(c.closing)
@@ -194,7 +196,7 @@ func (c *Cluster) run() {
 // caller that sees a member gone also sees a ring without it.
 func (c *Cluster) applyNews() {
 	news, conflicts := c.inbox.drain()
-	c.report(conflicts)
+	c.report(conflicts, news)
 	changes := c.roster.apply(news, c.opts.Now())
 	changes = append(changes, c.roster.forget(c.inbox.takeForgotten())...)
 	contacts := append(c.roster.list(), c.roster.forgotten...)

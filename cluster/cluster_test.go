@@ -421,6 +421,15 @@ func TestTwoNodesOfOneNameAreReported(t *testing.T) {
 				passed.Add(int64(returnsWithin))
 				return reports(nodes[0])
 			})
+			names := func(n *testNode) string { return strings.Join(n.NamesUsedTwice(), " ") }
+			w.await("both name it", func() bool { return names(twin) == "rook-1" && names(nodes[0]) == "rook-1" })
+			if err := twin.Close(); err != nil {
+				t.Fatal(err)
+			}
+			w.await("rook-0 no longer names it", func() bool {
+				passed.Add(int64(disputeLasts))
+				return names(nodes[0]) == ""
+			})
 			if got, want := nodes[0].sees("rook-1").GossipAddress, nodes[1].Self().GossipAddress; got != want {
 				t.Errorf("rook-1 is listed at %s, want the first node's address %s", got, want)
 			}

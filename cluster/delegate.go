@@ -93,8 +93,8 @@ func (c *Cluster) SetRefusesWrites(refuses bool) error {
 }
 
 func (c *Cluster) update(edit func(*meta) error) error {
-	c.announce.Lock()
-	defer c.announce.Unlock()
+	c.announce <- struct{}{}
+	defer func() { <-c.announce }()
 	if c.closing.Err() != nil {
 		return ErrClosed
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 )
@@ -61,36 +60,5 @@ func (c *Cluster) logChange(ch change) {
 	}
 	if after.Unfit != before.Unfit && after.Unfit != "" {
 		log.Warn("cluster member is incompatible, no reads to or from it", "member", after.Name, "reason", after.Unfit)
-	}
-}
-
-// returnsWithin is how long a node may be listed at an old address after a crash. If two
-// addresses have the same name for longer, both nodes are alive.
-const returnsWithin = 30 * time.Second
-
-// dispute is a conflict that was noticed before.
-type dispute struct {
-	conflict
-	since  time.Time
-	logged bool
-}
-
-// report logs living nodes with the same name. It logs each conflict once, although memberlist
-// reports it with every message.
-func (c *Cluster) report(conflicts map[string]conflict) {
-	for name, two := range conflicts {
-		now, d := c.opts.Now(), c.conflicts[name]
-		if d.known != two.known || d.other != two.other {
-			d = dispute{conflict: two, since: now}
-		}
-		isNew := !d.logged && (two.alive || now.Sub(d.since) >= returnsWithin)
-		d.logged = d.logged || isNew
-		c.conflicts[name] = d
-		if !isNew {
-			continue
-		}
-		c.counters.conflicts.Inc()
-		c.opts.Log.Error("two nodes have the same name; the second is ignored until the first is gone for 20 s",
-			"name", name, "first", two.known, "second", two.other)
 	}
 }
