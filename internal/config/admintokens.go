@@ -8,11 +8,24 @@ import (
 // AdminToken is a named token that opens a part of the admin API.
 type AdminToken struct {
 	Name      string
-	Token     Secret // "" while TokenFile is missing
+	Token     Secret // "" matches nothing
 	TokenFile string // the file that Token is from; "" for none
+	File      TokenFileState
 	Actions   []string
 	Buckets   []string // nil for all
 }
+
+// TokenFileState says whether the file of an AdminToken has a token.
+type TokenFileState uint8
+
+const (
+	// TokenFileGood means that the file has the token, or that there is no token_file.
+	TokenFileGood TokenFileState = iota
+	// TokenFileMissing means that the file does not exist, which revokes the token.
+	TokenFileMissing
+	// TokenFileUnusable means that the file is empty, cannot be read, or has no valid token. See Admin.KeepTokens.
+	TokenFileUnusable
+)
 
 var adminAction = matching("action", regexp.MustCompile(`^(view|purge|warm)$`).MatchString,
 	"%q: want view, purge or warm")
@@ -22,7 +35,7 @@ func (t *AdminToken) keys() keys {
 	return slices.Concat(keys{
 		key("name", text(&t.Name, keyID, "").must(), "ci",
 			"Name of a [limited token](security.md#tokens-with-limited-rights), for the audit log and purge history"),
-	}, orFileUnless(token, &t.TokenFile, "/secrets/ci-token", t.skipMissingFile), keys{
+	}, orFileWith(token, &t.TokenFile, "/secrets/ci-token", t.readFile), keys{
 		key("actions", texts(&t.Actions, adminAction).must(), "[purge, warm]",
 			"Any of `view`, `purge` and `warm`"),
 		key("buckets", texts(&t.Buckets, plainText).as("", "all"), "[products]",
@@ -30,34 +43,55 @@ func (t *AdminToken) keys() keys {
 	})
 }
 
-// skipMissingFile warns if the token's file is missing. Deleting it revokes the token, and blocks nothing else.
-func (t *AdminToken) skipMissingFile(s *section, key string) bool {
-	isMissing := s.doc.readSecret != nil && s.doc.readSecret(t.TokenFile).isMissing
-	if isMissing {
+// readFile is a secretReader that only warns, so that the file of one team cannot stop a node or a reload.
+func (t *AdminToken) readFile(s *section, key, path string, fill func(secretFile) string) {
+	switch problem := s.fillSecret(path, fill); {
+	case problem == "":
+	case s.doc.readSecret(path).isMissing:
+		t.File = TokenFileMissing
 		s.doc.warn(s.where(key), "%s: %s is missing, so the token matches nothing until the file is there",
-			s.key(key), t.TokenFile)
+			s.key(key), path)
+	default:
+		t.Token, t.File = "", TokenFileUnusable
+		s.doc.warn(s.where(key), "%s: %s: %s. A running node keeps the former token; otherwise it matches nothing",
+			s.key(key), path, problem)
 	}
-	return isMissing
 }
 
-// MissingTokens returns the names of the tokens whose files are missing.
-func (a *Admin) MissingTokens() (names []string) {
+// KeepTokens gives each token whose file is unusable the value that it had before, because a failed update of a file
+// must not lock out its team. Call it before the configuration is in use.
+func (a *Admin) KeepTokens(before *Admin) {
+	for i := range a.Tokens {
+		t := &a.Tokens[i]
+		for _, old := range before.Tokens {
+			isSame := old.Name == t.Name && old.TokenFile == t.TokenFile
+			if isSame && t.File == TokenFileUnusable && !a.hasToken(old.Token) {
+				t.Token = old.Token
+			}
+		}
+	}
+}
+
+// TokensWith returns the names of the tokens whose files are in a state.
+func (a *Admin) TokensWith(state TokenFileState) (names []string) {
 	for _, t := range a.Tokens {
-		if t.Token == "" && t.TokenFile != "" {
+		if t.File == state {
 			names = append(names, t.Name)
 		}
 	}
 	return names
 }
 
+func (a *Admin) hasToken(token Secret) bool {
+	return token == a.Token || slices.ContainsFunc(a.Tokens, func(t AdminToken) bool { return t.Token == token })
+}
+
 func (a *Admin) checkToken(t *AdminToken, s *section) {
 	hasName := func(other AdminToken) bool { return other.Name == t.Name }
-	hasToken := func(other AdminToken) bool { return other.Token == t.Token }
-	isRepeated := t.Token == a.Token || slices.ContainsFunc(a.Tokens, hasToken)
 	switch {
 	case t.Name != "" && slices.ContainsFunc(a.Tokens, hasName):
 		s.fail("name", "%s is given twice", t.Name)
-	case t.Token != "" && isRepeated:
+	case t.Token != "" && a.hasToken(t.Token):
 		s.fail("name", "%s needs a token of its own", t.Name)
 	case s.has("actions") && s.isEmpty("actions"):
 		s.fail("actions", "want at least one of view, purge and warm")

@@ -23,3 +23,23 @@ func TestAdminTokensAreNeverWiderThanWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheSameEntryKeepsItsToken(t *testing.T) {
+	before := Admin{Tokens: []AdminToken{{Name: "ci", Token: "old", TokenFile: "/ci"}}}
+	unusable := AdminToken{Name: "ci", TokenFile: "/ci", File: TokenFileUnusable}
+	for name, c := range map[string]struct {
+		tokens []AdminToken
+		want   Secret
+	}{
+		"the same entry":           {[]AdminToken{unusable}, "old"},
+		"a missing file":           {[]AdminToken{{Name: "ci", TokenFile: "/ci", File: TokenFileMissing}}, ""},
+		"another file":             {[]AdminToken{{Name: "ci", TokenFile: "/new", File: TokenFileUnusable}}, ""},
+		"another name":             {[]AdminToken{{Name: "ops", TokenFile: "/ci", File: TokenFileUnusable}}, ""},
+		"another entry has it now": {[]AdminToken{unusable, {Name: "ops", Token: "old"}}, ""},
+	} {
+		now := Admin{Token: "all", Tokens: c.tokens}
+		if now.KeepTokens(&before); now.Tokens[0].Token != c.want {
+			t.Errorf("%s: got the token %q, want %q", name, string(now.Tokens[0].Token), string(c.want))
+		}
+	}
+}

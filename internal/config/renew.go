@@ -114,7 +114,8 @@ func (c *Config) SecretFiles() SecretFiles {
 }
 
 // WithSecrets returns the same configuration with other contents of its files with secrets. A file that
-// cannot be used keeps its former content, and is an error. It returns c itself if nothing changes.
+// cannot be used keeps its former content, and is an error, unless it is that of a limited token. It returns
+// c itself if nothing changes.
 func (c *Config) WithSecrets(now SecretFiles) (*Config, error) {
 	var errs []error
 	for _, path := range slices.Sorted(maps.Keys(now)) {
@@ -129,6 +130,7 @@ func (c *Config) WithSecrets(now SecretFiles) (*Config, error) {
 			errs = append(errs, err)
 			continue
 		}
+		next.Admin.KeepTokens(&c.Admin)
 		c = next
 	}
 	return c, errors.Join(errs...)

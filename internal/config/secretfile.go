@@ -25,10 +25,15 @@ type secretFile struct {
 
 // orFile adds a second key to a secret: <name>_file, a file that has the secret alone. path is its
 // field. One of the two keys may be given.
-func orFile(k keySpec, path *string, example string) keys { return orFileUnless(k, path, example, nil) }
+func orFile(k keySpec, path *string, example string) keys {
+	return orFileWith(k, path, example, (*section).readSecret)
+}
 
-// orFileUnless is orFile for a secret that may be left unset. That happens if skips returns true for its file.
-func orFileUnless(k keySpec, path *string, example string, skips func(s *section, key string) bool) keys {
+// secretReader reads the file of a key, and reports what is wrong with it. See section.readSecret.
+type secretReader func(s *section, key, path string, fill func(secretFile) (problem string))
+
+// orFileWith is orFile with another way to report a file that cannot be used.
+func orFileWith(k keySpec, path *string, example string, read secretReader) keys {
 	name := k.name + "_file"
 	v := text(path, filePath, "")
 	v.reloadable = k.reloadable
@@ -40,8 +45,8 @@ func orFileUnless(k keySpec, path *string, example string, skips func(s *section
 			s.missing(k.name)
 		case s.has(key) && s.has(k.name):
 			s.fail(key, "give %s or %s, not both", k.name, key)
-		case *path != "" && (skips == nil || !skips(s, key)):
-			s.readSecret(key, *path, func(file secretFile) string {
+		case *path != "":
+			read(s, key, *path, func(file secretFile) string {
 				if file.isDirectory {
 					return "is a directory"
 				}
@@ -57,27 +62,29 @@ func orFileUnless(k keySpec, path *string, example string, skips func(s *section
 	}
 }
 
-// readSecret passes the text of a secret's file to fill, without blanks around it. fill returns what
-// is wrong with it.
+// readSecret is fillSecret for a file that the configuration needs. It reports a problem as an error of the key.
 func (s *section) readSecret(key, path string, fill func(secretFile) (problem string)) {
-	if s.doc.readSecret == nil || s.off {
-		return
-	}
-	read := s.doc.readSecret(path)
-	file := read
-	file.text = strings.TrimSpace(file.text)
-	problem := file.problem
-	switch {
-	case problem != "":
-	case file.text == "" && !file.isDirectory:
-		problem = "is empty"
-	default:
-		problem = fill(file)
-	}
-	if problem != "" {
-		s.doc.unusable[path] = read
+	if problem := s.fillSecret(path, fill); problem != "" {
+		s.doc.unusable[path] = s.doc.readSecret(path)
 		s.fail(key, "%s: %s", path, problem)
 	}
+}
+
+// fillSecret passes the text of a secret's file to fill, without blanks around it. Both return what is wrong with the
+// file, or "".
+func (s *section) fillSecret(path string, fill func(secretFile) (problem string)) (problem string) {
+	if s.doc.readSecret == nil || s.off {
+		return ""
+	}
+	file := s.doc.readSecret(path)
+	file.text = strings.TrimSpace(file.text)
+	switch {
+	case file.problem != "":
+		return file.problem
+	case file.text == "" && !file.isDirectory:
+		return "is empty"
+	}
+	return fill(file)
 }
 
 // readSecretFile reads a file with secrets, as any editor saved it. A directory is read as a file of

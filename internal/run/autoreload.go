@@ -74,5 +74,8 @@ func (r *reloader) useSecrets(ctx context.Context, now config.SecretFiles) (appl
 	r.generations.use(p)
 	changed, _ := config.Compare(before, next)
 	r.log.Info("changed files are in use", "files", "secrets", "changed", changed)
+	if names := next.Admin.TokensWith(config.TokenFileUnusable); len(names) > 0 {
+		r.log.Warn("the files of limited tokens cannot be used, any former tokens stay in use", "tokens", names)
+	}
 	return true, refused
 }

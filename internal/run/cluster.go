@@ -119,6 +119,9 @@ func boundAddress(advertised string, bound net.Addr) string {
 // isIsolated reports whether the node belongs to a cluster that it has not joined.
 func (m *membership) isIsolated() bool { return !m.settings.Alone() && !m.cluster.Joined() }
 
+// namesUsedTwice returns the names that two living nodes have.
+func (m *membership) namesUsedTwice() []string { return m.cluster.NamesUsedTwice() }
+
 // gossipMembers returns the members as gossip lists them.
 func (m *membership) gossipMembers() []cluster.Member { return m.cluster.Members() }
 

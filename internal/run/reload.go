@@ -57,6 +57,10 @@ func newReloader(e env, live *current) *reloader {
 		}
 		return 0
 	})
+	e.metrics.NewGauge("rookery_admin_token_files_unusable", func() float64 {
+		a := &live.config().Admin
+		return float64(len(a.Tokens) - len(a.TokensWith(config.TokenFileGood)))
+	})
 	return r
 }
 
@@ -135,6 +139,7 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	if err = cmp.Or(noted.Check(), err); err != nil {
 		return nil, err
 	}
+	cfg.Admin.KeepTokens(&r.live.config().Admin)
 	changed, fixed := config.Compare(r.live.config(), cfg)
 	if len(fixed) > 0 {
 		return nil, restartError(fixed)

@@ -55,7 +55,7 @@ func newViews(e env, s viewSources) *views {
 	others, state, current := s.membership.mesh, s.purges.state, s.live.withOrigins
 	v.council = &status.Council{
 		Mesh: others, Status: s.purges.council.Status, Founder: founderText(c), Expect: max(c.Expect, 1),
-		Recovers: c.RecoverAfter > 0,
+		Recovers: c.RecoverAfter > 0, Node: e.cfg.Node.Name, NamesUsedTwice: s.membership.namesUsedTwice,
 	}
 	v.health = &status.Health{
 		Node: e.cfg.Node.Name, Version: e.options.Version, Store: s.disk, Purges: state,

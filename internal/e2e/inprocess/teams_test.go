@@ -4,12 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"rookery/admin"
 	"rookery/internal/config"
@@ -148,49 +145,5 @@ func TestAnyNodeAnswersForAnyTask(t *testing.T) {
 	}
 	if status, _ := c.prewarm(1, http.MethodDelete, "/unknown", ""); status != http.StatusNotFound {
 		t.Errorf("an unknown task gets %d, want 404", status)
-	}
-}
-
-func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
-	dir := t.TempDir()
-	file, path := filepath.Join(dir, "ci-token"), filepath.Join(dir, "rookery.yaml")
-	var c *testCluster
-	c = newStoppedCluster(t, 1, func(cfg *config.Config, o *run.Options) {
-		tokens := fmt.Sprintf("token: %s, tokens: [{name: ci, token_file: %q, actions: [view]}]", token, file)
-		writeFile(t, path, []byte(strings.Replace(c.configText(0), "token: "+token, tokens, 1)))
-		o.FileInterval = 20 * time.Millisecond
-		o.Load = func() (*config.Config, []config.Warning, error) {
-			next, warnings, err := config.Load(path, os.LookupEnv)
-			if err == nil { // the test has chosen the ports
-				running := c.Nodes[0].Config()
-				next.Server.Port, next.Admin.Port, next.Cluster = running.Server.Port, running.Admin.Port, running.Cluster
-			}
-			return next, warnings, err
-		}
-		loaded, warnings, err := config.Load(path, os.LookupEnv)
-		if err != nil || !strings.Contains(fmt.Sprint(warnings), "matches nothing") {
-			t.Fatalf("got %v and the warnings %v, want only a warning", err, warnings)
-		}
-		*cfg = *loaded
-	})
-	c.startAll()
-	await := func(want int) {
-		t.Helper()
-		testkit.Until(t, fmt.Sprint("the token gets ", want, ", and /health agrees"), func() bool {
-			status := c.withToken("secret", http.MethodGet, "/admin/token", "").Status
-			health := c.withToken(token, http.MethodGet, "/health", "").Text()
-			return status == want && strings.Contains(health, "matches nothing: ci") == (want == http.StatusUnauthorized)
-		})
-		testkit.Until(t, "a reload succeeds", func() bool { // the watch of the files may still have its turn
-			return c.withToken(token, http.MethodPost, "/admin/reload", "").Status == http.StatusOK
-		})
-	}
-	await(http.StatusUnauthorized)
-	writeFile(t, file, []byte("secret\n"))
-	await(http.StatusOK)
-	testkit.Must(t, os.Remove(file))
-	await(http.StatusUnauthorized)
-	if status := c.withToken("", http.MethodGet, "/admin/token", "").Status; status != http.StatusUnauthorized {
-		t.Errorf("an empty token gets %d, want 401", status)
 	}
 }

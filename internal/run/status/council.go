@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 
 	"rookery/cluster"
@@ -17,6 +18,9 @@ type Council struct {
 	Founder  string // names the node that founds the council
 	Expect   int    // cluster.expect, but at least 1
 	Recovers bool   // cluster.recover_after is set
+	Node     string // this node's name
+	// NamesUsedTwice returns the names that two living nodes have.
+	NamesUsedTwice func() []string
 }
 
 // otherCouncils returns the live nodes that belong to a different council.
@@ -35,6 +39,8 @@ func (c *Council) otherCouncils() (names []string) {
 func (c *Council) NoLeaseReason() string {
 	s := c.Status()
 	switch {
+	case s.Leader == "" && slices.Contains(c.NamesUsedTwice(), c.Node): // a new council would split the cluster
+		return nameUsedTwice.text(c.Node)
 	case s.ID == [16]byte{}:
 		if others := c.nodesInCouncils(); len(others) > 0 { // the founder founds no second one
 			return notInvited.text(strings.Join(others, ", "))

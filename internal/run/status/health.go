@@ -11,6 +11,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/auth/certs"
+	"rookery/internal/config"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/purge"
 	"rookery/store"
@@ -193,14 +194,20 @@ func (h *Health) refusals() (all []string) {
 		all = append(all, secretRefused.text(*why))
 	}
 	cfg, _ := h.Current()
-	if names := cfg.Admin.MissingTokens(); len(names) > 0 {
+	if names := cfg.Admin.TokensWith(config.TokenFileMissing); len(names) > 0 {
 		all = append(all, tokenMissing.text(strings.Join(names, ", ")))
+	}
+	if names := cfg.Admin.TokensWith(config.TokenFileUnusable); len(names) > 0 {
+		all = append(all, tokenUnusable.text(strings.Join(names, ", ")))
 	}
 	return all
 }
 
 // clusterFaults lists the problems with gossip, other nodes, the lease and the council.
 func (h *Health) clusterFaults() (all []string) {
+	if names := h.Council.NamesUsedTwice(); len(names) > 0 {
+		all = append(all, nameUsedTwice.text(strings.Join(names, ", ")))
+	}
 	if h.Isolated() {
 		all = append(all, notJoined.text())
 	}

@@ -22,11 +22,13 @@ const (
 	reloadRefused
 	secretRefused
 	tokenMissing
+	tokenUnusable
 	certificateExpires
 	certificateExpired
 	notIssued
 	notRenewed
 	notStored
+	nameUsedTwice
 	notJoined
 	slowNodes
 	slowPaths
@@ -104,6 +106,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"the file of a limited token is missing, so it matches nothing: %s",
 		"restore its token_file, or remove the entry from admin.tokens",
 	},
+	tokenUnusable: {
+		"the file of a limited token is empty, unreadable or invalid, so at most its former token matches: %s",
+		"correct its token_file; to revoke the token, delete the file or remove the entry from admin.tokens",
+	},
 	certificateExpires: {"the certificate for other nodes (cluster.peer_tls) expires at %s", renewCertificate},
 	certificateExpired: {
 		"the certificate for other nodes (cluster.peer_tls) has expired: " +
@@ -115,6 +121,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	notStored: {
 		"the certificate from the CA cannot be stored: %s",
 		"make room on the disk of node.data_dir; the node tries again each minute",
+	},
+	nameUsedTwice: {
+		"two nodes have the same name, and the second cannot join: %s",
+		"give each node its own node.name, and restart the renamed one; the log has both addresses",
 	},
 	notJoined: {
 		"no other node has answered yet: see cluster.join and cluster.gossip_key",
