@@ -107,7 +107,7 @@ type Options struct {
 func New(opts Options) http.Handler {
 	h := &handler{
 		Options: opts, page: page.New(),
-		gatherer: newGatherer(opts.Council), webhook: s3event.NewSource(opts.Metrics),
+		gatherer: newGatherer(opts.Council), webhook: s3event.NewSource(opts.Metrics, opts.Log),
 	}
 	if h.Now == nil {
 		h.Now = time.Now

@@ -117,6 +117,12 @@ func (all Views) Shown(bucket, key string) (shown []Key) {
 	return shown
 }
 
+// ShowsPartOf reports whether clients see any objects of a bucket at S3, whatever their prefix.
+func (all Views) ShowsPartOf(bucket string) bool {
+	own, _ := all.Of(bucket) // may be that of Every
+	return own.Bucket == bucket || slices.ContainsFunc(all, func(v View) bool { return v.Bucket == bucket })
+}
+
 // Twins returns all objects that are the same one at S3 as the given one, and that one.
 func (all Views) Twins(of Key) []Key {
 	v, ok := all.Of(of.Bucket)

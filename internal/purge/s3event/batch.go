@@ -4,7 +4,9 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -15,19 +17,24 @@ import (
 // Source is one way in which notifications arrive. It detects their duplicates. Safe for concurrent use.
 type Source struct {
 	seen                                   seen
+	unknown                                unknownBuckets
 	purged, duplicates, ignored, malformed *metrics.Counter
 }
 
-// NewSource returns a Source. All sources of a set share their counters. set may be nil.
-func NewSource(set *metrics.Set) *Source {
+// NewSource returns a Source. All sources of a set share their counters. set and log may be nil.
+func NewSource(set *metrics.Set, log *slog.Logger) *Source {
 	if set == nil {
 		set = metrics.NewSet()
+	}
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
 	}
 	outcome := func(name string) *metrics.Counter {
 		return set.GetOrCreateCounter(fmt.Sprintf("rookery_s3_events_total{outcome=%q}", name))
 	}
 	return &Source{
-		purged: outcome("purged"), duplicates: outcome("duplicate"),
+		unknown: unknownBuckets{log: log, logged: map[string]time.Time{}},
+		purged:  outcome("purged"), duplicates: outcome("duplicate"),
 		ignored: outcome("ignored"), malformed: outcome("malformed"),
 	}
 }
@@ -110,6 +117,9 @@ func (b *Batch) Add(records []json.RawMessage) (first error) {
 			}
 		case isIgnored:
 			b.Ignored++
+			if e.bucket != "" && !b.buckets.Views.ShowsPartOf(e.bucket) {
+				b.source.unknown.report(e.bucket)
+			}
 		case len(purges) == 0:
 			b.Duplicates++
 		default:

@@ -22,7 +22,7 @@ func ofBridge(kind, fields, more string) string {
 }
 
 func newBatch() *Batch {
-	return NewSource(nil).NewBatch(Buckets{Views: object.Views{{Name: "public", Bucket: "acme"}}}, "")
+	return NewSource(nil, nil).NewBatch(Buckets{Views: object.Views{{Name: "public", Bucket: "acme"}}}, "")
 }
 
 func purgesOf(t *testing.T, record string) []Purge {
@@ -69,7 +69,7 @@ func TestOnlyTheSendersBucketsGetDetails(t *testing.T) {
 		"http://NEAR/": {{Cause: purge.Created, ETag: "e", Origin: 1}, quiet},
 		"aws":          {quiet, {Cause: purge.Created, ETag: "e", Origin: 2}},
 	} {
-		b := NewSource(nil).NewBatch(buckets, endpoint)
+		b := NewSource(nil, nil).NewBatch(buckets, endpoint)
 		err := b.Add([]json.RawMessage{[]byte(ofS3("ObjectCreated:Put", `"key":"k","eTag":"e"`))})
 		if o := Orders(b.Purges)[0]; err != nil || !slices.Equal(o.Details, want) || !strings.HasPrefix(o.ID, purge.WithholdingID) {
 			t.Errorf("%q: %+v, %v", endpoint, o, err)

@@ -57,7 +57,7 @@ func New(o Options) *Readers {
 	if o.After == nil {
 		o.After = time.After
 	}
-	return &Readers{o: o, source: s3event.NewSource(o.Metrics), byURL: map[string]*reader{}}
+	return &Readers{o: o, source: s3event.NewSource(o.Metrics, o.Log), byURL: map[string]*reader{}}
 }
 
 // Use replaces the queues, whose URLs must differ. It does not wait. The reader of an unchanged queue continues; the
