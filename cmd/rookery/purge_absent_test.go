@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rookery/admin"
+	"rookery/internal/testkit"
+)
+
+// purgeAt purges a list at a node that lists its bucket with a function.
+func purgeAt(t *testing.T, folder func(context.Context, admin.FolderQuery) (admin.Folder, error), text string) result {
+	t.Helper()
+	env := node(t, func(o *admin.Options) { o.Council, o.Folder = done(), folder })
+	file := filepath.Join(t.TempDir(), "keys.txt")
+	testkit.Must(t, os.WriteFile(file, []byte(text), 0o600))
+	return rookery(t, env, "purge", "--bucket", "public", "--keys", file)
+}
+
+// twoObjects lists a bucket with two objects.
+func twoObjects(_ context.Context, q admin.FolderQuery) (admin.Folder, error) {
+	for _, name := range []string{"img/a+b &.jpg", "img/c.jpg"} {
+		if strings.HasPrefix(name, q.Prefix) {
+			return admin.Folder{Objects: []admin.FolderObject{{Name: name}}}, nil
+		}
+	}
+	return admin.Folder{}, nil
+}
+
+func TestPurgeWarnsIfS3HasNoneOfTheKeys(t *testing.T) {
+	for text, isWarned := range map[string]bool{
+		"store/acme/img/c.jpg\n":                             true,
+		"        9 img/c.jpg\n        9 img/d.jpg\n":         true,
+		"2026/12/01 10:00:00                 9  img/c.jpg\n": true,
+		"img/c\n":                        true,
+		"img/a+b &.jpg\n":                false,
+		"deleted\nimg/c.jpg\ndeleted2\n": false,
+		"deleted\ndeleted2\nimg/c.jpg\n": false,
+	} {
+		first, _, _ := strings.Cut(text, "\n")
+		r := purgeAt(t, twoObjects, text)
+		_, warning, _ := strings.Cut(r.stderr, "warning: S3 has no object")
+		if r.code != exitDone || strings.Contains(warning, fmt.Sprintf("%q", first)) != isWarned {
+			t.Errorf("%q: got %+v, want success, and a warning with the first key: %v", text, r, isWarned)
+		}
+	}
+}
+
+func TestPurgeSucceedsSilentlyIfS3DoesNotList(t *testing.T) {
+	for name, folder := range map[string]func(context.Context, admin.FolderQuery) (admin.Folder, error){
+		"denied": func(context.Context, admin.FolderQuery) (admin.Folder, error) {
+			return admin.Folder{}, errors.New("AccessDenied")
+		},
+		"hangs": func(ctx context.Context, _ admin.FolderQuery) (admin.Folder, error) {
+			<-ctx.Done()
+			return admin.Folder{}, nil
+		},
+	} {
+		if r := purgeAt(t, folder, "a\n"); r.code != exitDone || strings.Contains(r.stderr, "warning") {
+			t.Errorf("%s: got %+v, want success without a warning", name, r)
+		}
+	}
+}
