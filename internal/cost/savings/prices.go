@@ -6,7 +6,7 @@ import "math"
 type Prices struct {
 	Get  float64 `json:"get_per_1000"`  // for 1,000 GETs and HEADs of S3
 	List float64 `json:"list_per_1000"` // for 1,000 lists of S3
-	// KMS is for 10,000 requests to KMS. S3 sends one for each GET and HEAD of an encrypted object.
+	// KMS is for 10,000 requests to KMS. The ledger assumes one for each GET and HEAD, with or without checksums.
 	KMS float64 `json:"kms_per_10000"`
 
 	Egress float64 `json:"egress_per_gb"` // for a GB from S3 to the readers, which the cluster avoids

@@ -49,7 +49,11 @@ func TestOneNode(t *testing.T) {
 func TestThreeMachines(t *testing.T) {
 	w, text := newWorld(t), page(t, "docs/start/three-machines.md")
 	all, steps := []*machine{w.boot(1), w.boot(2), w.boot(3)}, blocks(text, "console")
+	all[0].must("rm /etc/rookery/environment") // only the packages have this file
 	testkit.Must(t, all[0].follow(steps[0]))
+	if mode := strings.TrimSpace(all[0].must("stat -c %a /etc/rookery/environment")); mode != "600" {
+		t.Errorf("the file with the secrets has the mode %s, want 600", mode)
+	}
 	var started sync.WaitGroup
 	for i, m := range all {
 		m.write("/etc/rookery/environment", all[0].must("cat /etc/rookery/environment"))
