@@ -1,6 +1,8 @@
 # Alerts on causes, for Prometheus. Add this file to rule_files, and deploy/prometheus/rules.yaml for
 # alerts on what clients notice. "runbook" names the part of the documentation that says what to do.
 # The nodes of a cluster must be in one scrape job, and each cluster in its own.
+# Each alert keeps the label "namespace", by which the Prometheus Operator routes it. A rule about a whole cluster
+# compares by job alone, and then joins the result with the job's namespaces.
 groups:
   - name: rookery
     rules:
@@ -22,7 +24,7 @@ groups:
       - alert: RookeryClusterDown
         # Targets that fail keep the alert up. If they have all vanished, RookeryNodeGone remains after an hour.
         expr: >-
-          group by (job) (last_over_time(rookery:target:down{weight!="0"}[1h]) or last_over_time(rookery_build_info{weight!="0"}[1h]))
+          group by (job, namespace) (last_over_time(rookery:target:down{weight!="0"}[1h]) or last_over_time(rookery_build_info{weight!="0"}[1h]))
           unless on (job) rookery_build_info{weight!="0"}
         for: 2m
         labels: {severity: critical}
@@ -39,16 +41,26 @@ groups:
         # may come and go with their machines.
         expr: >-
           (
-            count by (job) (up{weight!="0"} and on (job) last_over_time(rookery_build_info[1d]))
-            or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
+            (
+              count by (job) (up{weight!="0"} and on (job) last_over_time(rookery_build_info[1d]))
+              or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
+            )
+            < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m])
+            unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"})
+            or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected)
+            or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
           )
-          < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m])
-          unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"})
-          or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected)
-          or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
+          * on (job) group_right ()
+          group by (job, namespace) (last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]))
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "A node of {{ $labels.job }} is gone: Prometheus finds only {{ $value }}. See whether a pod is pending.", runbook: docs/metrics.md#rookerynodegone}
+      - alert: RookeryNodeRestarts
+        # A node that returns within two minutes never raises RookeryNodeDown. Rollouts count as restarts where nodes
+        # keep their addresses, so three are allowed.
+        expr: changes(process_start_time_seconds[1h]) > 3 and on (job, instance) last_over_time(rookery_build_info[1h])
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has restarted {{ $value }} times in an hour. It probably crashes, or is killed for lack of memory.", runbook: docs/metrics.md#rookerynoderestarts}
       - alert: RookeryReloadFailed
         expr: rookery_config_reload_failed == 1
         for: 1m
@@ -59,6 +71,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot use the changed files of {{ $labels.files }} and keeps using the old ones.", runbook: docs/metrics.md#rookeryfilesnotreloaded}
+      - alert: RookeryTokenFileUnusable
+        expr: rookery_admin_token_files_unusable > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot use the token_file of a limited token, so its team may be locked out. /health names the token.", runbook: docs/metrics.md#rookerytokenfileunusable}
       - alert: RookeryCertificateExpires
         # An alert has no metric name, so a label tells the certificates of a node apart.
         expr: 'label_replace({__name__=~"rookery_((server|admin|peer)_certificate|client_ca)_expiry_seconds"}, "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400'
@@ -88,22 +105,30 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The disk of {{ $labels.instance }} returns other bytes than were written.", runbook: docs/metrics.md#rookerycorruptrecords}
       - alert: RookeryRingsDiffer
-        expr: max by (job) (rookery_ring_digest) != min by (job) (rookery_ring_digest)
+        expr: >-
+          group by (job, namespace) (rookery_ring_digest)
+          and on (job) (max by (job) (rookery_ring_digest) != min by (job) (rookery_ring_digest))
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "The nodes disagree on the owners of objects, so more than one node requests the same object from S3.", runbook: docs/metrics.md#rookeryringsdiffer}
       - alert: RookeryNoLeader
-        expr: sum by (job) (rookery_council_leader) == 0
+        expr: >-
+          group by (job, namespace) (rookery_council_leader)
+          and on (job) (sum by (job) (rookery_council_leader) == 0)
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "The council has no leader: purges wait, and each hit is confirmed by S3. Bring back its voters; if they or their disks are gone for good, run `rookery council new`.", runbook: docs/metrics.md#rookerynoleader}
       - alert: RookeryQuorumLost
-        expr: max by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader) == 1
+        expr: >-
+          group by (job, namespace) (rookery_council_quorum_lost)
+          and on (job) (max by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader) == 1)
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Most voters of the council are gone, or have returned with empty disks. If they will not return with their disks, run `rookery council new` on one node.", runbook: docs/metrics.md#rookeryquorumlost}
       - alert: RookeryTwoCouncils
-        expr: max by (job) (rookery_council_other_nodes) > 0
+        expr: >-
+          (max by (job) (rookery_council_other_nodes) > 0)
+          * on (job) group_right () group by (job, namespace) (rookery_council_other_nodes)
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "The nodes belong to different councils, so no purge or write reaches all of them.", runbook: docs/metrics.md#rookerytwocouncils}
@@ -117,7 +142,9 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has responded to writes before their purge was complete, so other nodes may have served old objects.", runbook: docs/metrics.md#rookerywritespending}
       - alert: RookeryOutsideWriter
-        expr: sum by (job, bucket) (increase(rookery_unseen_changes_total[1h])) > 0
+        expr: >-
+          (sum by (job, bucket) (increase(rookery_unseen_changes_total[1h])) > 0)
+          * on (job, bucket) group_right () group by (job, namespace, bucket) (last_over_time(rookery_unseen_changes_total[1h]))
         labels: {severity: critical}
         annotations: {summary: "Something writes to the exclusive bucket {{ $labels.bucket }} without the cluster. That can cause loss of data.", runbook: docs/metrics.md#rookeryoutsidewriter}
       - alert: RookeryNoLease
@@ -126,7 +153,9 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no lease, so each of its hits is confirmed by S3.", runbook: docs/metrics.md#rookerynolease}
       - alert: RookerySlowNode
-        expr: max by (job, peer) (max_over_time(rookery_peer_slow[2m])) == 1
+        expr: >-
+          group by (job, namespace, peer) (last_over_time(rookery_peer_slow[2m]))
+          and on (job, peer) (max by (job, peer) (max_over_time(rookery_peer_slow[2m])) == 1)
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The node {{ $labels.peer }} is far slower than the others, which pass it over.", runbook: docs/metrics.md#rookeryslownode}
@@ -156,31 +185,39 @@ groups:
         # The first half finds denied reads among many hits, the second denied writes and cached denials.
         # It is a warning, because S3 also denies reads of missing objects to a node without s3:ListBucket.
         expr: >-
-          max by (job, instance, bucket) (
+          max by (job, namespace, instance, bucket) (
             (sum without (outcome) (increase(rookery_origin_access_total{outcome="denied"}[5m])) >= 10)
             / sum without (outcome) (increase(rookery_origin_access_total[5m]))
           ) > 0.5
-          or (sum by (job, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10)
-          / sum by (job, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
+          or (sum by (job, namespace, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10)
+          / sum by (job, namespace, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "S3 denies most requests of {{ $labels.instance }} for bucket {{ $labels.bucket }}. The node lacks a right, or the objects are missing.", runbook: docs/metrics.md#rookeryorigindeniesaccess}
       - alert: RookerySQSNotPolled
-        expr: min by (job, queue) (rookery_sqs_poll_age_seconds) > 120
+        expr: >-
+          (min by (job, queue) (rookery_sqs_poll_age_seconds) > 120)
+          * on (job, queue) group_right () group by (job, namespace, queue) (rookery_sqs_poll_age_seconds)
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "No node reads {{ $labels.queue }}, so changed objects are not purged.", runbook: docs/metrics.md#rookerysqsnotpolled}
       - alert: RookerySQSBehind
-        expr: sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60
+        expr: >-
+          (sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60)
+          * on (job, queue) group_right () group by (job, namespace, queue) (last_over_time(rookery_sqs_message_age_seconds_count[5m]))
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Purges from {{ $labels.queue }} are {{ $value | humanizeDuration }} late.", runbook: docs/metrics.md#rookerysqsbehind}
       - alert: RookerySQSUnreadable
-        expr: sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m])) > 0
+        expr: >-
+          (sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m])) > 0)
+          * on (job, queue) group_right () group by (job, namespace, queue) (last_over_time(rookery_sqs_messages_total[15m]))
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.queue }} has unreadable messages, whose objects are not purged.", runbook: docs/metrics.md#rookerysqsunreadable}
       - alert: RookeryJobsFail
-        expr: sum by (job, kind) (rate(rookery_derive_jobs_total{outcome=~"failed|timeout|unsupported"}[10m])) / sum by (job, kind) (rate(rookery_derive_jobs_total[10m])) > 0.05
+        expr: >-
+          (sum by (job, kind) (rate(rookery_derive_jobs_total{outcome=~"failed|timeout|unsupported"}[10m])) / sum by (job, kind) (rate(rookery_derive_jobs_total[10m])) > 0.05)
+          * on (job, kind) group_right () group by (job, namespace, kind) (last_over_time(rookery_derive_jobs_total[10m]))
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $value | humanizePercentage }} of the jobs of the kind {{ $labels.kind }} fail.", runbook: docs/metrics.md#rookeryjobsfail}
@@ -198,7 +235,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has lost events, so clients that resume there get a reset.", runbook: docs/metrics.md#rookeryeventslost}
       - alert: RookeryRedisFails
-        expr: sum by (job, instance) (rate(rookery_redis_errors_total[5m])) > 0
+        expr: sum by (job, namespace, instance) (rate(rookery_redis_errors_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Redis fails for {{ $labels.instance }}, which reads from S3 instead.", runbook: docs/metrics.md#rookeryredisfails}

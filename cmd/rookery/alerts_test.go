@@ -8,10 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // ruleFiles are the rules for Prometheus, from the root of the repository.
 var ruleFiles = []string{"deploy/alerts.yaml", "deploy/prometheus/rules.yaml", "deploy/prometheus/savings.yaml"}
+
+// ruleTests has a case for each alert.
+const ruleTests = "deploy/prometheus/testdata/alerts.yaml"
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -80,25 +85,41 @@ func TestAlertsLeadToTheDocumentation(t *testing.T) {
 
 // promtool checks the rules, and that each alert is raised by what it is for.
 func TestAlertsAreRaised(t *testing.T) {
-	tests := "deploy/prometheus/testdata/alerts.yaml"
 	var tested []string
-	for _, found := range regexp.MustCompile(`alertname="(\w+)"`).FindAllStringSubmatch(readFile(t, tests), -1) {
+	for _, found := range regexp.MustCompile(`alertname="(\w+)"`).FindAllStringSubmatch(readFile(t, ruleTests), -1) {
 		tested = append(tested, found[1])
 	}
 	for _, found := range alertName.FindAllStringSubmatch(readRules(t), -1) {
 		if !slices.Contains(tested, found[1]) {
-			t.Errorf("%s has no test for %s", tests, found[1])
+			t.Errorf("%s has no test for %s", ruleTests, found[1])
 		}
 	}
-	promtool, err := exec.LookPath("promtool")
-	if err != nil {
+	promtool(t, append([]string{"check", "rules"}, ruleFiles...)...)
+	promtool(t, "test", "rules", ruleTests)
+}
+
+// The Prometheus Operator routes alerts by their namespace. This test repeats the cases of all alerts with that label in
+// each series, and counts only the alerts that have it.
+func TestEachAlertKeepsItsNamespace(t *testing.T) {
+	deploy, err := filepath.Abs("../../deploy")
+	testkit.Must(t, err)
+	tests := regexp.MustCompile(`(series: '\w+\{)job=`).ReplaceAllString(readFile(t, ruleTests), `${1}namespace="shop",job=`)
+	tests = strings.NewReplacer("ALERTS{", `ALERTS{namespace="shop",`,
+		"../../alerts.yaml", deploy+"/alerts.yaml", "../rules.yaml", deploy+"/prometheus/rules.yaml").Replace(tests)
+	file := filepath.Join(t.TempDir(), "tests.yaml")
+	testkit.Must(t, os.WriteFile(file, []byte(tests), 0o600))
+	promtool(t, "test", "rules", file)
+}
+
+// promtool runs that program in the root of the repository.
+func promtool(t *testing.T, args ...string) {
+	t.Helper()
+	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not installed: it is in Debian's package prometheus")
 	}
-	for _, args := range [][]string{append([]string{"check", "rules"}, ruleFiles...), {"test", "rules", tests}} {
-		cmd := exec.Command(promtool, args...)
-		cmd.Dir = filepath.Join("..", "..")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
+	cmd := exec.CommandContext(t.Context(), "promtool", args...)
+	cmd.Dir = filepath.Join("..", "..")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }

@@ -56,15 +56,17 @@ func TestRulesIgnoreOtherReleases(t *testing.T) {
 	runRuleTests(t, renderedRules(t, "monitoring.podMonitor=true", "--namespace=shop"), broken)
 	runRuleTests(t, renderedRules(t, `monitoring.job="s.op/.+"`), broken)
 	runRuleTests(t, renderedRules(t), broken)
+	runRuleTests(t, renderedRules(t, "monitoring.podMonitor=true"), broken) // rendered without a namespace, and applied to shop
 
 	series, _, _ := strings.Cut(broken, "    promql_expr_test:")
 	silent := series + `    promql_expr_test: [{expr: '{__name__=~"ALERTS|rookery:.+"}', eval_time: 6h, exp_samples: []}]`
 	runRuleTests(t, renderedRules(t, "monitoring.podMonitor=true", "--namespace=lake"), silent)
+	runRuleTests(t, renderedRules(t, "monitoring.podMonitor=true", `fullnameOverride="other"`), silent)
 }
 
 func TestEachSelectorHasTheJob(t *testing.T) {
-	selector := regexp.MustCompile(`(\bup\b|rookery[_:][\w:]+|\{__name__)(\{job=~"default/rookery")?`)
-	for _, group := range renderedRules(t, "monitoring.podMonitor=true").Groups {
+	selector := regexp.MustCompile(`(\bup\b|process_\w+|rookery[_:][\w:]+|\{__name__)(\{job=~"shop/rookery")?`)
+	for _, group := range renderedRules(t, "monitoring.podMonitor=true", "--namespace=shop").Groups {
 		for _, rule := range group.Rules {
 			for _, found := range selector.FindAllStringSubmatch(rule["expr"].(string), -1) {
 				if found[2] == "" {

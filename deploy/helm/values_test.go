@@ -17,7 +17,9 @@ const (
 
 func TestHTTPRouteLeadsToTheService(t *testing.T) {
 	const tls = `config.server.tls={"cert": "/secrets/cert", "key": "/secrets/key"}`
-	const begin = `spec: parentRefs: [{"name":"public"}] hostnames: ["*.example.com"] rules: - backendRefs: [{name: rookery, port: `
+	const begin = `spec: parentRefs: - {"group":"gateway.networking.k8s.io","kind":"Gateway","name":"public"} ` +
+		`hostnames: ["*.example.com"] rules: - matches: [{path: {type: PathPrefix, value: /}}] ` +
+		`backendRefs: [{group: "", kind: Service, name: rookery, weight: 1, port: `
 	for value, want := range map[string]string{
 		"replicas=3":              `80}] timeouts: {"request":"0s"}`,
 		tls:                       `443}] timeouts: {"request":"0s"}`,
@@ -25,6 +27,26 @@ func TestHTTPRouteLeadsToTheService(t *testing.T) {
 	} {
 		if got := strings.Join(strings.Fields(rendered(t, route, value)["httproute"][0]), " "); !strings.HasSuffix(got, begin+want) {
 			t.Errorf("%s: got %s, want it to end with %s", value, got, begin+want)
+		}
+	}
+}
+
+// A mesh attaches a route to a Service, whose group is empty.
+func TestHTTPRouteKeepsTheKindOfItsParent(t *testing.T) {
+	const parent = `{"group":"","kind":"Service","name":"s3"}`
+	if got := rendered(t, route, "httpRoute.parentRefs=["+parent+"]")["httproute"][0]; !strings.Contains(got, parent) {
+		t.Errorf("got %s, want the parent %s", got, parent)
+	}
+}
+
+func TestMinReadySeconds(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas=3": "", "minReadySeconds=null": "", "minReadySeconds=3": "3", "volume.emptyDir=true": "10",
+		"volume.emptyDir=true minReadySeconds=3": "10", "volume.emptyDir=true minReadySeconds=60": "60",
+	} {
+		_, rest, _ := strings.Cut(rendered(t, strings.Fields(values)...)["statefulset"][0], "  minReadySeconds: ")
+		if got, _, _ := strings.Cut(rest, "\n"); got != want {
+			t.Errorf("%s: got minReadySeconds %q, want %q", values, got, want)
 		}
 	}
 }

@@ -35,6 +35,9 @@ sessions:
 
 replicas: 3 # in all zones together
 
+# How long a new pod must be ready before a rollout stops the next one. At least 10 with volume.emptyDir. zones ignores it.
+minReadySeconds: 0
+
 # Where a pod gets its zone:
 #   pod      from its own label, which Kubernetes sets from version 1.35 on
 #   machine  from its machine's label. An init container reads it, with a ClusterRole to get nodes
@@ -116,7 +119,7 @@ httpRoute:
   parentRefs: [] # the gateways, for example [{name: public, namespace: gateways}]
   hostnames: []
   annotations: {}
-  timeouts: {request: 0s} # none, because some gateways cut a download after 15 s. null: the gateway's own
+  timeouts: {request: 0s} # none, because some gateways cut a download after 15 s. null: the gateway's own, as GKE requires
 
 # Who reaches which port, if the cluster's network enforces policies.
 networkPolicy:
@@ -138,6 +141,7 @@ monitoring:
   rules: false
   disabledAlerts: [] # alerts to leave out of the rules, for example [RookeryNodeGone]
   # The scrape jobs that the rules watch, as a regular expression. Default: that of the PodMonitor, and without it all (".+").
+  # In the namespace "default", which helm template assumes, the PodMonitor's job matches in every namespace.
   job: ""
   runbookBaseURL: "" # where your copy of Rookery's repository is shown. Each alert then has a runbook_url
   dashboards: false

@@ -115,6 +115,42 @@ tests:
           - {labels: '{alertname="RookeryTokenKeysOld"}', value: 1}
           - {labels: '{alertname="RookeryTwoCouncils"}', value: 1}
           - {labels: '{alertname="RookeryWritesRefused"}', value: 1}
+  - name: restarts
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="every minute",instance="a"}', values: '0+60x90'}
+      - {series: 'process_start_time_seconds{job="every ten minutes",instance="a"}', values: '0x9 1x9 2x9 3x9 4x9 5x9 6x9 7x9 8x9'}
+      - {series: 'process_start_time_seconds{job="once",instance="a"}', values: '0x9 1x80'}
+      - {series: 'process_start_time_seconds{job="three rollouts",instance="a"}', values: '0x9 1x2 2x2 3x80'}
+      - {series: 'process_start_time_seconds{job="other software",instance="a"}', values: '0+60x90'}
+      - {series: 'rookery_build_info{job="every minute",instance="a"}', values: '1x90'}
+      - {series: 'rookery_build_info{job="every ten minutes",instance="a"}', values: '1x90'}
+      - {series: 'rookery_build_info{job="once",instance="a"}', values: '1x90'}
+      - {series: 'rookery_build_info{job="three rollouts",instance="a"}', values: '1x90'}
+    promql_expr_test:
+      - expr: count by (job) (max_over_time(ALERTS{alertname="RookeryNodeRestarts"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{job="every minute"}', value: 1}, {labels: '{job="every ten minutes"}', value: 1}]
+  - name: the file of a token is lost, and the token is then removed
+    interval: 1m
+    input_series:
+      - {series: 'rookery_admin_token_files_unusable{job="rookery",instance="a"}', values: '0x5 1x120 0x5'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="RookeryTokenFileUnusable",alertstate="firing"})', eval_time: 2h, exp_samples: [{value: 1}]}
+      - {expr: 'count(ALERTS{alertname="RookeryTokenFileUnusable"})', eval_time: 130m, exp_samples: []}
+  - name: a cluster in two namespaces is compared as a whole
+    interval: 1m
+    input_series:
+      - {series: 'rookery_council_leader{namespace="shop",job="rookery",instance="a"}', values: '0x10'}
+      - {series: 'rookery_council_leader{namespace="lake",job="rookery",instance="b"}', values: '1x10'}
+      - {series: 'rookery_ring_digest{namespace="shop",job="rookery",instance="a"}', values: '1x10'}
+      - {series: 'rookery_ring_digest{namespace="lake",job="rookery",instance="b"}', values: '2x10'}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS)
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RookeryRingsDiffer",namespace="lake"}', value: 1}
+          - {labels: '{alertname="RookeryRingsDiffer",namespace="shop"}', value: 1}
   - name: a node on the small side of a partition misses the quorum
     interval: 1m
     input_series:

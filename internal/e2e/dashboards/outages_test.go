@@ -20,6 +20,7 @@ const (
 	refusesCredentials = "RookeryOriginRefusesCredentials"
 	clusterDown        = "RookeryClusterDown"
 	slowHits           = "RookerySlowHitsFast"
+	restarts           = "RookeryNodeRestarts"
 
 	withClientKey = `writes: true, auth: {enabled: true, sigv4: {keys: [{access_key: CLIENT, secret_key: ` + clientSecret +
 		`, actions: [read, write]}]}}`
@@ -65,8 +66,12 @@ func outages(slowPolicyURL string) map[string]*scene {
 			load: readCached, fault: func(s *scene) { _ = s.nodes[0].ReloadBuckets(s.t.Context(), "  - {nmae: typo}\n") },
 			status: 200, alerts: []string{"RookeryReloadFailed"},
 		},
-		"the node crashes": {load: readCached, fault: kill(1), status: 200, alerts: []string{"RookeryNodeDown", clusterDown}},
-		"all nodes crash":  {size: 3, load: readCached, fault: kill(3), status: 200, alerts: []string{clusterDown}},
+		"the node crashes":      {load: readCached, fault: kill(1), status: 200, alerts: []string{"RookeryNodeDown", clusterDown}},
+		"a node keeps crashing": {size: 3, load: readCached, fault: crash(5), status: 200, alerts: []string{restarts}},
+		"a team's token file is lost": {
+			hasTeam: true, load: readCached, fault: loseTeamToken, status: 200, alerts: []string{"RookeryTokenFileUnusable"},
+		},
+		"all nodes crash": {size: 3, load: readCached, fault: kill(3), status: 200, alerts: []string{clusterDown}},
 		"all pods vanish": {
 			load: readCached, fault: uninstall, vanishes: true, status: 200, alerts: []string{clusterDown, "RookeryNodeGone"},
 		},
@@ -84,11 +89,13 @@ func outages(slowPolicyURL string) map[string]*scene {
 
 func healthyLoads() map[string]*scene {
 	return map[string]*scene{
-		"reads and writes": {keys: withClientKey, load: sendSigned(clientSecret, "GET", "HEAD", "PUT"), status: 200},
-		"slow downloads":   {load: readSlowly, status: 200},
-		"a rollout":        {size: 3, load: readCached, fault: rollOut, status: 200, warns: true},
-		"scaling down":     {size: 4, load: readCached, fault: scaleDown, status: 200, warns: true},
-		"missing objects":  {load: readMissing, status: 404},
+		"reads and writes":      {keys: withClientKey, load: sendSigned(clientSecret, "GET", "HEAD", "PUT"), status: 200},
+		"slow downloads":        {load: readSlowly, status: 200},
+		"a rollout":             {size: 3, load: readCached, fault: rollOut, status: 200, warns: true},
+		"two rollouts in place": {size: 3, load: readCached, fault: restartAllTwice, status: 200, warns: true},
+		"a single restart":      {size: 3, load: readCached, fault: crash(1), status: 200, warns: true},
+		"scaling down":          {size: 4, load: readCached, fault: scaleDown, status: 200, warns: true},
+		"missing objects":       {load: readMissing, status: 404},
 		"clients with a wrong key for the node": {
 			keys: withClientKey, load: sendSigned("wrong", "GET", "HEAD", "PUT"),
 			status: 403, page: "the nodes refuse these clients",
@@ -127,15 +134,19 @@ func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
 	p := startPrometheus(t, jobs, ruleMinute)
 	for name, s := range scenes {
 		s.discover = func(targets []target) { p.setTargets(name, targets) }
+		s.awaitScrape = func() { p.awaitScrape(name) }
 		s.play()
 	}
 	for name, s := range scenes {
 		p.until(name, func() string { return p.lacking(name, s) })
 	}
+	if lost := p.query(`last_over_time(ALERTS{namespace=""}[1h])`); len(lost) > 0 {
+		t.Errorf("got alerts without a namespace, want none: %v", lost)
+	}
 	for name, s := range scenes {
 		fired := p.fired(name, ".+")
 		t.Logf("%s: %v", name, fired)
-		if s.warns {
+		if s.warns && !slices.Contains(fired, restarts) {
 			fired = p.fired(name, "critical")
 		}
 		if p.wasStarved(name) {

@@ -83,7 +83,8 @@ func (p *prometheus) targetsFile(job string) string { return filepath.Join(p.dir
 func (p *prometheus) setTargets(job string, targets []target) {
 	groups := []map[string]any{}
 	for _, one := range targets {
-		groups = append(groups, map[string]any{"targets": []string{one.address}, "labels": map[string]string{"instance": one.instance}})
+		labels := map[string]string{"instance": one.instance, "namespace": "storage"}
+		groups = append(groups, map[string]any{"targets": []string{one.address}, "labels": labels})
 	}
 	text, _ := json.Marshal(groups) // it has only texts
 	file := p.targetsFile(job)
@@ -122,6 +123,17 @@ func (p *prometheus) until(what string, problem func() string) {
 	if wait.Poll(p.t.Context(), what, func() bool { left = problem(); return left == "" }) != nil {
 		p.t.Errorf("not within %s: %s: %s", limit, what, left)
 	}
+}
+
+// awaitScrape waits until all targets of a job have been scraped after the call.
+func (p *prometheus) awaitScrape(job string) {
+	query := fmt.Sprintf(`min(timestamp(up{job=%q})) > %f`, job, float64(time.Now().UnixMilli())/1000)
+	p.until("the next scrape of "+job, func() string {
+		if len(p.query(query)) == 0 {
+			return "got none"
+		}
+		return ""
+	})
 }
 
 // series is a series of an answer.

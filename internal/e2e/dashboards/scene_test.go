@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,6 +32,7 @@ const (
 type scene struct {
 	size      int                   // nodes; 0 for one
 	keys      string                // more keys of the bucket, as YAML
+	hasTeam   bool                  // the nodes have a limited token with a file
 	fromStart *s3test.Stub          // S3's response from before the nodes' start
 	fault     func(*scene)          // called once Prometheus has scraped the nodes
 	vanishes  bool                  // the fault removes all targets
@@ -41,11 +44,13 @@ type scene struct {
 	warns bool
 	page  string // /admin/nodes must have this text
 
-	t        *testing.T
-	s3       *s3test.Server
-	nodes    []*nodes.Process
-	discover func([]target) // replaces the targets of the scene's job
-	expected atomic.Int64   // responses with that status
+	t           *testing.T
+	s3          *s3test.Server
+	nodes       []*nodes.Process
+	discover    func([]target) // replaces the targets of the scene's job
+	awaitScrape func()
+	teamToken   string       // the file
+	expected    atomic.Int64 // responses with that status
 }
 
 // start starts the cluster, which ends with the test.
@@ -55,8 +60,14 @@ func (s *scene) start(t *testing.T, program string) {
 	s.s3.Put(pattern.Object{Bucket: bucket, Key: largeKey, Version: "1", Size: 24 << 20}, s3test.Meta{})
 	s.s3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
 	s.s3.Everything(s.fromStart)
+	var admin string
+	if s.hasTeam {
+		s.teamToken = filepath.Join(t.TempDir(), "token")
+		testkit.Must(t, os.WriteFile(s.teamToken, []byte("the-token-of-the-team"), 0o600))
+		admin = fmt.Sprintf(", tokens: [{name: team, token_file: %q, actions: [purge]}]", s.teamToken)
+	}
 	s.nodes = nodes.Run(t, nodes.Options{
-		Program: program, Nodes: cmp.Or(s.size, 1),
+		Program: program, Nodes: cmp.Or(s.size, 1), Admin: admin,
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s,
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, access_key: NODE, secret_key: secret, path_style: true}, %[3]s}
@@ -129,6 +140,29 @@ func kill(count int) func(*scene) {
 		}
 	}
 }
+
+// crash returns the fault of a node that is killed so many times, and is started again at once.
+func crash(times int) func(*scene) {
+	return func(s *scene) {
+		n := s.nodes[len(s.nodes)-1]
+		for range times {
+			testkit.Must(s.t, n.Kill(), n.Restart(s.t.Context()))
+			s.awaitScrape()
+		}
+	}
+}
+
+// restartAllTwice is two rollouts on machines, where the nodes keep their addresses.
+func restartAllTwice(s *scene) {
+	for range 2 {
+		for i, n := range s.nodes {
+			testkit.Must(s.t, nodes.Stop(s.nodes[i:i+1]), n.Restart(s.t.Context()))
+		}
+		s.awaitScrape()
+	}
+}
+
+func loseTeamToken(s *scene) { testkit.Must(s.t, os.Remove(s.teamToken)) }
 
 // replaceByBrokenPods returns the fault of so many nodes whose new pods have new addresses, and never start.
 func replaceByBrokenPods(count int) func(*scene) {

@@ -43,6 +43,8 @@ type Options struct {
 	// Server, if not nil, returns more keys for a node's server section, as YAML that begins with
 	// a comma.
 	Server func(node int) string
+	// Admin has more keys for the admin section, as YAML that begins with a comma.
+	Admin string
 	// Cluster, if not "", has more keys for the cluster section, as YAML.
 	Cluster string
 	// Cache, if not "", has more keys for the cache section, as YAML.
@@ -202,11 +204,11 @@ func (n *Process) config(o Options) string {
 	return fmt.Sprintf(`
 node: {name: %s, data_dir: %q}
 server: {address: 127.0.0.1, port: %s, drain: 0s%s}
-admin: {address: %s, port: %s, token: `+AdminToken+`}
+admin: {address: %s, port: %s, token: `+AdminToken+`%s}
 cache: {memory: %dMiB, disk: %dMiB, %s}
 log: {%s}
 buckets:
-%s`, n.Name, filepath.Join(o.Dir, n.Name), port(n.Client), server, n.ip, port(n.Admin),
+%s`, n.Name, filepath.Join(o.Dir, n.Name), port(n.Client), server, n.ip, port(n.Admin), o.Admin,
 		o.MemoryMiB, o.DiskMiB, o.Cache, log, o.Buckets)
 }
 

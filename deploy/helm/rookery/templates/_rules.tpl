@@ -4,12 +4,14 @@
 {{- $expr := last . }}
 {{- $job := $root.Values.monitoring.job }}
 {{- if and (not $job) $root.Values.monitoring.podMonitor }}
-{{- $job = regexQuoteMeta (printf "%s/%s" $root.Release.Namespace (include "rookery.name" $root)) }}
+{{- /* helm template without --namespace says "default", but its output may be applied to any namespace. */}}
+{{- $namespace := ternary ".+" (regexQuoteMeta $root.Release.Namespace) (eq $root.Release.Namespace "default") }}
+{{- $job = printf "%s/%s" $namespace (regexQuoteMeta (include "rookery.name" $root)) }}
 {{- end }}
 {{- if and $job (ne $job ".+") }}
 {{- /* All targets of this job are Rookery's, whatever its name. */}}
 {{- $expr = replace `up{job=~"(.+/)?rookery"}` "up" $expr }}
-{{- $expr = regexReplaceAll `\b(up|rookery[_:][a-z0-9_:]+)([^a-z0-9_:{]|$)` $expr "${1}{}${2}" }}
+{{- $expr = regexReplaceAll `\b(up|process_start_time_seconds|rookery[_:][a-z0-9_:]+)([^a-z0-9_:{]|$)` $expr "${1}{}${2}" }}
 {{- $expr = replace "{" (printf "{job=~%q," $job) $expr | replace ",}" "}" }}
 {{- end }}
 {{- $expr }}

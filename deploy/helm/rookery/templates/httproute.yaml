@@ -12,12 +12,17 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  parentRefs: {{ toJson .Values.httpRoute.parentRefs }}
+  {{- /* The route states each field that the API server would default, or Argo CD would report a difference. */}}
+  parentRefs:
+    {{- range .Values.httpRoute.parentRefs }}
+    - {{ mergeOverwrite (dict "group" "gateway.networking.k8s.io" "kind" "Gateway") . | toJson }}
+    {{- end }}
   {{- with .Values.httpRoute.hostnames }}
   hostnames: {{ toJson . }}
   {{- end }}
   rules:
-    - backendRefs: [{name: {{ $name }}, port: {{ ternary 80 443 (empty (include "rookery.hasTLS" .)) }}}]
+    - matches: [{path: {type: PathPrefix, value: /}}]
+      backendRefs: [{group: "", kind: Service, name: {{ $name }}, weight: 1, port: {{ ternary 80 443 (empty (include "rookery.hasTLS" .)) }}}]
       {{- with .Values.httpRoute.timeouts }}
       timeouts: {{ toJson . }}
       {{- end }}

@@ -17,8 +17,9 @@ spec:
   replicas: {{ include "rookery.part" (dict "root" . "pods" .Values.replicas "index" $index) }}
   {{- end }}
   podManagementPolicy: Parallel # a node becomes ready only when the others are running
-  {{- if .Values.volume.emptyDir }}
-  minReadySeconds: 10 # a pod without its volume is a new member of the council, and gets its vote meanwhile
+  {{- /* A pod without its volume is a new member of the council, and needs 10 s to get its vote. */}}
+  {{- with max (int .Values.minReadySeconds) (ternary 0 10 (empty .Values.volume.emptyDir)) }}
+  minReadySeconds: {{ . }}
   {{- end }}
   {{- if $zone }}
   updateStrategy: {type: OnDelete, rollingUpdate: null} # a Job evicts the outdated pods of all zones one by one

@@ -40,8 +40,8 @@ spec:
           runbook: docs/metrics.md#rookeryclusterdown
           summary: No node of {{ $labels.job }} answers Prometheus, so clients are probably
             not served.
-        expr: group by (job) (last_over_time(rookery:target:down{weight!="0"}[1h]) or
-          last_over_time(rookery_build_info{weight!="0"}[1h])) unless on (job) rookery_build_info{weight!="0"}
+        expr: group by (job, namespace) (last_over_time(rookery:target:down{weight!="0"}[1h])
+          or last_over_time(rookery_build_info{weight!="0"}[1h])) unless on (job) rookery_build_info{weight!="0"}
         for: 2m
         labels:
           severity: critical
@@ -61,10 +61,24 @@ spec:
             }}. See whether a pod is pending.'
         expr: |-
           (
-            count by (job) (up{weight!="0"} and on (job) last_over_time(rookery_build_info[1d]))
-            or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
-          ) < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m]) unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"}) or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected) or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
+            (
+              count by (job) (up{weight!="0"} and on (job) last_over_time(rookery_build_info[1d]))
+              or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
+            )
+            < max_over_time(count by (job) (rookery_build_info{weight!="0"})[1d:5m])
+            unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"})
+            or count by (job) (up{weight!="0"}) < max by (job) (rookery_cluster_members_expected)
+            or (0 * group by (job) (last_over_time(rookery:target:down[1d])) unless on (job) up)
+          ) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_build_info[1d]) or last_over_time(rookery:target:down[1d]))
         for: 10m
+        labels:
+          severity: warning
+      - alert: RookeryNodeRestarts
+        annotations:
+          runbook: docs/metrics.md#rookerynoderestarts
+          summary: '{{ $labels.instance }} has restarted {{ $value }} times in an hour.
+            It probably crashes, or is killed for lack of memory.'
+        expr: changes(process_start_time_seconds[1h]) > 3 and on (job, instance) last_over_time(rookery_build_info[1h])
         labels:
           severity: warning
       - alert: RookeryReloadFailed
@@ -82,6 +96,15 @@ spec:
           summary: '{{ $labels.instance }} cannot use the changed files of {{ $labels.files
             }} and keeps using the old ones.'
         expr: increase(rookery_file_reload_errors_total[15m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+      - alert: RookeryTokenFileUnusable
+        annotations:
+          runbook: docs/metrics.md#rookerytokenfileunusable
+          summary: '{{ $labels.instance }} cannot use the token_file of a limited token,
+            so its team may be locked out. /health names the token.'
+        expr: rookery_admin_token_files_unusable > 0
         for: 5m
         labels:
           severity: warning
@@ -139,7 +162,8 @@ spec:
           runbook: docs/metrics.md#rookeryringsdiffer
           summary: The nodes disagree on the owners of objects, so more than one node
             requests the same object from S3.
-        expr: max by (job) (rookery_ring_digest) != min by (job) (rookery_ring_digest)
+        expr: group by (job, namespace) (rookery_ring_digest) and on (job) (max by (job)
+          (rookery_ring_digest) != min by (job) (rookery_ring_digest))
         for: 2m
         labels:
           severity: warning
@@ -149,7 +173,8 @@ spec:
           summary: 'The council has no leader: purges wait, and each hit is confirmed
             by S3. Bring back its voters; if they or their disks are gone for good, run
             `rookery council new`.'
-        expr: sum by (job) (rookery_council_leader) == 0
+        expr: group by (job, namespace) (rookery_council_leader) and on (job) (sum by
+          (job) (rookery_council_leader) == 0)
         for: 2m
         labels:
           severity: critical
@@ -159,8 +184,9 @@ spec:
           summary: Most voters of the council are gone, or have returned with empty disks.
             If they will not return with their disks, run `rookery council new` on one
             node.
-        expr: max by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader)
-          == 1
+        expr: group by (job, namespace) (rookery_council_quorum_lost) and on (job) (max
+          by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader)
+          == 1)
         for: 1m
         labels:
           severity: critical
@@ -169,7 +195,8 @@ spec:
           runbook: docs/metrics.md#rookerytwocouncils
           summary: The nodes belong to different councils, so no purge or write reaches
             all of them.
-        expr: max by (job) (rookery_council_other_nodes) > 0
+        expr: (max by (job) (rookery_council_other_nodes) > 0) * on (job) group_right
+          () group by (job, namespace) (rookery_council_other_nodes)
         for: 2m
         labels:
           severity: critical
@@ -194,7 +221,8 @@ spec:
           runbook: docs/metrics.md#rookeryoutsidewriter
           summary: Something writes to the exclusive bucket {{ $labels.bucket }} without
             the cluster. That can cause loss of data.
-        expr: sum by (job, bucket) (increase(rookery_unseen_changes_total[1h])) > 0
+        expr: (sum by (job, bucket) (increase(rookery_unseen_changes_total[1h])) > 0)
+          * on (job, bucket) group_right () group by (job, namespace, bucket) (last_over_time(rookery_unseen_changes_total[1h]))
         labels:
           severity: critical
       - alert: RookeryNoLease
@@ -211,7 +239,9 @@ spec:
           runbook: docs/metrics.md#rookeryslownode
           summary: The node {{ $labels.peer }} is far slower than the others, which pass
             it over.
-        expr: max by (job, peer) (max_over_time(rookery_peer_slow[2m])) == 1
+        expr: group by (job, namespace, peer) (last_over_time(rookery_peer_slow[2m]))
+          and on (job, peer) (max by (job, peer) (max_over_time(rookery_peer_slow[2m]))
+          == 1)
         for: 5m
         labels:
           severity: warning
@@ -256,10 +286,10 @@ spec:
           summary: S3 denies most requests of {{ $labels.instance }} for bucket {{ $labels.bucket
             }}. The node lacks a right, or the objects are missing.
         expr: |-
-          max by (job, instance, bucket) (
+          max by (job, namespace, instance, bucket) (
             (sum without (outcome) (increase(rookery_origin_access_total{outcome="denied"}[5m])) >= 10)
             / sum without (outcome) (increase(rookery_origin_access_total[5m]))
-          ) > 0.5 or (sum by (job, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10) / sum by (job, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
+          ) > 0.5 or (sum by (job, namespace, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10) / sum by (job, namespace, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
         for: 5m
         labels:
           severity: warning
@@ -267,7 +297,8 @@ spec:
         annotations:
           runbook: docs/metrics.md#rookerysqsnotpolled
           summary: No node reads {{ $labels.queue }}, so changed objects are not purged.
-        expr: min by (job, queue) (rookery_sqs_poll_age_seconds) > 120
+        expr: (min by (job, queue) (rookery_sqs_poll_age_seconds) > 120) * on (job, queue)
+          group_right () group by (job, namespace, queue) (rookery_sqs_poll_age_seconds)
         for: 1m
         labels:
           severity: critical
@@ -276,8 +307,9 @@ spec:
           runbook: docs/metrics.md#rookerysqsbehind
           summary: Purges from {{ $labels.queue }} are {{ $value | humanizeDuration }}
             late.
-        expr: sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum
-          by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60
+        expr: (sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum
+          by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60) * on
+          (job, queue) group_right () group by (job, namespace, queue) (last_over_time(rookery_sqs_message_age_seconds_count[5m]))
         for: 5m
         labels:
           severity: warning
@@ -286,8 +318,8 @@ spec:
           runbook: docs/metrics.md#rookerysqsunreadable
           summary: '{{ $labels.queue }} has unreadable messages, whose objects are not
             purged.'
-        expr: sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m]))
-          > 0
+        expr: (sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m]))
+          > 0) * on (job, queue) group_right () group by (job, namespace, queue) (last_over_time(rookery_sqs_messages_total[15m]))
         labels:
           severity: warning
       - alert: RookeryJobsFail
@@ -295,8 +327,9 @@ spec:
           runbook: docs/metrics.md#rookeryjobsfail
           summary: '{{ $value | humanizePercentage }} of the jobs of the kind {{ $labels.kind
             }} fail.'
-        expr: sum by (job, kind) (rate(rookery_derive_jobs_total{outcome=~"failed|timeout|unsupported"}[10m]))
-          / sum by (job, kind) (rate(rookery_derive_jobs_total[10m])) > 0.05
+        expr: (sum by (job, kind) (rate(rookery_derive_jobs_total{outcome=~"failed|timeout|unsupported"}[10m]))
+          / sum by (job, kind) (rate(rookery_derive_jobs_total[10m])) > 0.05) * on (job,
+          kind) group_right () group by (job, namespace, kind) (last_over_time(rookery_derive_jobs_total[10m]))
         for: 10m
         labels:
           severity: warning
@@ -328,7 +361,8 @@ spec:
         annotations:
           runbook: docs/metrics.md#rookeryredisfails
           summary: Redis fails for {{ $labels.instance }}, which reads from S3 instead.
-        expr: sum by (job, instance) (rate(rookery_redis_errors_total[5m])) > 0
+        expr: sum by (job, namespace, instance) (rate(rookery_redis_errors_total[5m]))
+          > 0
         for: 10m
         labels:
           severity: warning
@@ -382,16 +416,16 @@ spec:
         annotations:
           runbook: docs/metrics.md#rookeryerrors
           summary: '{{ $value | humanizePercentage }} of the answers are errors (5xx).'
-        expr: rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m
-          > 14.4 * 0.001
+        expr: (rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m
+          > 14.4 * 0.001) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels:
           severity: critical
       - alert: RookeryErrors
         annotations:
           runbook: docs/metrics.md#rookeryerrors
           summary: '{{ $value | humanizePercentage }} of the answers are errors (5xx).'
-        expr: rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m
-          > 6 * 0.001
+        expr: (rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m
+          > 6 * 0.001) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels:
           severity: warning
       - alert: RookerySlowHitsFast
@@ -399,8 +433,8 @@ spec:
           runbook: docs/metrics.md#rookeryslowhits
           summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
             wait longer than half a second for their first byte.'
-        expr: rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m
-          > 14.4 * 0.01
+        expr: (rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m
+          > 14.4 * 0.01) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels:
           severity: critical
       - alert: RookerySlowHits
@@ -408,8 +442,8 @@ spec:
           runbook: docs/metrics.md#rookeryslowhits
           summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
             wait longer than half a second for their first byte.'
-        expr: rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m
-          > 6 * 0.01
+        expr: (rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m
+          > 6 * 0.01) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels:
           severity: warning
     - name: rookery-savings

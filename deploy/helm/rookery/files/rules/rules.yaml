@@ -3,6 +3,7 @@
 # The objectives: 99.9 % of the answers are not 5xx, and 99 % of the hits from memory or disk have their first byte
 # within half a second.
 # An alert fires when errors use up the budget of 30 days in 2 days (critical) or in 5 days (warning).
+# The ratios are those of a whole job. Each alert joins them with the job's namespaces, by which it can be routed.
 groups:
   - name: rookery-service-levels
     rules:
@@ -51,18 +52,26 @@ groups:
           1 - sum by (job) (rate(rookery_first_byte_seconds_bucket{source=~"hot|disk",le="0.5"}[6h]))
           / sum by (job) (rate(rookery_first_byte_seconds_count{source=~"hot|disk"}[6h]))
       - alert: RookeryErrorsFast
-        expr: rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m > 14.4 * 0.001
+        expr: >-
+          (rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m > 14.4 * 0.001)
+          * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels: {severity: critical}
         annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/metrics.md#rookeryerrors}
       - alert: RookeryErrors
-        expr: rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m > 6 * 0.001
+        expr: >-
+          (rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m > 6 * 0.001)
+          * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels: {severity: warning}
         annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/metrics.md#rookeryerrors}
       - alert: RookerySlowHitsFast
-        expr: rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m > 14.4 * 0.01
+        expr: >-
+          (rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m > 14.4 * 0.01)
+          * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels: {severity: critical}
         annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/metrics.md#rookeryslowhits}
       - alert: RookerySlowHits
-        expr: rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m > 6 * 0.01
+        expr: >-
+          (rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m > 6 * 0.01)
+          * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels: {severity: warning}
         annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/metrics.md#rookeryslowhits}
