@@ -1,6 +1,7 @@
 package sts
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -36,7 +37,7 @@ func readForm(x *serve.Exchange) (request, *refusal) {
 	var body []byte
 	var err error
 	if r := &x.Request; r.BodyBytes != 0 && r.BodyBytes <= maxFormBytes {
-		body, err = io.ReadAll(io.LimitReader(r.Body, maxFormBytes+1))
+		body, err = readStart(r, maxFormBytes+1)
 	}
 	switch {
 	case err != nil:
@@ -49,6 +50,14 @@ func readForm(x *serve.Exchange) (request, *refusal) {
 	wanted, refused := parseForm(x.Target.Query + "&" + string(body))
 	wanted.body = body
 	return wanted, refused
+}
+
+// readStart reads at most limit bytes of a request's body. It allocates their room at once if the length is known,
+// because a buffer that grows takes twice as much for each of a crowd of stalled clients.
+func readStart(r *serve.Request, limit int64) ([]byte, error) {
+	start := bytes.NewBuffer(make([]byte, 0, min(max(r.BodyBytes, 0), limit)+bytes.MinRead))
+	_, err := start.ReadFrom(io.LimitReader(r.Body, limit))
+	return start.Bytes(), err
 }
 
 func parseForm(text string) (wanted request, refused *refusal) {

@@ -47,7 +47,7 @@ func hasAction(form string) bool {
 
 // peek returns as much of a request's body as a form may have. The next reader gets the same bytes, and the same error.
 func peek(r *serve.Request) string {
-	start, err := io.ReadAll(io.LimitReader(r.Body, maxFormBytes))
+	start, err := readStart(r, maxFormBytes)
 	if err != nil {
 		r.Body = failedReader{err}
 	}
