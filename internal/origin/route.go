@@ -138,21 +138,23 @@ func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 }
 
 // explore returns the index in ranks of the replica for the next read. The index is normally 0. Up to one read in
-// twenty goes instead to a replica whose speed has not been measured for a while. The caller holds mu.
+// twenty goes instead to the replica whose speed was measured longest ago. The caller holds mu.
 func (r *router) explore(ranks []rank, now time.Time) int {
 	r.credit = min(1, r.credit+exploring)
 	if r.credit < 1 {
 		return 0
 	}
+	chosen, oldest := 0, now.Add(-measureEvery)
 	for n := 1; n < len(ranks); n++ {
-		m := r.replicas[ranks[n].i]
-		if header, read := m.speed.measuredAt(); !header.IsZero() && now.Sub(read) > measureEvery {
-			r.credit--
-			m.count.explored.Inc()
-			return n
+		if header, read := r.replicas[ranks[n].i].speed.measuredAt(); !header.IsZero() && read.Before(oldest) {
+			chosen, oldest = n, read
 		}
 	}
-	return 0
+	if chosen > 0 {
+		r.credit--
+		r.replicas[ranks[chosen].i].count.explored.Inc()
+	}
+	return chosen
 }
 
 // nextByWeight returns the index in ranks of the replica for the next read. It uses smooth weighted round robin, which

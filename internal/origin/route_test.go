@@ -80,6 +80,32 @@ func TestTheFastestReplicaSendsBytes(t *testing.T) {
 	}
 }
 
+// One slow body ranks the fastest replica last. It must be measured again, even if reads are so rare that the other
+// replicas are always due for a measurement too.
+func TestTheFastestReplicaReturnsAfterOneSlowBody(t *testing.T) {
+	takes := []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond}
+	for _, gap := range []time.Duration{time.Second, time.Minute} {
+		r, clock := routed(ByLatency, len(takes))
+		r.serve(clock, 30, takes...)
+		r.count(1 << 20)
+		clock.pass(gap)
+		r.replicas[0].speed.received(1<<20, 2*time.Second, clock.now())
+		elsewhere := 0
+		for range 1000 {
+			clock.pass(gap)
+			i, _ := r.next()
+			r.replicas[i].speed.received(1<<20, takes[i]/2, clock.now())
+			if r.current != 0 {
+				elsewhere++
+			}
+		}
+		// Three measurements correct the average, and two replicas share one read in twenty.
+		if elsewhere == 0 || elsewhere > 120 {
+			t.Errorf("with a read every %v: another replica was preferred for %d reads, want 1 to 120", gap, elsewhere)
+		}
+	}
+}
+
 // Replicas that are about as fast do not replace each other.
 func TestSimilarReplicasKeepTheirOrder(t *testing.T) {
 	r, clock := routed(ByLatency, 2)
@@ -190,7 +216,7 @@ func TestALaggingReplicaIsLeftOut(t *testing.T) {
 			o.mustRead()
 		}
 		o.expectRequests(2*maxLags+5, maxLags, 0)
-		o.clock.pass(lagFor)
+		o.clock.pass(time.Minute)
 		o.hold(1, o.object.Version)
 		o.mustRead()
 		o.expectRequests(2*maxLags+6, maxLags+1, 0)
