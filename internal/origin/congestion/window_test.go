@@ -144,3 +144,28 @@ func TestSparesPauseLongerWhileTroubleReturns(t *testing.T) {
 		}
 	}
 }
+
+// The store refuses requests for a minute, whatever its load.
+func TestRefusalsWithoutLoadLeaveOneRequestAndAreForgotten(t *testing.T) {
+	w, now := new(Window), time.Unix(1e9, 0)
+	allowed := func() (n int) {
+		for ; w.Allows(false, now); n++ {
+			w.Enter()
+		}
+		for range n {
+			w.Leave()
+		}
+		return n
+	}
+	for i := range 60 {
+		now = now.Add(time.Second)
+		w.Observe(Response{Class: Get, Outcome: Refused, Took: ms}, false, now)
+		if got := allowed(); got != 1 {
+			t.Fatalf("after refusal %d: got %d requests at once, want 1", i+1, got)
+		}
+	}
+	now = now.Add(30 * time.Second)
+	if got := allowed(); got != 8 {
+		t.Errorf("30 s after the last refusal: got %d requests at once, want 8", got)
+	}
+}

@@ -118,7 +118,7 @@ func TestConnectionsGoToAllAddressesThatHaveNotFailed(t *testing.T) {
 	h.expectAttempts("after one has failed", "127.0.0.2 127.0.0.3")
 	h.fail("127.0.0.3 127.0.0.2")
 	h.expectAttempts("after all have failed", "127.0.0.1 127.0.0.3")
-	h.clock = h.clock.Add(avoidFor)
+	h.clock = h.clock.Add(30 * time.Second)
 	h.expectAttempts("later", three)
 }
 
