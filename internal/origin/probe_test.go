@@ -40,3 +40,29 @@ func TestBrokenObjectsLeaveTheOthersReadable(t *testing.T) {
 		})
 	}
 }
+
+// S3 works, but a client reads one broken object after the other.
+func TestBrokenObjectsOpenTheBreakerLateAndBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
+		c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+			if strings.HasSuffix(r.Key, "/bad") {
+				return s3test.Stub{Status: 500}
+			}
+			return s3test.Stub{}
+		})
+		failures := 0
+		for ; c.Healthy() && failures < 200; failures++ {
+			failed(t, c.readOther(t.Context(), fmt.Sprint(failures, "/bad")))
+		}
+		if failures != 105 {
+			t.Errorf("the breaker stayed closed for %d failures in a row, want 105", failures)
+		}
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		if !c.Healthy() {
+			t.Error("the breaker is not closed 2 s after the last failure, want it closed")
+		}
+		c.mustRead()
+	})
+}

@@ -82,7 +82,7 @@ func TestTheWaitOfARefusedReadEnds(t *testing.T) {
 		wantsATurn  bool
 		succeedsNow bool
 	}{
-		"after 10 s":                 {want: maxTurnWait},
+		"after 10 s":                 {want: 10 * time.Second},
 		"with a success":             {succeedsNow: true, want: time.Second, wantsATurn: true},
 		"when the breaker opens":     {opensAfter: 3 * time.Second, want: 3 * time.Second},
 		"when its clients have left": {hasLeft: true},

@@ -167,3 +167,31 @@ func TestReadsOutlastTheTimeoutInAQueueThatMoves(t *testing.T) {
 		})
 	}
 }
+
+// One request hangs. S3 finishes another one each second, so the hung request seems to wait in a queue.
+func TestAHungReadBesideAMovingQueueWaitsThreeTimeouts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := openProtected(t, 1, Protection{}, func(o *Options) {
+			o.Timeout, o.LongTimeout, o.Now = shortTimeout, longTimeout, time.Now
+		})
+		gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
+		defer gate.Open()
+		var arrived atomic.Int64
+		o.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+			if r.Key == "queued" {
+				time.Sleep(time.Duration(arrived.Add(1))*time.Second + time.Second/2)
+			}
+			return s3test.Stub{}
+		})
+		var queued sync.WaitGroup
+		for range 80 {
+			queued.Go(func() { _, _ = o.Head(t.Context(), object.Key{Name: "queued"}, "") })
+		}
+		began := time.Now()
+		if _, err := o.Head(t.Context(), o.key, ""); err == nil || time.Since(began) != 3*shortTimeout {
+			t.Errorf("got %v after %v, want a timeout after %v", err, time.Since(began), 3*shortTimeout)
+		}
+		queued.Wait()
+		time.Sleep(time.Minute) // S3 finishes the others
+	})
+}
