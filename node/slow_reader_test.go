@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 	"rookery/node"
 )
 
@@ -46,6 +47,24 @@ func TestFetchStaysWithinTheReadersWindow(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The reader has already received a GiB from the owners of earlier extents.
+func TestReaderThatStopsLateLeavesAtMost32MiBUnread(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		n, s3 := startTimedNode(t)
+		o, req := s3.put("k", "1", 48*mib), readOf("k", 0, 48*mib)
+		req.Pin, req.Consumed = new(timedInfo(o).Pin()), 1<<30
+		res, err := n.OpenLocal(t.Context(), req)
+		testkit.Must(t, err)
+		consume(t, res, o, 0, 1000)
+		elapse(time.Minute)
+		res.Body.Close()
+		elapse(time.Minute)
+		if sent := s3.sent(); sent < 32*mib || sent > 33*mib {
+			t.Errorf("%d bytes were fetched, want 32 MiB and at most the chunk that was being read", sent)
+		}
+	})
 }
 
 func TestPausedReaderDoesNotHoldUpAnother(t *testing.T) {
@@ -144,6 +163,19 @@ func TestAbandonedFetchStoresOneMoreChunk(t *testing.T) {
 			s3.serve(connection{rate: 50 * mib})
 			if leaveOpenRange(t, n, s3.put("k", "1", 32*mib)); s3.sent() != want {
 				t.Errorf("with %d bytes to finish, %d were fetched, want %d", finish, s3.sent(), want)
+			}
+		})
+	}
+}
+
+// The client leaves within the first chunk, and nobody reads the object again.
+func TestAbandonedFetchFinishesOnlyIfLittleRemains(t *testing.T) {
+	for size, want := range map[int64]int64{9 * mib: 9 * mib, 9*mib + 1: 2 * mib} {
+		inBubble(t, func(t *testing.T) {
+			n, s3 := startTimedNode(t, func(o *node.Options) { o.FinishBytes = 8 * mib })
+			s3.serve(connection{rate: 50 * mib})
+			if leaveOpenRange(t, n, s3.put("k", "1", size)); s3.sent() != want {
+				t.Errorf("%d of %d bytes were fetched, want %d", s3.sent(), size, want)
 			}
 		})
 	}

@@ -72,3 +72,25 @@ func TestReplacementsStayWithinTheRetryBudget(t *testing.T) {
 		}
 	})
 }
+
+// Each late reader is another client, and a second request is no faster than the first. Other requests are fast, so
+// the pause between trials does not limit the hedges.
+func TestLateReadersHedgeAFetchEarlyOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const usual = 30 * time.Millisecond
+		r, hedges := NewRetries(Retry{}, "b", time.Now, metrics.NewSet()), 0
+		for range knownSamples {
+			r.speeds.add(headerPhase, usual, false)
+		}
+		var w Watch
+		w.begin(r, headerPhase, func() {}, func() { hedges++ })
+		for range 10 {
+			time.Sleep(100 * time.Millisecond)
+			r.speeds.add(headerPhase, usual, false)
+			w.Join(true)
+		}
+		if w.end(false); hedges != 1 {
+			t.Errorf("ten late readers caused %d hedges within a second, want 1", hedges)
+		}
+	})
+}
