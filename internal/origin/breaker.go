@@ -69,6 +69,9 @@ type breaker struct {
 	retrying bool // a trial request is under way for a key that has already failed
 	probes   int  // number of probes that have failed while the breaker was closed
 	until    time.Time
+	// staysHalfOpen says that the last probe has succeeded, and that no other replica can serve. A failed trial then
+	// only restarts the run, so that a client that keeps reading broken objects cannot lock out all others.
+	staysHalfOpen bool
 	// If the breaker opens again soon after probes have closed it, it requires more successful probes before it next
 	// closes. closedAt is when the breaker last closed. relapses is how many times in a row it has reopened within
 	// relapseWithin. well is how many probes in a row have succeeded since it opened.
@@ -194,7 +197,7 @@ func (b *breaker) settle(ctx context.Context, p pass, err error) {
 		}
 	case b.state == halfOpen:
 		b.trials--
-		if signal >= bad {
+		if signal >= bad && (b.run > 0 || !b.staysHalfOpen) { // the set grows by one name for each interrupted run
 			b.failed[culprit(p.name, err)] = struct{}{}
 		}
 		b.trial(signal)

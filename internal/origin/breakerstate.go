@@ -30,7 +30,10 @@ func (b *breaker) requestProbe() {
 func (b *breaker) trial(v healthSignal) {
 	switch v {
 	case bad, hung:
-		b.become(open)
+		b.run = 0
+		if !b.staysHalfOpen {
+			b.become(open)
+		}
 	case good:
 		if b.run++; b.run >= b.policy.SuccessThreshold {
 			b.become(closed)
@@ -45,7 +48,7 @@ func (b *breaker) become(s state) {
 	b.term++
 	switch s {
 	case closed:
-		b.closedAt = now
+		b.closedAt, b.staysHalfOpen = now, false
 		clear(b.failed)
 		b.opens, b.end = context.WithCancel(context.Background())
 	case open:
@@ -89,6 +92,7 @@ func (b *breaker) proven(p pass) bool {
 func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.staysHalfOpen = v == good && !another && b.state != closed
 	if b.state == closed {
 		if v >= bad {
 			b.probes++

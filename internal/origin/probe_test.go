@@ -66,3 +66,39 @@ func TestBrokenObjectsOpenTheBreakerLateAndBriefly(t *testing.T) {
 		c.mustRead()
 	})
 }
+
+// A client reads a new broken object every 20 ms. The breaker opens, and stays in doubt, so that the alert fires.
+func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
+	for name, broken := range map[string]s3test.Stub{"500": {Status: 500}, "502": {Status: 502}, "dropped": {Drop: true}} {
+		runInBubble(t, name, func(t *testing.T) {
+			c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
+			c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+				if strings.HasSuffix(r.Key, "/bad") {
+					return broken
+				}
+				return s3test.Stub{}
+			})
+			next := 0
+			readBroken := func() {
+				next++
+				failed(t, c.readOther(t.Context(), fmt.Sprint(next, "/bad")))
+				time.Sleep(20 * time.Millisecond)
+			}
+			for c.Healthy() && next < 200 {
+				readBroken()
+			}
+			for i := range 500 {
+				readBroken()
+				if c.Healthy() {
+					t.Fatalf("the breaker is closed after %d more failures and no success, want it open or half open", i+1)
+				}
+			}
+			for range 20 {
+				c.mustRead()
+				for range 105 + 55 { // enough to open the breaker again, and then just over a second
+					readBroken()
+				}
+			}
+		})
+	}
+}
