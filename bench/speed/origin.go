@@ -23,7 +23,10 @@ var sizes = map[string]int64{
 // objectAt returns the object of a path such as /bench/4k/17.
 func objectAt(path string) (pattern.Object, bool) {
 	key, found := strings.CutPrefix(path, "/"+bucket+"/")
-	kind, _, _ := strings.Cut(key, "/")
+	kind, rest, _ := strings.Cut(key, "/")
+	if kind == "signed" && strings.HasPrefix(rest, "8k/") {
+		kind = "8k"
+	}
 	size, known := sizes[kind]
 	return pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}, found && known
 }

@@ -62,6 +62,14 @@ func loggedRows() []row {
 	}
 }
 
+// loggedFromDisk returns the rows for servers that write access logs, and a node with 128 MiB of cache.memory.
+func loggedFromDisk() []row {
+	return []row{{
+		name: "signed-log-disk", title: "8 KiB, boto3, log, disk",
+		contenders: eachAtRandom("signed/8k", 60_000, newFromBoto3),
+	}}
+}
+
 // fromFiles returns the rows whose bar is for an nginx that limits its unsent bytes as a node does.
 func fromFiles() []row {
 	return []row{

@@ -37,7 +37,8 @@ func checkRows(only string) error {
 	}
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
 		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows(),
-		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows())
+		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows(),
+		loggedFromDisk())
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -62,7 +63,8 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareLight,
-		compareLogged, compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles, compareMirror)
+		compareLogged, compareLoggedFromDisk, compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles,
+		compareMirror)
 	var leading []*result
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,
@@ -104,6 +106,12 @@ func compareLogged(ctx context.Context, o *options, shared *setup) ([]*result, e
 	own := *shared
 	own.logs = true
 	return compareServers(ctx, o, &own, chosen(o.only, loggedRows()), startRookery, startNginx, startRelease)
+}
+
+func compareLoggedFromDisk(ctx context.Context, o *options, shared *setup) ([]*result, error) {
+	own := *shared
+	own.logs, own.memoryMiB = true, 128
+	return compareServers(ctx, o, &own, chosen(o.only, loggedFromDisk()), startRookery, startNginx)
 }
 
 func compareFromFiles(ctx context.Context, o *options, shared *setup) ([]*result, error) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -45,7 +46,7 @@ func eachAtRandom(
 ) func(context.Context, []*server, int) ([]*contender, error) {
 	path := func(i int) string { return fmt.Sprintf("/%s/%s/%d", bucket, kind, i) }
 	whole := func(_, n int) *target {
-		if kind == "signed" {
+		if strings.HasPrefix(kind, "signed") {
 			return newSigned(path(n), nil)
 		}
 		return newWhole(path(n), nil)
