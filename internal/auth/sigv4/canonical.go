@@ -145,14 +145,15 @@ const addedByCDN = "x-amz-cf-id"
 // checkSigned requires that the names are sorted, in lower case, and include host and every
 // x-amz-* header of the request.
 func (q *signedRequest) checkSigned(h authn.Header) (err error) {
-	last := ""
+	signed := make([]string, 0, 16)
+	last, isLower := "", q.signedHeaders == strings.ToLower(q.signedHeaders)
 	for name := range strings.SplitSeq(q.signedHeaders, ";") {
-		if name <= last || name != strings.ToLower(name) {
+		if name <= last || !isLower {
 			return errors.New("the signed headers are not sorted names in lower case")
 		}
-		last = name
+		signed, last = append(signed, name), name
 	}
-	if !q.signs("host") {
+	if !slices.Contains(signed, "host") {
 		return errors.New("host is not signed")
 	}
 	var present []string
@@ -163,7 +164,7 @@ func (q *signedRequest) checkSigned(h authn.Header) (err error) {
 	}
 	var unsigned UnsignedHeaders
 	for _, name := range present {
-		if s3api.IsAmz(name) && !q.signs(name) && !strings.EqualFold(name, addedByCDN) {
+		if s3api.IsAmz(name) && !hasName(signed, name) && !strings.EqualFold(name, addedByCDN) {
 			unsigned = append(unsigned, strings.ToLower(name))
 		}
 	}
@@ -174,9 +175,9 @@ func (q *signedRequest) checkSigned(h authn.Header) (err error) {
 	return &authn.Denied{Reason: authn.BadRequestSignature, Err: unsigned, Told: authn.HeadersNotSigned}
 }
 
-// signs reports whether a field is among the signed ones. Its name has only ASCII, in any case.
-func (q *signedRequest) signs(field string) bool {
-	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+// hasName reports whether a field is among the names. Its name has only ASCII, in any case.
+func hasName(names []string, field string) bool {
+	for _, name := range names {
 		if len(name) == len(field) && strings.EqualFold(name, field) {
 			return true
 		}

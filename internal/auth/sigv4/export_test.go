@@ -25,6 +25,6 @@ func SuiteSignature(r *authn.Request, secret, timestamp, signedHeaders string) (
 	if err := q.checkSigned(r.Header); err != nil {
 		return "", err
 	}
-	signature, err := newSigningKey(secret, q).signers.Get().(*signer).sign(r, q, false)
+	signature, err := newSigningKey(secret, q).sign(r, q, false)
 	return string(signature[:]), err
 }

@@ -41,7 +41,7 @@ func TestRequestsSignedByTheSDK(t *testing.T) {
 				}
 			}
 			t.Log(changes)
-			if len(changes) < 8 {
+			if len(changes) < 10 {
 				t.Errorf("only these were changed: %v", changes)
 			}
 		})
@@ -154,7 +154,7 @@ func (g *generator) change(r *auth.Request) string {
 	header := r.Header.(http.Header)
 	for {
 		switch what := pick(g, "method", "host", "path", "a byte of the path",
-			"query", "parameter", "header", "header gone", "signature"); what {
+			"query", "parameter", "header", "header gone", "header added", "signature"); what {
 		case "method":
 			r.Method = map[string]string{"GET": "HEAD", "HEAD": "GET"}[r.Method]
 			return what
@@ -205,6 +205,9 @@ func (g *generator) change(r *auth.Request) string {
 					return what
 				}
 			}
+		case "header added":
+			header.Set(pick(g, "X-Amz-A", "X-Amz-Dat", "X-Amz-Datf", "X-Amz-Meta-B", "X-Amz-Z"), "y")
+			return what
 		case "signature":
 			if g.changeSignature(r, header) {
 				return what

@@ -38,7 +38,7 @@ func (s *Verifier) Presigner(r *authn.Request) (func(query string) (string, erro
 			terms.WriteString("&" + p.Name + "=" + s3api.Escape(value))
 		}
 	}
-	with := s.derived.of(key, signed).signers.Get().(*signer)
+	with := s.derived.of(key, signed)
 	return func(query string) (string, error) {
 		if authn.HasParameter(query, proofsInQuery...) {
 			return "", errors.New("the URL is already signed")

@@ -240,13 +240,27 @@ func (q *signedRequest) readDate(r *authn.Request) error {
 	return q.setTime(value)
 }
 
-func (q *signedRequest) setTime(value string) (err error) {
-	q.timestamp = value
-	if q.at, err = time.Parse(amzTime, value); err != nil || len(value) != len(amzTime) {
-		return errors.New("the date is not in the format 20060102T150405Z")
+// setTime parses a time in the format amzTime. It is faster than time.Parse.
+func (q *signedRequest) setTime(value string) error {
+	if len(value) != len(amzTime) || value[8] != 'T' || value[15] != 'Z' {
+		return errTimeFormat
+	}
+	hasOnlyDigits := true
+	get := func(i int) int {
+		tens, ones := value[i]-'0', value[i+1]-'0'
+		hasOnlyDigits = hasOnlyDigits && tens <= 9 && ones <= 9
+		return int(tens)*10 + int(ones)
+	}
+	year, month, day, hour, minute, second := get(0)*100+get(2), get(4), get(6), get(9), get(11), get(13)
+	q.timestamp, q.at = value, time.Date(year, time.Month(month), day, hour, minute, second, 0, time.UTC)
+	// time.Date moves a day that the month lacks into another month.
+	if !hasOnlyDigits || int(q.at.Month()) != month || hour > 23 || minute > 59 || second > 59 {
+		return errTimeFormat
 	}
 	return nil
 }
+
+var errTimeFormat = errors.New("the date is not in the format " + amzTime)
 
 // readCredential parses <access key>/<date>/<region>/s3/aws4_request. If q.service is set, it replaces s3. The
 // region may be empty for sts, because minio-js has no default there.

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
-	"hash"
 	"strings"
 	"sync"
 
@@ -25,16 +24,9 @@ type scopeOfKey struct{ accessKey, date, region string }
 
 // signingKey is a secret's key for a day and a region. Safe for concurrent use.
 type signingKey struct {
-	scope   scopeOfKey
-	key     [sha256.Size]byte
-	signers sync.Pool // of *signer
-}
-
-// signer computes signatures with one key. Its HMAC keeps the state after the key, which saves two of SHA-256's blocks
-// for each signature.
-type signer struct {
-	mac  hash.Hash
-	text []byte
+	scope scopeOfKey
+	key   [sha256.Size]byte
+	mac   macKey
 }
 
 // newSigningKey derives the key for a request's scope. It copies the scope, so that it does not keep the request's
@@ -45,47 +37,38 @@ func newSigningKey(secret string, q *signedRequest) *signingKey {
 	for _, part := range [...]string{q.region, q.service, terminator} {
 		k.key = hmacSHA256(k.key[:], part)
 	}
-	k.signers.New = func() any { return &signer{mac: hmac.New(sha256.New, k.key[:])} }
+	k.mac = newMACKey(k.key)
 	return k
 }
 
-// verify reports whether the request has this key's signature. The error says that a signed header is missing.
+// verify reports whether the request has this key's signature. The error says that a signed header is missing. It tries
+// both ways to sign a tab in metadata: unchanged like the SDK for Go, and as a space like boto3.
 func (k *signingKey) verify(r *authn.Request, q *signedRequest) (matches bool, err error) {
-	if len(q.tokens) > 0 {
-		return k.verifyShared(r, q)
-	}
-	s := k.signers.Get().(*signer)
-	defer k.signers.Put(s)
-	return s.verifyAnyForm(r, q)
-}
-
-// verifyAnyForm tries both ways to sign a tab in metadata: unchanged like the SDK for Go, and as a space like boto3.
-func (s *signer) verifyAnyForm(r *authn.Request, q *signedRequest) (matches bool, err error) {
-	if matches, err = s.verifyAnyOrder(r, q); matches || err != nil || !q.signsTab(r.Header) {
+	if matches, err = k.verifyAnyOrder(r, q); matches || err != nil || !q.signsTab(r.Header) {
 		return matches, err
 	}
 	other := *q
 	other.tabsAsSpaces = true
-	return s.verifyAnyOrder(r, &other)
+	return k.verifyAnyOrder(r, &other)
 }
 
 // verifyAnyOrder also tries the order in which MinIO's clients sign a repeated parameter.
-func (s *signer) verifyAnyOrder(r *authn.Request, q *signedRequest) (matches bool, err error) {
-	if matches, err = s.verify(r, q); matches || err != nil {
+func (k *signingKey) verifyAnyOrder(r *authn.Request, q *signedRequest) (matches bool, err error) {
+	if matches, err = k.verifyAnyPath(r, q); matches || err != nil {
 		return matches, err
 	}
 	other := *q
 	if other.query = queryOfMinIO(r.Target); other.query == q.query {
 		return false, nil
 	}
-	return s.verify(r, &other)
+	return k.verifyAnyPath(r, &other)
 }
 
-func (s *signer) verify(r *authn.Request, q *signedRequest) (matches bool, err error) {
-	// S3 signs the path after decoding and encoding it again; some clients sign it as they send it. Both mean the same
-	// object.
+// verifyAnyPath tries both ways to sign a path. S3 decodes and encodes it again, and some clients sign it as they send
+// it. Both mean the same object.
+func (k *signingKey) verifyAnyPath(r *authn.Request, q *signedRequest) (matches bool, err error) {
 	for _, asSent := range [...]bool{false, true} {
-		want, err := s.sign(r, q, asSent)
+		want, err := k.sign(r, q, asSent)
 		if err != nil || subtle.ConstantTimeCompare(want[:], []byte(q.given)) == 1 {
 			return err == nil, err
 		}
@@ -94,39 +77,25 @@ func (s *signer) verify(r *authn.Request, q *signedRequest) (matches bool, err e
 }
 
 // sign returns the signature of a request in hexadecimal.
-func (s *signer) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (
+func (k *signingKey) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (
 	signature [2 * sha256.Size]byte, err error,
 ) {
-	request, err := hashRequest(r, q, pathAsSent)
-	if err != nil {
-		return signature, err
-	}
-	s.text = q.appendScope(appendLines(s.text[:0], algorithmSigV4, q.timestamp))
-	s.text = hex.AppendEncode(append(s.text, '\n'), request[:])
-	s.mac.Reset()
-	s.mac.Write(s.text)
-	hex.Encode(signature[:], s.mac.Sum(s.text[:0]))
-	return signature, nil
-}
-
-// requestTexts has the buffers for canonical requests. All keys share them, so that they stay in the processor's cache
-// when many keys are in use.
-var requestTexts = sync.Pool{New: func() any { return new([]byte) }}
-
-// hashRequest returns the hash of the canonical request.
-func hashRequest(r *authn.Request, q *signedRequest, pathAsSent bool) (sum [sha256.Size]byte, err error) {
-	buffer := requestTexts.Get().(*[]byte)
-	defer requestTexts.Put(buffer)
-	text := appendLines((*buffer)[:0], r.Method)
+	h := hashers.Get().(*hasher)
+	defer hashers.Put(h)
+	text := appendLines(h.text[:0], r.Method)
 	if pathAsSent {
 		text = append(text, q.rawPath...)
 	} else {
 		text = appendPath(text, q.path)
 	}
-	if *buffer, err = q.appendRequest(text, r.Header); err != nil {
-		return sum, err
+	if h.text, err = q.appendRequest(text, r.Header); err != nil {
+		return signature, err
 	}
-	return sha256.Sum256(*buffer), nil
+	request := h.sum(h.text)
+	text = q.appendScope(appendLines(h.text[:0], algorithmSigV4, q.timestamp))
+	h.text = hex.AppendEncode(append(text, '\n'), request)
+	hex.Encode(signature[:], h.mac(&k.mac, h.text))
+	return signature, nil
 }
 
 func (q *signedRequest) appendScope(b []byte) []byte {
