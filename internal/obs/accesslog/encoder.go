@@ -13,6 +13,14 @@ import (
 type encoder struct {
 	json bool
 	line []byte
+	// keys are those of the previous line's attributes, which the next line usually repeats.
+	keys [32]encodedKey
+}
+
+// encodedKey is a key with its encoding and its separators.
+type encodedKey struct {
+	key  string
+	text []byte
 }
 
 func (e *encoder) begin() {
@@ -54,16 +62,21 @@ func (e *encoder) string(key, value string) {
 	e.text(value)
 }
 
-// attr writes an attribute, and returns false if it does not support the attribute's kind.
-func (e *encoder) attr(a *slog.Attr) bool {
+// attr writes the attribute number i after other text. It returns false if it does not support the attribute's kind.
+func (e *encoder) attr(i int, a *slog.Attr) bool {
+	if former := &e.keys[i%len(e.keys)]; former.key == a.Key && former.text != nil {
+		e.line = append(e.line, former.text...)
+	} else {
+		from := len(e.line)
+		e.key(a.Key)
+		former.key, former.text = a.Key, append(former.text[:0], e.line[from:]...)
+	}
 	switch a.Value.Kind() {
 	case slog.KindString:
-		e.string(a.Key, a.Value.String())
+		e.text(a.Value.String())
 	case slog.KindInt64:
-		e.key(a.Key)
 		e.line = strconv.AppendInt(e.line, a.Value.Int64(), 10)
 	case slog.KindFloat64:
-		e.key(a.Key)
 		return e.float(a.Value.Float64())
 	default:
 		return false

@@ -66,7 +66,7 @@ func (l *Logger) LogAttrs(ctx context.Context, level slog.Level, message string,
 	e.separate()
 	e.line = append(e.line, l.node...)
 	for i := range attrs {
-		if !e.attr(&attrs[i]) {
+		if !e.attr(i, &attrs[i]) {
 			r := slog.NewRecord(now, level, message, 0)
 			r.AddAttrs(attrs...)
 			_ = l.slog.Handle(ctx, r) // a Buffer never fails

@@ -59,20 +59,23 @@ func TestLinesMatchSlog(t *testing.T) {
 				now := time.Unix(rapid.Int64Range(0, 1<<37).Draw(t, "seconds"),
 					rapid.OneOf(rapid.Int64Range(0, 999_999_999), rapid.SampledFrom([]int64{0, 5e8, 1e6, 1000})).Draw(t, "nanoseconds"))
 				now = now.In(rapid.SampledFrom(zones).Draw(t, "zone"))
-				message, attrs := texts().Draw(t, "message"), rapid.SliceOfN(attributes(), 0, 20).Draw(t, "attributes")
+				message := texts().Draw(t, "message")
+				lines := rapid.SliceOfN(rapid.SliceOfN(attributes(), 0, 40), 1, 3).Draw(t, "lines") // a line may reuse the keys of the last
 
 				var want, got bytes.Buffer
-				r := slog.NewRecord(now, level, message, 0)
-				r.AddAttrs(attrs...)
-				if err := handler(&want, nil).WithAttrs([]slog.Attr{slog.String("node", node)}).Handle(t.Context(), r); err != nil {
-					t.Fatal(err)
-				}
 				b := accesslog.NewBuffer(&got, metrics.NewSet())
 				l := accesslog.New(accesslog.Options{To: b, JSON: name == "json", Node: node, Level: level, Now: func() time.Time {
 					return now
 				}})
-				l.LogAttrs(t.Context(), level-1, message, attrs...)
-				l.LogAttrs(t.Context(), level, message, attrs...)
+				for _, attrs := range lines {
+					r := slog.NewRecord(now, level, message, 0)
+					r.AddAttrs(attrs...)
+					if err := handler(&want, nil).WithAttrs([]slog.Attr{slog.String("node", node)}).Handle(t.Context(), r); err != nil {
+						t.Fatal(err)
+					}
+					l.LogAttrs(t.Context(), level-1, message, attrs...)
+					l.LogAttrs(t.Context(), level, message, attrs...)
+				}
 				b.Close()
 				if got.String() != want.String() {
 					t.Fatalf("got  %q\nwant %q", got.String(), want.String())
