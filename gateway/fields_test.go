@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/gateway"
+	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -138,6 +140,25 @@ func TestNamesAsS3WritesThem(t *testing.T) {
 		for _, field := range []string{"x-amz-checksum-crc32: AAAAAA==", "x-amz-checksum-type: FULL_OBJECT"} {
 			if has := strings.Contains(got, "\r\n"+field+"\r\n"); has != strings.Contains(mode, "ENABLED") {
 				t.Errorf("%q: %q", mode, got)
+			}
+		}
+	}
+}
+
+// Each kind of client gets its own header from an object in memory, also after the others have read it.
+func TestPreparedLinesKeepChecksumsAndPrivacyApart(t *testing.T) {
+	f := gatewaytest.Start(t, func(o *gateway.Options) {
+		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)
+	})
+	h := f.Node.Hold(gatewaytest.Key("o"), "v1", 5)
+	h.Result.Prepared, h.Result.Info.Header = new(object.Prepared), []object.Field{{Name: "X-Amz-Checksum-Crc32", Value: "AAAAAA=="}}
+	for range 2 {
+		for cookie, control := range map[string]string{"": "", "Cookie: x\r\n": "private"} {
+			for mode, checksum := range map[string]string{"": "", "x-amz-checksum-mode: ENABLED\r\n": "AAAAAA=="} {
+				got := f.Raw("GET /public/o HTTP/1.1\r\nHost: a\r\nConnection: close\r\n" + cookie + mode + "\r\n")
+				if strings.Contains(got, "AAAAAA==") != (checksum != "") || strings.Contains(got, "private") != (control != "") {
+					t.Errorf("got %q, want the checksum %q and Cache-Control %q", got, checksum, control)
+				}
 			}
 		}
 	}

@@ -202,4 +202,6 @@ type Prepared struct {
 	Unchanged atomic.Pointer[[]byte] // for a 304
 	// PrivateWhole and PrivateUnchanged hold the lines of a 200 and a 304 that shared caches must not store.
 	PrivateWhole, PrivateUnchanged atomic.Pointer[[]byte]
+	// WithChecksums and PrivateWithChecksums hold the lines of a 200 for a client that has asked for checksums.
+	WithChecksums, PrivateWithChecksums atomic.Pointer[[]byte]
 }

@@ -40,8 +40,12 @@ func (fm *formatter) prepared() *atomic.Pointer[[]byte] {
 	r := fm.response
 	kept := r.found.Prepared
 	switch {
-	case kept == nil, r.checksums, r.overrides != nil, r.neverPublic:
+	case kept == nil, r.overrides != nil, r.neverPublic:
 		return nil
+	case r.Status == http.StatusOK && r.checksums && r.Private:
+		return &kept.PrivateWithChecksums
+	case r.Status == http.StatusOK && r.checksums:
+		return &kept.WithChecksums
 	case r.Status == http.StatusOK && r.Private:
 		return &kept.PrivateWhole
 	case r.Status == http.StatusOK:
