@@ -158,3 +158,21 @@ func TestOnlyALongRoundTripMakesConcurrentWaitsCount(t *testing.T) {
 		}
 	}
 }
+
+// The fault may be on the reader's side of the link. It ends at the worst moment: just after a failed trial.
+func TestAHealthyNodeBehindABadLinkIsSkippedFor160sAtMost(t *testing.T) {
+	for lasts, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Hour: 160 * time.Second} {
+		s := newScene()
+		s.run(lasts, slow, fast)
+		p := s.Peer("a")
+		for p.IsPassedOver(s.now) {
+			s.run(step, slow, fast)
+		}
+		for !p.IsPassedOver(s.now) {
+			s.run(step, slow, fast)
+		}
+		if got := step + s.run(2*time.Hour, fast, fast)[0]; got != want {
+			t.Errorf("after a fault of %v: got skipped for %v, want %v", lasts, got, want)
+		}
+	}
+}
