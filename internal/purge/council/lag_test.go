@@ -201,3 +201,66 @@ func TestHealthyVotersWaitForEachOthersElection(t *testing.T) {
 		})
 	}
 }
+
+func TestAMemberWhoseDiskWasSlowSoonRegainsItsLease(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(3)
+		leader := w.settle(3)
+		member := w.others(leader)[0]
+		member.disk.slow(700 * time.Millisecond)
+		if w.purgeFor(leader, time.Minute, 0); member.leased() {
+			t.Fatal("the slow member has a lease, want none")
+		}
+		member.disk.slow(0)
+		w.until("the lease returns", 8*time.Second, member.leased)
+	})
+}
+
+// followLeader moves a fault to each new leader for a minute, and returns the shortest time for which one has led.
+// meanwhile is called often.
+func (w *world) followLeader(leader *node, moveFault func(from, to *node), meanwhile func()) (shortest time.Duration) {
+	w.t.Helper()
+	moveFault(leader, leader)
+	began, term, shortest := time.Now(), leader.Status().Term, time.Minute
+	for elected := began; time.Since(began) < time.Minute; time.Sleep(10 * time.Millisecond) {
+		for _, n := range w.others(leader) {
+			if s := n.Status(); s.Leader == n.name && s.Term > term {
+				moveFault(leader, n)
+				leader, term, elected, shortest = n, s.Term, time.Now(), min(shortest, time.Since(elected))
+			}
+		}
+		meanwhile()
+	}
+	return shortest
+}
+
+// A leader's own load may be what slows its disk. Handing over then gains nothing.
+func TestADiskThatIsSlowOnEachLeaderCostsNoLease(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		nodes := w.start(3)
+		shortest := w.followLeader(w.settle(3), func(from, to *node) {
+			from.disk.slow(0)
+			to.disk.slow(200 * time.Millisecond)
+		}, func() {
+			for _, n := range nodes {
+				if !n.leased() {
+					t.Fatalf("%s has the status %+v, want a lease", n.name, n.Status())
+				}
+			}
+		})
+		if want := 10 * 200 * time.Millisecond; shortest < want || shortest == time.Minute {
+			t.Errorf("the shortest term lasted %v, want a handover after ten writes (%v)", shortest, want)
+		}
+	})
+}
+
+// Lease requests may be lost whichever node leads. Handing over then gains nothing.
+func TestLostLeaseRequestsChangeTheLeaderOncePerLease(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(3)
+		shortest := w.followLeader(w.settle(3), func(_, leader *node) { w.blockPort(leader) }, func() {})
+		if want := testLease - 20*time.Millisecond; shortest < want || shortest == time.Minute {
+			t.Errorf("the shortest term lasted %v, want a handover after at least %v", shortest, want)
+		}
+	})
+}

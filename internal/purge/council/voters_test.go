@@ -120,21 +120,26 @@ func TestALargeClusterGetsThreeVotersFirst(t *testing.T) {
 	}
 }
 
+// blockPort ends and refuses all connections to one node. It opens the port that it has blocked before.
+func (w *world) blockPort(blocked *node) {
+	w.change(func() {
+		w.wire = func(from, to string) (ours, theirs net.Conn, err error) {
+			if to == blocked.name {
+				return nil, nil, errors.New("the port is blocked")
+			}
+			return w.pipe(from, to)
+		}
+	})
+	w.hangUp(func(pair [2]string) bool { return pair[1] == blocked.name })
+}
+
 // The leader's own connections work, so raft sees no fault.
 func TestALeaderWhosePortIsBlockedHandsOver(t *testing.T) {
 	for nodes, voters := range map[int]int{3: 3, 4: 3, 7: 5} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.start(nodes)
 			blocked := w.settle(voters)
-			w.change(func() {
-				w.wire = func(from, to string) (ours, theirs net.Conn, err error) {
-					if to == blocked.name {
-						return nil, nil, errors.New("the port is blocked")
-					}
-					return w.pipe(from, to)
-				}
-			})
-			w.hangUp(func(pair [2]string) bool { return pair[1] == blocked.name })
+			w.blockPort(blocked)
 			time.Sleep(2 * testLease)
 			for _, n := range w.others(blocked) {
 				if !n.leased() {
