@@ -39,7 +39,7 @@ func TestErrorPausesRequestsForASecond(t *testing.T) {
 	}
 	s.recover("GETRANGE")
 	sent := s.count("GETRANGE")
-	f.elapsed.Add(int64(pauseFor - 1))
+	f.elapsed.Add(int64(time.Second - 1))
 	if err := f.getError(); !errors.Is(err, ErrSkipped) || s.count("GETRANGE") != sent {
 		t.Fatalf("during the pause: %v", err)
 	}
