@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"rookery/admin"
@@ -64,5 +66,20 @@ func TestPurgeSucceedsSilentlyIfS3DoesNotList(t *testing.T) {
 		if r := purgeAt(t, folder, "a\n"); r.code != exitDone || strings.Contains(r.stderr, "warning") {
 			t.Errorf("%s: got %+v, want success without a warning", name, r)
 		}
+	}
+}
+
+func TestPurgeOfDeletedObjectsCostsOneWarningAndThreeLists(t *testing.T) {
+	var keys strings.Builder
+	for i := range 100 {
+		fmt.Fprintln(&keys, "deleted/"+strconv.Itoa(i))
+	}
+	var lists atomic.Int64
+	r := purgeAt(t, func(context.Context, admin.FolderQuery) (admin.Folder, error) {
+		lists.Add(1)
+		return admin.Folder{}, nil
+	}, keys.String())
+	if r.code != exitDone || strings.Count(r.stderr, "warning") != 1 || lists.Load() != 3 {
+		t.Errorf("got %+v after %d lists, want success and one warning after 3", r, lists.Load())
 	}
 }
