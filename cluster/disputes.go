@@ -39,9 +39,11 @@ func (c *Cluster) report(conflicts map[string]conflict, news map[string]sighting
 	disputes := maps.Clone(*c.disputes.Load())
 	for name, two := range conflicts {
 		now, d := c.opts.Now(), disputes[name]
-		if d.known != two.known || d.other != two.other {
-			d = dispute{conflict: two, since: now}
+		isNext := d.other != two.other && now.Sub(d.last) >= disputeLasts // a third node at once continues a dispute
+		if d.known != two.known || isNext {
+			d = dispute{since: now}
 		}
+		d.conflict = two
 		isNew := !d.logged && (two.alive || now.Sub(d.since) >= returnsWithin)
 		d.logged, d.last = d.logged || isNew, now
 		disputes[name] = d

@@ -61,6 +61,26 @@ func TestARestartThatLooksLikeTwoNodesIsReportedOnce(t *testing.T) {
 	})
 }
 
+func TestANameThatAllNodesHaveIsReportedWithoutGaps(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *testCluster) {
+		nodes := w.ready(nil, "rook-0")
+		seeds := []string{nodes[0].Self().GossipAddress}
+		for range 3 {
+			nodes = append(nodes, w.start("rook-0", seeds, nil))
+			seeds = append(seeds, nodes[len(nodes)-1].Self().GossipAddress)
+		}
+		time.Sleep(time.Minute)
+		for second := range 120 {
+			for i, n := range nodes {
+				if got := n.NamesUsedTwice(); !slices.Equal(got, []string{"rook-0"}) {
+					t.Fatalf("in second %d, node %d reports %v, want rook-0", second, i, got)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 // cannotDial is a transport that cannot connect to one address.
 type cannotDial struct {
 	*memoryTransport
