@@ -25,10 +25,13 @@ func varyOf(ofObject []object.Field, added string, byAuthorization bool) string 
 	if added != "" {
 		list = joinVary(list, added)
 	}
-	if byAuthorization {
-		list = joinVary(list, "Authorization")
+	switch {
+	case !byAuthorization:
+		return list
+	case list == "": // as for most signed requests
+		return "Authorization"
 	}
-	return list
+	return joinVary(list, "Authorization")
 }
 
 func isPublic(cacheControl string) bool {
