@@ -29,7 +29,7 @@ func TestTestsNamedInDocumentsExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	for document, least := range map[string]int{
-		"invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20,
+		"invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20, "heuristics.md": 40,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", "dev", document))
 		if err != nil {
@@ -64,6 +64,31 @@ func TestEveryRowOfFreshnessNamesATest(t *testing.T) {
 	}
 	if rows < 50 {
 		t.Errorf("only %d rows", rows)
+	}
+}
+
+// Every row of docs/dev/heuristics.md names a test, and a planted bug shows that each of them can fail.
+func TestEveryRuleThatGuessesHasAPlantedBug(t *testing.T) {
+	plants, err := filepath.Glob(filepath.Join("..", "..", ".ci", "plants.d", "*.plant"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	planted := make(map[string]bool)
+	for _, plant := range plants {
+		for _, name := range testName.FindAllString(readFile(t, ".ci/plants.d/"+filepath.Base(plant)), -1) {
+			planted[name] = true
+		}
+	}
+	for line := range strings.Lines(readFile(t, "docs/dev/heuristics.md")) {
+		named := testName.FindAllString(line, -1)
+		if strings.HasPrefix(line, "| [") && len(named) == 0 {
+			t.Errorf("got no test in this row, want one: %s", line)
+		}
+		for _, name := range named {
+			if !planted[name] {
+				t.Errorf("no file in .ci/plants.d names %s, want one that removes its rule's bound", name)
+			}
+		}
 	}
 }
 
