@@ -4,6 +4,15 @@
 //
 // The benchmark runs in network namespaces of its own, so it needs Linux, root and ip. The council part also needs nft,
 // and the fan-out part tc and nsenter.
+//
+// # The part council
+//
+// Each node has 64 MiB of memory, and PUTs are spread over the nodes. Measuring begins 10 s after all nodes have
+// leases. The clusters take turns for a warm-up round and five more, and traffic counts until 0.5 s after a round's
+// last response. A round with a failed request, a pending purge or an incomplete list gets up to three attempts.
+//
+// A message is a TCP packet with the flag PSH to a peer port, which is usually one request. Bytes include headers and
+// gossip. The idle cluster's traffic is subtracted, so a figure is too low if the load replaces heartbeats.
 package fleet
 
 import (

@@ -19,8 +19,10 @@
 // Further tests put the same nodes behind deploy/compose/haproxy.cfg, in which only addresses are changed. They run
 // restic and a counter in deltalake. When the proxy in front of MinIO has the whole of a chosen write, it strikes the
 // node that has sent it and then passes the write on, or it responds with SlowDown. restic must lose no snapshot, and
-// the counter must equal the updates that succeeded, unless the cluster could not report the result of a commit.
-// Cutting a node off needs root.
+// the counter must equal the updates that succeeded. It may be higher by one only if the fault has struck a commit, and
+// either the node was killed or it kept its 503 because S3's response came after its lease had ended. A struck node is
+// killed, stalled or cut off from the other nodes, which needs root. Another test checks that nginx passes large
+// bodies, unusual keys and metadata unchanged.
 //
 // PostgreSQL refuses to run as root, so root runs it and its backup programs as the user nobody. The mounts are skipped
 // without access to /dev/fuse. conda-forge's LanceDB is older than S3's conditional writes, so each of its racing

@@ -33,5 +33,14 @@
 //     nothing on the other one.
 //   - shared roles, from 0.7.0 on: each build accepts the sessions that the other makes for AssumeRole, and applies
 //     their policies.
-//   - api, from 0.2.0 on: apidiff on the public packages. docs/dev/testing.md says which changes pass.
+//   - api, from 0.2.0 on: apidiff on the public packages.
+//
+// The part api fails after these changes:
+//
+//   - An exported name is removed or changes its type.
+//   - An internal type that the public packages expose, such as object.Key, loses or changes a field or method. A
+//     program can use these without importing the package. Such a type may get another name if an alias stays, and its
+//     package may move if the test's table of moved packages has it. An array may get longer, like a struct.
+//   - An interface gets a method, unless its methods already mention an internal type, so that no other module can
+//     implement it.
 package compat

@@ -5,6 +5,33 @@
 // The package has only tests. A few fixed worlds are part of every test run (fixed_test.go, and
 // stragglers_test.go with clients that hedge). `make test-harm` runs generated ones too.
 //
+// # Stores
+//
+//   - near and far are healthy, and respond in 1 ms or 50 ms.
+//   - limit-4, limit-80 and limit-1000 refuse further requests at once. bucket-rate and prefix-rate refuse beyond a
+//     rate.
+//   - queue queues beyond its capacity, and also finishes requests that were given up. collapse does the same, and
+//     loses most of its capacity for 30 s.
+//   - errors fails one request in a hundred, and hangs never responds to it.
+//   - refuses-reads and refuses-uploads refuse between 1 % and 50 % of them at random.
+//   - hot-key allows one write a second to one key, and responds to further ones with 429. damaged always responds with
+//     503 for two objects. quota throttles one user (the nodes use auth.s3), list-rate throttles lists, and tree-rate a
+//     tree of folders. At these five stores, a further team of up to 100 clients sends between 1 % and 50 % of the
+//     calls, and meets the fault.
+//   - outage refuses everything for a second.
+//   - uneven takes from a tenth to nearly twice its usual time, such as 10 to 200 ms.
+//
+// # Clients
+//
+//   - one-reader, eight-workers and shuffled list folders, and read their objects in order or shuffled. manifest,
+//     small-folders, every-fourth and backwards read in other orders that prefetching follows.
+//   - crowd has 400 clients that read new objects. In herd, they all read the same one.
+//   - parquet reads footers and columns, and downloads reads objects of 24 MiB.
+//   - uploaders has 200 clients that upload. In mixed, 40 upload while 120 read.
+//   - some-readers and some-writers have 16 clients, and small-crowd has 48 readers. They occur only in the first 40
+//     seeds.
+//   - In warm, the nodes prewarm 24 objects at once, and 24 clients read them straight. Its store is always uneven.
+//
 // # The two ways
 //
 // The same clients run once straight at the store, and once through default nodes. The nodes are those of run.Start,

@@ -6,9 +6,9 @@
 // records the bills.
 //
 //   - writes: the same statements give the same rows at both endpoints, and each endpoint reads what the other wrote.
-//     Trino overwrites no file that the profile keeps.
-//   - bills: a second run of some queries saves most of the bill. For Hive, the test first applies the advice of
-//     rookery savings --why.
-//   - large-file: prefetching adds few bytes to a cold scan of some columns of a large Parquet file, and the manual is
-//     right about a response that breaks off.
+//     Trino overwrites no file that the profile keeps, and writes cost at most 1.1 times as much as straight.
+//   - bills: a second run of some queries saves 85 % of the bill. For Hive it saves 90 %, after the test has applied
+//     the advice of rookery savings --why.
+//   - large-file: a cold scan of some columns of a large Parquet file fetches at most 1.1 times the bytes that it
+//     fetches without prefetching, and the manual is right about a response that breaks off.
 package trino
