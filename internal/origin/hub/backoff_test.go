@@ -33,7 +33,7 @@ func TestOneFailedRefreshPausesOneRepositoryForTenSeconds(t *testing.T) {
 			expectSent("at once", "acme/b", true)
 			time.Sleep(10*time.Second - 1)
 			expectSent("just before 10 s", "acme/a", false)
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			expectSent("after 10 s", "acme/a", true)
 		})
 	}

@@ -146,9 +146,9 @@ func TestNodesThatOwnNothingStayReadyAndDoNotCount(t *testing.T) {
 // Each fault is over as soon as the node has withdrawn, so the node is healthy for all of its back-off.
 func TestAHealthyNodeIsWithdrawnForFiveMinutesAtMost(t *testing.T) {
 	inFleet(t, 3, func(f *fleet) {
-		for _, seconds := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
+		for _, seconds := range []int{5, 10, 20, 40, 80, 160, 300, 300} {
 			f.after(11*time.Second, []int{0}, 0)
-			f.after((seconds-1)*time.Second, nil, 0)
+			f.after(time.Duration(seconds-1)*time.Second, nil, 0)
 			f.after(2*time.Second, nil)
 		}
 	})
