@@ -2,6 +2,12 @@
 // tools. It makes each bill twice: with rookery savings, and from what the origin has counted.
 //
 // The nodes are processes of their own. This process is S3 and the clients.
+//
+// Three nodes begin empty, each with 512 MiB of memory and 10 GiB of disk. Traces that abandon responses are left out,
+// because a node cannot count the bytes lost in a closed socket.
+//
+// The web site's day runs as fast as possible, with twelve clients and evenly spaced reads and changes. Without the
+// cluster, each read counts as one GET.
 package cost
 
 import (

@@ -13,6 +13,15 @@
 //
 // A message is a TCP packet with the flag PSH to a peer port, which is usually one request. Bytes include headers and
 // gossip. The idle cluster's traffic is subtracted, so a figure is too low if the load replaces heartbeats.
+//
+// # The part fanout
+//
+// Each row has a new cluster, and each node has a network namespace and one local client, which checks every byte and
+// never retries. tc limits only what the nodes send, not S3. With a high -rate, the shared processors become the limit.
+//
+// In the rows "whole", each client sends one GET. In the rows "ranges", it reads as aws-cli does: a HEAD, then ranges
+// of 8 MiB, ten at once. A node has 128 MiB of memory and 1 GiB of disk, so the file exceeds its room for copies.
+// Killed nodes may include owners and the leader, and count in no figure.
 package fleet
 
 import (

@@ -1,6 +1,19 @@
 // Package images compares both image engines with libvips' own thumbnail: the CPU time of a warm process for one
 // image, the quality of the result, and its size. It also compares the cost of a cached variant with a plain hit,
 // and the latency of hits beside idle and busy workers.
+//
+// # Method
+//
+// The benchmark reduces a generated JPEG (4000×3000, 4:2:0, quality 92) to 800×600, with quality 80, or 55 for AVIF.
+// The PNG goes from 1632×1224 to 400×300.
+//
+//   - The rival (thumbnail/main.go) is libvips with one thread, no operation cache, and effort 1 for AVIF.
+//   - The engines are warm worker processes. The node's CPU time is not counted.
+//   - The rival also measures PSNR, over R, G and B.
+//   - "cached" compares a node's CPU time for a cached variant and for a plain object with the same bytes: 30 pairs of
+//     rounds, each with 2,000 requests from 8 clients.
+//   - "saturated" times 500 hits of 4 KiB a second, while two clients per processor request new variants. Such rounds
+//     alternate with idle ones, and the figure is their median p99.
 package images
 
 import (

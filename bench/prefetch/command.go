@@ -1,5 +1,12 @@
 // Package prefetch measures how fast first reads are with cache.prefetch, and what they cost at S3.
-// docs/dev/benchmarks.md has the method.
+//
+// # Method
+//
+// The benchmark takes the medians of three alternating rounds, each with a new folder. The price counts a list as 12.5
+// GETs, and includes prefetches that outlast the reader. rows.go has the rows and their bars.
+//
+// The time runs from a client's first request to its last response. A wait is a request that takes at least 15 ms.
+// "shuffled" and "hits" compare with nodes that do not prefetch, and the direct time of "large" is calculated.
 package prefetch
 
 import (

@@ -7,7 +7,14 @@
 // every byte.
 //
 // A trace gets the lakehouse replay if its name begins with duckdb-, lance- or delta-. docs/dev/benchmarks.md has the
-// method and the bars.
+// bars.
+//
+// # Timing
+//
+// A request waits for those that had ended before its recorded start, plus the recorded gap, so the tool's own time is
+// preserved. The warm replay sends each request to a different node than the cold one. The lakehouse replay keeps the
+// caches, and starts a second later, so that no recent revalidation spares a HEAD. S3 counts until it has been idle for
+// half a second.
 //
 // # Files
 //
