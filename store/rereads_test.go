@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"testing"
+
+	"rookery/internal/object"
 )
 
 func TestAFullHotSetWantsObjectsThatAreReadAgainSoon(t *testing.T) {
@@ -31,5 +33,18 @@ func TestAFullHotSetWantsObjectsThatAreReadAgainSoon(t *testing.T) {
 	}
 	if !isWorth("hot0") {
 		t.Error("an entry of the hot set is not replaced")
+	}
+}
+
+// Each object is read only twice, so every copy is useless.
+func TestASecondReadIsSoonOnlyWithinHalfOfTheHotSet(t *testing.T) {
+	const hotBytes = 1 << 20
+	for gap, want := range map[int64]bool{hotBytes / 2: true, hotBytes/2 + rereadUnit: false} {
+		r, twice, other := newRereads(hotBytes), object.Hash{1}, object.Hash{2}
+		first := r.isSoon(twice, rereadUnit)
+		r.isSoon(other, gap-rereadUnit)
+		if second := r.isSoon(twice, rereadUnit); first || second != want {
+			t.Errorf("reads %d bytes apart: got soon %t and %t, want false and %t", gap, first, second, want)
+		}
 	}
 }

@@ -59,6 +59,30 @@ func TestHitsOfSomeLoads(t *testing.T) {
 	}
 }
 
+// The loop's readers have left, and only new chunks follow. No chunk returns, so nothing shows that the loop has ended.
+func TestALoopThatHasEndedLosesItsChunks(t *testing.T) {
+	const epoch = 2 * held
+	m := newCache(30)
+	for n := range 6 * epoch {
+		read(m, n%epoch)
+	}
+	if !m.policy.InLoop() {
+		t.Fatal("got no loop after six epochs, want one")
+	}
+	for n := range epoch * 5 / 2 {
+		read(m, -1-n)
+	}
+	kept := 0
+	for id := range epoch {
+		if m.Read(hashOf(id)) {
+			kept++
+		}
+	}
+	if kept > 0 {
+		t.Errorf("got %d chunks of the loop after 2.5 epochs of other reads, want none", kept)
+	}
+}
+
 func TestGhostsExpire(t *testing.T) {
 	const evicted = 10 * held
 	g := newGhosts(held*chunkBytes, 1<<20)

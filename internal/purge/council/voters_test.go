@@ -77,6 +77,34 @@ func TestAVoterThatOnlyGossipsIsReplaced(t *testing.T) {
 	})
 }
 
+func TestAPausedVoterLosesItsVoteOnlyToAHealthyMember(t *testing.T) {
+	for _, c := range []struct {
+		nodes     int
+		pause     time.Duration
+		keepsVote bool
+	}{{4, 9 * time.Second, true}, {4, 13 * time.Second, false}, {3, time.Minute, true}} {
+		bubble(t, func(t *testing.T, w *world) {
+			w.start(c.nodes)
+			leader := w.settle(3)
+			name := slices.DeleteFunc(leader.Status().Voters, func(name string) bool { return name == leader.name })[0]
+			check := func(when string) {
+				if voters := leader.Status().Voters; len(voters) != 3 || slices.Contains(voters, name) != c.keepsVote {
+					t.Errorf("%+v, %s: got the voters %v, want three (with %s: %t)", c, when, voters, name, c.keepsVote)
+				}
+			}
+			thaw := w.freeze(w.nodes[name])
+			time.Sleep(c.pause)
+			check("at the end of the pause")
+			thaw()
+			time.Sleep(30 * time.Second)
+			check("30 s later")
+			if !w.nodes[name].leased() {
+				t.Errorf("%+v: got no lease for %s 30 s after its pause, want one", c, name)
+			}
+		})
+	}
+}
+
 func TestNodesWithoutAVoteNeverGetOne(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		nodes := w.start(3)
