@@ -49,7 +49,8 @@ type replica struct {
 	// The router uses the following fields to choose between replicas.
 
 	near, isTimed  bool
-	weight, credit int // credit is guarded by router.mu
+	weight, credit int       // credit is guarded by router.mu
+	exploredAt     time.Time // when the replica last got a read that measures it; guarded by router.mu
 	speed          speed
 	unmeasured     atomic.Bool // the replica needs a probe to measure its speed
 	lag            lag

@@ -138,21 +138,27 @@ func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 }
 
 // explore returns the index in ranks of the replica for the next read. The index is normally 0. Up to one read in
-// twenty goes instead to the replica whose speed was measured longest ago. The caller holds mu.
+// twenty goes instead to a replica whose speed has not been measured for a while. Such replicas take turns, also if
+// their reads fail. The caller holds mu.
 func (r *router) explore(ranks []rank, now time.Time) int {
 	r.credit = min(1, r.credit+exploring)
 	if r.credit < 1 {
 		return 0
 	}
-	chosen, oldest := 0, now.Add(-measureEvery)
+	var next *replica
+	chosen := 0
 	for n := 1; n < len(ranks); n++ {
-		if header, read := r.replicas[ranks[n].i].speed.measuredAt(); !header.IsZero() && read.Before(oldest) {
-			chosen, oldest = n, read
+		m := r.replicas[ranks[n].i]
+		header, read := m.speed.measuredAt()
+		isDue := !header.IsZero() && now.Sub(read) > measureEvery
+		if isDue && (next == nil || m.exploredAt.Before(next.exploredAt)) {
+			chosen, next = n, m
 		}
 	}
-	if chosen > 0 {
+	if next != nil {
 		r.credit--
-		r.replicas[ranks[chosen].i].count.explored.Inc()
+		next.exploredAt = now
+		next.count.explored.Inc()
 	}
 	return chosen
 }

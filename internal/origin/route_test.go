@@ -106,6 +106,26 @@ func TestTheFastestReplicaReturnsAfterOneSlowBody(t *testing.T) {
 	}
 }
 
+// The GETs of one replica fail, so they never measure it.
+func TestAFailingReplicaTakesOnlyItsShareOfTheMeasuringReads(t *testing.T) {
+	takes := []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond}
+	for _, failing := range []int{1, 2} {
+		r, clock := routed(ByLatency, len(takes))
+		r.serve(clock, 30, takes...)
+		var reads [3]int
+		for range 1000 {
+			clock.pass(time.Second)
+			i, _ := r.next()
+			if reads[i]++; i != failing {
+				r.replicas[i].speed.received(1<<20, takes[i], clock.now())
+			}
+		}
+		if want := [3]int{950, 25, 25}; reads != want {
+			t.Errorf("while replica %d fails, the replicas got %v reads, want %v", failing, reads, want)
+		}
+	}
+}
+
 // Replicas that are about as fast do not replace each other.
 func TestSimilarReplicasKeepTheirOrder(t *testing.T) {
 	r, clock := routed(ByLatency, 2)
