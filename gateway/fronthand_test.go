@@ -141,6 +141,32 @@ func TestAConnectionReturnsToTheFrontAfterAWrite(t *testing.T) {
 	}
 }
 
+// Only the client's first read is unusual.
+func TestAnUnusualReadKeepsOneConnectionOnNetHTTPUntilAWrite(t *testing.T) {
+	if gatewaytest.OnNetHTTP {
+		t.Skip("there is no Front")
+	}
+	f, _ := gatewaytest.StartWritable(t)
+	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
+	const get, unusual = "GET /public/o HTTP/1.1\r\nHost: h\r\n\r\n", "GET /public/o HTTP/1.1\r\nHost: h\r\nTE: trailers\r\n\r\n"
+	put := onWire(t, f, gatewaytest.Writer, "PUT", "/written/k", "text")
+	for _, c := range []struct {
+		name              string
+		texts             []string
+		statuses, engines string
+	}{
+		{name: "only reads", texts: []string{unusual, get, get}, statuses: "200 200 200", engines: "net/http net/http net/http"},
+		{name: "the next connection", texts: []string{get}, statuses: "200", engines: "front"},
+		{name: "a write", texts: []string{unusual, get, put, get}, statuses: "200 200 200 200", engines: "net/http net/http front"},
+	} {
+		conn, err := net.Dial("tcp", f.Server.Listener.Addr().String())
+		testkit.Must(t, err)
+		if statuses, engines := talk(t, f, conn, 1, c.texts...); statuses != c.statuses || engines != c.engines {
+			t.Errorf("%s: got %q from %q, want %q from %q", c.name, statuses, engines, c.statuses, c.engines)
+		}
+	}
+}
+
 // The requests behind a write may be in net/http's buffer, in the Front's, or in the socket, and may be cut anywhere.
 func TestPipelinedRequestsSurviveTheChangesOfTheEngine(t *testing.T) {
 	f, s3 := gatewaytest.StartWritable(t)
