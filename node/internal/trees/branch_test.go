@@ -27,7 +27,7 @@ func newTrees(t *testing.T) *Trees {
 
 // The parents are healthy, but each referral ends with the same verdict.
 func TestWrongVerdictsCostAtMostOneExtentFromTheOwner(t *testing.T) {
-	for verdict, want := range map[error]int{errSlowBranch: 5, errStalled: 5, errDropped: 1} {
+	for verdict, want := range map[error]int{errSlowBranch: 5, errStalled: 5, object.ErrBusy: 5, errDropped: 1} {
 		b, key, referrals := newTrees(t).NewBranch(), object.Key{Name: "k"}, 0
 		for ; referrals < 100 && b.Ask(key, int64(referrals)).Role.Asks(); referrals++ {
 			if b.owner, b.parent = "owner", "parent"; !b.Continues(verdict) {
