@@ -11,9 +11,19 @@
 // client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node
 // above it receives slowly. The owner finds such nodes by the relays' reports (report.go, progress.go).
 //
-// A parent sends only bytes that it has. It waits only briefly for the first byte, so nodes that were referred to each
-// other in a cycle time out instead of deadlocking. The package does not choose versions: every request for bytes
-// carries the version (the pin) and the purge mark of the client's body that needs the bytes.
+// No relay has to be moved to another parent: all bodies below a failed relay stop at nearly the same byte, and form a
+// new tree like new readers. A body that is a little behind that tree reads the difference from the owner.
+//
+// A relay that cannot store its bytes refuses new readers once it has waited for its own readers for half a second, and
+// for most of its life. A newcomer would have to wait 1.5 s before a slow reader is dropped, because that reader might
+// only be pausing. If the refused readers fill the owner's link, relays stop waiting and accept readers again.
+//
+// Referrals carry no ancestors. A parent sends only bytes that it has: it responds only when it has the child's first
+// byte, and waits at most 3 s for it. Nodes that were referred to each other in a cycle therefore get no byte and ask
+// again instead of deadlocking, even if their rings differ.
+//
+// The package does not choose versions: every request for bytes carries the version (the pin) and the purge mark of the
+// client's body that needs the bytes.
 package trees
 
 import (
