@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -52,6 +53,7 @@ func TestARestartThatLooksLikeTwoNodesIsReportedOnce(t *testing.T) {
 			}
 		}
 		time.Sleep(75 * time.Second)
+		synctest.Wait()
 		if got := nodes[0].lines.count("ERROR two nodes have the same name"); got != 1 {
 			t.Errorf("rook-0 has logged %d errors, want 1", got)
 		}
