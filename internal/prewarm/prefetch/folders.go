@@ -153,6 +153,9 @@ func (p *planner) listEnded(l list, next string, err error) {
 		f.next = next
 	}
 	switch c := p.creditOf(l.prefix); {
+	case errors.Is(err, object.ErrBusy): // the list was not sent, so it has cost nothing, and may be ordered again
+		c.earn(listPrice, 0)
+		f.listed, f.fruitless = f.listed-relistAfter, max(0, f.fruitless-1)
 	case isRefusal(err) && l.isWide: // a policy may still allow the folders below
 		c.noWideListsUntil = p.now + refusedFor
 	case isRefusal(err):

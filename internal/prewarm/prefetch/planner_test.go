@@ -189,6 +189,29 @@ func TestOneRefusedListIsTheLast(t *testing.T) {
 	}
 }
 
+func TestListsThatWereHeldBackDoNotDelayPrefetching(t *testing.T) {
+	for format, step := range map[string]int{"f/%05d.ts": 1, "f/%07d/a": 7, "f/%07d": 7} {
+		for _, isSecondPage := range []bool{false, true} {
+			w := newWorld(t)
+			names := w.put(format, 1900, step, object.ListEntry{})
+			if isSecondPage {
+				w.page("", "")
+				w.readAll(names[:object.MaxListKeys])
+				names = names[object.MaxListKeys:]
+			}
+			w.refusal = func(list) error { return object.ErrBusy }
+			w.readAll(names[:200])
+			busy := w.lists
+			w.refusal, w.waits = nil, 0
+			w.readAll(names[200:700])
+			if busy == 0 || w.waits > 20 {
+				t.Errorf("%s, second page %t: got %d waits after %d lists were held back, want at most 20 after at least one",
+					format, isSecondPage, w.waits, busy)
+			}
+		}
+	}
+}
+
 func TestShuffledReadsOfExpiredObjectsCauseNoList(t *testing.T) {
 	for format, count := range map[string]int{"f/%d": 300, "large/%d": 20_000, "f/%d/only": 300} {
 		w := newWorld(t)
