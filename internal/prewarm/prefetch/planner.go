@@ -51,8 +51,8 @@ type trail struct {
 	turn        int           // of the first of them, among the objects of its folder
 	size        int64
 	isReadWhole bool
-	hasFooter   bool // a reader has jumped to its end, as for the index of a Parquet file
-	isNextScan  bool // that reader has just read a file of the same folder whole
+	hasFooter   bool  // a reader has jumped to its end, as for the index of a Parquet file
+	scanned     int64 // the size of a file of the same folder that this reader has just read whole, or 0
 	covered     coverage
 	stream      stream
 	guesses     []*guess
@@ -92,7 +92,7 @@ func (p *planner) read(r *report) {
 		} else {
 			p.countGuessed(r.Path)
 		}
-		t.began, t.turn, t.covered, t.isNextScan = p.now, f.turns, coverage{}, false
+		t.began, t.turn, t.covered, t.scanned = p.now, f.turns, coverage{}, 0
 	}
 	whole := span{To: r.Size}
 	t.covered.add(&whole, &r.span)

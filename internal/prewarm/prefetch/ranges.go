@@ -20,27 +20,29 @@ type stream struct {
 // hasNoGap reports whether the reader has read all bytes so far, apart from a magic number at the start.
 func (s *stream) hasNoGap() bool { return s.from < object.BlockBytes && s.read >= s.to-s.from }
 
-// scans counts the large files of a folder that a client has just read whole, beginning with the footer. Each lets one
+// scans has the large files of a folder that a client has just read whole, beginning with the footer. Each lets one
 // further file be fetched ahead despite its footer, so a client that changes its ways wastes little.
 type scans struct {
-	client string
-	count  int
-	last   time.Duration
+	client       string
+	count, bytes int64
+	last         time.Duration
 }
 
-func (s *scans) add(client string, now time.Duration) {
+func (s *scans) add(client string, bytes int64, now time.Duration) {
 	if client != s.client || now-s.last > recent {
 		*s = scans{client: client}
 	}
-	s.count, s.last = s.count+1, now
+	s.count, s.bytes, s.last = s.count+1, s.bytes+bytes, now
 }
 
-func (s *scans) take(client string, now time.Duration) bool {
-	ok := s.count > 0 && client == s.client && now-s.last <= recent
-	if ok {
-		s.count--
+// take removes one of a client's files, and returns their mean size. It returns 0 if there is none.
+func (s *scans) take(client string, now time.Duration) (bytes int64) {
+	if s.count == 0 || client != s.client || now-s.last > recent {
+		return 0
 	}
-	return ok
+	bytes = s.bytes / s.count
+	s.count, s.bytes = s.count-1, s.bytes-bytes
+	return bytes
 }
 
 // followRanges fetches ahead of a reader of consecutive ranges.
@@ -51,7 +53,9 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 	if !continues || s.to == 0 {
 		if r.To == r.Size && r.length() < leastPart {
 			t.hasFooter = true
-			t.isNextScan = t.isNextScan || p.folderOf(r.Path.folder()).scans.take(r.Client, p.now)
+			if t.scanned == 0 {
+				t.scanned = p.folderOf(r.Path.folder()).scans.take(r.Client, p.now)
+			}
 		}
 		*s = stream{from: r.From, to: r.To, read: r.length(), isCold: isCold}
 		return
@@ -71,19 +75,20 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 func (p *planner) countScan(t *trail, r *report) {
 	whole, read := r.Size-r.Size/20, t.stream.read
 	if t.hasFooter && r.Size > 2*leastPart && read-r.length() < whole && read >= whole {
-		p.folderOf(r.Path.folder()).scans.add(r.Client, p.now)
+		p.folderOf(r.Path.folder()).scans.add(r.Client, read, p.now)
 	}
 }
 
 // guessParts keeps twice the bytes under way that a reader has consumed. A reader that has begun with the footer wants
 // only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted. If it
-// has just read another file whole and has skipped nothing in this one, it gets as much as it has consumed.
+// has just read another file whole and has skipped nothing in this one, it gets as much as it has consumed, but at
+// most a quarter of what it has read of both files.
 func (p *planner) guessParts(t *trail, r *report) {
 	s := &t.stream
 	consumed, part := s.to-s.from, max(leastPart, r.length())
 	lead := 2 * consumed
-	if t.isNextScan && s.hasNoGap() {
-		lead = consumed
+	if t.scanned > 0 && s.hasNoGap() {
+		lead = min(consumed, (t.scanned+consumed)/4)
 	} else if t.hasFooter {
 		lead = consumed / 10
 	}

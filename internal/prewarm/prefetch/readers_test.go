@@ -239,10 +239,10 @@ func TestAScanOfColumnsWastesAtMostATenth(t *testing.T) {
 	}
 }
 
-// readTable reads a file's footer, and then the ranges of 8 MiB with the given numbers. It returns the guessed bytes.
-func (w *world) readTable(client, name string, ranges ...int64) (guessed int64) {
-	const size = 4 + 20*leastPart + 20_000
-	at := pathOf("b", name)
+// readTable reads the footer of a file with so many ranges of 8 MiB, and then the ranges with the given numbers. It
+// returns the guessed bytes.
+func (w *world) readTable(client, name string, length int64, ranges ...int64) (guessed int64) {
+	at, size := pathOf("b", name), 4+length*leastPart+20_000
 	w.read(&report{span: span{at, size - 64<<10, size, size}, Source: fromS3, Client: client})
 	for _, n := range ranges {
 		w.now, w.orders = w.now+50*time.Millisecond, orders{}
@@ -286,11 +286,29 @@ func TestOnlyTheNextFileOfAReaderOfWholeFilesIsFetchedAheadDespiteItsFooter(t *t
 	} {
 		w := newWorld(t)
 		for _, f := range c.before {
-			w.readTable(f.client, f.name, f.ranges...)
+			w.readTable(f.client, f.name, 20, f.ranges...)
 		}
 		w.now += c.pause
-		if got := w.readTable(c.last.client, c.last.name, c.last.ranges...); got < c.least*leastPart || got > c.most*leastPart {
+		if got := w.readTable(c.last.client, c.last.name, 20, c.last.ranges...); got < c.least*leastPart || got > c.most*leastPart {
 			t.Errorf("%s: %.1f ranges are guessed, want %d to %d", name, float64(got)/leastPart, c.least, c.most)
+		}
+	}
+}
+
+func TestAReaderOfWholeFilesThatStopsEarlyWastesAtMostAQuarter(t *testing.T) {
+	var all []int64
+	for n := range int64(40) {
+		all = append(all, n)
+	}
+	for _, whole := range []int64{3, 5, 10, 20} {
+		for first := int64(1); first <= 12; first++ {
+			w := newWorld(t)
+			w.readTable("a", "t/0", whole, all[:whole]...)
+			w.readTable("a", "t/1", 40, all[:first]...)
+			s := w.trailOf(pathOf("b", "t/1")).stream
+			if wasted, most := s.ahead-s.to, (whole+first)*leastPart/4; wasted > most {
+				t.Errorf("%d ranges after a file of %d: %d bytes are wasted, want at most %d", first, whole, wasted, most)
+			}
 		}
 	}
 }
