@@ -45,17 +45,13 @@ func (m *replica) admit(ctx context.Context, name string) (a *admission, err err
 
 func nothing() {}
 
-// openBody is called when a response with a body of the given length has begun.
+// openBody is called when a response with a body of the given length has begun. A long body exchanges the request's
+// slot in the bucket's limit for one in the node-wide limit for response bodies (Bodies), if that has one available.
 func (a *admission) openBody(length int64) {
 	a.slot.leaveWindow()
-	if length > trialBytes {
-		a.moveToBodies()
+	if length <= trialBytes {
+		return
 	}
-}
-
-// moveToBodies releases the request's slot in the bucket's limit, and takes a slot in the node-wide limit for response
-// bodies (Bodies) instead. It does nothing if Bodies has no slot available.
-func (a *admission) moveToBodies() {
 	if s, ok := a.bodies.take(object.PriorityOf(a.ctx).Kind()); ok {
 		a.withdraw()
 		a.slot.leave()

@@ -2,7 +2,6 @@ package origin
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"sync"
 
@@ -50,19 +49,8 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 		s.leave()
 		return written, err
 	}
-	written.Body = &bodyWithSlot{ReadCloser: written.Body, leave: sync.OnceFunc(s.leave)}
+	written.Body = &releasing{ReadCloser: written.Body, leave: sync.OnceFunc(s.leave)}
 	return written, nil
-}
-
-// bodyWithSlot is a response body that holds its request's slot until it is closed.
-type bodyWithSlot struct {
-	io.ReadCloser
-	leave func()
-}
-
-func (b *bodyWithSlot) Close() error {
-	defer b.leave()
-	return b.ReadCloser.Close()
 }
 
 // Permit calls s3client.Client.Permit on the first replica. Like a read, the request must pass the replica's limits and

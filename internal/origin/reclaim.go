@@ -35,7 +35,7 @@ func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	} else {
 		l.offers = append(l.offers, own)
 	}
-	isHelped := func(w *waiter) bool { return l.lacksSlot(w) && l.helps(own, w.kind) }
+	isHelped := func(w *waiter) bool { return !l.fitsPool(w.kind) && l.helps(own, w.kind) }
 	if i := slices.IndexFunc(l.waiting, isHelped); i >= 0 {
 		l.reclaim(l.waiting[i].kind)
 	}
@@ -62,13 +62,10 @@ func (l *limit) helps(o *offer, kind object.RequestKind) bool {
 	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
 }
 
-// lacksSlot reports whether the request w waits because all slots are in use. Optional work may also wait for
-// the window, and reclaiming a slot would not help then. The caller holds mu.
-func (l *limit) lacksSlot(w *waiter) bool { return !l.fitsPool(w.kind) }
-
-// reclaimFor asks a running GET to give up its slot if the waiting request w needs a slot. The caller holds mu.
+// reclaimFor asks a running GET to give up its slot if the waiting request w needs a slot. Optional work may also wait
+// for the window, and reclaiming a slot would not help then. The caller holds mu.
 func (l *limit) reclaimFor(w *waiter) {
-	if l.lacksSlot(w) {
+	if !l.fitsPool(w.kind) {
 		l.reclaim(w.kind)
 	}
 }
