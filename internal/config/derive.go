@@ -2,7 +2,6 @@ package config
 
 import (
 	"math"
-	"slices"
 	"time"
 )
 
@@ -25,13 +24,6 @@ func (d *Derive) keys() keys {
 		key("timeout", duration(&d.Timeout, 30*time.Second, 100*time.Millisecond, time.Hour), "1m",
 			"Time limit for one job"),
 	}
-}
-
-// Derives reports whether a bucket has derived objects, so that the node may start workers.
-func (c *Config) Derives() bool {
-	return slices.ContainsFunc(c.Buckets, func(b Bucket) bool {
-		return b.Images.Enabled || b.Compress.Enabled || b.Video.Enabled || len(b.Transforms) > 0
-	})
 }
 
 // Compress configures the compression of a bucket's text objects. It is the zero value unless it is enabled.

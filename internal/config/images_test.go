@@ -78,9 +78,6 @@ func TestEveryKeyOfImagesArrives(t *testing.T) {
 	if !reflect.DeepEqual(b.Compress, Compress{Enabled: true, Encodings: []string{"gzip", "br"}, MaxSize: mib}) || !b.Auth.Public {
 		t.Errorf("%+v, %+v", b.Compress, b.Auth)
 	}
-	if !c.Derives() || mustParse(t, smallest, environment()).Derives() {
-		t.Error("Derives is wrong")
-	}
 }
 
 func TestImagesThatAreRefused(t *testing.T) {

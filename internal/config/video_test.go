@@ -17,8 +17,8 @@ func TestVideo(t *testing.T) {
 		Enabled: true, Renditions: []Rendition{{Height: 360}, {Height: 720, Bitrate: 2_500_000}},
 		MaxIndexBytes: 32 << 20, Addresses: AddressesOfName, Ladder: []string{"_360", "-hd"},
 	}
-	if got := c.Buckets[0].Video; !reflect.DeepEqual(got, want) || !c.Derives() {
-		t.Errorf("got %+v, want %+v; derives: %v", got, want, c.Derives())
+	if got := c.Buckets[0].Video; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

@@ -178,7 +178,7 @@ func TestNoOtherProtocol(t *testing.T) {
 // protocol.
 func TestOwnersWithoutTheCouncilProtocol(t *testing.T) {
 	for _, protocols := range [][]string{{alpn}, nil} {
-		c := identity(t, "owner").ServerTLS()
+		c := identity(t, "owner").latest().server
 		c.NextProtos, c.VerifyConnection = protocols, nil
 		ln, err := tls.Listen("tcp", "127.0.0.1:0", c)
 		if err != nil {

@@ -148,10 +148,8 @@ func (id *Identity) trusts(p *credentials, state tls.ConnectionState, as x509.Ex
 	return verify(state.PeerCertificates, p.roots, id.now(), as) == nil && p.refuse(state.PeerCertificates) == nil
 }
 
-// ServerTLS returns the TLS configuration for a listener. The configuration requires TLS 1.3 and a client certificate
+// serverTLS returns the TLS configuration for a listener. The configuration requires TLS 1.3 and a client certificate
 // from the cluster's CA. It accepts three protocols: reads, the council and HTTP.
-func (id *Identity) ServerTLS() *tls.Config { return id.latest().server }
-
 func (id *Identity) serverTLS(p *credentials) *tls.Config {
 	c := id.base(p, id.read, id.council, id.http)
 	c.ClientAuth = tls.RequireAndVerifyClientCert

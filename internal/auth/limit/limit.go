@@ -120,20 +120,6 @@ func (l *Limiter) Charge(now time.Time, from netip.Addr, who Who, bytes int64) {
 	}
 }
 
-// Tracked returns how many addresses and subjects have their own meter.
-func (l *Limiter) Tracked() (n int) {
-	if l == nil {
-		return 0
-	}
-	if l.addresses != nil {
-		n = l.addresses.len()
-	}
-	if l.subjects != nil {
-		n += l.subjects.len()
-	}
-	return n
-}
-
 // Network returns the key under which an address is counted. For IPv6 this is the /64,
 // because a single host usually has all of it (RFC 4291 §2.5.1).
 func Network(a netip.Addr) netip.Addr {

@@ -141,7 +141,7 @@ func TestScopes(t *testing.T) {
 
 func TestNoLimits(t *testing.T) {
 	var l *Limiter
-	if New(Rates{}, start) != nil || l.Arrive(start, ann) != nil || l.Identified(start, Who{Subject: "s"}) != nil || l.Tracked() != 0 {
+	if New(Rates{}, start) != nil || l.Arrive(start, ann) != nil || l.Identified(start, Who{Subject: "s"}) != nil {
 		t.Error("there is a limit")
 	}
 	l.Charge(start, ann, Who{}, 1)
@@ -166,8 +166,10 @@ func TestAFloodOfAddresses(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	if n := l.Tracked(); n > shards*perShard {
-		t.Errorf("%d addresses are tracked, want at most %d", n, shards*perShard)
+	for i := range l.addresses.shards {
+		if n := len(l.addresses.shards[i].index); n > perShard {
+			t.Errorf("shard %d tracks %d addresses, want at most %d", i, n, perShard)
+		}
 	}
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 20<<20 {
 		t.Errorf("%d bytes for %d addresses", grown, flood)

@@ -89,14 +89,3 @@ func (s *shard[K]) meter(key K, p *plan, now time.Duration) *meter {
 	}
 	return &s.rest
 }
-
-// len returns how many clients have their own meter.
-func (t *table[K]) len() (n int) {
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		n += len(s.index)
-		s.mu.Unlock()
-	}
-	return n
-}

@@ -57,17 +57,6 @@ func NewCache[T any](capacity int64) *Cache[T] {
 // Used returns the bytes of the stored chunks.
 func (s *Cache[T]) Used() int64 { return s.small.bytes + s.main.bytes }
 
-// Resize changes the capacity. The next Put evicts what is too much.
-func (s *Cache[T]) Resize(capacity int64) { s.capacity = capacity }
-
-// Peek returns the value of a stored chunk, or nil. The pointer is valid until the next Put.
-func (s *Cache[T]) Peek(hash uint64) *T {
-	if c := s.stored(hash); c != nil {
-		return &c.value
-	}
-	return nil
-}
-
 // WasRead reports whether a chunk is stored, and was read since it entered the cache.
 func (s *Cache[T]) WasRead(hash uint64) bool {
 	c := s.stored(hash)

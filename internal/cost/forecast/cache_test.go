@@ -25,12 +25,7 @@ func TestAGrowingChunkEvictsOthers(t *testing.T) {
 	c.Put(1, 40, "old")
 	c.Put(2, 40, "small")
 	c.Put(2, 70, "large")
-	if got := c.Peek(2); c.Peek(1) != nil || got == nil || *got != "large" || c.Used() != 70 {
-		t.Errorf("%d bytes used, values %v and %v", c.Used(), c.Peek(1), got)
-	}
-	c.Resize(50)
-	c.Put(3, 10, "new")
-	if c.Peek(2) != nil || c.Used() != 10 {
-		t.Errorf("%d bytes used of 50", c.Used())
+	if got := c.stored(2); c.stored(1) != nil || got == nil || got.value != "large" || c.Used() != 70 {
+		t.Errorf("got %d bytes and the chunks %v and %v, want 70 bytes of the large one", c.Used(), c.stored(1), got)
 	}
 }

@@ -104,9 +104,6 @@ func Open(o Options) (*Council, error) {
 // that was committed before the lease was granted.
 func (c *Council) Ready() <-chan struct{} { return c.lease.ready }
 
-// ID returns this node's raft id.
-func (c *Council) ID() string { return c.id }
-
 // Status returns the council's status as seen by this node.
 func (c *Council) Status() Status {
 	c.mu.Lock()

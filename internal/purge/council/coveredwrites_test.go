@@ -81,7 +81,7 @@ func (w *world) rotateLeaders(nodes []*node, every time.Duration) (stop func()) 
 		for i, n := range nodes {
 			if s, err := n.present(); err == nil && s.leader() == s.id && !time.Now().Before(next) {
 				next = time.Now().Add(every)
-				_ = s.execute(memberChange{verb: relieve, id: nodes[(i+1)%len(nodes)].ID()}) // the next round repeats it
+				_ = s.execute(memberChange{verb: relieve, id: nodes[(i+1)%len(nodes)].id}) // the next round repeats it
 			}
 		}
 		return true

@@ -153,8 +153,8 @@ func TestForgetCanceledWhileTheRemovalRuns(t *testing.T) {
 		if err := leader.Forget(ctx, gone.name); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatal(err)
 		}
-		got, err := l.grant(t.Context(), holder{member: gone.ID()})
-		if err == nil && !memberOf(l.members(), gone.ID()) {
+		got, err := l.grant(t.Context(), holder{member: gone.id})
+		if err == nil && !memberOf(l.members(), gone.id) {
 			t.Errorf("a member that is being removed got a lease for %v, but purges do not wait for it", got.lease)
 		}
 	})
@@ -194,7 +194,7 @@ func TestConnectionsCloseWhenTheirKeyIsRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		h := hello{purpose: of, council: n.Status().ID, recipient: n.ID(), from: RaftID("thief", [16]byte{1})}
+		h := hello{purpose: of, council: n.Status().ID, recipient: n.id, from: RaftID("thief", [16]byte{1})}
 		if err := greet(conn, &h, 5*time.Second); err != nil {
 			t.Fatal(err)
 		}

@@ -168,7 +168,7 @@ func TestNodeWithLostDiskIsANewMember(t *testing.T) {
 		leader := w.settle(3)
 		lost := nodes[(slices.Index(nodes, leader)+1)%3]
 		w.purge(leader, "before", time.Second)
-		old := lost.ID()
+		old := lost.id
 		w.stop(lost)
 		lost.disk = newDisk()
 		w.open(lost)
@@ -177,7 +177,7 @@ func TestNodeWithLostDiskIsANewMember(t *testing.T) {
 		}
 		took := w.until("a vote for the new disk and none for the old one", 10*time.Second, func() bool {
 			s, err := leader.present()
-			return err == nil && votes(s, lost.ID()) && !votes(s, old) && lost.ID() != old
+			return err == nil && votes(s, lost.id) && !votes(s, old) && lost.id != old
 		})
 		t.Logf("it votes again after %v", took)
 		w.settle(3)
@@ -302,7 +302,7 @@ func TestMembersStayWhileTheCouncilHasALeader(t *testing.T) {
 			}
 		}
 		for _, l := range []purpose{forRaft, forRequests} {
-			_, err := nodes[3].connect(t.Context(), nodes[0].ID(), hello{purpose: l, council: nodes[3].Status().ID})
+			_, err := nodes[3].connect(t.Context(), nodes[0].id, hello{purpose: l, council: nodes[3].Status().ID})
 			if !errors.Is(err, errOtherCouncil) {
 				t.Errorf("a connection from another council: %v", err)
 			}
@@ -388,7 +388,7 @@ func TestReusedAddressIsRejected(t *testing.T) {
 		w.change(func() { w.staleAlive = dead.name }) // gossip still says that it is alive
 		w.open(stranger)
 		s, _ := leader.present()
-		_, err := leader.connect(t.Context(), dead.ID(), hello{purpose: forRaft, council: s.own.council})
+		_, err := leader.connect(t.Context(), dead.id, hello{purpose: forRaft, council: s.own.council})
 		if !errors.Is(err, errOtherNode) {
 			t.Errorf("connected to another node at the address: %v", err)
 		}

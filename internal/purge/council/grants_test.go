@@ -154,7 +154,7 @@ func TestStandingAcrossVersions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(st.Members) != 4 || fmt.Sprint(st.Leaseless) != "["+nodes[3].ID()+"]" || st.Largest != testLease {
+		if len(st.Members) != 4 || fmt.Sprint(st.Leaseless) != "["+nodes[3].id+"]" || st.Largest != testLease {
 			t.Errorf("a node of 0.2.0 reads %+v", st)
 		}
 	})
@@ -174,7 +174,7 @@ func TestRestartsLeaveNoRecords(t *testing.T) {
 		f := l.leadership.Load()
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if n := len(f.grants.members[nodes[1].ID()].processes); n != 1 {
+		if n := len(f.grants.members[nodes[1].id].processes); n != 1 {
 			t.Errorf("the leader has records of %d processes", n)
 		}
 	})

@@ -492,7 +492,7 @@ func (w *world) waitFor(leader, member *node) time.Duration {
 	if err != nil {
 		w.t.Fatalf("the standing at %s: %v", leader.name, err)
 	}
-	return st.wait(member.ID())
+	return st.wait(member.id)
 }
 
 // others returns all nodes but one.

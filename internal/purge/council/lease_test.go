@@ -86,7 +86,7 @@ func TestLeaseTickFollowsTheRequest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := l.grant(t.Context(), holder{member: nodes[2].ID()})
+			got, err := l.grant(t.Context(), holder{member: nodes[2].id})
 			if err != nil || got.number <= r.Number || got.lease != testLease {
 				t.Fatalf("after purge %d: %+v, %v", r.Number, got, err)
 			}
@@ -105,7 +105,7 @@ func TestOneTickServesManyRequests(t *testing.T) {
 		done := make(chan error)
 		for range 500 {
 			go func() {
-				_, err := l.grant(t.Context(), holder{member: leader.ID()})
+				_, err := l.grant(t.Context(), holder{member: leader.id})
 				done <- err
 			}()
 		}
@@ -128,7 +128,7 @@ func TestARemovedMemberHasNoLease(t *testing.T) {
 		l, _ := leader.present()
 		gone := nodes[3]
 		f := l.leadership.Load()
-		if f.beginRemoval(gone.ID(), time.Now(), testLease) {
+		if f.beginRemoval(gone.id, time.Now(), testLease) {
 			t.Fatal("removal began while the member holds a lease")
 		}
 		if err := leader.Forget(t.Context(), gone.name); !errors.Is(err, ErrAlive) {
@@ -142,7 +142,7 @@ func TestARemovedMemberHasNoLease(t *testing.T) {
 		if took := time.Since(began); took < testLease/2 || took > margin(testLease)+testHeartbeat {
 			t.Errorf("it was removed after %v", took)
 		}
-		if got, err := l.grant(t.Context(), holder{member: gone.ID()}); !errors.Is(err, errNotMember) {
+		if got, err := l.grant(t.Context(), holder{member: gone.id}); !errors.Is(err, errNotMember) {
 			t.Errorf("a removed member is granted %+v, %v", got, err)
 		}
 		if err := leader.Forget(t.Context(), gone.name); !errors.Is(err, ErrNoMember) {
@@ -241,11 +241,11 @@ func TestPendingLeaseRequestCountsAsALease(t *testing.T) {
 		leader.disk.slow(time.Second)
 		granted := make(chan error)
 		go func() {
-			_, err := l.grant(t.Context(), holder{member: gone.ID()})
+			_, err := l.grant(t.Context(), holder{member: gone.id})
 			granted <- err
 		}()
 		time.Sleep(500 * time.Millisecond)
-		if leaseless() || f.beginRemoval(gone.ID(), time.Now(), testLease) {
+		if leaseless() || f.beginRemoval(gone.id, time.Now(), testLease) {
 			t.Error("a member with a pending lease request counts as leaseless")
 		}
 		if err := <-granted; err != nil {

@@ -108,7 +108,7 @@ func TestLateReleaseDoesNotExcuseTheNextProcess(t *testing.T) {
 		w.settle(3)
 		w.split("n-3", "n-0 n-1 n-2")
 		for _, q := range []*request{lease, release} {
-			if _, err := l.handle(t.Context(), n.ID(), q); err != nil {
+			if _, err := l.handle(t.Context(), n.id, q); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -117,7 +117,7 @@ func TestLateReleaseDoesNotExcuseTheNextProcess(t *testing.T) {
 		w.stop(leader)
 		leader = w.leader(nodes[:3])
 		l, _ = leader.present()
-		if _, err := l.handle(t.Context(), n.ID(), release); !errors.Is(err, errNotLeader) {
+		if _, err := l.handle(t.Context(), n.id, release); !errors.Is(err, errNotLeader) {
 			t.Errorf("a release for an earlier leadership: %v", err)
 		}
 		w.checkWait(leader, n)

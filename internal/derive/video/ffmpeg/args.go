@@ -39,9 +39,6 @@ func (p *Plan) encoderArgs() string {
 		exactArgs, p.bitrate, p.bitrate*p.bufferSeconds, p.level, p.timescale(), frameTicks)
 }
 
-// Settings returns the arguments that scale and encode, for comparisons with other uses of ffmpeg.
-func (p *Plan) Settings() string { return "-vf " + p.scaleFilter() + " " + p.encoderArgs() }
-
 // outputArgs encode the frames from the time first to the time last, after some more copies of the first.
 func (p *Plan) outputArgs(first, last int64, copies int) string {
 	return fmt.Sprintf("-vf trim=start_pts=%d:end_pts=%d,%s,loop=%d:1,settb=1/%d,setpts=N*%d -fps_mode passthrough "+
