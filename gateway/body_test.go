@@ -131,11 +131,13 @@ func TestRequestBodyEndsItsConnection(t *testing.T) {
 func TestARefusalIsNotFollowedByAResetAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, head := range map[string]string{
-		"keep-alive":   "PUT /public/o HTTP/1.1\r\nContent-Length: 200000",
-		"close":        "PUT /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
-		"a large body": "POST /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 9000000",
-		"a GET":        "GET /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
-		"version 1.0":  "PUT /public/o HTTP/1.0\r\nContent-Length: 200000",
+		"keep-alive":     "PUT /public/o HTTP/1.1\r\nContent-Length: 200000",
+		"close":          "PUT /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
+		"a large body":   "POST /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 9000000",
+		"a GET":          "GET /public/o HTTP/1.1\r\nConnection: close\r\nContent-Length: 200000",
+		"version 1.0":    "PUT /public/o HTTP/1.0\r\nContent-Length: 200000",
+		"Expect":         "PUT /public/o HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 9000000",
+		"Expect, chunks": "PUT /public/o HTTP/1.1\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -161,7 +161,7 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	isRead := r.ContentLength == 0 || body != nil && body.isRead.Load()
 	x.KeepAlive = x.KeepAlive && isRead // a client that waits for "100 Continue" will never send the rest
 	c.respond(w, r, x, early)
-	if r.Close && !isRead {
+	if !isRead {
 		delayClose(w)
 	}
 	isDone = r.ProtoMajor == 1 && isRead && !early.HasBegun() && isComplete(w.Header(), x.Status)
@@ -265,8 +265,8 @@ func leaveBody(w http.ResponseWriter) {
 }
 
 // delayClose makes net/http wait half a second before it closes the connection. If the client has sent
-// "Connection: close", net/http would close it at once, and the unread body would cause a reset that can overtake the
-// response (RFC 9112 §9.6). The only way to ask for the delay is to exceed the limit of a MaxBytesReader.
+// "Connection: close" or "Expect", net/http would close it at once, and the unread body would cause a reset that can
+// overtake the response (RFC 9112 §9.6). The only way to ask for the delay is to exceed the limit of a MaxBytesReader.
 func delayClose(w http.ResponseWriter) {
 	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
 }
