@@ -90,13 +90,13 @@ const (
 )
 
 // begin initializes a new fetch. ctx is the context of the reader that starts the fetch.
-func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
+func (f *infoFetch) begin(ctx context.Context, t *infoFetches, key object.Key) {
 	f.table, f.done, f.isGet, f.refs = t, make(chan struct{}), f.request != headRequest, 1
 	if !f.inBackground {
 		f.refs++
 	}
 	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
-	f.watch.Wait.Clients = f.hasReaders
+	f.watch.Wait.Clients = func() bool { return t.isAwaited(f, key) }
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
 	if f.motive.Rules != nil { // a fetch that only copies another node's info has no reason (motive) to count
 		f.ctx = object.WithMotive(f.ctx, &f.motive)

@@ -146,13 +146,6 @@ func (f *infoFetch) retain() {
 	f.refs++
 }
 
-// hasReaders reports whether anybody but the fetch's own goroutine has a reference.
-func (f *infoFetch) hasReaders() bool {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	return f.refs > 1
-}
-
 // release drops one reference. When the last reference is dropped, the info fetch stops being a reader of its chunk
 // fetch, and closes an uncacheable body that no reader took. Later readers join the chunk fetch directly.
 func (f *infoFetch) release() {

@@ -50,6 +50,15 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 	return latest != nil && latest.prev == f
 }
 
+// isAwaited reports whether a reader waits for f, or for the fetch that is queued behind f and would inherit its error.
+func (t *infoFetches) isAwaited(f *infoFetch, key object.Key) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	latest, _ := t.underWay(key)
+	hasNextReaders := latest != nil && latest.prev == f && latest.refs > 1
+	return f.refs > 1 || hasNextReaders // one reference belongs to a fetch's own goroutine
+}
+
 // maxAsides limits the number of asides, which are explained below, that one key has at a time. Further readers wait
 // for the key's main info fetch.
 //
@@ -146,7 +155,7 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 // optionally f.prev, f.beside or f.inBackground. latest is the key's latest fetch so far, or nil. The caller holds
 // infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
-	f.begin(ctx, t)
+	f.begin(ctx, t, key)
 	if !t.Tasks.Start(func() { stack.Grow(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished
 		f.span.End(flight.ErrClosed)
 		return share{}, flight.ErrClosed

@@ -3,8 +3,12 @@ package node_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/object"
@@ -99,4 +103,38 @@ func TestRetriesAreLimited(t *testing.T) {
 			t.Errorf("S3 got %d requests for 200 reads, want 250", got)
 		}
 	})
+}
+
+// The second reader needs a newer response than the first one's, so it waits behind that fetch without joining it.
+func TestARefusedFetchKeepsWaitingForTheReadersBehindIt(t *testing.T) {
+	for _, firstLeaves := range []bool{false, true} {
+		runInBubble(t, fmt.Sprint("the first reader leaves: ", firstLeaves), func(t *testing.T) {
+			c := newCluster(t, []string{"alone"})
+			n := c.nodes["alone"]
+			read := putNoCache(t, c, n, 1000)
+			c.s3.Script(bucket, "k", slices.Repeat([]s3test.Stub{{Status: 503, Code: "SlowDown"}}, 4)...)
+			gate := c.s3.Hold(bucket, "k", s3test.BeforeHeaders)
+			ctx, leave := context.WithCancel(t.Context())
+			defer leave()
+			var readers sync.WaitGroup
+			readers.Go(func() {
+				if res, err := n.Open(ctx, get("k")); err == nil {
+					res.CloseBody()
+				}
+			})
+			synctest.Wait()
+			readers.Go(func() {
+				if res := read(); res.Outcome != object.Revalidated {
+					t.Errorf("got the outcome %v, want a revalidation", res.Outcome)
+				}
+			})
+			synctest.Wait()
+			if firstLeaves {
+				leave()
+				synctest.Wait()
+			}
+			gate.Open()
+			readers.Wait()
+		})
+	}
 }
