@@ -82,7 +82,7 @@ type target struct {
 	isList            bool // of objects, versions or uploads
 	hasPrefix         bool // the request has the condition key s3:prefix. A list without a prefix has an empty one
 	hasDelimiter      bool // the request has the condition key s3:delimiter
-	// isAmbiguous says that the name has an empty segment, so that a store may take it for any shorter one.
+	// isAmbiguous says that the name has an empty or a dot segment, so that a store may take it for another one.
 	isAmbiguous bool
 	mayBeFile   bool // the name ends with a slash, which the store may drop
 }
@@ -99,7 +99,8 @@ func targetOf(r *authn.Request, needed actions) target {
 		}
 	case needed == listUploads:
 		l := &r.Operation.List
-		return target{resource: r.Bucket, isList: true, prefix: l.Prefix, delimiter: l.Delimiter}
+		isAmbiguous := authn.HasEmptySegment(l.Prefix) || authn.HasDotSegment(l.Prefix)
+		return target{resource: r.Bucket, isList: true, isAmbiguous: isAmbiguous, prefix: l.Prefix, delimiter: l.Delimiter}
 	case needed&ofBuckets != 0:
 		return target{resource: r.Bucket}
 	}

@@ -167,6 +167,11 @@ func TestADenyWithAConditionIsEnforcedOrRefused(t *testing.T) {
 			if all := on("Allow", "*", "*"); isList && (allows(t, request+"t/a", all, deny) || !allows(t, request+"u/a", all, deny)) {
 				t.Errorf("%s: got another decision, want t/a denied and u/a allowed", deny)
 			}
+			for _, spelling := range []string{"/t/a", "t//a", "./t/a", "u/../t/a"} {
+				if isList && allows(t, request+spelling, on("Allow", "*", "*"), deny) {
+					t.Errorf("%s: the prefix %s is allowed, want it denied", deny, spelling)
+				}
+			}
 			p, err = Parse(policyOf(`"Effect": "Allow", ` + rest))
 			testkit.Must(t, err)
 			testkit.Must(t, p.CheckConditions())
