@@ -38,6 +38,9 @@ const (
 	open
 )
 
+// maxFailedKeys bounds the keys that a half-open breaker remembers.
+const maxFailedKeys = 256
+
 // breaker is a circuit breaker. It opens after requests for several different keys have failed in a row. After a while
 // it lets a few trial requests through, and it closes when the trials succeed. Safe for concurrent use.
 //
@@ -62,7 +65,7 @@ type breaker struct {
 	// admitted before the last change.
 	term int
 	// failed holds the keys and prefixes that have failed since the last success. Once the breaker has opened, the set
-	// is not cleared until the breaker closes.
+	// is not cleared until the breaker closes, or until it has maxFailedKeys.
 	failed   map[string]struct{}
 	run      int  // successes in a row while half open
 	trials   int  // trial requests under way while half open
@@ -197,6 +200,9 @@ func (b *breaker) settle(ctx context.Context, p pass, err error) {
 		}
 	case b.state == halfOpen:
 		b.trials--
+		if len(b.failed) >= maxFailedKeys {
+			clear(b.failed)
+		}
 		if signal >= bad && (b.run > 0 || !b.staysHalfOpen) { // the set grows by one name for each interrupted run
 			b.failed[culprit(p.name, err)] = struct{}{}
 		}

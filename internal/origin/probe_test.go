@@ -102,3 +102,22 @@ func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
 		})
 	}
 }
+
+func TestAHalfOpenBreakerRemembersFewKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
+		c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+			if strings.HasSuffix(r.Key, "/bad") {
+				return s3test.Stub{Status: 500}
+			}
+			return s3test.Stub{}
+		})
+		for i := range 4 * maxFailedKeys {
+			failed(t, c.readOther(t.Context(), fmt.Sprint(i, "/bad")))
+			time.Sleep(probeEvery / 2)
+			if n, _ := c.replicas[0].breaker.progress(); n > maxFailedKeys {
+				t.Fatalf("got %d keys after %d failures, want at most %d", n, i+1, maxFailedKeys)
+			}
+		}
+	})
+}
