@@ -19,7 +19,7 @@ type S3 struct {
 	Replicas     []Replica // the others, by priority
 	Routing      Routing
 	MaxConns     int  // requests at once to each replica
-	PoolGrows    bool // MaxConns is only where the limit of reads starts, and does not bound writes
+	PoolGrows    bool // the pool borrows slots beyond MaxConns
 	CountsBodies bool // a GET counts in MaxConns until its body ends, and not only until its headers arrive
 	Protection   Protection
 }

@@ -13,7 +13,8 @@
 //
 // A paused fetch keeps its GET open. S3 closes idle connections, so a connection that breaks after a pause does not
 // count against the circuit breaker or the retry budget. A request that is far slower than is usual for its bucket is
-// hedged with a second request, called a rival (watch.go, early.go). A rival counts as one retry in the budget.
+// hedged with a second request, called a rival (watch.go, early.go). A rival counts as one retry in the budget, unless
+// it is paid for by the credit of s3.hedge.
 //
 // Each fetch has a priority, called its kind (object.RequestKind). A fetch takes the kind of the most urgent reader
 // that has waited for it, and has KindAhead while it has no readers. Before the response to the client begins, the
