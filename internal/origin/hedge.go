@@ -202,7 +202,8 @@ func (b *bodyHedge) Delay() time.Duration { return b.delay }
 
 func (b *bodyHedge) Reserve() bool {
 	free, ok := b.hedge.reserve()
-	if b.wasAsked, b.isSent = true, ok; ok {
+	b.wasAsked, b.isSent = true, ok
+	if ok {
 		free.leave() // the second request is admitted like any other, and takes its own slot
 	}
 	return ok

@@ -41,7 +41,8 @@ func (o *Origin) byPriority() plan {
 // withoutFirst returns the plan without the first replica. There must be another one.
 func (p plan) withoutFirst() plan {
 	at := slices.Index(p.order, 0)
-	if p.order = slices.Delete(p.order, at, at+1); at < p.healthy {
+	p.order = slices.Delete(p.order, at, at+1)
+	if at < p.healthy {
 		p.healthy--
 	}
 	return p

@@ -89,9 +89,10 @@ func try[T any](
 		}
 		if refused := refusalOf(ctx, m, failed); refused != nil {
 			refused.holdsFailover = i == 0 && !p.pinned && n+1 < p.healthy && worthFailover(ctx, failed)
-			if failed = refused; refused.holdsFailover {
+			if refused.holdsFailover {
 				return answer, i, refused
 			}
+			failed = refused
 		}
 		if !t.failed(ctx, i, m, failed) {
 			break

@@ -40,8 +40,9 @@ type refusedKey struct {
 func (r *refusals) refuse(name string, now time.Time) refusedKey {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.keys.Max = maxRefusedKeys
 	k, ok := r.keys.Get(name)
-	if r.keys.Max = maxRefusedKeys; !ok || now.Sub(k.last) >= refusalGap {
+	if !ok || now.Sub(k.last) >= refusalGap {
 		k = &refusedKey{first: now}
 		r.keys.Add(name, k)
 	}

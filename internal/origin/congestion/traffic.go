@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 	"time"
@@ -94,11 +95,9 @@ func (k *Ticket) End(outcome Outcome) Response {
 	if outcome == Accepted {
 		t.servedAt, t.refusedAt, t.newestTook[k.class] = now, time.Time{}, r.Took
 		t.turns.pay()
-	} else if outcome == Refused && !r.IsRepeat {
-		t.refusedAt = now
-	}
-	if outcome == Refused {
-		if t.turns.unrefused = 0; k.class == Write {
+	} else if outcome == Refused {
+		t.refusedAt, t.turns.unrefused = cmp.Or(t.refusedAt, now), 0
+		if k.class == Write {
 			t.turns.writeRefusedAt = now
 		}
 	}

@@ -75,7 +75,8 @@ func (t *Traffic) tendTurns() {
 	q.timer = time.AfterFunc(q.pause, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if q.timer = nil; t.running.Len() == 0 && !t.isDown() {
+		q.timer = nil
+		if t.running.Len() == 0 && !t.isDown() {
 			q.next()
 		}
 		t.tendTurns()
@@ -85,7 +86,8 @@ func (t *Traffic) tendTurns() {
 // pay gives the turn for a success. The client of a refused write tries again by itself, and would find every free
 // place at the store taken by a waiting read. So for a second after such a refusal, writers get every second turn.
 func (q *turns) pay() {
-	if q.pause, q.wasLeft = 0, !q.wasLeft && time.Since(q.writeRefusedAt) < time.Second; !q.wasLeft {
+	q.pause, q.wasLeft = 0, !q.wasLeft && time.Since(q.writeRefusedAt) < time.Second
+	if !q.wasLeft {
 		q.next()
 	}
 	if q.unrefused > surelyBack {
@@ -100,8 +102,8 @@ func (q *turns) next() {
 		return
 	}
 	at := 0
-	q.unrefused++
-	if q.given++; q.given%3 != 1 {
+	q.given, q.unrefused = q.given+1, q.unrefused+1
+	if q.given%3 != 1 {
 		fewest := slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.refusals - b.refusals })
 		at = slices.Index(q.waiting, fewest)
 	}
