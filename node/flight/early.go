@@ -29,7 +29,8 @@ func (w *Watch) expectSmall(bytes int64, hedger object.Hedger) {
 	defer w.mu.Unlock()
 	usual, _ := w.retries.speeds.allowed(smallBodyPhase)
 	w.early.smallAllowed = max(usual, w.allowed*time.Duration(bytes)/object.ChunkBytes)
-	if w.early.hedger = hedger; hedger != nil {
+	w.early.hedger = hedger
+	if hedger != nil {
 		w.rearm()
 	}
 }

@@ -36,10 +36,7 @@ func newMACKey(key [sha256.Size]byte) macKey {
 		}
 		digest := sha256.New().(resumableHash)
 		digest.Write(block[:])
-		state, err := digest.AppendBinary(nil)
-		if err != nil {
-			panic(err) // SHA-256 never fails
-		}
+		state, _ := digest.AppendBinary(nil) // SHA-256 never fails, and mac would refuse a missing state
 		return state
 	}
 	return macKey{inner: stateAfter(0x36), outer: stateAfter(0x5c)}

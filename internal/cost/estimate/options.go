@@ -83,7 +83,10 @@ type policy struct {
 
 func policyOf(f *object.Freshness, b *Bucket) policy {
 	life := f.Lifetime(&object.Info{})
-	p := policy{life.Fresh.Milliseconds(), f.NotFound.Milliseconds(), b.Lists.Milliseconds(), f.OnHead, b.IsSparse}
+	p := policy{
+		fresh: life.Fresh.Milliseconds(), notFound: f.NotFound.Milliseconds(), lists: b.Lists.Milliseconds(),
+		onHead: f.OnHead, isSparse: b.IsSparse,
+	}
 	if life.Immutable {
 		p.onHead = object.ConfirmNever
 	}

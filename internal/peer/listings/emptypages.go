@@ -38,7 +38,8 @@ func (c *Client) sendEmptyLater() {
 	_ = pause.For(c.ctx, emptyBatchWait) // the context is checked below
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.awaitsEmpty = false; len(c.empty) > 0 && c.ctx.Err() == nil {
+	c.awaitsEmpty = false
+	if len(c.empty) > 0 && c.ctx.Err() == nil {
 		c.sendEmpty()
 	}
 }
