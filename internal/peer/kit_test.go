@@ -235,3 +235,6 @@ func idleTo(t testing.TB, c *Client) *conn {
 	}
 	return conn
 }
+
+// Addr returns the listener's address.
+func (s *Server) Addr() net.Addr { return s.opts.Listener.Addr() }

@@ -139,9 +139,6 @@ func Serve(o ServerOptions) *Server {
 	return s
 }
 
-// Addr returns the listener's address.
-func (s *Server) Addr() net.Addr { return s.opts.Listener.Addr() }
-
 // Bound replaces MaxConns and MaxResponses. Connections and responses in progress continue.
 func (s *Server) Bound(conns, responses int) {
 	s.maxConns.Store(int64(conns))

@@ -9,3 +9,6 @@ func (t *Track) CutTime(n int) time.Duration {
 	}
 	return t.Cuts[n].Start
 }
+
+// Duration returns the sum of the samples' durations.
+func (t *Track) Duration() time.Duration { return t.Time(t.length) }

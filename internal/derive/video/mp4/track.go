@@ -175,9 +175,6 @@ func (t *Track) KeyBefore(sample int) (key int) {
 	return key
 }
 
-// Duration returns the sum of the samples' durations.
-func (t *Track) Duration() time.Duration { return t.Time(t.length) }
-
 // FrameRate returns the average number of samples in a second of the file.
 func (t *Track) FrameRate() float64 { return t.rate }
 
