@@ -21,6 +21,7 @@ type world struct {
 	objects         []object.ListEntry
 	sizes           map[path]int64
 	cached, expired map[path]bool
+	cachedRanges    map[string]int64 // how many of the first ranges of a table's file are cached
 	refusal         func(list) error // nil if S3 allows all lists
 	waits           int              // reads that needed S3
 	lists           int              // of the planner

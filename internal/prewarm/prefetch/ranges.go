@@ -14,7 +14,7 @@ const leastPart = 8 << 20
 type stream struct {
 	from, to, ahead int64
 	read            int64 // the bytes that it has read; fewer than to-from if it has skipped some
-	isCold          bool  // it has needed S3
+	cold            int64 // those of them for which it has needed S3
 }
 
 // hasNoGap reports whether the reader has read all bytes so far, apart from a magic number at the start.
@@ -35,7 +35,7 @@ func (s *scans) add(client string, bytes int64, now time.Duration) {
 	s.count, s.bytes, s.last = s.count+1, s.bytes+bytes, now
 }
 
-// take removes one of a client's files, and returns their mean size. It returns 0 if there is none.
+// take removes one of a client's files, and returns the mean of the bytes that S3 has sent for them, or 0.
 func (s *scans) take(client string, now time.Duration) (bytes int64) {
 	if s.count == 0 || client != s.client || now-s.last > recent {
 		return 0
@@ -47,7 +47,10 @@ func (s *scans) take(client string, now time.Duration) (bytes int64) {
 
 // followRanges fetches ahead of a reader of consecutive ranges.
 func (p *planner) followRanges(t *trail, r *report, isCold bool) {
-	s := &t.stream
+	s, cold := &t.stream, int64(0)
+	if isCold {
+		cold = r.length()
+	}
 	// Among the guessed bytes, the reports of different nodes may overtake each other.
 	continues := r.From == s.to || (s.from < r.From && r.From < s.ahead)
 	if !continues || s.to == 0 {
@@ -57,12 +60,12 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 				t.scanned = p.folderOf(r.Path.folder()).scans.take(r.Client, p.now)
 			}
 		}
-		*s = stream{from: r.From, to: r.To, read: r.length(), isCold: isCold}
+		*s = stream{from: r.From, to: r.To, read: r.length(), cold: cold}
 		return
 	}
-	s.to, s.read, s.isCold = max(s.to, r.To), s.read+r.length(), s.isCold || isCold
+	s.to, s.read, s.cold = max(s.to, r.To), s.read+r.length(), s.cold+cold
 	p.countScan(t, r)
-	if !s.isCold || r.Size <= 2*leastPart || !p.mayGuess(r.Path.key(), r.Size) {
+	if s.cold == 0 || r.Size <= 2*leastPart || !p.mayGuess(r.Path.key(), r.Size) {
 		return
 	}
 	p.follow(r.Path)
@@ -75,20 +78,20 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 func (p *planner) countScan(t *trail, r *report) {
 	whole, read := r.Size-r.Size/20, t.stream.read
 	if t.hasFooter && r.Size > 2*leastPart && read-r.length() < whole && read >= whole {
-		p.folderOf(r.Path.folder()).scans.add(r.Client, read, p.now)
+		p.folderOf(r.Path.folder()).scans.add(r.Client, t.stream.cold, p.now)
 	}
 }
 
 // guessParts keeps twice the bytes under way that a reader has consumed. A reader that has begun with the footer wants
 // only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted. If it
 // has just read another file whole and has skipped nothing in this one, it gets as much as it has consumed, but at
-// most a quarter of what it has read of both files.
+// most a quarter of what it has needed from S3 of both files.
 func (p *planner) guessParts(t *trail, r *report) {
 	s := &t.stream
 	consumed, part := s.to-s.from, max(leastPart, r.length())
 	lead := 2 * consumed
 	if t.scanned > 0 && s.hasNoGap() {
-		lead = min(consumed, (t.scanned+consumed)/4)
+		lead = min(consumed, (t.scanned+s.cold)/4)
 	} else if t.hasFooter {
 		lead = consumed / 10
 	}

@@ -246,7 +246,11 @@ func (w *world) readTable(client, name string, length int64, ranges ...int64) (g
 	w.read(&report{span: span{at, size - 64<<10, size, size}, Source: fromS3, Client: client})
 	for _, n := range ranges {
 		w.now, w.orders = w.now+50*time.Millisecond, orders{}
-		w.read(&report{span: span{at, 4 + n*leastPart, 4 + (n+1)*leastPart, size}, Source: fromShared, Client: client})
+		r := report{span: span{at, 4 + n*leastPart, 4 + (n+1)*leastPart, size}, Source: fromShared, Client: client}
+		if n < w.cachedRanges[name] {
+			r.Source = fromCache
+		}
+		w.read(&r)
 		for _, s := range w.orders.guesses {
 			guessed += s.length()
 			w.ended(outcome{span: s, Requests: 1, Bytes: s.length()})
@@ -300,14 +304,15 @@ func TestAReaderOfWholeFilesThatStopsEarlyWastesAtMostAQuarter(t *testing.T) {
 	for n := range int64(40) {
 		all = append(all, n)
 	}
-	for _, whole := range []int64{3, 5, 10, 20} {
+	for _, c := range []struct{ whole, cached int64 }{{3, 0}, {5, 0}, {10, 0}, {20, 0}, {10, 10}, {20, 20}, {20, 17}} {
 		for first := int64(1); first <= 12; first++ {
 			w := newWorld(t)
-			w.readTable("a", "t/0", whole, all[:whole]...)
+			w.cachedRanges = map[string]int64{"t/0": c.cached}
+			w.readTable("a", "t/0", c.whole, all[:c.whole]...)
 			w.readTable("a", "t/1", 40, all[:first]...)
 			s := w.trailOf(pathOf("b", "t/1")).stream
-			if wasted, most := s.ahead-s.to, (whole+first)*leastPart/4; wasted > most {
-				t.Errorf("%d ranges after a file of %d: %d bytes are wasted, want at most %d", first, whole, wasted, most)
+			if wasted, most := s.ahead-s.to, (c.whole-c.cached+first)*leastPart/4; wasted > most {
+				t.Errorf("%d ranges after a file with %+v: %d bytes are wasted, want at most %d", first, c, wasted, most)
 			}
 		}
 	}
