@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rookery/internal/obs/accesslog"
+	"rookery/internal/testkit"
 )
 
 // awkward are texts that at least one of the formats escapes or quotes.
@@ -125,6 +126,9 @@ func BenchmarkLine(b *testing.B) {
 
 // Logging a line allocates no memory.
 func TestALineAllocatesNothing(t *testing.T) {
+	if testkit.RaceEnabled {
+		t.Skip("with the race detector, sync.Pool drops a quarter of its items")
+	}
 	for _, json := range []bool{false, true} {
 		to := accesslog.NewBuffer(io.Discard, metrics.NewSet())
 		l := accesslog.New(accesslog.Options{To: to, JSON: json, Node: "rook-0"})
