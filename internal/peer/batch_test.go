@@ -178,6 +178,22 @@ func TestBatchesResumeSoonAfterFailures(t *testing.T) {
 	}
 }
 
+// Packets that only overtake each other look lost too, and all connections may report them at once.
+func TestBatchesResumeAfterAnyNumberOfGaps(t *testing.T) {
+	q := batcher{wasJoined: true}
+	for range 100 {
+		q.pause(skipsForLoss)
+	}
+	skipped := 0
+	for b, _ := q.enter(new(object.ReadRequest)); b == nil; b, _ = q.enter(new(object.ReadRequest)) {
+		q.leave()
+		skipped++
+	}
+	if skipped != 16384 {
+		t.Errorf("got %d requests without a batch, want 16384", skipped)
+	}
+}
+
 // The clock is simulated, because on a busy machine all batches would be late.
 func TestConcurrentReadersGetTheirOwnBytes(t *testing.T) { synctest.Test(t, readConcurrently) }
 
