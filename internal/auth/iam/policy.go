@@ -99,8 +99,10 @@ func targetOf(r *authn.Request, needed actions) target {
 		}
 	case needed == listUploads:
 		l := &r.Operation.List
-		isAmbiguous := authn.HasEmptySegment(l.Prefix) || authn.HasDotSegment(l.Prefix)
-		return target{resource: r.Bucket, isList: true, isAmbiguous: isAmbiguous, prefix: l.Prefix, delimiter: l.Delimiter}
+		return target{
+			resource: r.Bucket, isList: true, prefix: l.Prefix, delimiter: l.Delimiter,
+			isAmbiguous: authn.HasEmptySegment(l.Prefix) || authn.HasDotSegment(l.Prefix),
+		}
 	case needed&ofBuckets != 0:
 		return target{resource: r.Bucket}
 	}

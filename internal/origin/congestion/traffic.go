@@ -92,10 +92,11 @@ func (k *Ticket) End(outcome Outcome) Response {
 	}
 	r := Response{Class: k.class, Outcome: outcome, Took: now.Sub(k.began), IsAlone: t.running.Len() == 0}
 	r.IsRepeat = outcome == Refused && !t.refusedAt.IsZero()
-	if outcome == Accepted {
+	switch outcome {
+	case Accepted:
 		t.servedAt, t.refusedAt, t.newestTook[k.class] = now, time.Time{}, r.Took
 		t.turns.pay()
-	} else if outcome == Refused {
+	case Refused:
 		t.refusedAt, t.turns.unrefused = cmp.Or(t.refusedAt, now), 0
 		if k.class == Write {
 			t.turns.writeRefusedAt = now
