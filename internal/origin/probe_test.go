@@ -15,12 +15,7 @@ func TestBrokenObjectsLeaveTheOthersReadable(t *testing.T) {
 	for _, broken := range []s3test.Stub{{Status: 500}, {Status: 502}, {Status: 503}, {Drop: true}} {
 		runInBubble(t, fmt.Sprint(broken.Status), func(t *testing.T) {
 			c := openProtected(t, 1, Protection{}, nil)
-			c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
-				if strings.HasSuffix(r.Key, "/bad") {
-					return broken
-				}
-				return s3test.Stub{}
-			})
+			c.s3[0].Choose(forBadKeys(broken))
 			readBroken := func(count int) {
 				for i := range count {
 					if err := c.readOther(t.Context(), fmt.Sprint(i, "/bad")); err == nil || errors.Is(err, errOpen) {
@@ -41,16 +36,21 @@ func TestBrokenObjectsLeaveTheOthersReadable(t *testing.T) {
 	}
 }
 
+// forBadKeys returns a choice that gives the stub to each key that ends in /bad, and serves all other keys.
+func forBadKeys(broken s3test.Stub) func(s3test.Request) s3test.Stub {
+	return func(r s3test.Request) s3test.Stub {
+		if strings.HasSuffix(r.Key, "/bad") {
+			return broken
+		}
+		return s3test.Stub{}
+	}
+}
+
 // S3 works, but a client reads one broken object after the other.
 func TestBrokenObjectsOpenTheBreakerLateAndBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
-		c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
-			if strings.HasSuffix(r.Key, "/bad") {
-				return s3test.Stub{Status: 500}
-			}
-			return s3test.Stub{}
-		})
+		c.s3[0].Choose(forBadKeys(s3test.Stub{Status: 500}))
 		failures := 0
 		for ; c.Healthy() && failures < 200; failures++ {
 			failed(t, c.readOther(t.Context(), fmt.Sprint(failures, "/bad")))
@@ -72,12 +72,7 @@ func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
 	for name, broken := range map[string]s3test.Stub{"500": {Status: 500}, "502": {Status: 502}, "dropped": {Drop: true}} {
 		runInBubble(t, name, func(t *testing.T) {
 			c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
-			c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
-				if strings.HasSuffix(r.Key, "/bad") {
-					return broken
-				}
-				return s3test.Stub{}
-			})
+			c.s3[0].Choose(forBadKeys(broken))
 			next := 0
 			readBroken := func() {
 				next++
@@ -106,12 +101,7 @@ func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
 func TestAHalfOpenBreakerRemembersFewKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
-		c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
-			if strings.HasSuffix(r.Key, "/bad") {
-				return s3test.Stub{Status: 500}
-			}
-			return s3test.Stub{}
-		})
+		c.s3[0].Choose(forBadKeys(s3test.Stub{Status: 500}))
 		for i := range 4 * maxFailedKeys {
 			failed(t, c.readOther(t.Context(), fmt.Sprint(i, "/bad")))
 			time.Sleep(probeEvery / 2)
