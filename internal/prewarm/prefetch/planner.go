@@ -52,7 +52,7 @@ type trail struct {
 	size        int64
 	isReadWhole bool
 	hasFooter   bool  // a reader has jumped to its end, as for the index of a Parquet file
-	scanned     int64 // S3's bytes for a file of the same folder that this reader has just read whole, or 0
+	scanned     int64 // the uncached bytes of a file in this folder that the reader has just read whole, or 0
 	covered     coverage
 	stream      stream
 	guesses     []*guess

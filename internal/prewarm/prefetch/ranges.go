@@ -14,7 +14,7 @@ const leastPart = 8 << 20
 type stream struct {
 	from, to, ahead int64
 	read            int64 // the bytes that it has read; fewer than to-from if it has skipped some
-	cold            int64 // those of them for which it has needed S3
+	cold            int64 // the bytes that it has read and that were not cached
 }
 
 // hasNoGap reports whether the reader has read all bytes so far, apart from a magic number at the start.
@@ -35,7 +35,7 @@ func (s *scans) add(client string, bytes int64, now time.Duration) {
 	s.count, s.bytes, s.last = s.count+1, s.bytes+bytes, now
 }
 
-// take removes one of a client's files, and returns the mean of the bytes that S3 has sent for them, or 0.
+// take removes one of a client's files, and returns their mean number of uncached bytes, or 0 if there is none.
 func (s *scans) take(client string, now time.Duration) (bytes int64) {
 	if s.count == 0 || client != s.client || now-s.last > recent {
 		return 0
@@ -85,7 +85,7 @@ func (p *planner) countScan(t *trail, r *report) {
 // guessParts keeps twice the bytes under way that a reader has consumed. A reader that has begun with the footer wants
 // only some columns or members, and may stop anywhere. It gets a tenth, which is then the most that is wasted. If it
 // has just read another file whole and has skipped nothing in this one, it gets as much as it has consumed, but at
-// most a quarter of what it has needed from S3 of both files.
+// most a quarter of the uncached bytes that it has read of both files.
 func (p *planner) guessParts(t *trail, r *report) {
 	s := &t.stream
 	consumed, part := s.to-s.from, max(leastPart, r.length())
