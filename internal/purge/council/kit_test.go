@@ -133,8 +133,8 @@ type node struct {
 
 	// The world's mu guards the fields below.
 	up, draining    bool
-	known           bool // listed by gossip
-	id              string
+	known           bool   // listed by gossip
+	announcedID     string // what gossip says; tests read the Council's id, which never changes
 	council         [16]byte
 	ignoresHorizons bool
 }
@@ -268,7 +268,7 @@ func (w *world) open(n *node, tune ...func(*Options)) {
 			return w.changed
 		},
 		Announce: func(council [16]byte, id string) {
-			w.change(func() { n.council, n.id, n.known = council, id, true })
+			w.change(func() { n.council, n.announcedID, n.known = council, id, true })
 		},
 		Dial: func(ctx context.Context, name, address string) (net.Conn, error) {
 			return w.dial(ctx, n.name, name, address)
@@ -321,7 +321,7 @@ func (w *world) directory(of string) []Member {
 	for _, n := range w.nodes {
 		if n.known {
 			all = append(all, Member{
-				Name: n.name, RaftID: n.id, PeerAddress: n.address, Council: n.council, NoVote: n.noVote,
+				Name: n.name, RaftID: n.announcedID, PeerAddress: n.address, Council: n.council, NoVote: n.noVote,
 				IgnoresHorizons: n.ignoresHorizons,
 				Draining:        n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
 			})
