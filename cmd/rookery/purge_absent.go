@@ -10,8 +10,8 @@ import (
 	"rookery/admin"
 )
 
-// lookupTime limits all lookups of absentKeysWarning together.
-const lookupTime = 2 * time.Second
+// lookupTime limits all lookups of absentKeysWarning together. Only tests change it.
+var lookupTime = 2 * time.Second
 
 // absentKeysWarning looks up the first, the middle and the last key of a purged list at S3, and returns a warning if S3
 // has none of them. That finds a listing in any format whose lines are not plain keys. There is no warning if the

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"rookery/admin"
 	"rookery/internal/testkit"
@@ -24,6 +25,13 @@ func purgeAt(t *testing.T, folder func(context.Context, admin.FolderQuery) (admi
 	return rookery(t, env, "purge", "--bucket", "public", "--keys", file)
 }
 
+// setLookupTime replaces the time limit of the lookups for one test, which must not be parallel.
+func setLookupTime(t *testing.T, limit time.Duration) {
+	before := lookupTime
+	lookupTime = limit
+	t.Cleanup(func() { lookupTime = before })
+}
+
 // twoObjects lists a bucket with two objects.
 func twoObjects(_ context.Context, q admin.FolderQuery) (admin.Folder, error) {
 	for _, name := range []string{"img/a+b &.jpg", "img/c.jpg"} {
@@ -35,6 +43,7 @@ func twoObjects(_ context.Context, q admin.FolderQuery) (admin.Folder, error) {
 }
 
 func TestPurgeWarnsIfS3HasNoneOfTheKeys(t *testing.T) {
+	setLookupTime(t, time.Hour)
 	for text, isWarned := range map[string]bool{
 		"store/acme/img/c.jpg\n":                             true,
 		"        9 img/c.jpg\n        9 img/d.jpg\n":         true,
@@ -70,6 +79,7 @@ func TestPurgeSucceedsSilentlyIfS3DoesNotList(t *testing.T) {
 }
 
 func TestPurgeOfDeletedObjectsCostsOneWarningAndThreeLists(t *testing.T) {
+	setLookupTime(t, time.Hour)
 	var keys strings.Builder
 	for i := range 100 {
 		fmt.Fprintln(&keys, "deleted/"+strconv.Itoa(i))
