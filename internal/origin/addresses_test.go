@@ -68,7 +68,7 @@ func openProbed(t *testing.T, bucket string, store hostStore) *probedOrigin {
 	}))
 	t.Cleanup(server.Close)
 	var err error
-	o.Origin, err = Open(t.Context(), Protection{}, Options{
+	o.Origin, err = Open(t.Context(), Protection{probeEvery: time.Hour}, Options{
 		Name: bucket, Bucket: bucket, Endpoint: server.URL, PathStyle: true, AccessKey: "key", SecretKey: "secret",
 		Now: func() time.Time { return start.Add(time.Duration(o.elapsed.Load())) },
 	})
