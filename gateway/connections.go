@@ -12,7 +12,6 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/auth"
-	"rookery/internal/auth/limit"
 )
 
 // ConnectionBounds limit how many connections clients may have open; 0 is no limit.
@@ -196,35 +195,13 @@ func (c *Connections) remove(conn *clientConn) {
 	c.open[conn.index], moved.index = moved, conn.index
 	c.open[last] = nil
 	c.open, conn.index = c.open[:last], gone
-	if !conn.from.IsValid() {
-		return
-	}
-	if c.addresses[conn.from]--; c.addresses[conn.from] == 0 {
-		delete(c.addresses, conn.from)
-	}
+	c.unname(conn)
 }
 
 func (c *Connections) leave(conn *clientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.remove(conn)
-}
-
-// name counts a connection for its client's address, and returns false if that has too many.
-func (c *Connections) name(conn *clientConn, from netip.Addr) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if conn.index == gone || !from.IsValid() || c.bounds.Proxies.Contains(from) {
-		return true
-	}
-	from = limit.Network(from)
-	if c.bounds.PerAddress > 0 && c.addresses[from] >= c.bounds.PerAddress {
-		c.ofAddress.Inc()
-		return false
-	}
-	c.addresses[from]++
-	conn.from = from
-	return true
 }
 
 func (c *Connections) count() (busy, waiting int) {
