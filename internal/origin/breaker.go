@@ -72,8 +72,8 @@ type breaker struct {
 	retrying bool // a trial request is under way for a key that has already failed
 	probes   int  // number of probes that have failed while the breaker was closed
 	until    time.Time
-	// staysHalfOpen says that the last probe has succeeded, and that no other replica can serve. A failed trial then
-	// only restarts the run, so that a client that keeps reading broken objects cannot lock out all others.
+	// staysHalfOpen says that the last probe has succeeded, and that no other replica can serve. Every request is then
+	// a trial, and a failed one only restarts the run, so that readers of broken objects cannot lock out the others.
 	staysHalfOpen bool
 	// If the breaker opens again soon after probes have closed it, it requires more successful probes before it next
 	// closes. closedAt is when the breaker last closed. relapses is how many times in a row it has reopened within
@@ -150,12 +150,12 @@ func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 		return p, 0
 	case b.state == open:
 		wait = b.until.Sub(now)
-	case b.hasFailed(name):
+	case b.hasFailed(name) && !b.staysHalfOpen:
 		if !b.retrying {
 			b.retrying, p.again = true, true
 			return p, 0
 		}
-	case b.trials < b.policy.HalfOpenRequests:
+	case b.trials < b.policy.HalfOpenRequests || b.staysHalfOpen:
 		b.trials++
 		return p, 0
 	}
@@ -203,7 +203,7 @@ func (b *breaker) settle(ctx context.Context, p pass, err error) {
 		if len(b.failed) >= maxFailedKeys {
 			clear(b.failed)
 		}
-		if signal >= bad && (b.run > 0 || !b.staysHalfOpen) { // the set grows by one name for each interrupted run
+		if signal >= bad {
 			b.failed[culprit(p.name, err)] = struct{}{}
 		}
 		b.trial(signal)

@@ -1,13 +1,16 @@
 package origin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -93,6 +96,41 @@ func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
 				for range 105 + 55 { // enough to open the breaker again, and then just over a second
 					readBroken()
 				}
+			}
+		})
+	}
+}
+
+// Broken objects fail slowly, so their readers always have more requests under way than a breaker has trials.
+func TestManyReadersOfBrokenObjectsLeaveRoomForOthers(t *testing.T) {
+	for _, readers := range []int{4, 16} {
+		runInBubble(t, fmt.Sprint(readers), func(t *testing.T) {
+			c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
+			c.s3[0].Choose(func(r s3test.Request) s3test.Stub {
+				stub := forBadKeys(s3test.Stub{Status: 500})(r)
+				if stub.Status != 0 {
+					time.Sleep(300 * time.Millisecond)
+				}
+				return stub
+			})
+			ctx, stop := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			defer running.Wait()
+			defer stop()
+			for reader := range readers {
+				running.Go(func() {
+					time.Sleep(time.Duration(reader) * time.Microsecond) // no two fail at the same instant
+					for i := 0; ctx.Err() == nil; i++ {
+						_ = c.readOther(ctx, fmt.Sprint(reader, "-", i, "/bad"))
+						time.Sleep(time.Millisecond)
+					}
+				})
+			}
+			testkit.Until(t, "the breaker opens", func() bool { return !c.Healthy() })
+			time.Sleep(probeEvery * 3 / 2)
+			for range 20 {
+				c.mustRead()
+				time.Sleep(500 * time.Millisecond)
 			}
 		})
 	}
