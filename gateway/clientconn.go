@@ -41,8 +41,12 @@ func (c *clientConn) RemoteAddr() net.Addr {
 		if p, ok := c.tcpConn.(*proxiedConn); ok && p.own() {
 			return
 		}
-		if !c.all.name(c, serve.AddressOf(remote.String())) {
+		replaced, ok := c.all.name(c, serve.AddressOf(remote.String()))
+		if !ok {
 			_ = c.Close() // the next read fails
+		}
+		if replaced != nil {
+			_ = replaced.Close() // its response is sent
 		}
 	})
 	return remote

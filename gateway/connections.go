@@ -37,12 +37,14 @@ type Connections struct {
 	bounds    ConnectionBounds
 	open      []*clientConn // in no order
 	addresses map[netip.Addr]int
+	// closing has the connections of each limited address that have sent their last response, the oldest first.
+	closing map[netip.Addr][]*clientConn
 }
 
 // NewConnections returns connections without limits. Their metrics are in set.
 func NewConnections(set *metrics.Set) *Connections {
 	c := &Connections{
-		began: time.Now(), addresses: make(map[netip.Addr]int),
+		began: time.Now(), addresses: make(map[netip.Addr]int), closing: make(map[netip.Addr][]*clientConn),
 		tooMany:   set.GetOrCreateCounter(`rookery_limits_hit_total{limit="connections"}`),
 		ofAddress: set.GetOrCreateCounter(`rookery_limits_hit_total{limit="address_connections"}`),
 	}

@@ -162,7 +162,7 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	x.KeepAlive = x.KeepAlive && isRead // a client that waits for "100 Continue" will never send the rest
 	c.respond(w, r, x, early)
 	if !isRead {
-		delayClose(w)
+		delayClose(w, r)
 	}
 	isDone = r.ProtoMajor == 1 && isRead && !early.HasBegun() && isComplete(w.Header(), x.Status)
 	if !serve.IsWrite(r.Method) && x.IsReusable() { // a write's body may still be read
@@ -267,8 +267,11 @@ func leaveBody(w http.ResponseWriter) {
 // delayClose makes net/http wait half a second before it closes the connection. If the client has sent
 // "Connection: close" or "Expect", net/http would close it at once, and the unread body would cause a reset that can
 // overtake the response (RFC 9112 §9.6). The only way to ask for the delay is to exceed the limit of a MaxBytesReader.
-func delayClose(w http.ResponseWriter) {
+func delayClose(w http.ResponseWriter, r *http.Request) {
 	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
+	if conn, ok := underneath(connOf(r)).(*clientConn); ok && r.ProtoMajor == 1 {
+		conn.all.giveWay(conn)
+	}
 }
 
 // headerBytes is the size of a request line and header as HTTP/1.1 writes them, each line with a colon,
