@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth/authn"
+	"rookery/internal/object"
 )
 
 // Policy is a parsed session policy. It is immutable and safe for concurrent use.
@@ -85,6 +86,8 @@ type target struct {
 	// isAmbiguous says that the name has an empty or a dot segment, so that a store may take it for another one.
 	isAmbiguous bool
 	mayBeFile   bool // the name ends with a slash, which the store may drop
+	// mayBePath says that the store may resolve the prefix. The Guard resolves only the prefixes of other lists.
+	mayBePath bool
 }
 
 func targetOf(r *authn.Request, needed actions) target {
@@ -100,7 +103,7 @@ func targetOf(r *authn.Request, needed actions) target {
 	case needed == listUploads:
 		l := &r.Operation.List
 		return target{
-			resource: r.Bucket, isList: true, prefix: l.Prefix, delimiter: l.Delimiter,
+			resource: r.Bucket, isList: true, prefix: l.Prefix, delimiter: l.Delimiter, mayBePath: !r.LiteralNames,
 			isAmbiguous: authn.HasEmptySegment(l.Prefix) || authn.HasDotSegment(l.Prefix),
 		}
 	case needed&ofBuckets != 0:
@@ -135,8 +138,13 @@ func (c *condition) isMet(t *target, isDeny bool) bool {
 
 // mayCover is covers for a Deny, which applies to every name that a store could take the target for.
 func (s *statement) mayCover(t *target) bool {
-	if t.isAmbiguous {
+	if t.isAmbiguous || s.covers(t) {
 		return true
 	}
-	return s.covers(t) || t.mayBeFile && s.covers(&target{resource: strings.TrimSuffix(t.resource, "/")})
+	if t.mayBePath {
+		resolved := *t
+		resolved.prefix = object.Resolve(t.prefix)
+		return s.covers(&resolved)
+	}
+	return t.mayBeFile && s.covers(&target{resource: strings.TrimSuffix(t.resource, "/")})
 }

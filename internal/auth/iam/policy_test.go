@@ -34,6 +34,22 @@ func on(effect, action, resource string) string {
 	return fmt.Sprintf(`"Effect": %q, "Action": "s3:%s", "Resource": "arn:aws:s3:::%s"`, effect, action, resource)
 }
 
+// The Guard resolves the prefixes of other lists, but a list of uploads has no name that it could resolve.
+func TestADenyOnListsOfUploadsCoversBackslashes(t *testing.T) {
+	deny := on("Deny", "ListBucketMultipartUploads", "b") + `, "Condition": {"StringLike": {"s3:prefix": "t/*"}}`
+	p, err := Parse(policyOf(on("Allow", "*", "*"), deny))
+	testkit.Must(t, err)
+	for _, prefix := range []string{"t%5C", "t%5Ca", "%5Ct/a", "u%5Ca"} {
+		for _, isLiteral := range []bool{false, true} {
+			r := requestOf("GET ?uploads&prefix=" + prefix)
+			r.LiteralNames = isLiteral
+			if got, want := p.Allow(r) == nil, isLiteral || prefix == "u%5Ca"; got != want {
+				t.Errorf("%s, literal names %v: got allowed %v, want %v", prefix, isLiteral, got, want)
+			}
+		}
+	}
+}
+
 // TestEachOperationNeedsExactlyItsActions has the rows of "Required permissions for Amazon S3 API operations".
 func TestEachOperationNeedsExactlyItsActions(t *testing.T) {
 	for request, needed := range map[string]string{
