@@ -90,6 +90,9 @@ func (q *signedRequest) appendRequest(b []byte, h authn.Header) ([]byte, error) 
 			continue
 		}
 		values := valuesOf(h, name)
+		if len(values) == 0 && name == "expect" { // net/http removes it from HTTP/2 requests
+			values = []string{"100-continue"}
+		}
 		if len(values) == 0 {
 			return b, fmt.Errorf("the header %q is signed but missing", name)
 		}

@@ -408,3 +408,25 @@ func TestATabInMetadataMayBeSignedAsASpace(t *testing.T) {
 		}
 	}
 }
+
+// net/http removes Expect from HTTP/2 requests, and so do some proxies. No other signed header may be missing.
+func TestASignedExpectMayBeRemoved(t *testing.T) {
+	for _, c := range []struct {
+		field, signed string
+		want          bool
+	}{
+		{"expect", "100-continue", true},
+		{"expect", "other", false},
+		{"expect", "", false},
+		{"expires", "100-continue", false},
+	} {
+		signedHeaders := c.field + ";host;x-amz-content-sha256;x-amz-date"
+		r := exampleRequest("/k", "", "", c.field, c.signed)
+		r.Header.(http.Header).Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+"/20130524/eu/s3/aws4_request,"+
+			"SignedHeaders="+signedHeaders+",Signature="+signByHand(r, signedHeaders, "/k", "", emptyHash))
+		r.Header.(http.Header).Del(c.field)
+		if _, err := newSigV4(t, exampleTime).Identify(t.Context(), r); (err == nil) != c.want {
+			t.Errorf("%s signed as %q and removed: got %v, want accepted: %t", c.field, c.signed, err, c.want)
+		}
+	}
+}
