@@ -9,8 +9,8 @@ import (
 
 // This file limits the connections of each client address.
 
-// name counts a connection for its client's address, and returns false if that has too many. At the limit, the
-// connection replaces one that is about to close. The caller closes the replaced one.
+// name counts a connection for its client's address, and returns false if the address has too many. If an address at
+// its limit has a connection that is about to close, name returns that one as replaced, and the caller closes it.
 func (c *Connections) name(conn *clientConn, from netip.Addr) (replaced *clientConn, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

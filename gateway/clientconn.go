@@ -46,7 +46,7 @@ func (c *clientConn) RemoteAddr() net.Addr {
 			_ = c.Close() // the next read fails
 		}
 		if replaced != nil {
-			_ = replaced.Close() // its response is sent
+			_ = replaced.Close() // it has already sent its last response
 		}
 	})
 	return remote

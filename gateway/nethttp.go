@@ -267,6 +267,7 @@ func leaveBody(w http.ResponseWriter) {
 // delayClose makes net/http wait half a second before it closes the connection. If the client has sent
 // "Connection: close" or "Expect", net/http would close it at once, and the unread body would cause a reset that can
 // overtake the response (RFC 9112 §9.6). The only way to ask for the delay is to exceed the limit of a MaxBytesReader.
+// During the delay, a new connection of the same address may replace this one.
 func delayClose(w http.ResponseWriter, r *http.Request) {
 	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
 	if conn, ok := underneath(connOf(r)).(*clientConn); ok && r.ProtoMajor == 1 {

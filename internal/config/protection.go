@@ -88,8 +88,8 @@ func (b *Breaker) keys() keys {
 		key("timeout_seconds", units(&b.Timeout, time.Second, 60, 1, 3600), "30",
 			"Wait before the trials. Probes, one a second, may shorten it"),
 		key("half_open_max_requests", integer(&b.HalfOpenRequests, 3, 10000), "1",
-			"Concurrent trials, with keys that have not failed. A failure reopens the breaker. Neither applies "+
-				"while probes succeed and no other replica is healthy"),
+			"Concurrent trials, with keys that have not failed. A failure reopens the breaker. While probes "+
+				"succeed and no other replica is healthy, all reads pass and failures do not reopen it"),
 	}
 }
 

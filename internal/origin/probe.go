@@ -87,7 +87,7 @@ const maxPardons = 20
 // must stay closed to keep the other objects readable.
 func (m *replica) checkByProbe(ctx context.Context, failure error) error {
 	if m.pardons.Load() >= maxPardons && !slowedDown(failure) {
-		m.pardons.Store(0) // the breaker opens now, and takes as long to open again
+		m.pardons.Store(0) // this failure opens the breaker; once it has closed, failures are excused again
 		return failure
 	}
 	if m.isChecking.Swap(true) {

@@ -86,7 +86,8 @@ type target struct {
 	// isAmbiguous says that the name has an empty or a dot segment, so that a store may take it for another one.
 	isAmbiguous bool
 	mayBeFile   bool // the name ends with a slash, which the store may drop
-	// mayBePath says that the store may resolve the prefix. The Guard resolves only the prefixes of other lists.
+	// mayBePath says that the store may read the prefix as a path. It is set only for lists of uploads, because the
+	// Guard already checks both readings of other lists.
 	mayBePath bool
 }
 
