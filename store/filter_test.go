@@ -95,7 +95,9 @@ func TestFilterHasNoFalseNegatives(t *testing.T) {
 	var found int // since the index was opened
 	loop(func(int) {
 		ix := s.db.usable()
-		if ix == nil {
+		if ix == nil { // the clock stands still, so nothing else would reopen the index
+			clock.Advance(retryAfter)
+			s.maintenance.tick()
 			return
 		}
 		missed, all, err := missedKeys(ix)
