@@ -4,8 +4,8 @@
 // An owner sends its bytes directly to the first node that asks. While that transfer lasts, the owner answers further
 // nodes with a referral (tree.go, referrals.go). A referral names the parent to read from: the owner itself, or a node
 // that was referred earlier. A referred node reads the bytes into a buffer called a relay (relay.go, pump.go). The
-// node's own client and its children read from the relay while the bytes arrive (reader.go). A relay holds the most
-// recent bytes in memory (memory.go), and stores the bytes on the disk as copies if there is room.
+// node's own client and its children read from the relay while the bytes arrive (attach.go, reader.go). A relay holds
+// the most recent bytes in memory (memory.go), and stores the bytes on the disk as copies if there is room.
 //
 // A relay has one parent for its whole life. If the parent fails, the relay ends, and so do all relays below it. Each
 // client's body then asks the owner again, at the byte that it has reached (branch.go). A relay also ends if a node
