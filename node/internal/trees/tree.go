@@ -21,7 +21,8 @@ type span struct{ from, to int64 }
 
 func (s span) has(offset int64) bool { return s.from <= offset && offset < s.to }
 
-// member is a node's entry in a distribution tree, for one range of the extent that the node reads.
+// member is a node's entry in a distribution tree, for one range of the extent that the node reads. Like the
+// range of the node's relay, it begins at the start of a block.
 type member struct {
 	span
 	node, zone string
@@ -71,8 +72,7 @@ func (m *member) root() *member {
 type tree struct {
 	ownerZone string
 	// members begins with the nodes that stored the bytes in an earlier tree (isHolder). The other members follow, the
-	// oldest first. A node has at most one member for each byte, not counting members that read without a referral
-	// (isPlain).
+	// oldest first. A node can have several members for one byte, if its later read began at an earlier byte.
 	members []*member
 	sending int        // the number of bodies that the owner is sending now
 	sent    []progress // how far and how fast the owner sent its most recently closed bodies
@@ -88,6 +88,9 @@ type applicant struct {
 	// staysPlain is true if the cluster is too small for a tree to help, so the node should read without a referral.
 	staysPlain bool
 }
+
+// isOwn reports whether m is a member of the asking node that relays the first wanted byte.
+func (a *applicant) isOwn(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) }
 
 // end removes the members of a tree that is no longer in use. Members that have stored the bytes are kept, the newest
 // first, so that they can be parents in a later tree (see member.isHolder).
@@ -110,18 +113,17 @@ func (t *tree) end() {
 // place decides from which parent the asking node reads its bytes. If isNew is true, m is a new member, and the node
 // reads from m's parent. Otherwise the node is already in the tree for these bytes, and m is its existing member.
 func (t *tree) place(a *applicant) (m *member, isNew bool) {
-	own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) })
-	if own != nil {
-		if a.Left == "" && a.Role != object.TreeInsist && own.isOpen() && !own.isHolder {
-			return own, false
-		}
-		t.leave(own, a)
+	usable := t.find(func(m *member) bool { return a.isOwn(m) && m.isOpen() && !m.isHolder })
+	if usable != nil && a.Left == "" && a.Role != object.TreeInsist {
+		return usable, false
 	}
-	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
+	wasSlow := t.leaveAll(a)
+	m = &member{node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
+	m.span = span{object.BlockStart(a.from), a.to}
 	m.placed, m.last = a.at, progress{node: a.node, span: span{a.from, a.from}, at: a.at}
 	// A node that is slow through no fault of its parent would also delay a new parent and new children. It therefore
 	// reads from the owner, and gets no children.
-	m.isClosed = own != nil && own.isSlowByItself()
+	m.isClosed = wasSlow
 	if !m.isPlain && !m.isClosed && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
 	}
@@ -157,7 +159,17 @@ func (t *tree) remove(m *member) {
 	t.members = slices.DeleteFunc(t.members, func(other *member) bool { return other == m })
 }
 
-// leave removes own, the existing member of a node that asks the owner again. If the node reports that its parent has
+// leaveAll removes all members that the asking node has for its first byte, and reports whether one of them was slow by
+// itself. Children of a member that stayed would wait for the node's new relay, which could itself be below them.
+func (t *tree) leaveAll(a *applicant) (wasSlow bool) {
+	for own := t.find(a.isOwn); own != nil; own = t.find(a.isOwn) {
+		t.leave(own, a)
+		wasSlow = wasSlow || own.isSlowByItself()
+	}
+	return wasSlow
+}
+
+// leave removes own, an existing member of a node that asks the owner again. If the node reports that its parent has
 // failed, that parent gets no new children. If the parent no longer had the bytes, the parent's whole branch gets no
 // new children. The members of a branch advance together, so the other members have discarded the bytes too.
 func (t *tree) leave(own *member, a *applicant) {
@@ -221,11 +233,12 @@ func (t *tree) parentFor(a *applicant) *member {
 //  1. a member in the same zone, because traffic between zones costs money;
 //  2. a member that is not busy (isLoaded);
 //  3. a member that stored the bytes in an earlier tree (isHolder), because it takes load off the owner;
-//  4. a member that began at the node's first byte, because it is the least likely to have dropped that byte;
+//  4. a member that began in the node's first block, because it is the least likely to have dropped that block;
 //  5. the member that is closer to the owner.
 func (a *applicant) compare(x, y *member) int {
+	first := object.BlockStart(a.from)
 	rank := func(m *member) (rank int) {
-		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, !m.isHolder, m.from != a.from} {
+		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, !m.isHolder, m.from < first} {
 			if rank *= 2; isWorse {
 				rank++
 			}

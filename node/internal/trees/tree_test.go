@@ -3,6 +3,7 @@ package trees
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 	"testing"
 
 	"rookery/internal/object"
@@ -94,6 +95,56 @@ func TestASecondClientOfANodeReadsThere(t *testing.T) {
 	first := ask(in, "a", whole, object.TreeRequest{Keeps: true})
 	if second := ask(in, "a", span{mib, 9 * mib}, object.TreeRequest{Keeps: true}); second != first {
 		t.Errorf("got the new member %+v, want the node's first one", second)
+	}
+}
+
+// The two nodes still have members from earlier reads, whose relays have ended. If each became a child of the other's
+// old member, their new relays would wait for each other.
+func TestANodeThatAsksAgainKeepsNoOldMemberForItsFirstBlock(t *testing.T) {
+	const block = object.BlockBytes
+	for name, c := range map[string]struct{ earlier, again []int64 }{
+		"the earlier reads began later in the block": {earlier: []int64{block + 9}, again: []int64{block + 1, block + 20}},
+		"each node has two old members":              {earlier: []int64{block, 0}, again: []int64{block, block}},
+	} {
+		in := new(tree)
+		for _, from := range c.earlier {
+			ask(in, "a", span{from, whole.to}, object.TreeRequest{Keeps: true})
+			ask(in, "b", span{from, whole.to}, object.TreeRequest{Keeps: true})
+		}
+		old := slices.Clone(in.members)
+		for i, node := range []string{"a", "b"} {
+			m := ask(in, node, span{c.again[i], whole.to}, object.TreeRequest{Keeps: true, Left: node})
+			for _, other := range old {
+				if other.node == node && other.isOpen() {
+					t.Errorf("%s: %s keeps the member %v beside %v, want it closed", name, node, other.span, m.span)
+				}
+			}
+		}
+	}
+}
+
+func TestTheUnalignedRangesOfAClientKeepTheirMembers(t *testing.T) {
+	const size = 5_000_000
+	for _, order := range [][]int64{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}} {
+		in := new(tree)
+		for _, i := range order {
+			ask(in, "a", span{i * size, (i + 1) * size}, object.TreeRequest{Keeps: true, Zone: "z"})
+		}
+		for _, i := range order {
+			m := ask(in, "b", span{i * size, (i + 1) * size}, object.TreeRequest{Keeps: true, Zone: "z"})
+			if parentOf(m) != "a" || m.to != (i+1)*size {
+				t.Errorf("order %v: range %d got the parent %s up to byte %d, want a for all", order, i, parentOf(m), m.to)
+			}
+		}
+	}
+}
+
+func TestTheOwnerSendsAnUnalignedRangeToTwoNodes(t *testing.T) {
+	in := new(tree)
+	for _, node := range []string{"a", "b"} {
+		if m := ask(in, node, span{5_000_000, 10_000_000}, object.TreeRequest{Keeps: true}); parentOf(m) != "owner" {
+			t.Errorf("%s got the parent %s, want the owner", node, parentOf(m))
+		}
 	}
 }
 
