@@ -47,7 +47,7 @@ type relays struct {
 	// byExtent lists the relays of each extent. It includes relays that have ended, so that a child that comes too late
 	// is refused at once, instead of waiting for a relay to start.
 	byExtent cache.LRU[extent, []*relay]
-	added    signal
+	changed  signal // notified when a relay is added, receives its first bytes, or ends
 	// asked records when this node last asked an owner for each key. Only a node that owns no keys fills it.
 	asked    cache.LRU[object.Hash, time.Time]
 	holding  []*relay // the relays that may have pieces, the oldest first
@@ -106,11 +106,12 @@ func (s *relays) mayBeReferred(key object.Key) bool {
 func (s *relays) add(r *relay) {
 	e := extentOf(r.part.Key, r.part.Pin.Version, r.from)
 	known, _ := s.byExtent.Get(e)
-	known = slices.DeleteFunc(known, func(old *relay) bool { return old.hasEnded && old.span == r.span })
+	isObsolete := func(old *relay) bool { return old.hasEnded && old.span == r.span && !old.canReplace(r, r.part) }
+	known = slices.DeleteFunc(known, isObsolete)
 	s.byExtent.Add(e, append(known[max(0, len(known)+1-maxRemembered):], r))
 	s.holding = append(s.holding, r)
 	s.running++
-	s.added.notify()
+	s.changed.notify()
 }
 
 // window returns how many bytes the slowest reader of a relay may fall behind. Half of the memory is divided among the

@@ -50,6 +50,9 @@ func (r *relay) receive(ctx context.Context, body io.Reader, end int64) (int64, 
 		if r.all.release(p); r.hasEnded {
 			return r.end, r.err
 		}
+		if !r.hasReceived() {
+			r.all.changed.notify()
+		}
 		r.end, r.all.received = r.end+int64(n), r.all.received+int64(n)
 		r.arrived.notify()
 		if errors.Is(err, io.EOF) && r.end < end {

@@ -107,6 +107,8 @@ func (r *relay) first() int64 {
 	return r.pieces[0].from
 }
 
+func (r *relay) hasReceived() bool { return r.end > r.from }
+
 // offers reports whether the relay can serve a new reader from offset on, either now or once that byte arrives.
 func (r *relay) offers(offset int64) bool {
 	if !r.has(offset) {
@@ -278,6 +280,7 @@ func (r *relay) stop(err error) {
 	r.all.running--
 	r.measure()
 	r.cancel()
+	r.all.changed.notify()
 	r.arrived.notify()
 	r.consumed.notify()
 }

@@ -18,9 +18,10 @@
 // for most of its life. A newcomer would have to wait 1.5 s before a slow reader is dropped, because that reader might
 // only be pausing. If the refused readers fill the owner's link, relays stop waiting and accept readers again.
 //
-// Referrals carry no ancestors. A parent sends only bytes that it has: it responds only when it has the child's first
-// byte, and waits at most 3 s for it. Nodes that were referred to each other in a cycle therefore get no byte and ask
-// again instead of deadlocking, even if their rings differ.
+// A referral names the parent's node, but neither one of its relays nor its ancestors. A parent with several relays for
+// the same bytes therefore uses the one that receives them first. It responds only when it has the child's first byte,
+// and waits at most 3 s for it. If nodes are referred to each other in a cycle, as when their rings differ, they get no
+// byte and ask again instead of deadlocking.
 //
 // The package does not choose versions: every request for bytes carries the version (the pin) and the purge mark of the
 // client's body that needs the bytes.
