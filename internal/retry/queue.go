@@ -8,8 +8,10 @@ import (
 )
 
 const (
-	turnPrice  = 3 // how many successes pay for one turn while the store throttles requests
-	surelyBack = 8 // after this many successes in a row the store has recovered, and each one pays for two turns
+	turnPrice = 3 // how many successes pay for one turn while the store throttles requests
+	// After surelyBack successes in a row the store has recovered, and each one pays for recoveredTurns. Few reads are
+	// running when an outage ends, so their number must grow quickly.
+	surelyBack, recoveredTurns = 8, 3
 	// A freed place stays empty for a round trip, until a waiting read arrives. If a request takes less than
 	// shortRequest round trips, places are therefore empty for much of the time, and other clients find room.
 	shortRequest = 10
@@ -104,7 +106,7 @@ func (q *Queue) Pay(began time.Time, took time.Duration) {
 	q.unthrottled++
 	switch {
 	case q.unthrottled > surelyBack:
-		q.paid += 2 * turnPrice
+		q.paid += recoveredTurns * turnPrice
 	case q.lastThrottle.Before(began), took < shortRequest*q.roundTrip:
 		q.paid += turnPrice
 	default:

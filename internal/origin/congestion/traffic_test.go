@@ -101,8 +101,8 @@ func TestTwoTurnsOfThreeGoToTheFewestRefusals(t *testing.T) {
 	})
 }
 
-func TestSuccessesPayDoubleOnlyWhileNothingIsRefused(t *testing.T) {
-	for throttleEvery, want := range map[int]int{1: 20, surelyBack: 20, 100: 32} {
+func TestSuccessesPayForThreeTurnsOnlyWhileNothingIsRefused(t *testing.T) {
+	for throttleEvery, want := range map[int]int{1: 20, surelyBack: 20, 100: 44} {
 		inQueue(t, func(t *testing.T, q *queue) {
 			q.Begin(Get)
 			ctx, leave := context.WithCancel(t.Context())
