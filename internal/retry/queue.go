@@ -9,9 +9,9 @@ import (
 
 const (
 	turnPrice = 3 // how many successes pay for one turn while the store throttles requests
-	// After surelyBack successes in a row the store has recovered, and each one pays for recoveredTurns. Few reads are
-	// running when an outage ends, so their number must grow quickly.
-	surelyBack, recoveredTurns = 8, 3
+	// After more than surelyBack turns without a throttle, the store has recovered. Successes in a row would not show
+	// that, because the requests at a full store may end together.
+	surelyBack = 8
 	// A freed place stays empty for a round trip, until a waiting read arrives. If a request takes less than
 	// shortRequest round trips, places are therefore empty for much of the time, and other clients find room.
 	shortRequest = 10
@@ -34,7 +34,7 @@ type Queue struct {
 	roundTrip    time.Duration // how long the last throttle took
 	paid         int           // what successes have paid towards the next turn, which costs turnPrice
 	given        int           // counts the turns
-	unthrottled  int           // counts the successes since the last throttle
+	unthrottled  int           // counts the turns since the last throttle
 }
 
 type waiter struct {
@@ -100,14 +100,17 @@ func (q *Queue) Throttled(now time.Time, took time.Duration) {
 
 // Pay gives the turns for the success of a request. A waiting read takes the very place at the store that the success
 // has freed, where other clients' retries and uploads would have found room. So a success pays for a whole turn only if
-// nothing was throttled while it ran, or if it was short.
+// nothing was throttled while it ran, or if it was short. Once the store has recovered, the number of running reads
+// must grow. It grows by one step for each request's duration, so long requests take larger steps.
 func (q *Queue) Pay(began time.Time, took time.Duration) {
 	q.pause = 0
-	q.unthrottled++
+	hasRecovered, isShort := q.unthrottled > surelyBack, took < shortRequest*q.roundTrip
 	switch {
-	case q.unthrottled > surelyBack:
-		q.paid += recoveredTurns * turnPrice
-	case q.lastThrottle.Before(began), took < shortRequest*q.roundTrip:
+	case hasRecovered && isShort:
+		q.paid += 2 * turnPrice
+	case hasRecovered:
+		q.paid += 3 * turnPrice
+	case isShort, q.lastThrottle.Before(began):
 		q.paid += turnPrice
 	default:
 		q.paid++
@@ -125,6 +128,7 @@ func (q *Queue) next() {
 	}
 	at := 0
 	q.given++
+	q.unthrottled++
 	if q.given%3 != 1 {
 		fewest := slices.MinFunc(q.waiting, func(a, b *waiter) int { return a.throttles - b.throttles })
 		at = slices.Index(q.waiting, fewest)

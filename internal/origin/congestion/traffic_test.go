@@ -11,7 +11,7 @@ import (
 
 const ms = time.Millisecond
 
-// surelyBack is how many successes in a row a retry.Queue pays for singly.
+// After more than surelyBack turns without a throttle, a retry.Queue takes the store to have recovered.
 const surelyBack = 8
 
 // queue records the ends of the waits at a Traffic.
@@ -41,6 +41,14 @@ func inQueue(t *testing.T, test func(*testing.T, *queue)) {
 
 func (q *queue) succeed(class Class) {
 	q.Begin(class).End(Accepted)
+	synctest.Wait()
+}
+
+// run sends a GET, which ends after the given time.
+func (q *queue) run(takes time.Duration, outcome Outcome) {
+	request := q.Begin(Get)
+	time.Sleep(takes)
+	request.End(outcome)
 	synctest.Wait()
 }
 
@@ -101,8 +109,14 @@ func TestTwoTurnsOfThreeGoToTheFewestRefusals(t *testing.T) {
 	})
 }
 
-func TestSuccessesPayForThreeTurnsOnlyWhileNothingIsRefused(t *testing.T) {
-	for throttleEvery, want := range map[int]int{1: 20, surelyBack: 20, 100: 44} {
+// Each success takes 10 ms, which is short if a throttle takes more than 1 ms.
+func TestSuccessesPayForSeveralTurnsOnlyWhileNothingIsRefused(t *testing.T) {
+	const first, later = surelyBack + 1, 20 - surelyBack - 1
+	for _, c := range []struct {
+		throttleEvery int
+		roundTrip     time.Duration
+		want          int
+	}{{1, ms, 20}, {first, ms, 20}, {first, 2 * ms, 20}, {100, ms, first + 3*later}, {100, 2 * ms, first + 2*later}} {
 		inQueue(t, func(t *testing.T, q *queue) {
 			q.Begin(Get)
 			ctx, leave := context.WithCancel(t.Context())
@@ -111,14 +125,39 @@ func TestSuccessesPayForThreeTurnsOnlyWhileNothingIsRefused(t *testing.T) {
 				q.wait(ctx, read, true)
 			}
 			for i := range 20 {
-				if i%throttleEvery == 0 {
-					q.Begin(Get).End(Throttled)
+				if i%c.throttleEvery == 0 {
+					q.run(c.roundTrip, Throttled)
 					time.Sleep(ms)
 				}
-				q.succeed(Get)
+				q.run(10*ms, Accepted)
 			}
-			if got := len(q.ends); got != want {
-				t.Errorf("with a throttle for %d successes, 20 successes pay for %d turns, want %d", throttleEvery, got, want)
+			if len(q.ends) != c.want {
+				t.Errorf("got %d turns for 20 successes, want %+v", len(q.ends), c)
+			}
+		})
+	}
+}
+
+// The store is full, and all its requests end together. Turns beyond its places would only be throttled again.
+func TestRequestsThatEndTogetherShowNoRecovery(t *testing.T) {
+	for places, want := range map[int]int{12: 4, 18: 6, 27: 9} {
+		inQueue(t, func(t *testing.T, q *queue) {
+			q.Begin(Get)
+			ctx, leave := context.WithCancel(t.Context())
+			defer leave()
+			running := make([]*Ticket, places)
+			for i := range running {
+				running[i] = q.Begin(Get)
+			}
+			for read := range 100 {
+				q.run(ms, Throttled)
+				q.wait(ctx, read, true)
+			}
+			for _, request := range running {
+				request.End(Accepted)
+			}
+			if synctest.Wait(); len(q.ends) != want {
+				t.Errorf("got %d turns for %d successes, want %d", len(q.ends), places, want)
 			}
 		})
 	}
