@@ -100,8 +100,8 @@ func (q *Queue) Throttled(now time.Time, took time.Duration) {
 
 // Pay gives the turns for the success of a request. A waiting read takes the very place at the store that the success
 // has freed, where other clients' retries and uploads would have found room. So a success pays for a whole turn only if
-// nothing was throttled while it ran, or if it was short. Once the store has recovered, the number of running reads
-// must grow. It grows by one step for each request's duration, so long requests take larger steps.
+// nothing was throttled while it ran, or if it was short. Once the store has recovered, a success pays for several
+// turns, so that more reads run. Long requests end less often, so each pays for one turn more than a short one.
 func (q *Queue) Pay(began time.Time, took time.Duration) {
 	q.pause = 0
 	hasRecovered, isShort := q.unthrottled > surelyBack, took < shortRequest*q.roundTrip

@@ -139,6 +139,7 @@ func TestSuccessesPayForSeveralTurnsOnlyWhileNothingIsRefused(t *testing.T) {
 }
 
 // The store is full, and all its requests end together. Turns beyond its places would only be throttled again.
+// More than 27 successes would pay for nine turns, and so do count as a recovery.
 func TestRequestsThatEndTogetherShowNoRecovery(t *testing.T) {
 	for places, want := range map[int]int{12: 4, 18: 6, 27: 9} {
 		inQueue(t, func(t *testing.T, q *queue) {
