@@ -21,7 +21,7 @@ spec:
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9080"
-        rookery/chart-version: "0.9.0" # a new release restarts the pods
+        rookery/chart-version: "0.10.0" # a new release restarts the pods
     spec:
       serviceAccountName: rookery
       automountServiceAccountToken: false # nodes do not use Kubernetes' API

@@ -11,7 +11,7 @@ resources: [../../base]
 components: # also ../../components/monitoring, ../../components/ingress, ../../components/autoscaling
   - ../../components/zone-of-machine # from Kubernetes 1.35 on, zone-of-pod does without a ClusterRole
 images:
-  - {name: rookery, newName: registry.example.com/rookery, newTag: "0.9.0"} # each release needs its own tag
+  - {name: rookery, newName: registry.example.com/rookery, newTag: "0.10.0"} # each release needs its own tag
 replicas:
   - {name: rookery, count: 3}
 configMapGenerator:
