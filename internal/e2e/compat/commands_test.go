@@ -169,6 +169,11 @@ var exitsSince060 = []exit{
 	{2, "tail NODE --slower-than soon"},
 }
 
+var exitsSince090 = []exit{
+	{0, "init --bucket acme --cache-profile lakehouse --dir DIR/lakehouse"},
+	{2, "init --bucket acme --cache-profile nothing --dir DIR/nothing"},
+}
+
 // exitCodes runs the commands of each build against nodes of each.
 func (l *lab) exitCodes(t *testing.T) {
 	s3 := s3test.Start(t)

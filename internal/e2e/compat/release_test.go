@@ -75,7 +75,14 @@ var (
 		routesPage: "docs/reference/admin.md", metricsPage: "docs/metrics.md",
 		exits: release070.exits, adminRequests: release070.adminRequests,
 	}
-	allReleases = []release{release010, release020, release030, release040, release050, release060, release070, release080}
+	release090 = release{
+		Release: releases.V090, format: 9, configPackage: "internal/config", filesKit: "files-0.2.0.go.txt",
+		routesPage: "docs/reference/admin.md", metricsPage: "docs/metrics.md",
+		exits: slices.Concat(exitsSince090, release080.exits), adminRequests: release080.adminRequests,
+	}
+	allReleases = []release{
+		release010, release020, release030, release040, release050, release060, release070, release080, release090,
+	}
 )
 
 // unpack takes the release's source out of the repository's history and returns its folder.

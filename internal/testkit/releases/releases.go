@@ -26,6 +26,7 @@ var (
 	V060 = Release{"0.6.0", "8a3c7bb1b8c8333f7e432888a4e72ac6ac71665c"}
 	V070 = Release{"0.7.0", "ffb36a4da7f9b405fbb72357af1097612337b49c"}
 	V080 = Release{"0.8.0", "8f72ee4cc9746b415265e08ad3799aaf6be99d24"}
+	V090 = Release{"0.9.0", "b65b425e3c742958f8308e6fe28d93173527f4a6"}
 )
 
 // ErrNoHistory means that the repository lacks a release's commit.
