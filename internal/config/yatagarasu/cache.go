@@ -31,7 +31,10 @@ func (t *translator) cache(old *section) {
 		revalidate(b, b.from)
 	}
 	inMemory := t.size("memory", memory, "max_cache_size_mb", defaultMemory)
-	memory.copyWith("default_ttl_seconds", "s", t.file, "cache.freshness.default")
+	if memory.copyWith("default_ttl_seconds", "s", t.file, "cache.freshness.default") == nil {
+		hour := t.file.set("cache.freshness.default", "1h", old.at)
+		hour.comments = append(hour.comments, "as before. Without this key, S3 confirms each read of an S3 client")
+	}
 	if disk.isOn("enabled", false) {
 		t.size("disk", disk, "max_disk_cache_size_mb", defaultDisk)
 		disk.copy("cache_dir", t.file, "node.data_dir")
