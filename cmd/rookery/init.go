@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -21,6 +22,7 @@ type initCmd struct {
 	Public       bool     `help:"Let anybody read who reaches a node. Otherwise clients sign with a new key."`
 	Writes       bool     `help:"Accept uploads and deletions from clients with the new key, and allow them in the IAM policy."`
 	Exclusive    bool     `help:"Every change of the buckets goes through Rookery, so objects, lists and 404s stay cached until one ends them. Implies --writes."`
+	TTL          string   `help:"How long objects are served without asking S3, such as 1h. Without it or a profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
 	CacheProfile string   `help:"The cache profile, by who changes the objects: exclusive (as --exclusive), immutable, lakehouse or strict." placeholder:"NAME"`
 	Disk         string   `help:"The size of each node's cache on the disk (default: 10GiB)." placeholder:"SIZE"`
 	Memory       string   `help:"The size of each node's cache in memory (default: 512MiB)." placeholder:"SIZE"`
@@ -32,15 +34,13 @@ type initCmd struct {
 func (initCmd) Help() string {
 	return "Creates new secrets, and replaces no file.\n\nExamples:\n\n" +
 		"\trookery init --bucket acme-products --region eu-central-1\n" +
+		"\trookery init --bucket acme-products --ttl 1h\n" +
 		"\trookery init --bucket acme-products --nodes 10.0.0.1,10.0.0.2,10.0.0.3\n" +
 		"\trookery init --bucket acme-registry --bucket acme-backups --writes --exclusive\n" +
 		"\trookery init --bucket acme-lake --cache-profile lakehouse\n"
 }
 
-// sharedProfiles are the cache profiles for buckets that programs change straight at S3.
-var sharedProfiles = []string{"immutable", "lakehouse", "strict"}
-
-// Validate checks the profile, and turns exclusive into its own flag.
+// Validate checks the lifetime and the profile, and turns exclusive into its own flag.
 func (c *initCmd) Validate() error {
 	switch {
 	case c.CacheProfile == "exclusive":
@@ -51,7 +51,10 @@ func (c *initCmd) Validate() error {
 	case c.Exclusive:
 		return fmt.Errorf("--cache-profile: %s contradicts --exclusive, which is a profile too", c.CacheProfile)
 	}
-	return nil
+	if c.Exclusive && c.TTL != "" {
+		return errors.New("--ttl goes without --exclusive, because that profile has its own lifetimes")
+	}
+	return checkLifetime(c.TTL, c.CacheProfile)
 }
 
 // Run writes the files, and says what to do with them.
@@ -74,6 +77,7 @@ func (c *initCmd) Run(p *process) error {
 	if c.Writes || c.Exclusive {
 		c.warnOfWrites(p)
 	}
+	c.printLifetime(p.stdout)
 	file := shellWord(files[0].Path(c.Dir))
 	if len(c.Nodes) > 1 {
 		file = "FILE"
@@ -93,18 +97,31 @@ func (c *initCmd) warnOfWrites(p *process) {
 		fmt.Fprintln(p.stderr, "Warning: anybody can read every object, even one that is uploaded with a private ACL. "+
 			"To honour ACLs, see docs/guide/access.md#public-and-private-objects-in-one-bucket.")
 	}
-	if !c.Exclusive && c.CacheProfile == "" {
-		fmt.Fprintln(p.stderr, "Warning: if a program writes straight to S3, its changes stay unseen for an hour. "+
+	if c.TTL != "" {
+		terminal.Fprintf(p.stderr, "Warning: if a program writes straight to S3, its changes stay unseen for %s. "+
 			"A client that reads the old object and writes it back then overwrites them. "+
-			"If there is such a program, choose a profile: see docs/guide/freshness.md#profiles.")
+			"If there is such a program, leave out --ttl.\n", c.TTL)
+	}
+}
+
+// printLifetime says what readers will see, and how to choose a lifetime if the files have none.
+func (c *initCmd) printLifetime(out io.Writer) {
+	profile := c.CacheProfile
+	if c.Exclusive {
+		profile = "exclusive"
+	}
+	terminal.Fprintf(out, "\n%s\n", lifetimeText(c.TTL, profile))
+	if c.TTL == "" && profile == "" {
+		fmt.Fprintf(out, "To save the requests too, choose a lifetime: uncomment %q in each node's file,\n"+
+			"as --ttl 1h would. docs/guide/freshness.md has the other choices.\n", "freshness: {default: 1h}")
 	}
 }
 
 func (c *initCmd) settings() setup.Settings {
 	s := setup.Settings{
 		Region: c.Region, Endpoint: c.Endpoint, Hosts: c.Nodes, Public: c.Public,
-		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, Profile: c.CacheProfile, DataDir: c.DataDir,
-		Disk: cmp.Or(c.Disk, setup.DefaultDisk), Memory: cmp.Or(c.Memory, setup.DefaultMemory),
+		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, Profile: c.CacheProfile, TTL: c.TTL,
+		Disk: cmp.Or(c.Disk, setup.DefaultDisk), Memory: cmp.Or(c.Memory, setup.DefaultMemory), DataDir: c.DataDir,
 	}
 	for _, bucket := range c.Bucket {
 		s.Buckets = append(s.Buckets, strings.TrimSuffix(strings.TrimPrefix(bucket, "s3://"), "/"))
@@ -157,28 +174,29 @@ func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
 	}
 }
 
-// askAboutWriters asks the last question, until the reply is a profile or empty. A script for 0.8.0 ends before it, or
-// has a spare yes or no.
+// askAboutWriters asks the last question, until the reply is a lifetime, a profile or empty. A script for 0.8.0 ends
+// before it, or has a spare yes or no.
 func (c *initCmd) askAboutWriters(in *bufio.Scanner, out io.Writer) {
-	fmt.Fprint(out, `Who changes the objects straight at S3? Reply with a profile:
-  none       anybody, if readers may get the old version for an hour
+	fmt.Fprint(out, `Who changes the objects straight at S3? Reply with a lifetime or a profile:
+  none       anybody; S3 confirms each read of an S3 client, which saves bytes but no requests
+  1h         anybody, if readers may get the old version for so long; any lifetime, such as 10m or 7d
   immutable  programs that only add new names, as in an archive
   lakehouse  programs that commit to Delta, Iceberg or Lance tables
-  strict     programs that overwrite objects; S3 then confirms every read
+  strict     anybody; S3 confirms each read, also of browsers
 `)
-	for reply := c.CacheProfile; askFor(in, out, "The profile", &reply); reply = c.CacheProfile {
-		reply = strings.ToLower(reply)
-		if reply == "none" {
-			c.CacheProfile = ""
-			return
+	proposed := cmp.Or(c.TTL, c.CacheProfile, "none")
+	for reply := proposed; askFor(in, out, "The lifetime or profile", &reply); reply = proposed {
+		switch reply = strings.ToLower(reply); {
+		case reply == "none":
+			c.TTL, c.CacheProfile = "", ""
+		case slices.Contains(sharedProfiles, reply):
+			c.TTL, c.CacheProfile = "", reply
+		case checkLifetime(reply, "") == nil:
+			c.TTL, c.CacheProfile = reply, ""
+		case !isYes(reply) && reply != "no" && reply != "n":
+			continue
 		}
-		if slices.Contains(sharedProfiles, reply) {
-			c.CacheProfile = reply
-			return
-		}
-		if reply == "" || isYes(reply) || reply == "no" || reply == "n" {
-			return
-		}
+		return
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -235,14 +236,17 @@ func TestInitTakesTheMemoryFromItsFlagOrItsDialogue(t *testing.T) {
 	}
 }
 
-func TestInitWritesTheProfileOfItsFlagOrItsDialogue(t *testing.T) {
+func TestInitWritesTheChoiceOfItsFlagsOrItsDialogue(t *testing.T) {
 	const readOnly, writes, exclusive = "shop\n\n\n\n\n\nn\n\n", "shop\n\n\n\n\n\ny\nn\n\n", "shop\n\n\n\n\n\ny\ny\n\n"
+	choice := regexp.MustCompile(`(?m)^ +(?:profile: |freshness: \{default: )(\w+)`)
 	for _, c := range []struct {
 		flags, replies, want string
 		isWarned             bool
 	}{
 		{flags: "--bucket shop"},
-		{flags: "--bucket shop --writes", isWarned: true},
+		{flags: "--bucket shop --writes"},
+		{flags: "--bucket shop --ttl 7d", want: "7d"},
+		{flags: "--bucket shop --ttl 10m --writes", want: "10m", isWarned: true},
 		{flags: "--bucket shop --exclusive", want: "exclusive"},
 		{flags: "--bucket shop --cache-profile exclusive", want: "exclusive"},
 		{flags: "--bucket shop --cache-profile exclusive --exclusive", want: "exclusive"},
@@ -255,29 +259,41 @@ func TestInitWritesTheProfileOfItsFlagOrItsDialogue(t *testing.T) {
 		{replies: readOnly + "n\nstrict\n"},
 		{replies: readOnly + "Lakehouse\r\n", want: "lakehouse"},
 		{replies: readOnly + "exclusive\nstrikt\nstrict\n", want: "strict"},
-		{replies: writes, isWarned: true},
+		{replies: readOnly + "60\n0s\n2000d\n1H\r\n", want: "1h"},
+		{replies: writes},
+		{replies: writes + "5m\n", want: "5m", isWarned: true},
 		{replies: writes + "immutable\n", want: "immutable"},
 		{replies: exclusive + "strict\n", want: "exclusive"},
 		{flags: "--cache-profile strict", replies: readOnly + "\n", want: "strict"},
 		{flags: "--cache-profile strict", replies: readOnly + "none\nstrict\n"},
+		{flags: "--cache-profile strict", replies: readOnly + "1h\n", want: "1h"},
+		{flags: "--ttl 2h", replies: readOnly + "\n", want: "2h"},
+		{flags: "--ttl 2h", replies: readOnly + "none\n"},
+		{flags: "--ttl 2h", replies: readOnly + "immutable\n", want: "immutable"},
 	} {
 		var out bytes.Buffer
 		dir, p := t.TempDir(), &process{stdin: strings.NewReader(c.replies), stdout: &out, stderr: &out, getenv: noVariables}
 		if code := runCommand(t.Context(), append([]string{"init", "--dir", dir}, strings.Fields(c.flags)...), p); code != exitDone {
 			t.Fatalf("%+v: got %s", c, &out)
 		}
-		text, _ := os.ReadFile(filepath.Join(dir, "rookery.yaml"))
-		_, rest, _ := strings.Cut(string(text), "      profile: ")
-		if got, _, _ := strings.Cut(rest, " "); got != c.want || strings.Contains(out.String(), "stay unseen for an hour") != c.isWarned {
-			t.Errorf("got the profile %q and\n%s\nwant %+v", got, &out, c)
+		got := ""
+		for _, found := range choice.FindAllSubmatch(testkit.ReadFile(t, filepath.Join(dir, "rookery.yaml")), -1) {
+			got += string(found[1])
+		}
+		isWarned, offersALifetime := strings.Contains(out.String(), "stay unseen"), strings.Contains(out.String(), confirmedText)
+		if got != c.want || isWarned != c.isWarned || offersALifetime != (c.want == "") {
+			t.Errorf("got the choice %q and\n%s\nwant %+v", got, &out, c)
 		}
 	}
 }
 
-func TestInitRefusesAWrongProfile(t *testing.T) {
-	for _, flags := range []string{"--cache-profile lake", "--cache-profile strict --exclusive"} {
+func TestInitRefusesAWrongChoice(t *testing.T) {
+	for _, flags := range []string{
+		"--cache-profile lake", "--cache-profile strict --exclusive", "--ttl 60", "--ttl 0s", "--ttl=-1h", "--ttl 366d",
+		"--ttl 1h}", "--ttl 1h --exclusive", "--ttl 1h --cache-profile strict",
+	} {
 		r := rookery(t, nil, append([]string{"init", "--bucket", "b", "--dir", t.TempDir()}, strings.Fields(flags)...)...)
-		if r.code != exitUsage || !strings.Contains(r.stderr, "--cache-profile") {
+		if r.code != exitUsage || !strings.Contains(r.stderr, flags[:len("--ttl")]) {
 			t.Errorf("%s: got %+v, want a refusal that names the flag", flags, r)
 		}
 	}

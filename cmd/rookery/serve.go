@@ -31,8 +31,8 @@ func (c *serveCmd) Validate() error {
 	case c.Config == "":
 		return c.check()
 	case c.bucketFlags != bucketFlags{}:
-		return errors.New("--config goes without a bucket, --endpoint, --region, --profile, --anonymous and --port: " +
-			"the file has these settings")
+		return errors.New("--config goes without a bucket, --endpoint, --region, --profile, --anonymous, --port, " +
+			"--ttl and --cache-profile: the file has these settings")
 	}
 	return nil
 }
@@ -55,6 +55,7 @@ func (serveCmd) Help() string {
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
 		"A second signal ends it at once.\n\n" +
 		"Example:\n\n\trookery serve s3://acme-products\n" +
+		"\trookery serve s3://acme-products --ttl 1h\n" +
 		"\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
 		"\trookery serve hf://\n" +
 		"\trookery serve --config /etc/rookery/rookery.yaml\n"

@@ -23,6 +23,9 @@ type bucketFlags struct {
 	Profile   string     `help:"With a bucket: the profile in ~/.aws. Also $$AWS_PROFILE." placeholder:"NAME"`
 	Anonymous bool       `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
 	Port      *int       `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
+
+	TTL          string `help:"With s3://: how long objects are served without asking S3, such as 1h. Without it or --cache-profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
+	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: immutable, lakehouse or strict." placeholder:"NAME"`
 }
 
 // bucketURL is a bucket at S3, a folder in it, or repositories at Hugging Face.
@@ -70,6 +73,11 @@ func (f *bucketFlags) check() error {
 		return errors.New("hf:// has no --region")
 	case f.Bucket.isHub && f.Profile != "":
 		return errors.New("hf:// has no --profile")
+	case f.Bucket.isHub && f.TTL+f.CacheProfile != "":
+		return errors.New("hf:// has no --ttl and no --cache-profile")
+	}
+	if err := checkLifetime(f.TTL, f.CacheProfile); err != nil {
+		return err
 	}
 	trial := f.node(&s3client.Ambient{Region: "us-east-1"})
 	trial.dir, trial.token, trial.port, trial.adminPort, trial.diskBytes = "trial", "trial", 1, 2, mostDiskBytes
@@ -82,6 +90,7 @@ func (f *bucketFlags) node(ambient *s3client.Ambient) *localNode {
 	l := &localNode{
 		bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous,
 		profile: f.Profile, caFile: ambient.CAFile, addressingStyle: ambient.AddressingStyle,
+		ttl: f.TTL, cacheProfile: f.CacheProfile,
 	}
 	if f.Endpoint != nil {
 		l.endpoint = *f.Endpoint
@@ -155,6 +164,8 @@ type localNode struct {
 	lacksCredentials bool // anonymous without the flag
 	hubToken         string
 
+	ttl, cacheProfile string // at most one is set
+
 	dir, token      string
 	diskBytes       int64
 	port, adminPort int
@@ -176,7 +187,6 @@ buckets:
 
 // localS3 has the bucket's keys for S3.
 const localS3 = `    anonymous_lists: true
-    cache: {prefetch: true}
     s3:
       bucket: "${BUCKET}"
       region: "${REGION}"
@@ -195,7 +205,7 @@ func (l *localNode) config() (*config.Config, error) {
 		"ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
 		"DISK": strconv.FormatInt(l.diskBytes, 10), "BUCKET": l.bucket.name, "PREFIX": l.bucket.prefix,
 		"REGION": l.region, "ENDPOINT": l.endpoint, "ANONYMOUS": strconv.FormatBool(l.anonymous),
-		"REPOS": l.bucket.repos, "HF_TOKEN": l.hubToken,
+		"REPOS": l.bucket.repos, "HF_TOKEN": l.hubToken, "TTL": l.ttl, "CACHE_PROFILE": l.cacheProfile,
 	}
 	if l.bucket.name == "health" || l.bucket.name == "ready" { // the probes would hide its lists
 		values["PROBES"] = "/-/"
@@ -233,6 +243,13 @@ func (l *localNode) bucketKeys() string {
 	}
 	if l.bucket.prefix != "" {
 		text += "      prefix: \"${PREFIX}\"\n"
+	}
+	text += "    cache:\n      prefetch: true\n"
+	if l.ttl != "" {
+		text += "      freshness: {default: \"${TTL}\"}\n"
+	}
+	if l.cacheProfile != "" {
+		text += "      profile: \"${CACHE_PROFILE}\"\n"
 	}
 	return text
 }

@@ -170,19 +170,24 @@ func TestServeAFolderWithCredentials(t *testing.T) {
 func TestServeUsage(t *testing.T) {
 	const s3 = " --endpoint http://127.0.0.1:1"
 	for args, want := range map[string]string{
-		"":                                 "s3://BUCKET, or --config",
-		"rookery.yaml":                     "goes after --config",
-		"s3://" + s3:                       "want s3://BUCKET",
-		"s3://*" + s3:                      "want s3://BUCKET",
-		"s3://b/img/*" + s3:                "without wildcards",
-		"s3://a:b" + s3:                    `the bucket: "a:b"`,
-		"s3://b/../x" + s3:                 "the folder: has a .. segment",
-		"s3://b --port 65536" + s3:         "--port",
-		"s3://b --endpoint 127.0.0.1:9000": "--endpoint: want a URL",
-		"s3://b --config f" + s3:           "--config goes without",
-		"--config f --profile p":           "--config goes without",
-		"hf:// --profile p" + s3:           "no --profile",
-		"--config f --port 1":              "--config goes without",
+		"":                                      "s3://BUCKET, or --config",
+		"rookery.yaml":                          "goes after --config",
+		"s3://" + s3:                            "want s3://BUCKET",
+		"s3://*" + s3:                           "want s3://BUCKET",
+		"s3://b/img/*" + s3:                     "without wildcards",
+		"s3://a:b" + s3:                         `the bucket: "a:b"`,
+		"s3://b/../x" + s3:                      "the folder: has a .. segment",
+		"s3://b --port 65536" + s3:              "--port",
+		"s3://b --endpoint 127.0.0.1:9000":      "--endpoint: want a URL",
+		"s3://b --config f" + s3:                "--config goes without",
+		"--config f --profile p":                "--config goes without",
+		"hf:// --profile p" + s3:                "no --profile",
+		"--config f --ttl 1h":                   "--config goes without",
+		"hf:// --ttl 1h" + s3:                   "no --ttl",
+		"s3://b --ttl 60" + s3:                  "--ttl: want a duration",
+		"s3://b --cache-profile exclusive" + s3: "want immutable, lakehouse or strict",
+		"s3://b --ttl 1h --cache-profile strict" + s3: "--ttl goes without",
+		"--config f --port 1":                         "--config goes without",
 	} {
 		if r := rookery(t, nil, strings.Fields("serve "+args)...); r.code != exitUsage || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: %+v", args, r)

@@ -51,10 +51,22 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 	terminal.Fprintf(&out,
 		"See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n",
 		program, flags)
-	terminal.Fprintf(&out,
-		"Objects are cached for an hour unless S3 says otherwise. After a change at S3:\n  %s purge --bucket %s %s\n",
-		program, l.bucket.name, flags)
+	l.printLifetime(&out, fmt.Sprintf("%s purge --bucket %s %s", program, l.bucket.name, flags))
 	l.printEnd(w, &out)
+}
+
+// printLifetime says what readers see, how to choose a lifetime if there is none, and when to run the command purge.
+func (l *localNode) printLifetime(w io.Writer, purge string) {
+	terminal.Fprintf(w, "%s\n", lifetimeText(l.ttl, l.cacheProfile))
+	switch {
+	case l.cacheProfile == "strict":
+	case l.ttl != "" || l.cacheProfile != "":
+		terminal.Fprintf(w, "After a change at S3:\n  %s\n", purge)
+	default:
+		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or with --cache-profile immutable or lakehouse.")
+		terminal.Fprintf(w, "Browsers and curl get cached objects for an hour, unless their headers say otherwise. "+
+			"After a change at S3:\n  %s\n", purge)
+	}
 }
 
 func (l *localNode) printAudience(w io.Writer) {
@@ -88,8 +100,12 @@ func (l *localNode) printReads(ctx context.Context, w io.Writer, folder string) 
 		part = "-r 0-1023 "
 	}
 	name := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(sample.Key))
-	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to HIT:\n  curl -sS -D- -o /dev/null %s%s%s\n",
-		part, folder, name)
+	outcome := "HIT"
+	if l.cacheProfile == "strict" || l.cacheProfile == "lakehouse" {
+		outcome = "REVALIDATED if S3 confirms the read, or else to HIT"
+	}
+	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to %s:\n  curl -sS -D- -o /dev/null %s%s%s\n",
+		outcome, part, folder, name)
 }
 
 // listedObject is an entry of the answer to ListObjectsV2.

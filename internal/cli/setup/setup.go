@@ -31,6 +31,7 @@ type Settings struct {
 	Writes                bool   // the clients' key may upload and delete
 	Exclusive             bool   // every write goes through the cluster; needs Writes
 	Profile               string // the cache profile of a bucket that is not exclusive; "" for none
+	TTL                   string // the lifetime of objects in a bucket without a profile; "" for none
 	Memory, Disk, DataDir string
 }
 
