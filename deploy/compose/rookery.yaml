@@ -28,3 +28,5 @@ buckets:
       path_style: true
       access_key: ${S3_ACCESS_KEY}
       secret_key: ${S3_SECRET_KEY}
+    # Readers may see a change at S3 an hour late. Without the next line, S3 confirms each read of an S3 client.
+    cache: {freshness: {default: 1h}}

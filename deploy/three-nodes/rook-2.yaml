@@ -31,3 +31,5 @@ buckets:
     s3:
       bucket: ${BUCKET:-acme-products}
       region: ${AWS_REGION:-us-east-1}
+    # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
+    # cache: {freshness: {default: 1h}}

@@ -20,7 +20,10 @@ existingSecret: ""
 #   buckets:
 #     - name: products
 #       s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets}
+#       cache: {freshness: {default: 1h}}
 # credentials_file reads the keys from the Secret. Leave it out if the service account has a role.
+# The last line chooses a lifetime, so readers may see a change at S3 an hour late. Without it or a cache.profile,
+# S3 confirms each read of an S3 client, which saves the transfer but not the request: see docs/guide/freshness.md.
 config:
   buckets: []
 

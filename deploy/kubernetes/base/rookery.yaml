@@ -18,3 +18,5 @@ cache:
 buckets:
   - name: products
     s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets} # or a role for the service account
+    # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
+    # cache: {freshness: {default: 1h}}

@@ -6,3 +6,5 @@ cache: {memory: 4GiB, disk: 200GiB} # fits nodes.yaml
 buckets:
   - name: products
     s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets}
+    # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
+    # cache: {freshness: {default: 1h}}
