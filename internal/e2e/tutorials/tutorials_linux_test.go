@@ -63,7 +63,7 @@ func TestThreeMachines(t *testing.T) {
 		m.write("/etc/rookery/environment", all[0].must("cat /etc/rookery/environment"))
 		edited := strings.NewReplacer("bucket:  ", "bucket: acme-products ", "us-east-1", "eu-central-1",
 			"# token", "token", "# cluster", "cluster", "#   join", "  join", "#   gossip", "  gossip", "#   expect", "  expect",
-		).Replace(m.must("cat /etc/rookery/rookery.yaml"))
+		).Replace(m.must("cat /etc/rookery/rookery.yaml")) + "    cache: {freshness: {default: 1h}}\n"
 		if got := comment.ReplaceAllString(edited, ""); got != blocks(text, "yaml")[0] {
 			t.Fatalf("the edited file of the package is\n%s", got)
 		}
