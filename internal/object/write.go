@@ -19,7 +19,7 @@ var ErrClientLeft = errors.New("the client has left")
 // ErrDiskStalled accompanies the ErrNotBegun of a write that the node could not record in time.
 var ErrDiskStalled = errors.New("the disk has not synced the journal in time")
 
-// ErrPurgePending means that S3 has done a write to an exclusive bucket, and that other nodes may still serve the
+// ErrPurgePending means that S3 has done a write, and that other nodes may still serve the
 // former state.
 var ErrPurgePending = errors.New("the purge of the write is not complete")
 

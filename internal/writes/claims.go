@@ -33,10 +33,10 @@ type Register interface {
 	) (reports []*council.Report, isCovered bool, err error)
 }
 
-// claims keeps a claim on each exclusive bucket for which the journal has unfinished entries. The journal is lost with
-// its machine, and the claims then tell the leader which buckets S3 must confirm. Safe for concurrent use.
+// claims keeps a claim on each bucket whose readers rely on an unfinished entry of the journal. The journal is lost
+// with its machine, and the claims then tell the leader which buckets S3 must confirm. Safe for concurrent use.
 type claims struct {
-	register Register // nil if no bucket can be exclusive
+	register Register
 	state    *purge.State
 	now      func() time.Time
 
@@ -102,9 +102,6 @@ func (c *claims) ensure(ctx context.Context, buckets []string, maxAge time.Durat
 // tend drops the claims that have had no entry for the time idle, and renews the others. The entries of the former
 // process must have been retained. Only one goroutine at a time may call it.
 func (c *claims) tend(ctx context.Context, idle time.Duration) error {
-	if c.register == nil {
-		return nil
-	}
 	// The numbers are read first. A write that finds its claim removed below makes one with a higher number.
 	unused := c.register.Claims()
 	var used []string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ func (w *world) Claim(_ context.Context, bucket string) error {
 	if w.outcome == failed {
 		return council.ErrNoCouncil
 	}
-	w.claims = map[string]uint64{bucket: 1}
+	w.claims[bucket] = 1
 	return nil
 }
 
@@ -37,7 +38,7 @@ func (w *world) DropClaims(context.Context, map[string]uint64) error {
 	w.record("drop")
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.claims = nil
+	clear(w.claims)
 	return nil
 }
 
@@ -51,7 +52,7 @@ func (w *world) PurgeWritten(_ context.Context, _ []string, orders []purge.Order
 
 func TestACoveredWriteSucceedsAndIsStillPurged(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.exclusive, w.outcome, w.relies = "twin", covered, onlyIn("twin")
+		w.outcome, w.relies = covered, onlyIn("twin")
 		written, err := w.start().Write(t.Context(), req)
 		if err != nil || !written.Pending {
 			t.Fatalf("got %+v and %v, want a pending success", written, err)
@@ -59,21 +60,17 @@ func TestACoveredWriteSucceedsAndIsStillPurged(t *testing.T) {
 		w.expectPending(true)
 		w.setOutcome(applied)
 		w.pass(20 * time.Minute)
-		w.expect("0s claim twin", "0s S3 k", "0s"+purged, "5s"+again, "15s drop")
+		w.expectWithClaims("0s claim twin", "0s S3 k", "0s"+purged, "5s"+again, "15s drop")
 	})
 }
 
-func TestClaimsCoverNoBucketThatTheyDoNotReach(t *testing.T) {
-	for what, prepare := range map[string]func(*world){
-		"stale_without_lease":       func(w *world) { w.servesWithoutLease = true },
-		"a reload during the write": func(w *world) { w.s3 = func() error { w.exclusive = "twin"; return nil } },
-	} {
+func TestClaimsCoverNoBucketThatAReloadAddsDuringTheWrite(t *testing.T) {
+	for _, before := range []string{"b", "neither"} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.outcome = "b", covered
-			w.relies = func(key object.Key) bool { return key.Bucket == w.exclusive }
-			prepare(w)
+			w.outcome, w.relies = covered, onlyIn(before)
+			w.s3 = func() error { w.relies = nil; return nil }
 			if _, err := w.start().Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
-				t.Errorf("with %s: got %v, want ErrPurgePending", what, err)
+				t.Errorf("with a claim on %s: got %v, want ErrPurgePending", before, err)
 			}
 		})
 	}
@@ -88,12 +85,12 @@ func TestOnlyASlowDownEndsItsClaimAfterOnePurge(t *testing.T) {
 		errors.Join(slowDown, object.ErrAfter200):                    1,
 	} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.s3 = "b", func() error { return failure }
+			w.relies, w.s3 = onlyIn("b"), func() error { return failure }
 			writer := w.start()
 			if _, err := writer.Write(t.Context(), req); !errors.Is(err, failure) {
 				t.Errorf("got %v, want %v", err, failure)
 			}
-			w.expect("0s claim b", "0s S3 k", "0s"+purged)
+			w.expectWithClaims("0s claim b", "0s S3 k", "0s"+purged)
 			if writer.Close(); len(w.Claims()) != wantClaims {
 				t.Errorf("after %v, an orderly stop leaves %d claims, want %d", failure, len(w.Claims()), wantClaims)
 			}
@@ -103,7 +100,7 @@ func TestOnlyASlowDownEndsItsClaimAfterOnePurge(t *testing.T) {
 
 func TestOneClaimCoversSteadyWrites(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.exclusive = "twin"
+		w.relies = onlyIn("twin")
 		writer := w.start()
 		for _, pause := range []time.Duration{7 * time.Second, time.Minute, 0} {
 			_, err := writer.Write(t.Context(), req)
@@ -111,25 +108,25 @@ func TestOneClaimCoversSteadyWrites(t *testing.T) {
 			w.pass(pause)
 		}
 		writer.Close()
-		w.expect("0s claim twin", "0s S3 k", "0s"+purged, "7s S3 k", "7s"+purged, "20s drop",
+		w.expectWithClaims("0s claim twin", "0s S3 k", "0s"+purged, "7s S3 k", "7s"+purged, "20s drop",
 			"1m7s claim twin", "1m7s S3 k", "1m7s"+purged, "1m7s drop")
 	})
 }
 
 func TestNoWriteIsSentWithoutItsClaim(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.exclusive, w.outcome = "b", failed
+		w.outcome = failed
 		if _, err := w.start().Write(t.Context(), req); !errors.Is(err, object.ErrNotBegun) {
 			t.Errorf("got %v, want ErrNotBegun", err)
 		}
-		w.expect("0s claim b")
+		w.expectWithClaims("0s claim b")
 	})
 }
 
 func TestPendingWriteFailsAndKeepsItsClaim(t *testing.T) {
-	for _, exclusive := range []string{"b", "twin"} {
+	for _, bucket := range []string{"b", "twin"} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.outcome, w.relies = exclusive, incomplete, onlyIn(exclusive)
+			w.outcome, w.relies = incomplete, onlyIn(bucket)
 			first := w.start()
 			if _, err := first.Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
 				t.Errorf("got %v, want ErrPurgePending", err)
@@ -175,23 +172,45 @@ func TestRefusalsThatEndTheCachedState(t *testing.T) {
 			if _, err := w.start().Write(t.Context(), &refused); !errors.Is(err, &c.refusal) {
 				t.Errorf("got %v, want S3's refusal", err)
 			}
-			w.expect(append([]string{"0s claim twin", "0s S3 k"}, c.want...)...)
+			w.expectWithClaims(append([]string{"0s claim b", "0s claim twin", "0s S3 k"}, c.want...)...)
 		})
 	}
 }
 
-func TestACoveredWriteNeedsEveryBucketThatReliesOnPurges(t *testing.T) {
-	for _, exclusive := range []string{"b", "twin"} {
-		for _, hasLifetime := range []bool{false, true} {
+// TestAWriteClaimsEveryBucketThatReliesOnPurges writes an object that the buckets b and twin show.
+func TestAWriteClaimsEveryBucketThatReliesOnPurges(t *testing.T) {
+	for name, c := range map[string]struct {
+		relies                        func(object.Key) bool
+		exclusive, servesWithoutLease string
+		wantClaims                    []string
+		isNeverCovered                bool
+	}{
+		"default settings":       {wantClaims: []string{"b", "twin"}},
+		"an exclusive twin":      {exclusive: "twin", wantClaims: []string{"b", "twin"}},
+		"a strict twin":          {relies: onlyIn("b"), wantClaims: []string{"b"}},
+		"only the twin relies":   {relies: onlyIn("twin"), wantClaims: []string{"twin"}},
+		"both are strict":        {relies: onlyIn("neither")},
+		"stale_without_lease":    {relies: onlyIn("b"), servesWithoutLease: "b"},
+		"a twin without a lease": {servesWithoutLease: "twin", wantClaims: []string{"b"}},
+		"exclusive, with a twin without a lease": {
+			exclusive: "b", servesWithoutLease: "twin", wantClaims: []string{"b"}, isNeverCovered: true,
+		},
+		"exclusive and without a lease": {
+			relies: onlyIn("b"), exclusive: "b", servesWithoutLease: "b", wantClaims: []string{"b"}, isNeverCovered: true,
+		},
+	} {
+		for _, purge := range []outcome{covered, incomplete} {
 			bubble(t, func(t *testing.T, w *world) {
-				w.exclusive, w.outcome = exclusive, covered
-				w.relies = func(key object.Key) bool { return key.Bucket == exclusive || hasLifetime }
+				w.relies, w.exclusive, w.servesWithoutLease, w.outcome = c.relies, c.exclusive, c.servesWithoutLease, purge
 				var want error
-				if hasLifetime {
+				if isCovered := purge == covered && !c.isNeverCovered; c.wantClaims != nil && !isCovered {
 					want = object.ErrPurgePending
 				}
 				if _, err := w.start().Write(t.Context(), req); !errors.Is(err, want) {
-					t.Errorf("%s is exclusive, the other has a lifetime: %t: got %v, want %v", exclusive, hasLifetime, err, want)
+					t.Errorf("%s, outcome %d: got %v, want %v", name, purge, err, want)
+				}
+				if got := slices.Sorted(maps.Keys(w.Claims())); !slices.Equal(got, c.wantClaims) {
+					t.Errorf("%s: got claims on %q, want %q", name, got, c.wantClaims)
 				}
 			})
 		}
@@ -200,27 +219,27 @@ func TestACoveredWriteNeedsEveryBucketThatReliesOnPurges(t *testing.T) {
 
 func TestNoClaimCoversAChangeOfHeaders(t *testing.T) {
 	for name, c := range map[string]struct {
-		exclusive      string
+		isStrict       bool
 		mayKeepVersion bool
 		source         *object.Key
 		outcome        outcome
 		want           error
 	}{
-		"tags":                           {exclusive: "b", mayKeepVersion: true, outcome: covered, want: object.ErrPurgePending},
-		"tags with a complete purge":     {exclusive: "b", mayKeepVersion: true, outcome: applied},
-		"tags in another kind of bucket": {mayKeepVersion: true, outcome: incomplete},
-		"a copy onto itself":             {exclusive: "b", source: &req.Key, outcome: covered, want: object.ErrPurgePending},
+		"tags":                       {mayKeepVersion: true, outcome: covered, want: object.ErrPurgePending},
+		"tags with a complete purge": {mayKeepVersion: true, outcome: applied},
+		"tags in a strict bucket":    {isStrict: true, mayKeepVersion: true, outcome: incomplete},
+		"a copy onto itself":         {source: &req.Key, outcome: covered, want: object.ErrPurgePending},
 		"a copy of its own version": {
-			exclusive: "b", source: &object.Key{Bucket: "b", Name: "k", Version: "1"}, outcome: covered, want: object.ErrPurgePending,
+			source: &object.Key{Bucket: "b", Name: "k", Version: "1"}, outcome: covered, want: object.ErrPurgePending,
 		},
 		"a copy from another spelling": {
-			exclusive: "b", source: &object.Key{Bucket: "b", Name: "a/../k"}, outcome: covered, want: object.ErrPurgePending,
+			source: &object.Key{Bucket: "b", Name: "a/../k"}, outcome: covered, want: object.ErrPurgePending,
 		},
-		"a copy of another object":   {exclusive: "b", source: &object.Key{Bucket: "b", Name: "k.tmp"}, outcome: covered},
-		"a copy from another bucket": {exclusive: "b", source: &object.Key{Bucket: "c", Name: "k"}, outcome: covered},
+		"a copy of another object":   {source: &object.Key{Bucket: "b", Name: "k.tmp"}, outcome: covered},
+		"a copy from another bucket": {source: &object.Key{Bucket: "c", Name: "k"}, outcome: covered},
 	} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.outcome, w.relies = c.exclusive, c.outcome, onlyIn("b")
+			w.outcome, w.relies = c.outcome, func(object.Key) bool { return !c.isStrict }
 			write := *req
 			write.MayKeepVersion, write.Source = c.mayKeepVersion, c.source
 			if _, err := w.start().Write(t.Context(), &write); !errors.Is(err, c.want) {
@@ -232,7 +251,7 @@ func TestNoClaimCoversAChangeOfHeaders(t *testing.T) {
 
 func TestACopyFromAnotherNameOfItsTargetIsNotCovered(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.exclusive, w.outcome, w.relies = "twin", covered, onlyIn("twin")
+		w.outcome, w.relies = covered, onlyIn("twin")
 		write := &object.Write{Key: object.Key{Bucket: "twin", Name: "k"}, Method: "PUT", Changes: []string{"k"}, Source: &req.Key}
 		if _, err := w.start().Write(t.Context(), write); !errors.Is(err, object.ErrPurgePending) {
 			t.Errorf("got %v, want ErrPurgePending", err)

@@ -17,6 +17,7 @@ import (
 func withEvents(made *Writer, sameS3 bool) (taken func() []purge.Details) {
 	got := make(chan purge.Details, 100)
 	commit := made.o.Purge
+	made.o.ReliesOnPurges = onlyIn("neither") // so that no purge goes through the register
 	made.o.Events = &Events{
 		Wanted: func(string) bool { return true },
 		SameS3: func(written, twin string) bool { return sameS3 || written == twin },

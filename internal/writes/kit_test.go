@@ -27,11 +27,12 @@ type world struct {
 	state *purge.State // of the newest process
 	s3    func() error // what S3 answers
 	// document is S3's response to a write that succeeds, and changed is what a comparison with S3 finds.
-	document                          string
-	changed                           atomic.Bool
-	exclusive                         string // the bucket with that profile
-	isBehindProxy, servesWithoutLease bool
-	relies                            func(object.Key) bool // nil: all readers rely on purges
+	document           string
+	changed            atomic.Bool
+	exclusive          string // the bucket with that profile
+	isBehindProxy      bool
+	servesWithoutLease string                // the bucket with stale_without_lease
+	relies             func(object.Key) bool // nil: all readers rely on purges
 
 	mu      sync.Mutex
 	events  []string
@@ -59,7 +60,9 @@ func bubble(t *testing.T, test func(t *testing.T, w *world)) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = s.Close() })
-		test(t, &world{t: t, store: s, began: time.Now(), ids: map[string]bool{}, s3: func() error { return nil }})
+		test(t, &world{
+			t: t, store: s, began: time.Now(), ids: map[string]bool{}, claims: map[string]uint64{}, s3: func() error { return nil },
+		})
 	})
 }
 
@@ -90,7 +93,7 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 	made := New(Options{
 		Log: slog.New(slog.DiscardHandler), State: state, Disk: disk,
 		Register: w, IsExclusive: func(bucket string) bool { return bucket == w.exclusive },
-		IsBehindProxy: w.isBehindProxy, ServesWithoutLease: func(string) bool { return w.servesWithoutLease },
+		IsBehindProxy: w.isBehindProxy, ServesWithoutLease: func(bucket string) bool { return bucket == w.servesWithoutLease },
 		ReliesOnPurges: func(key object.Key) bool { return w.relies == nil || w.relies(key) },
 		Send: func(_ context.Context, req *object.Write) (*object.Written, error) {
 			w.record("S3 " + req.Key.Name)
@@ -147,8 +150,17 @@ func (w *world) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// expect checks the events since the last call.
+// expect checks the events since the last call, apart from those of claims.
 func (w *world) expect(events ...string) {
+	w.t.Helper()
+	w.mu.Lock()
+	w.events = slices.DeleteFunc(w.events, func(e string) bool { return strings.Contains(e, " claim ") || strings.HasSuffix(e, " drop") })
+	w.mu.Unlock()
+	w.expectWithClaims(events...)
+}
+
+// expectWithClaims checks all events since the last call.
+func (w *world) expectWithClaims(events ...string) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -15,7 +15,7 @@ type entry struct {
 	id      string
 	orders  []purge.Order
 	due     time.Time // of the next attempt; zero: at once
-	claimed []string  // its exclusive buckets
+	claimed []string  // the buckets that need a claim for it
 	// repeats are the times of the purges that must follow the current one.
 	repeats []time.Time
 	// removePending is set while this node revalidates the objects for every read.
@@ -88,9 +88,9 @@ func (w *Writer) advance(e *entry) {
 	w.postpone(e)
 }
 
-// retain keeps the claims on the exclusive buckets of an entry until finish.
+// retain keeps the claims on the buckets of an entry until finish.
 func (w *Writer) retain(e *entry) {
-	e.claimed = w.exclusiveBuckets(e.orders)
+	e.claimed = w.bucketsToClaim(e.orders)
 	w.claims.retain(e.claimed)
 }
 
@@ -134,7 +134,7 @@ func (w *Writer) tendClaims(ctx context.Context) {
 		_ = w.claims.tend(ctx, claimLingers) // the next round repeats it
 	}
 	if err := w.claims.tend(context.WithoutCancel(ctx), 0); err != nil {
-		w.o.Log.Info("dropping the claims failed: S3 will confirm the exclusive buckets once", "err", err)
+		w.o.Log.Info("dropping the claims failed: S3 will confirm the written buckets once", "err", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package writes
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -25,9 +26,9 @@ func TestUnclearWriteIsPurgedAgain(t *testing.T) {
 func TestObjectIsPendingUntilItsPurgeIsApplied(t *testing.T) {
 	for _, first := range []outcome{incomplete, failed} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.setOutcome(first)
-			if written, err := w.start().Write(t.Context(), req); err != nil || !written.Pending {
-				t.Errorf("%+v %v", written, err)
+			w.s3 = func() error { w.setOutcome(first); return nil }
+			if _, err := w.start().Write(t.Context(), req); !errors.Is(err, object.ErrPurgePending) {
+				t.Errorf("got %v, want ErrPurgePending", err)
 			}
 			w.expectPending(true)
 			for _, next := range []outcome{first, excused, applied} {
@@ -44,7 +45,7 @@ func TestObjectIsPendingUntilItsPurgeIsApplied(t *testing.T) {
 // TestPendingWriteOutlivesARestart checks the time before the journal is read, too.
 func TestPendingWriteOutlivesARestart(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.setOutcome(incomplete)
+		w.setOutcome(covered)
 		first := w.start()
 		if _, err := first.Write(t.Context(), req); err != nil {
 			t.Error(err)

@@ -15,12 +15,12 @@ import (
 func (w *Writer) purgeWritten(
 	ctx context.Context, e *entry, written *object.Written, mayKeepVersion bool,
 ) (*object.Written, error) {
-	isExclusive := len(w.exclusiveBuckets(e.orders)) > 0
+	needsCover := hasScope(e.orders, w.needsClaim)
 	var isComplete, isCovered bool
-	if isExclusive && !mayKeepVersion && w.claimsCanCover(e) {
+	if needsCover && !mayKeepVersion && w.claimsCanCover(e) {
 		isComplete, isCovered = w.purgeClaimed(ctx, e)
 	} else {
-		isComplete, isCovered = w.purgeNow(ctx, e), !isExclusive
+		isComplete, isCovered = w.purgeNow(ctx, e), !needsCover
 	}
 	switch {
 	case isComplete:
@@ -34,18 +34,28 @@ func (w *Writer) purgeWritten(
 	return written, nil
 }
 
-// claimsCanCover reports whether an entry's claims can stand in for its purge in every bucket that shows its objects,
-// and whose readers rely on purges.
-func (w *Writer) claimsCanCover(e *entry) bool {
-	isUncovered := func(s purge.Scope) bool { return w.readersRelyOnScope(s) && !w.claimsReach(e, s.Bucket) }
-	return !hasScope(e.orders, isUncovered)
+// needsClaim reports whether a write may succeed only once no node serves the former state of a scope. A bucket with
+// stale_without_lease has given that up, unless it is exclusive.
+func (w *Writer) needsClaim(s purge.Scope) bool {
+	allowsOldReads := w.o.ServesWithoutLease(s.Bucket) && !w.o.IsExclusive(s.Bucket)
+	return s.Kind == purge.Object && w.readersRelyOnScope(s) && !allowsOldReads
 }
 
-// claimsReach reports whether an entry's claims end a bucket's former state. They do not if the bucket is not
-// exclusive, if a reload has made it exclusive during the write, or if nodes serve it without a lease.
+// claimsCanCover reports whether an entry's claims can stand in for its purge. A write to an exclusive bucket must be
+// covered in every bucket whose readers rely on the purge, even in one with stale_without_lease.
+func (w *Writer) claimsCanCover(e *entry) bool {
+	mustCover := w.needsClaim
+	if hasScope(e.orders, func(s purge.Scope) bool { return w.o.IsExclusive(s.Bucket) }) {
+		mustCover = w.readersRelyOnScope
+	}
+	return !hasScope(e.orders, func(s purge.Scope) bool { return mustCover(s) && !w.claimsReach(e, s.Bucket) })
+}
+
+// claimsReach reports whether an entry's claims end a bucket's former state. They do not if a reload has made its
+// readers rely on purges during the write, or if nodes serve it without a lease.
 func (w *Writer) claimsReach(e *entry, bucket string) bool {
 	isClaimed := slices.Contains(e.claimed, bucket) || slices.Contains(e.claimed, object.Every)
-	return isClaimed && w.o.IsExclusive(bucket) && !w.o.ServesWithoutLease(bucket)
+	return isClaimed && !w.o.ServesWithoutLease(bucket)
 }
 
 // isSameObject reports whether a copy's source, which may be nil, is its target under any name.

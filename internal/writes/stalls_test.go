@@ -45,7 +45,7 @@ func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
 		{isBehindProxy: true, sync: time.Minute, wantAfter: 2 * time.Second, wantErr: object.ErrNotBegun},
 	} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.exclusive, w.isBehindProxy = "b", c.isBehindProxy
+			w.relies, w.isBehindProxy = onlyIn("b"), c.isBehindProxy
 			writer, slowness := w.startWithSlowDisk(c.sync)
 			write := *req
 			write.IsProxied = c.isProxied
@@ -58,7 +58,7 @@ func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
 			w.pass(2 * time.Minute)
 			writer.Close()
 			w.start()
-			w.expect("0s claim b", "15s drop") // S3 gets nothing, and no entry is left to purge
+			w.expectWithClaims("0s claim b", "15s drop") // S3 gets nothing, and no entry is left to purge
 		})
 	}
 }

@@ -3,8 +3,8 @@
 //
 // The names of the objects are on the disk before S3 gets the request. After a crash, or when it is unclear whether
 // S3 has done what was asked, they are purged later. Until a purge is complete, this node revalidates its objects for
-// every read. In an exclusive bucket a claim covers the loss of the disk (claims.go), and the write succeeds only once
-// its purge or the claim has ended the former state on all nodes, in every bucket that shows the object.
+// every read. A claim on each bucket whose readers rely on the purge covers the loss of the disk (claims.go). The write
+// succeeds only once its purge or the claims have ended the former state on all nodes.
 //
 // A node without a lease takes only the writes on whose purges no reader relies (leaseless.go).
 package writes
@@ -36,7 +36,7 @@ const (
 	retryEvery = 5 * time.Second
 )
 
-// Options are the parts of a Writer. Send, State, Purge, Disk, Twins and Log are required.
+// Options are the parts of a Writer. Send, State, Purge, Disk, Twins, Register and Log are required.
 type Options struct {
 	// Send sends a request to S3. An *object.OriginError with a status below 500 says that nothing has changed.
 	Send func(ctx context.Context, w *object.Write) (*object.Written, error)
@@ -53,7 +53,7 @@ type Options struct {
 	Watch func(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool)
 	// Recheck has S3 confirm a cached object. It is called before a refusal such as 412 is passed on.
 	Recheck func(ctx context.Context, key object.Key)
-	// IsExclusive reports whether a bucket has the profile exclusive. It needs Register.
+	// IsExclusive reports whether a bucket has the profile exclusive. nil: none has.
 	IsExclusive func(bucket string) bool
 	// ServesWithoutLease reports whether a bucket has stale_without_lease. nil: none has.
 	ServesWithoutLease func(bucket string) bool
@@ -177,7 +177,7 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 	return nil, err
 }
 
-// record claims the exclusive buckets of an entry, and adds the entry to the journal.
+// record claims the buckets of an entry, and adds the entry to the journal.
 func (w *Writer) record(ctx context.Context, e *entry, isProxied bool) error {
 	w.retain(e)
 	err := w.claims.ensure(ctx, e.claimed, 2*renewClaimAfter)
@@ -193,11 +193,11 @@ func (w *Writer) record(ctx context.Context, e *entry, isProxied bool) error {
 	return nil
 }
 
-// exclusiveBuckets returns the exclusive ones among the buckets of some orders.
-func (w *Writer) exclusiveBuckets(orders []purge.Order) (buckets []string) {
+// bucketsToClaim returns the buckets in which some orders have a scope that needs a claim.
+func (w *Writer) bucketsToClaim(orders []purge.Order) (buckets []string) {
 	for i := range orders {
 		for _, s := range orders[i].Scopes {
-			if s.Kind == purge.Object && !slices.Contains(buckets, s.Bucket) && w.o.IsExclusive(s.Bucket) {
+			if !slices.Contains(buckets, s.Bucket) && w.needsClaim(s) {
 				buckets = append(buckets, s.Bucket)
 			}
 		}

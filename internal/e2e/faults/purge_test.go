@@ -118,8 +118,8 @@ func (p *purging) report(t *testing.T, lasts time.Duration) {
 	fmt.Printf("| %d | %d | %d | %d | %d | %d | %d | %d | %d | %v | %v | %v | %v |\n\n",
 		v.Operations(), v.Overwrites, v.Purges, v.Complete, v.Gets, v.Newer, p.hits, p.refused, len(v.Violations),
 		median(p.took), p99(p.took), median(p.tookCalm), p99(p.tookCalm))
-	fmt.Printf("writes: %d acknowledged, %d with a pending purge, %d without an answer that S3 has\n",
-		v.Acknowledged, v.Pending, v.Interrupted)
+	fmt.Printf("writes: %d acknowledged, %d without an answer that S3 has\n",
+		v.Acknowledged, v.Interrupted)
 	fmt.Printf("troubles: %v\n", p.troubles)
 	for _, repeated := range p.writes.repeated() {
 		t.Errorf("S3 got a write %s", repeated)

@@ -111,7 +111,6 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	id, w := p.writes.begin(s, r)
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	life := m.life()
 	if pending, err = p.upload(ctx, m, id, w); err != nil {
 		return w, false, err
 	}
@@ -119,11 +118,7 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	w.answered = true
 	h := history.Purge{Write: history.Acknowledged, Scopes: w.scopes(), Invoked: w.stored, Via: "written through " + m.name}
 	p.writes.mu.Unlock()
-	if pending {
-		h.Write, h.Seen = history.Pending, []history.Observation{{Node: life, At: p.record.Now()}}
-	} else {
-		h.Completed = p.record.Now()
-	}
+	h.Completed = p.record.Now()
 	p.record.Purge(h)
 	p.done.Add(1)
 	return w, pending, nil

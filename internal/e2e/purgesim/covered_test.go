@@ -14,8 +14,8 @@ import (
 	"rookery/internal/testkit"
 )
 
-// TestACoveredWriteIsSeenEverywhere cuts a node off while S3 does its writes to the exclusive bucket. The writes must
-// succeed. Clients read from all nodes meanwhile, and must get no older version after a write.
+// TestACoveredWriteIsSeenEverywhere cuts a node off while S3 does its writes. The writes must succeed.
+// Clients read from all nodes meanwhile, and must get no older version after a write.
 func TestACoveredWriteIsSeenEverywhere(t *testing.T) {
 	first := chooseSeed()
 	for n := range uint64(max(4, *operationsFlag/10_000)) {

@@ -27,12 +27,12 @@
 //   - Configuration: buckets that point to other S3 buckets in turn, and cached lists of several prefixes.
 //   - Purge marks that are merged and dropped.
 //
-// # Exclusive buckets
+// # Claims
 //
-// Under the real council one bucket is exclusive, and each of its successful writes binds all later reads, even if
+// Under the real council writers claim their buckets, and each successful write binds all later reads, even if
 // its purge is pending. TestACoveredWriteIsSeenEverywhere causes such writes, under one leader and under a quick
 // series. TestALostWriterLeavesNoOldResponse kills the leader or another node, or cuts it off for good, while it writes
-// all objects of that bucket. S3 does some of the writes late. Two minutes later the other nodes must respond as S3
+// all objects of a bucket. S3 does some of the writes late. Two minutes later the other nodes must respond as S3
 // does.
 //
 // # Churn

@@ -13,7 +13,7 @@ import (
 	"rookery/internal/testkit/history"
 )
 
-// TestALostWriterLeavesNoOldResponse removes a machine for good while it writes to an exclusive bucket. The others
+// TestALostWriterLeavesNoOldResponse removes a machine for good while it writes. The others
 // must then respond as S3 does, although nobody purges the objects.
 func TestALostWriterLeavesNoOldResponse(t *testing.T) {
 	first := chooseSeed()

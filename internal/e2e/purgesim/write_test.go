@@ -29,7 +29,7 @@ const (
 	settled = 2 * time.Minute
 )
 
-// coveredWrite counts the writes to the exclusive bucket that have succeeded without a complete purge.
+// coveredWrite counts the writes that have succeeded without a complete purge.
 const coveredWrite = "covered write"
 
 // upload is the body of a write, and records the write's outcome.
@@ -56,7 +56,8 @@ func (h *host) newWriter(i *instance) *writes.Writer {
 			}
 			return reports, err
 		},
-		IsExclusive: h.world.isExclusive,
+		Register:           noClaims{},
+		ServesWithoutLease: func(string) bool { return !h.world.hasClaims() }, // so that the writer needs none
 	}
 	if seat, ok := i.seat.(*raftSeat); ok {
 		o.Register = register{council.Register{Council: func() (*council.Council, error) { return seat.Council, nil }}, h}
@@ -64,7 +65,7 @@ func (h *host) newWriter(i *instance) *writes.Writer {
 	return writes.New(o)
 }
 
-// register records the purges of a host's writes to the exclusive bucket.
+// register records the purges of a host's writes.
 type register struct {
 	council.Register
 	host *host
@@ -81,10 +82,15 @@ func (r register) PurgeWritten(
 	return reports, isCovered, err
 }
 
-// isExclusive is true for longBucket under the real council. The model has no claims.
-func (w *world) isExclusive(bucket string) bool {
+// noClaims is the register of the model, which has no claims.
+type noClaims struct{ writes.Register }
+
+func (noClaims) Claims() map[string]uint64 { return nil }
+
+// hasClaims is true under the real council.
+func (w *world) hasClaims() bool {
 	_, isModel := w.council.(*model)
-	return bucket == longBucket && !isModel
+	return !isModel
 }
 
 var errUnanswered = &object.OriginError{Status: http.StatusGatewayTimeout, Code: "RequestTimeout"}
@@ -148,10 +154,10 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 		Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, Invoked: up.stored, Write: history.Acknowledged,
 		Via: "written through " + i.name,
 	}
-	if written.Pending && w.isExclusive(key.Bucket) {
+	if written.Pending && w.hasClaims() {
 		w.countTrouble(coveredWrite)
 	}
-	if written.Pending && !w.isExclusive(key.Bucket) {
+	if written.Pending && !w.hasClaims() {
 		p.Write, p.Seen = history.Pending, []history.Observation{{Node: i.name, At: w.record.Now()}}
 	} else {
 		p.Completed = w.record.Now()

@@ -12,6 +12,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/origin"
+	"rookery/internal/purge/council"
 	"rookery/internal/run/access"
 	"rookery/internal/run/pools"
 	"rookery/internal/testkit/sigtest"
@@ -102,7 +103,8 @@ func (p *process) openWriter() writethrough.Writer {
 	w := writes.New(writes.Options{
 		Send: sender.Send, State: p.state, Purge: p.council.PurgeMany, Twins: twins, Now: p.Now, Log: discard,
 		Watch: versions.Watch, Recheck: versions.Recheck,
-		Disk: func(ctx context.Context) (writes.Disk, error) { return p.store.Durable(ctx, "writes") },
+		Register: council.Register{Council: func() (*council.Council, error) { return p.council, nil }},
+		Disk:     func(ctx context.Context) (writes.Disk, error) { return p.store.Durable(ctx, "writes") },
 	})
 	p.onStop(w.Close)
 	never := func(object.Key) (_, _ int64, _ bool) { return 0, 0, false }

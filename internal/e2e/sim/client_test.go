@@ -155,7 +155,7 @@ func (w *world) write(r *rand.Rand, f *file) {
 	request.Header.Set(labelField, o.Version)
 	request.Header.Set("Content-Length", fmt.Sprint(o.Size))
 	use := f.beginUse()
-	header, _, ok := w.call(p, f, request)
+	_, _, ok := w.call(p, f, request)
 	use.end()
 	v, _, isStored := f.find(s3test.ETag(o))
 	if isStored {
@@ -171,10 +171,6 @@ func (w *world) write(r *rand.Rand, f *file) {
 	record := history.Purge{
 		Scopes: []purge.Scope{{Kind: purge.Object, Bucket: f.key.Bucket, Name: f.key.Name}}, Via: "written through " + p.Name,
 		Invoked: v.stored, Completed: w.record.Now(), Write: history.Acknowledged,
-	}
-	if header.Get("X-Rookery-Purge") == "pending" {
-		record.Seen = []history.Observation{{Node: p.Name, At: record.Completed}}
-		record.Write, record.Completed = history.Pending, 0
 	}
 	w.record.Purge(record)
 	w.readOnce(r, f)

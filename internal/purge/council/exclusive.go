@@ -26,7 +26,7 @@ type ExclusiveBucket struct {
 	Origin uint64
 }
 
-// Register reads and changes the council's records about exclusive buckets. Its methods retry a change until the change
+// Register reads and changes the council's claims and exclusive buckets. Its methods retry a change until the change
 // succeeds or the context ends. A Register is safe for concurrent use.
 type Register struct {
 	// Council returns the node's open council.

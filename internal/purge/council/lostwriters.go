@@ -18,8 +18,8 @@ var LateWrites = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minu
 
 var errAwaitsHorizons = fmt.Errorf("%w yet: the writers have not sent their horizons", errNotLeader)
 
-// writers is the leader's record of the members that may have writes to exclusive buckets in progress. The next leader
-// does not inherit this record.
+// writers is the leader's record of the members that may have writes in progress. The next leader does not inherit
+// this record.
 type writers struct {
 	// lost holds the claims (announced writes to a bucket) of members without a lease. Only the goroutine that proposes
 	// ticks uses it.

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/lib/wire"
 )
 
-// fact is one record about an exclusive bucket. There are two kinds. If the field member is set, the fact is a claim:
+// fact is one record about a bucket. There are two kinds. If the field member is set, the fact is a claim:
 // it says that the member may have writes to the bucket in progress. Otherwise the fact says that the bucket is
 // exclusive, and that the nodes have been told to revalidate everything that they cached from the bucket before it
 // became exclusive.
@@ -18,7 +18,7 @@ type fact struct {
 	origin uint64 // the bucket's origin ID; 0 if the fact is a claim
 }
 
-// register holds the facts (records) about exclusive buckets. It maps each fact to the index of the log entry that last
+// register holds the facts (records) about buckets. It maps each fact to the index of the log entry that last
 // set the fact. The register is a part of the state machine.
 //
 // Nodes that run 0.5.0 must be able to ignore the register. So changes to the register are stored in the Extensions of
@@ -29,7 +29,7 @@ type register map[fact]uint64
 // id begins with this byte, because ids are UTF-8.
 const registerID = "\xff"
 
-// edit sets or drops a fact (a record about an exclusive bucket). A drop has no effect if the fact was set after the
+// edit sets or drops a fact (a record about a bucket). A drop has no effect if the fact was set after the
 // log index dropUpTo, so a delayed drop cannot remove a newer fact.
 type edit struct {
 	fact
