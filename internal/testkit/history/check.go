@@ -38,6 +38,7 @@ type Summary struct {
 	Bound, Newer int
 	Changes      Changes
 	Lists        Lists
+	Confirmed    Confirmed
 	Violations   []Violation
 }
 
@@ -78,6 +79,7 @@ func (r *Recorder) Check() (*Summary, error) {
 	}
 	slices.SortFunc(r.gets, func(a, b Get) int { return cmp.Compare(a.Invoked, b.Invoked) })
 	r.checkLists(v)
+	r.checkConfirmed(v)
 	begins := r.begins(append(r.checkChanges(v), r.checkOrders(v)...))
 	bindings := map[string]*binding{everywhere: newBinding()}
 	for _, g := range r.gets {
