@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"rookery/internal/lib/pause"
 )
 
 // nameOf returns the bucket and key of a raw path. It decodes the path once and does not clean
@@ -63,6 +65,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p := s.plan(q, stub)
+	if stub.Late > 0 && pause.For(r.Context(), stub.Late) != nil {
+		panic(http.ErrAbortHandler)
+	}
 	if p.version == nil || p.status >= 300 {
 		s.refuse(w, q, p, stub)
 		return

@@ -1,6 +1,9 @@
 package s3test
 
-import "net/http"
+import (
+	"net/http"
+	"time"
+)
 
 // Stub changes the answer to one request. The zero Stub is the normal answer. Fields for the body
 // have no effect on answers without one.
@@ -22,6 +25,8 @@ type Stub struct {
 	Drop bool
 	// Silent sends nothing until the client disconnects or the server closes.
 	Silent bool
+	// Late is the time between the server's look at the object and its answer to a read. The object may change meanwhile.
+	Late time.Duration
 
 	IgnoreRange   bool // answer a Range with 200 and the whole object
 	IgnoreIfMatch bool // answer with the current version even if If-Match fails
