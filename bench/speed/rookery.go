@@ -82,7 +82,7 @@ func rookeryConfig(shared *setup, dir, address, admin string) string {
 node: {name: bench, data_dir: %[1]q}
 server: {address: 127.0.0.1, port: %[2]s, drain: 0s, timeouts: {idle: 1h}%[3]s}
 admin: {address: 127.0.0.1, port: %[4]s, token: bench}
-cache: {memory: %[5]dMiB, disk: %[6]dMiB}
+cache: {memory: %[5]dMiB, disk: %[6]dMiB, freshness: {default: 1h}}
 log: {access: %[7]t, level: %[10]s}
 buckets:
   - name: %[8]s

@@ -93,7 +93,7 @@ func newWorld(t *testing.T, more ...string) *world {
 	}
 	cert := certtest.Write(t, t.TempDir(), 1, time.Now().Add(99*24*time.Hour))
 	started := nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3,
+		Program: program, Nodes: 3, NoLifetime: true,
 		Server: func(node int) string {
 			text := ", domain: " + domain
 			if node == secured {
@@ -105,9 +105,10 @@ func newWorld(t *testing.T, more ...string) *world {
   - name: %[1]s
     s3: &s3 {bucket: %[1]s, region: %[2]s, endpoint: %[3]q, access_key: %[4]s, secret_key: %[5]s}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[6]s, secret_key: %[7]s}]}}
-  - {name: %[8]s, anonymous_lists: true, s3: *s3}
+  - {name: %[8]s, anonymous_lists: true, s3: *s3, cache: &hour {freshness: {default: 1h}}}
   - name: %[9]s
     writes: true
+    cache: *hour
     s3: {bucket: %[9]s, region: %[2]s, endpoint: %[3]q, access_key: %[4]s, secret_key: %[5]s%[14]s}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[6]s, secret_key: %[7]s},
       {access_key: %[10]s, secret_key: %[11]s, actions: [read, list, write, delete]}]}}

@@ -77,7 +77,6 @@ func (w *world) start(t *testing.T, via protocol) *nodes.Process {
 	}
 	return nodes.Run(t, nodes.Options{
 		Program: w.program, Nodes: 1, MemoryMiB: memoryMiB, DiskMiB: 512, Buckets: w.settings, Server: server,
-		Cache: "freshness: {default: 1h}",
 	})[0]
 }
 

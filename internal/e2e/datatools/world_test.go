@@ -74,7 +74,7 @@ func newWorld(t *testing.T) *world {
 		archives.WriteString(w.addBucket(t, job.bucket, w.meter.url, job.advisedSettings(t)))
 	}
 	w.nodes = nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048,
+		Program: program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoLifetime: true,
 		Buckets: w.addBucket(t, defaultBucket, w.s3, "") + w.addBucket(t, lakehouseBucket, w.s3, "profile: lakehouse") +
 			w.addBucket(t, archiveBucket, w.meter.url, "profile: lakehouse") +
 			w.addBucket(t, sparseBucket, w.meter.url, "profile: lakehouse, fill_chunks: false") +

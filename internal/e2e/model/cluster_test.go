@@ -37,7 +37,7 @@ func startNodes(t *testing.T, s3 *origin, count int) []string {
 // startCluster starts nodes with further keys for each bucket and for its section cache. Each key ends with a comma.
 func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys string) []*nodes.Process {
 	t.Helper()
-	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_MODEL", "test-model"), Nodes: count, DiskMiB: 512}
+	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_MODEL", "test-model"), Nodes: count, DiskMiB: 512, NoLifetime: true}
 	for _, b := range append(slices.Clone(buckets), unstored) {
 		cache := cacheKeys
 		if b.strict {

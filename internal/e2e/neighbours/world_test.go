@@ -64,7 +64,7 @@ func (w *world) configuration(pairs ...*pair) string {
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, drain: 0s, trusted_proxies: [127.0.0.1], client_cert_header: true, tls: {client_ca: %q}}
 admin: {address: 127.0.0.1, token: %s}
-cache: {memory: 256MiB, disk: 2GiB}
+cache: {memory: 256MiB, disk: 2GiB, freshness: {default: 1h}}
 log: {access: false}
 buckets: %s
 `, filepath.Join(w.Dir, "data"), filepath.Join(w.Dir, "ca.pem"), secret, w.servers.Replace(bucketsOf(pairs))) + sessionSections

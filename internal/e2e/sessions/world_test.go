@@ -68,7 +68,7 @@ func (n *node) load() (*config.Config, []config.Warning, error) {
 	text := fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, drain: 0s%s}
-cache: {memory: 64MiB, disk: 512MiB}
+cache: {memory: 64MiB, disk: 512MiB, freshness: {default: 1h}}
 reload: {watch: false}
 audit_log: {enabled: true, file: {path: %q}}
 jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}

@@ -49,6 +49,9 @@ type Options struct {
 	Cluster string
 	// Cache, if not "", has more keys for the cache section, as YAML.
 	Cache string
+	// NoLifetime leaves out cache.freshness.default, so that S3 confirms the reads of S3 clients. Otherwise the nodes
+	// choose an hour, because most tests and benchmarks are about hits.
+	NoLifetime bool
 	// Weightless is the number of nodes, counted from the last one, with `weight: 0` and `voter: false`.
 	Weightless int
 	// Hosts, if not nil, has a host for each node. By default all nodes use this program's loopback.
@@ -196,6 +199,9 @@ func (n *Process) config(o Options) string {
     path_prefix: /%[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
 `, o.Bucket, o.OriginURL)
+	}
+	if !o.NoLifetime {
+		o.Cache = "freshness: {default: 1h}, " + o.Cache
 	}
 	log := "access: false, level: warn"
 	if o.AccessLog {
