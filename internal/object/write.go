@@ -55,8 +55,6 @@ type Write struct {
 	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node lacks a lease
 	// that the write needs. Both may be nil, and must be safe for concurrent use.
 	ClientLeft, LeaseLost func() bool
-	// IsProxied says that the request came through a proxy, which can hide that the client has left.
-	IsProxied bool
 	// Streams asks for Written.Body in place of Written.Document. The request must have no Changes.
 	Streams bool
 }

@@ -34,7 +34,7 @@ func (r *refusals) forLease() bool {
 	return false
 }
 
-// forDisk reports whether the disk is too slow for the writes that come through a proxy.
+// forDisk reports whether the disk is too slow for writes.
 func (r *refusals) forDisk() bool {
 	w := r.writer.Load()
 	return w != nil && w.HasSlowDisk() && hasWrites(r.live.config())

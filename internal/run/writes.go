@@ -31,8 +31,7 @@ func openWrites(
 		Send: send, State: purges.state, Purge: purges.council.PurgeMany, Twins: live.twins,
 		Watch: versions.Watch, Recheck: versions.Recheck, Events: writeEvents(live), Log: e.log,
 		ServesWithoutLease: live.servesWithoutLease, ReliesOnPurges: live.reliesOnPurges,
-		IsBehindProxy: len(e.cfg.Server.ProxyProtocol) > 0,
-		IsExclusive:   live.isExclusive, Register: purges.register, Metrics: e.metrics,
+		IsExclusive: live.isExclusive, Register: purges.register, Metrics: e.metrics,
 		Disk: func(ctx context.Context) (writes.Disk, error) { return disk.Durable(ctx, "writes") },
 	})
 	e.life.onStop("writes", w.Close)

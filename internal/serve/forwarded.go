@@ -46,16 +46,6 @@ func (p *policy) isFromProxy(r *Request) bool {
 	return p.trusted != nil && p.trusted.Contains(r.peer())
 }
 
-// proxyFields are the request headers with which proxies show themselves.
-var proxyFields = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via"}
-
-// MayBeProxied reports whether the request came from a trusted proxy, or has a header of any proxy. A client can forge
-// those, so the result must grant nothing.
-func (r *Request) MayBeProxied() bool {
-	has := func(name string) bool { return len(r.Header.Values(name)) > 0 }
-	return r.fromProxy || slices.ContainsFunc(proxyFields, has)
-}
-
 // readHost replaces the request's host with the one that a trusted proxy names. It is used both for
 // checking signatures and for finding the bucket: otherwise a URL signed for one bucket could open
 // another.

@@ -29,8 +29,7 @@ type world struct {
 	// document is S3's response to a write that succeeds, and changed is what a comparison with S3 finds.
 	document           string
 	changed            atomic.Bool
-	exclusive          string // the bucket with that profile
-	isBehindProxy      bool
+	exclusive          string                // the bucket with that profile
 	servesWithoutLease string                // the bucket with stale_without_lease
 	relies             func(object.Key) bool // nil: all readers rely on purges
 
@@ -93,8 +92,8 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 	made := New(Options{
 		Log: slog.New(slog.DiscardHandler), State: state, Disk: disk,
 		Register: w, IsExclusive: func(bucket string) bool { return bucket == w.exclusive },
-		IsBehindProxy: w.isBehindProxy, ServesWithoutLease: func(bucket string) bool { return bucket == w.servesWithoutLease },
-		ReliesOnPurges: func(key object.Key) bool { return w.relies == nil || w.relies(key) },
+		ServesWithoutLease: func(bucket string) bool { return bucket == w.servesWithoutLease },
+		ReliesOnPurges:     func(key object.Key) bool { return w.relies == nil || w.relies(key) },
 		Send: func(_ context.Context, req *object.Write) (*object.Written, error) {
 			w.record("S3 " + req.Key.Name)
 			if err := w.s3(); err != nil {

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// longestSync is how long a write that came through a proxy waits for the journal. A proxy may keep its connection
-	// open after the client has left and has written newer data through another node.
+	// longestSync is how long a write waits for the journal. A proxy, which the node may not recognise, can keep its
+	// connection open after the client has left and has written newer data through another node.
 	longestSync = 2 * time.Second
 	// healthySync is the time in which a sync ends the refusals. A write may have to wait for two.
 	healthySync = longestSync / 2

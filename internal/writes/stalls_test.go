@@ -33,23 +33,19 @@ func (w *world) startWithSlowDisk(takes time.Duration) (writer *Writer, slowness
 	return writer, slowness
 }
 
-func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
+func TestAWriteIsRefusedAfterASlowSync(t *testing.T) {
 	for _, c := range []struct {
-		isProxied, isBehindProxy bool
-		sync, wantAfter          time.Duration
-		wantErr                  error
+		sync, wantAfter time.Duration
+		wantErr         error
 	}{
-		{sync: time.Minute, wantAfter: time.Minute},
-		{isProxied: true, sync: 1900 * time.Millisecond, wantAfter: 1900 * time.Millisecond},
-		{isProxied: true, sync: 2100 * time.Millisecond, wantAfter: 2 * time.Second, wantErr: object.ErrNotBegun},
-		{isBehindProxy: true, sync: time.Minute, wantAfter: 2 * time.Second, wantErr: object.ErrNotBegun},
+		{sync: 1900 * time.Millisecond, wantAfter: 1900 * time.Millisecond},
+		{sync: 2100 * time.Millisecond, wantAfter: 2 * time.Second, wantErr: object.ErrDiskStalled},
+		{sync: time.Minute, wantAfter: 2 * time.Second, wantErr: object.ErrNotBegun},
 	} {
 		bubble(t, func(t *testing.T, w *world) {
-			w.relies, w.isBehindProxy = onlyIn("b"), c.isBehindProxy
+			w.relies = onlyIn("b")
 			writer, slowness := w.startWithSlowDisk(c.sync)
-			write := *req
-			write.IsProxied = c.isProxied
-			if _, err := writer.Write(t.Context(), &write); !errors.Is(err, c.wantErr) || time.Since(w.began) != c.wantAfter {
+			if _, err := writer.Write(t.Context(), req); !errors.Is(err, c.wantErr) || time.Since(w.began) != c.wantAfter {
 				t.Errorf("%+v: got %v after %v", c, err, time.Since(w.began))
 			}
 			if slowness.Store(0); c.wantErr == nil {
@@ -65,7 +61,6 @@ func TestOnlyAProxiedWriteIsRefusedAfterASlowSync(t *testing.T) {
 
 func TestRepeatedStallsCountUntilTheDiskRecovers(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.isBehindProxy = true
 		writer, slowness := w.startWithSlowDisk(20 * time.Second)
 		for i, want := range []bool{false, true, true} {
 			if _, err := writer.Write(t.Context(), req); !errors.Is(err, object.ErrNotBegun) || writer.HasSlowDisk() != want {

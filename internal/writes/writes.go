@@ -59,13 +59,11 @@ type Options struct {
 	ServesWithoutLease func(bucket string) bool
 	// ReliesOnPurges reports whether a reader of an object could miss its write until that is purged. nil: all could.
 	ReliesOnPurges func(object.Key) bool
-	// IsBehindProxy says that every write may have come through a proxy.
-	IsBehindProxy bool
-	Register      Register
-	Metrics       *metrics.Set
-	Events        *Events
-	Now           func() time.Time // nil is time.Now
-	Log           *slog.Logger
+	Register       Register
+	Metrics        *metrics.Set
+	Events         *Events
+	Now            func() time.Time // nil is time.Now
+	Log            *slog.Logger
 }
 
 // Writer sends writes. It is safe for concurrent use.
@@ -143,7 +141,7 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written, error) {
 	origin := w.o.Events.originOf(req.Key.Bucket)
 	e := &entry{id: w.journal.newID(), orders: w.ordersOf(req.Key.Bucket, req.Changes, nil)}
-	if err := w.record(ctx, e, req.IsProxied || w.o.IsBehindProxy); err != nil {
+	if err := w.record(ctx, e); err != nil {
 		return nil, err
 	}
 	var isUnchanged func(context.Context) bool
@@ -178,13 +176,11 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 }
 
 // record claims the buckets of an entry, and adds the entry to the journal.
-func (w *Writer) record(ctx context.Context, e *entry, isProxied bool) error {
+func (w *Writer) record(ctx context.Context, e *entry) error {
 	w.retain(e)
 	err := w.claims.ensure(ctx, e.claimed, 2*renewClaimAfter)
-	if err == nil && isProxied {
+	if err == nil {
 		err = w.addInTime(e)
-	} else if err == nil {
-		err = w.journal.add(ctx, e)
 	}
 	if err != nil {
 		w.claims.release(e.claimed)

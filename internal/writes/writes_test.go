@@ -90,12 +90,12 @@ func TestOrderlyStopLeavesNothingToPurge(t *testing.T) {
 	})
 }
 
-// stallingDisk takes 20 s to record a write.
+// stallingDisk takes nearly as long to record a write as the write may wait.
 type stallingDisk struct{ Disk }
 
 func (d stallingDisk) Write(drop, set [][2][]byte) error {
 	if len(set) > 0 {
-		time.Sleep(20 * time.Second)
+		time.Sleep(longestSync - time.Millisecond)
 	}
 	return d.Disk.Write(drop, set)
 }

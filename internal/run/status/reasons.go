@@ -160,7 +160,7 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"see the reason for the missing lease; uploads and deletions through this node work again when it has one",
 	},
 	writesStalled: {
-		"writes through a proxy are refused with 503, because the disk syncs too slowly",
+		"writes get 503, because the disk syncs too slowly",
 		"check the disk of node.data_dir; uploads and deletions through this node work again when it is faster",
 	},
 	withdrawn: {

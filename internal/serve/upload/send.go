@@ -46,7 +46,6 @@ func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) e
 	}
 	isClosed := x.Request.HasLeft
 	w.ClientLeft = func() bool { return ctx.Err() != nil || (isClosed != nil && isClosed()) }
-	w.IsProxied = x.Request.MayBeProxied()
 	w.MayKeepVersion = w.MayKeepVersion || !x.Op.Replaces
 	written, err := s.callWriter(ctx, x, w)
 	x.SetAnswered()
