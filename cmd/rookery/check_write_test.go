@@ -154,18 +154,16 @@ func TestCheckWritesOnlyIfAsked(t *testing.T) {
 
 func TestCheckTriesATrailer(t *testing.T) {
 	for status, namesKey := range map[int]bool{0: false, 200: true, 400: true, 403: true, 429: false, 500: false, 501: true} {
-		for _, hasKey := range []bool{false, true} {
+		for _, omits := range []bool{false, true} {
 			s3 := &policedS3{versioned: true, trailers: status}
 			server := httptest.NewServer(s3)
 			text := fmt.Sprintf(writable, t.TempDir(), server.URL, true, "write")
-			if hasKey {
-				text = strings.Replace(text, "prefix: app/", "prefix: app/, upload_trailers: false", 1)
-			}
+			text = strings.Replace(text, "prefix: app/", fmt.Sprint("prefix: app/, upload_trailers: ", !omits), 1)
 			r := rookery(t, nil, "check", "--connect", "--write", "--config", writeConfig(t, text))
 			server.Close()
 			warns, advises := strings.Contains(r.stderr, "trailing checksum"), strings.Contains(r.stderr, "s3.upload_trailers: false")
-			if r.code != exitDone || warns != (status != 0 && !hasKey) || advises != (namesKey && !hasKey) || len(s3.things) > 0 {
-				t.Errorf("status %d, key set: %t: got %+v and %q left, want a warning only for a failed trailer", status, hasKey, r, s3.things)
+			if r.code != exitDone || warns != (status != 0 && !omits) || advises != (namesKey && !omits) || len(s3.things) > 0 {
+				t.Errorf("status %d, without trailers: %t: got %+v and %q left, want a warning only for a failed trailer", status, omits, r, s3.things)
 			}
 		}
 	}

@@ -250,17 +250,18 @@ func TestEveryKeyArrives(t *testing.T) {
 						Choice: Choice{Weight: 3}, Bucket: "acme-products",
 						Region: "eu-central-1", Endpoint: "https://minio.example.test:9000",
 						AccessKey: "AKIA", SecretKey: "s3cret", CAFile: "/etc/minio-ca.pem",
-						Timeout: 5 * time.Second, LongTimeout: 5 * time.Second, RequesterPays: true,
+						Timeout: 5 * time.Second, LongTimeout: 5 * time.Second, RequesterPays: true, UploadTrailers: new(false),
 					},
 					Replicas: []Replica{
 						{Name: "near", Priority: 2, Location: Location{
-							Bucket: "copy", Region: "eu-central-1", UploadTrailers: true,
+							Bucket: "copy", Region: "eu-central-1",
 							Timeout: 20 * time.Second, LongTimeout: 10 * time.Minute,
 						}},
 						{Name: "far", Priority: 7, Location: Location{
 							Choice: Choice{Weight: 9, Zone: "eu-1a"}, Bucket: "acme-far", Region: "us-west-2",
 							Endpoint: "http://far:9000", AccessKey: "FAR", SecretKey: "far-s3cret",
 							PathStyle: true, Timeout: 2 * time.Second, LongTimeout: 2 * time.Second, RequesterPays: true,
+							UploadTrailers: new(false),
 						}},
 					},
 					Prefix:   "team-a/",
@@ -297,7 +298,7 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 				S3: S3{
 					Location: Location{
-						Bucket: "other", Region: "us-east-1", Anonymous: true, UploadTrailers: true,
+						Bucket: "other", Region: "us-east-1", Anonymous: true,
 						Timeout: 20 * time.Second, LongTimeout: 10 * time.Minute,
 					},
 					Routing: ByPriority, MaxConns: 50, PoolGrows: true, Protection: defaultProtection(),

@@ -43,8 +43,9 @@ type Location struct {
 	LongTimeout time.Duration
 	// RequesterPays sends x-amz-request-payer, so that the account of the credentials pays.
 	RequesterPays bool
-	// UploadTrailers passes a client's trailing checksum on to S3. Otherwise the node verifies it.
-	UploadTrailers bool
+	// UploadTrailers passes a client's trailing checksum on to S3. Otherwise the node verifies it. nil leaves that
+	// to the endpoint's scheme.
+	UploadTrailers *bool
 	// Profile is the profile in ~/.aws for the default chain. It has no key: only serve --profile sets it.
 	Profile string
 }
@@ -141,8 +142,8 @@ func (o *Location) keys() keys {
 			"Request `/<bucket>/<key>` instead of `<bucket>.<host>`"),
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",
 			"Send `x-amz-request-payer`, so that the node's account pays"),
-		key("upload_trailers", boolean(&o.UploadTrailers, true), "false",
-			"The store accepts [trailing checksums](write-requests.md#trailing-checksums)"),
+		key("upload_trailers", optionalBoolean(&o.UploadTrailers).as("", "`true` over HTTPS"), "false",
+			"Pass [trailing checksums](write-requests.md#trailing-checksums) on to the store"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"CAs (PEM) that verify `endpoint`. Overrides `AWS_CA_BUNDLE`"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",

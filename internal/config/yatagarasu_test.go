@@ -71,7 +71,7 @@ func TestOldFileStarts(t *testing.T) {
 	want := S3{
 		Location: Location{
 			Bucket: "acme", Region: "eu-west-1", Endpoint: "http://127.0.0.1:9000", AccessKey: "AKIA", SecretKey: "secret",
-			PathStyle: true, Timeout: 7 * time.Second, LongTimeout: 7 * time.Second, UploadTrailers: true,
+			PathStyle: true, Timeout: 7 * time.Second, LongTimeout: 7 * time.Second,
 		},
 		Routing: ByPriority, MaxConns: 20, CountsBodies: true, Protection: defaultProtection(),
 	}
@@ -253,12 +253,12 @@ func TestOldReplicas(t *testing.T) {
 	want := S3{
 		Location: Location{
 			Bucket: "acme", Region: "us-west-2", AccessKey: "A", SecretKey: "S",
-			Timeout: 5 * time.Second, LongTimeout: 5 * time.Second, UploadTrailers: true,
+			Timeout: 5 * time.Second, LongTimeout: 5 * time.Second,
 		},
 		Replicas: []Replica{{
 			Name: "backup", Priority: 2, Location: Location{
 				Bucket: "acme-backup", Region: "us-east-1",
-				Timeout: 8 * time.Second, LongTimeout: 8 * time.Second, UploadTrailers: true,
+				Timeout: 8 * time.Second, LongTimeout: 8 * time.Second,
 			},
 		}},
 		Routing: ByPriority, MaxConns: 50, PoolGrows: true, Protection: defaultProtection(),

@@ -158,7 +158,8 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		MaxConns: b.S3.MaxConns, Log: o.log, Metrics: o.metrics,
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
 		Explain: o.meter.explainS3(), Timed: o.meter.timeS3(b.Name, replica),
-		NoTrailers: !p.UploadTrailers, Profile: p.Profile,
+		NoTrailers: p.UploadTrailers != nil && !*p.UploadTrailers, AvoidsTrailers: p.UploadTrailers == nil,
+		Profile: p.Profile,
 	}
 }
 

@@ -110,7 +110,6 @@ buckets:
       anonymous: false
       path_style: false
       requester_pays: false
-      upload_trailers: true
       timeout: 20s
       long_timeout: 10m
       web_server: false

@@ -15,6 +15,7 @@ import (
 )
 
 // TestUploadsToAStoreWithoutTrailers sends objects and parts with right, wrong and unknown checksums through a node.
+// The store has plain HTTP, and the node has its default settings.
 func TestUploadsToAStoreWithoutTrailers(t *testing.T) {
 	var stored sync.Map
 	s3 := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -27,7 +28,7 @@ func TestUploadsToAStoreWithoutTrailers(t *testing.T) {
 	}))
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		b := &cfg.Buckets[0]
-		b.Writes, b.S3.Endpoint, b.S3.UploadTrailers = true, s3.URL, false
+		b.Writes, b.S3.Endpoint = true, s3.URL
 		b.Auth = config.BucketAuth{
 			Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"write"}}},
 		}

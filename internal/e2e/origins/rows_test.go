@@ -35,7 +35,7 @@ func (r row) appliesTo(store string) bool {
 	return r.only == "" || slices.Contains(strings.Fields(r.only), store)
 }
 
-// lackTrailers are the stores for which the manual advises upload_trailers: false.
+// lackTrailers are the stores that refuse trailers, or take them for content.
 const lackTrailers = "Ceph Swift rclone"
 
 var rows = []row{

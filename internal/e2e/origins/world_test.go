@@ -92,9 +92,10 @@ func newWorld(t *testing.T, s store) *world {
 	}
 	// On a busy machine a lease can end, which must not turn a hit into a request.
 	const lasting = "lists: 1h, stale_without_lease: true, fill_chunks: false, freshness: {negative: 1h}"
+	const trailers = ", upload_trailers: true"
 	w.processes = nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 64, DiskMiB: 512,
-		Buckets: entry(cached, "", lasting) + entry(strict, "", "profile: strict") + entry(plain, ", upload_trailers: false", ""),
+		Buckets: entry(cached, trailers, lasting) + entry(strict, trailers, "profile: strict") + entry(plain, "", ""),
 	})
 	nodes.AwaitLeases(t, w.processes...)
 	for _, n := range w.processes {

@@ -48,6 +48,8 @@ type Options struct {
 	RequesterPays bool
 	// NoTrailers says that the store refuses trailing checksums. The Client then verifies them, and sends plain bodies.
 	NoTrailers bool
+	// AvoidsTrailers does the same for a store over plain HTTP, except for parts whose checksums that store demands.
+	AvoidsTrailers bool
 	// Timeout limits the wait for a response header, including the time to connect. It also limits each wait for more
 	// of a body. 0 means DefaultTimeout.
 	Timeout time.Duration
@@ -113,7 +115,7 @@ type Client struct {
 	http        connections
 	timeout     time.Duration
 	longTimeout time.Duration
-	noTrailers  bool
+	trailers    trailerPolicy
 	now         func() time.Time
 	count       counters
 	used        func(bucket, name string, u Usage)
@@ -151,7 +153,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		http:        via,
 		timeout:     o.Timeout,
 		longTimeout: o.LongTimeout,
-		noTrailers:  o.NoTrailers,
+		trailers:    trailerPolicy{never: o.NoTrailers, avoid: o.AvoidsTrailers},
 		now:         o.Now,
 		count:       newCounters(NewLabels(o), o.Timed),
 		used:        o.Used,

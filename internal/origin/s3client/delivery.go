@@ -18,10 +18,11 @@ const (
 	maxAttempts = 8
 )
 
-// delivery sends one write. It repeats the request only in three cases, in which S3 cannot have carried out the write:
+// delivery sends one write. It repeats the request only in four cases, in which S3 cannot have carried out the write:
 //
 //   - S3 redirects the request (at most once).
 //   - S3 responds to the node's own Expect with a 417 (RFC 9110 §10.1.1).
+//   - S3 refuses a part for want of the checksum that the node has removed.
 //   - A reused connection ends before S3 has received the whole body, and the write needs that body.
 //
 // A repeat is only possible if the body is still unread, or is kept in memory.
@@ -32,14 +33,15 @@ type delivery struct {
 	x    *exchange
 
 	to          *target
+	trailer     trailerUse
 	wasRedirect bool
 	expects     bool // the node adds "Expect: 100-continue" to the request
 }
 
-func newDelivery(d *direct, w *object.Write, body *upload, x *exchange) *delivery {
+func newDelivery(d *direct, w *object.Write, trailer trailerUse, body *upload, x *exchange) *delivery {
 	large := w.Length < 0 || w.Length >= expectFrom
 	return &delivery{
-		direct: d, w: w, body: body, x: x, to: d.at.Load(),
+		direct: d, w: w, body: body, x: x, to: d.at.Load(), trailer: trailer,
 		expects: large && !d.refusesExpect.Load() && headerOf(w)["Expect"] == nil,
 	}
 }
@@ -58,6 +60,9 @@ func (v *delivery) run(ctx context.Context) (*object.Written, error) {
 			return nil, v.unanswered(ctx, err)
 		case res.StatusCode == http.StatusExpectationFailed && v.expects:
 			v.dropExpect()
+		case v.trailer == sendOnDemand && demandsChecksum(res):
+			v.trailer = sendTrailer
+			v.demandsChecksums.Store(true)
 		case !v.follow(ctx, res):
 			return v.finish(res, a)
 		}
@@ -90,6 +95,9 @@ func (v *delivery) roundTrip(ctx context.Context, a *attempt) (*http.Response, e
 func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, error) {
 	if v.w.Signed != nil {
 		return signedRequest(ctx, v.w, v.to, a)
+	}
+	if v.trailer != sendTrailer {
+		return v.ownRequest(ctx, withoutChecksums(v.w), v.to, a)
 	}
 	return v.ownRequest(ctx, v.w, v.to, a)
 }

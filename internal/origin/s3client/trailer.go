@@ -1,17 +1,13 @@
 package s3client
 
 import (
-	"cmp"
 	"encoding/base64"
 	"io"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"rookery/internal/object"
-	"rookery/internal/s3api"
 )
 
 // uploadChunk is the chunk size for an upload in the aws-chunked encoding, which has a trailing checksum. AWS refuses
@@ -33,45 +29,6 @@ var checksumBytes = map[string]int{
 // checksumLength returns the length of a checksum's value in a trailer.
 func checksumLength(name string) int {
 	return base64.StdEncoding.EncodedLen(checksumBytes[strings.ToLower(name)])
-}
-
-// announcesChecksum lists the header fields that make a store expect a checksum.
-var announcesChecksum = []string{"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Checksum-Algorithm", "X-Amz-Checksum-Type"}
-
-// withoutTrailer returns the write for a store that refuses trailers. Its body ends with an error if the client's
-// checksum is wrong, so that upload withholds the last bytes from S3. CreateMultipartUpload loses its algorithm, or
-// the store might insist on the checksums of the parts.
-func withoutTrailer(w *object.Write) (*object.Write, error) {
-	plain := *w
-	plain.Trailer, plain.TrailerValue = "", nil
-	if query, _ := url.ParseQuery(w.Query); w.Trailer != "" || query.Has("uploads") {
-		plain.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool {
-			return slices.Contains(announcesChecksum, http.CanonicalHeaderKey(f.Name))
-		})
-	}
-	if w.Trailer == "" {
-		return &plain, nil
-	}
-	if !s3api.CanCompute(w.Trailer) {
-		return nil, errTrailer
-	}
-	sums := s3api.NewChecksums(&object.Write{Trailer: w.Trailer, TrailerValue: w.TrailerValue})
-	plain.Body = verified{io.TeeReader(cmp.Or[io.Reader](w.Body, http.NoBody), sums), sums}
-	return &plain, nil
-}
-
-// verified is a body that returns the error of a wrong checksum in place of io.EOF.
-type verified struct {
-	body io.Reader // writes its bytes to sums
-	sums *s3api.Checksums
-}
-
-func (v verified) Read(p []byte) (int, error) {
-	n, err := v.body.Read(p)
-	if err == io.EOF { //nolint:errorlint // an error that wraps io.EOF is a failure, not the end
-		err = cmp.Or(v.sums.Verify(), io.EOF)
-	}
-	return n, err
 }
 
 // setChunkedBody sets a request's body to content in the aws-chunked encoding, with a trailing checksum (S3 API

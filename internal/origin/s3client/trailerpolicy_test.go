@@ -2,9 +2,14 @@ package s3client
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/binary"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -123,5 +128,99 @@ func TestAStoreWithoutTrailersExpectsNoChecksumsOfParts(t *testing.T) {
 	}
 	if want := "POST: PUT:CRC32 "; got != want {
 		t.Errorf("got the algorithms %q, want %q", got, want)
+	}
+}
+
+func avoidsTrailers(o *Options) { o.AvoidsTrailers = true }
+
+// trailedPart returns a part of an upload with the right CRC32 in a trailer.
+func trailedPart(body []byte) *object.Write {
+	w := withTrailer(putOf(body), crc32Trailer, crc32Of(body))
+	w.Query = "partNumber=1&uploadId=u"
+	return w
+}
+
+func crc32Of(body []byte) string {
+	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(body)))
+}
+
+func TestOnlyAStoreOverHTTPSGetsTrailersByDefault(t *testing.T) {
+	for endpoint, want := range map[string][2]trailerUse{
+		"http://s3.test": {omitTrailer, sendOnDemand}, "https://s3.test": {sendTrailer, sendTrailer},
+	} {
+		c := connect(t, endpoint, avoidsTrailers)
+		to := c.objects.(*direct)
+		if got := [2]trailerUse{c.trailers.useFor(withCRC32(putOf(nil)), to), c.trailers.useFor(trailedPart(nil), to)}; got != want {
+			t.Errorf("%s: got %v for an object and a part, want %v", endpoint, got, want)
+		}
+	}
+}
+
+func TestChecksumsInHeadersPassUnchangedByDefault(t *testing.T) {
+	fields := []object.Field{
+		{Name: "X-Amz-Checksum-Algorithm", Value: "CRC32"},
+		{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: "CRC32"},
+		{Name: "X-Amz-Checksum-Type", Value: "FULL_OBJECT"},
+		{Name: "X-Amz-Checksum-Crc32", Value: someCRC32},
+	}
+	for query, method := range map[string]string{"": "PUT", "uploads=": "POST", "partNumber=1&uploadId=u": "PUT", "uploadId=u": "POST"} {
+		s3, w := newWriteLog(t, nil), putOf(nil)
+		w.Method, w.Query, w.Header = method, query, fields
+		_, _ = connect(t, s3.URL, avoidsTrailers).Write(within(t), w) // the empty response does not matter
+		got := s3.stored()[0]
+		for _, f := range fields {
+			if got.Header.Get(f.Name) != f.Value {
+				t.Errorf("%s ?%s: got %s: %q, want %q", method, query, f.Name, got.Header.Get(f.Name), f.Value)
+			}
+		}
+	}
+}
+
+// refusingPlainParts has a store refuse each part without a trailer, before it reads the body.
+func refusingPlainParts(code, message string) func(http.ResponseWriter, *http.Request) bool {
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Header.Get("X-Amz-Trailer") != "" || !r.URL.Query().Has("uploadId") {
+			return false
+		}
+		w.WriteHeader(http.StatusBadRequest)
+		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message><Key>checksum</Key></Error>", code, message)
+		return true
+	}
+}
+
+func TestAStoreThatDemandsTheChecksumsOfPartsGetsTheirTrailers(t *testing.T) {
+	for _, size := range trailerSizes {
+		s3 := newWriteLog(t, refusingPlainParts("InvalidArgument", "checksum missing"))
+		c := connect(t, s3.URL, func(o *Options) { avoidsTrailers(o); withRoom(t)(o) })
+		body := numbered(size)
+		for _, w := range []*object.Write{trailedPart(body), trailedPart(body), withTrailer(putOf(body), crc32Trailer, crc32Of(body))} {
+			if _, err := c.Write(within(t), w); err != nil {
+				t.Fatalf("%d bytes, ?%s: %v", size, w.Query, err)
+			}
+		}
+		var got []bool
+		for _, w := range s3.stored() {
+			got = append(got, bytes.HasSuffix(w.body, []byte(lastChunk(crc32Trailer, crc32Of(body)))))
+		}
+		if want := []bool{true, true, false}; !slices.Equal(got, want) || s3.requests.Load() != 4 {
+			t.Errorf("%d bytes: got the trailers %v in %d requests, want %v in 4", size, got, s3.requests.Load(), want)
+		}
+	}
+}
+
+func TestOtherRefusalsOfAPartBringNoTrailer(t *testing.T) {
+	for _, c := range []struct {
+		code, message string
+		setting       func(*Options)
+	}{
+		{"InvalidArgument", "The part number is too high", avoidsTrailers},
+		{"BadDigest", "The checksum does not match", avoidsTrailers},
+		{"InvalidArgument", "checksum missing", noTrailers},
+	} {
+		s3 := newWriteLog(t, refusingPlainParts(c.code, c.message))
+		_, err := connect(t, s3.URL, c.setting).Write(within(t), trailedPart(nil))
+		if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Code != c.code || s3.requests.Load() != 1 {
+			t.Errorf("%s, %q: got %v after %d requests, want that refusal after one", c.code, c.message, err, s3.requests.Load())
+		}
 	}
 }
