@@ -23,6 +23,13 @@ func VersionOf(etag string, size int64) Version {
 	return Version(xxh3.Hash128(append(b, etag...)).Bytes())
 }
 
+// VariantVersion returns a version that identifies both a variant's bytes and the version of its source. This has two
+// benefits. A variant's info needs no field for the source's version. And a response body can mix chunks from two jobs
+// only if both jobs produced the same bytes.
+func VariantVersion(source Version, etag string, size int64) Version {
+	return VersionOf(etag+string(source[:]), size)
+}
+
 // OnlyVersion returns a unique version, for bytes without a strong ETag, which must not be combined
 // with others.
 func OnlyVersion() Version {

@@ -112,7 +112,7 @@ func (c *Caller) Do(ctx context.Context, in Inner) (*Reply, error) {
 func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 	o := c.outer
 	x := &Exchange{Request: *o.request, Bucket: c.reads, CORS: noCORSHooks{}, IsInner: true}
-	x.connect(o.core, o.policy, o.route)
+	x.connectWithin(o)
 	x.limits.isInner = true
 	if in.OnlyAsk {
 		x.Bucket = c.onlyAsks

@@ -35,9 +35,9 @@ func (o *Objects) readDocument(ctx context.Context) error {
 // fetchDocument gets a document from the node. If the node has no room for it, the stalled readers of documents are
 // ended. That must be all of them, because readers share a document.
 func (o *Objects) fetchDocument(ctx context.Context, q object.Query, c *object.CacheControl) (*object.Result, error) {
-	found, err := o.policy.reader.Query(ctx, q, c)
+	found, err := o.reader.Query(ctx, q, c)
 	if errors.Is(err, object.ErrBusy) && o.core.slow.endAll(readsDocument) {
-		return o.policy.reader.Query(ctx, q, c)
+		return o.reader.Query(ctx, q, c)
 	}
 	return found, err
 }

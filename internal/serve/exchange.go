@@ -59,11 +59,20 @@ func (x *Exchange) connect(c *Core, p *policy, route *routeState) {
 	f.request, f.target, f.op, f.event = &x.Request, &x.Target, &x.Op, &x.Event
 	f.bucketField, f.variant, f.isPage = &x.Bucket, &x.Variant, &x.IsPage
 	f.core, f.policy, f.route = c, p, route
+	if p != nil {
+		f.reader = p.reader
+	}
 	x.formatter = formatter{facts: f, response: &x.Response}
 	x.limits.facts, x.unchecked.facts = f, f
 	a, o := &x.access, &x.objects
 	a.facts, a.response, a.limits, a.hooks = f, &x.Response, &x.limits, x
 	o.facts, o.response, o.access, o.unchecked = f, &x.Response, a, &x.unchecked
+}
+
+// connectWithin is connect for an exchange that serves the request of another one.
+func (x *Exchange) connectWithin(outer *facts) {
+	x.connect(outer.core, outer.policy, outer.route)
+	x.facts.reader = outer.reader
 }
 
 // LimitsOf returns the part of an exchange that counts its request against the limits.

@@ -22,6 +22,7 @@ type facts struct {
 
 	core      *Core
 	policy    *policy     // in force when the request arrived
+	reader    Reader      // the policy's, or one that stands before it for this request
 	route     *routeState // whose limits and observers count the request
 	requested object.Key  // the key that the client named
 	endpoint  Handler     // of the node itself; nil for other requests

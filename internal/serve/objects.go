@@ -66,7 +66,7 @@ func (o *Objects) readObject(ctx context.Context) error {
 	// The event has no description, because that may contain a client's data.
 	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
 	o.event.Variant = variantID(q.key.Variant)
-	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.policy.reader)
+	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.reader)
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
 		found, v, err = q.open(ctx)
@@ -145,7 +145,7 @@ func (o *Objects) OpenOther(ctx context.Context, read *object.ReadRequest) *obje
 		return nil
 	}
 	read.Key.Bucket, read.RequestID = o.bucket().Bucket, o.event.RequestID
-	found, err := o.policy.reader.Open(ctx, read)
+	found, err := o.reader.Open(ctx, read)
 	if err != nil {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (o *Objects) FirstBytes(ctx context.Context, n int64) ([]byte, error) {
 		return nil, errNotAuthorised
 	}
 	o.unchecked.sharesContext = true
-	found, err := o.policy.reader.Open(ctx, &object.ReadRequest{
+	found, err := o.reader.Open(ctx, &object.ReadRequest{
 		Key: o.key(), Range: object.Range{Kind: object.FromTo, Last: n - 1}, AcceptsPartial: true,
 		RequestID: o.event.RequestID,
 	})

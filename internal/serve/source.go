@@ -36,7 +36,7 @@ func withoutParameters(x *Exchange) *Exchange {
 		Request: x.Request, Target: x.Target, Bucket: x.Bucket, CORS: noCORSHooks{}, IsPage: x.IsPage, IsInner: true,
 		Op: s3api.ReadOf(x.Op.Name), Event: Event{Started: x.Event.Started, RequestID: x.Event.RequestID},
 	}
-	plain.connect(x.facts.core, x.facts.policy, x.facts.route)
+	plain.connectWithin(&x.facts)
 	plain.facts.requested = x.facts.requested
 	plain.Op.Version, plain.Event.Remote = x.Op.Version, x.Event.Remote
 	tokens := x.Bucket.Guard.TokenSources().Parameters

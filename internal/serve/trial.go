@@ -81,7 +81,7 @@ func (s Trials) newTrial(target, name string) *Exchange {
 		Request: *s.request, Target: *s.target, Bucket: s.bucket(), CORS: noCORSHooks{}, IsInner: true,
 		Event: Event{Started: s.event.Started, RequestID: s.event.RequestID, Remote: s.event.Remote},
 	}
-	t.connect(s.core, s.policy, s.route)
+	t.connectWithin(s.facts)
 	t.Request.Target, t.access.isTrial = target, true
 	_, t.Target.Query, _ = strings.Cut(target, "?")
 	t.facts.parseOperation(name)

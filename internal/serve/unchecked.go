@@ -20,7 +20,7 @@ type UncheckedReader struct {
 // LookUp returns the info of an object. Errors are those of Reader.
 func (u *UncheckedReader) LookUp(ctx context.Context, read *object.ReadRequest) (*object.Info, error) {
 	read.RequestID = u.event.RequestID
-	found, err := u.policy.reader.Open(ctx, read)
+	found, err := u.reader.Open(ctx, read)
 	if err != nil || found.Outcome != object.Hit || found.Source != object.SourceHot {
 		u.sharesContext = true
 	}
@@ -34,7 +34,7 @@ func (u *UncheckedReader) LookUp(ctx context.Context, read *object.ReadRequest) 
 // ReadWhole returns the bytes of a small object or variant.
 func (u *UncheckedReader) ReadWhole(ctx context.Context, read *object.ReadRequest) ([]byte, error) {
 	read.RequestID, u.sharesContext = u.event.RequestID, true
-	found, err := u.policy.reader.Open(ctx, read)
+	found, err := u.reader.Open(ctx, read)
 	if err != nil {
 		return nil, err
 	}

@@ -73,11 +73,10 @@ type Edit func(header *[]object.Field, body []byte) ([]byte, error)
 
 // WithSharedEdit is WithEdit for a copy that shared caches may store, unless the caller marks the response.
 func (o *Objects) WithSharedEdit(edit Edit, serve func() error) error {
-	shared := o.policy
-	own := *shared
-	own.reader = &editor{Reader: shared.reader, variant: o.variant.Description, edit: edit, limits: o.access.limits}
-	o.policy, o.unchecked.sharesContext = &own, true
-	defer func() { o.policy = shared }()
+	unedited := o.reader
+	o.reader = &editor{Reader: unedited, variant: o.variant.Description, edit: edit, limits: o.access.limits}
+	o.unchecked.sharesContext = true
+	defer func() { o.reader = unedited }()
 	return serve()
 }
 

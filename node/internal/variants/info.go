@@ -51,7 +51,7 @@ func contentOf(variant *object.Info) content {
 // with the source.
 func (c content) info(source *object.Info) *object.Info {
 	info := &object.Info{
-		Version: variantVersion(source.Version, c.etag, c.size), Size: c.size, ETag: c.etag, Unchanged: c.unchanged,
+		Version: object.VariantVersion(source.Version, c.etag, c.size), Size: c.size, ETag: c.etag, Unchanged: c.unchanged,
 		LastModified: source.LastModified, Validated: source.Validated, Note: source.Note, Replica: source.Replica,
 		Header: make([]object.Field, 0, len(source.Header)+2),
 	}
@@ -86,17 +86,10 @@ func describesBytes(name string) bool {
 	return strings.HasPrefix(name, "X-Amz-Checksum-")
 }
 
-// variantVersion returns a version that identifies both a variant's bytes and the version of its source. This has two
-// benefits. A variant's info needs no field for the source's version. And a response body can mix chunks from two runs
-// of the Deriver only if both runs produced the same bytes.
-func variantVersion(source object.Version, etag string, size int64) object.Version {
-	return object.VersionOf(etag+string(source[:]), size)
-}
-
 // markerVersion returns the version of the marker for a source object. A marker is the empty variant which records that
 // clients get the source unchanged (see markerETag).
 func markerVersion(source *object.Info) object.Version {
-	return variantVersion(stableVersion(source), markerETag, 0)
+	return object.VariantVersion(stableVersion(source), markerETag, 0)
 }
 
 // stableVersion returns a version that is equal for two reads of an unchanged object. That is normally Info.Version.
