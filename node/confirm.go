@@ -123,7 +123,7 @@ func (b *clusterBody) confirmWithHead(ctx context.Context, from int64) error {
 // overwritten. It returns "" if there is no usable ID.
 func versionIDOf(key object.Key, info *object.Info) string {
 	id := info.Get("X-Amz-Version-Id")
-	if validity.IsVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
+	if object.IsVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
 		return id
 	}
 	return ""

@@ -144,8 +144,8 @@ func (fd *finder) useInfo(
 	use := s.Use(req)
 	// A precaution is the revalidation of an info that is still usable. Its only purpose is to keep a client's download
 	// from mixing the bytes of two versions.
-	isWhole := func() bool { return fd.entries.IsWhollyStored(req.Key, info) }
-	isPrecaution := use != object.UseNot && fd.validity.ConfirmsHead(req, info, s.Life, s.Age, isWhole)
+	isWhole := func() bool { return fd.entries.WasWhollyStored(req.Key, info) }
+	isPrecaution := use != object.UseNot && fd.validity.ConfirmsOpen(req, info, s.Life, s.Age, isWhole)
 	if use != object.UseNot && !isPrecaution {
 		if use == object.UseWhileRevalidating && !req.OnlyStored() {
 			fd.revalidateLater(ctx, req.Key, info)

@@ -64,6 +64,7 @@ func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 // coldNeed fills in need for a reader of an object that has no stored info. It chooses the request and its range.
 func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.Wish.Strict()
+	need.takesFormer = req.Wish.IsConfirming()
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:
 		need.request = getRequest

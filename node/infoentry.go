@@ -58,12 +58,18 @@ type infoNeed struct {
 	// takesRecord is true if the reader has found no stored info, and accepts an info from the external cache (a Tier,
 	// such as Redis). The reader then checks the freshness of that info itself (see useRecord).
 	takesRecord bool
+	// takesFormer is true if the reader accepts a former owner's info although afterArrival is set, because it then has
+	// S3 confirm that info. S3 need not send the bytes that the former owner has.
+	takesFormer bool
 	// outlastsReaders is true if the reader is answered from the cache when S3 is slow. The revalidation then goes on.
 	outlastsReaders bool
 }
 
 // isNewer reports whether the reader can only use a request that is sent to S3 after the reader arrived.
 func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
+
+// acceptsFormer reports whether the reader can use an info from a former owner of the key.
+func (need *infoNeed) acceptsFormer() bool { return need.takesFormer || !need.isNewer() }
 
 // requestClock is a logical clock that counts requests to S3. It shows whether a reader arrived before a request was
 // sent, which a real clock cannot show exactly. Its first value is 1.
@@ -120,7 +126,7 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 		return need.takesRecord && t.validity.CheckPurges(key, f.info) != purge.Dead
 	case need.complete && f.info.Partial:
 		return false
-	case f.from == fromFormer && need.isNewer(): // the reader needs a newer info than a former owner has
+	case f.from == fromFormer && !need.acceptsFormer():
 		return false
 	}
 	// Purges by tag can be checked only now, because the tags arrive with the info.
@@ -147,7 +153,7 @@ const (
 	// startNew: no info fetch can serve the reader, so the reader starts a new fetch.
 	startNew fetchEntry = iota
 	// startNext: the current info fetch was sent before the reader arrived, and the reader needs a later answer. The
-	// reader starts the next fetch, which waits for the current fetch.
+	// reader starts the next fetch, which is answered after the current fetch (see overlap.go).
 	startNext
 	// joinWaiting: the info fetch has not sent its request yet. The reader joins the fetch, and adjusts the request to
 	// the reader's needs.

@@ -130,6 +130,7 @@ func (f *infoFetch) join(need *infoNeed) share {
 	// whole object would download these ranges again.
 	prefersGet := need.request == getRequest && !f.hasAside
 	f.isGet = f.isGet || need.request == getOnly || prefersGet
+	f.takesFormer = f.acceptsFormer() && need.acceptsFormer()
 	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
 	if need.offeredBy == "" {
 		f.offeredBy = ""

@@ -81,13 +81,24 @@ func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	return false
 }
 
+// leaveQueue records that the previous fetch has its answer.
+func (f *infoFetch) leaveQueue() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.prev = nil
+}
+
 // accepts reports whether an answer that was found without S3 suits all readers. Other readers may have joined
 // meanwhile, with other needs. The caller holds infoFetches.mu.
 func (f *infoFetch) accepts(a *answer, wasGet bool) bool {
-	if a.isEmpty() || f.afterArrival {
+	switch {
+	case a.isEmpty():
 		return false
-	}
-	if a.err != nil || a.from == fromFormer {
+	case a.from == fromFormer:
+		return f.takesFormer || !f.afterArrival
+	case f.afterArrival:
+		return false
+	case a.err != nil:
 		return true
 	}
 	return wasGet == f.isGet && a.info.Validated.After(f.seen)

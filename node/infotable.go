@@ -46,8 +46,11 @@ func (t *infoFetches) mayStore(f *infoFetch, key object.Key) bool {
 	if f.isLatest {
 		return true
 	}
-	latest, _ := t.underWay(key)
-	return latest != nil && latest.prev == f
+	later, _ := t.underWay(key)
+	for later != nil && later.prev != f {
+		later = later.prev
+	}
+	return later != nil
 }
 
 // isAwaited reports whether a reader waits for f, or for the fetch that is queued behind f and would inherit its error.

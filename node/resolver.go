@@ -29,9 +29,6 @@ var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 // outcome can be found in the store, resolve stops new readers from joining the fetch.
 func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	defer r.flights.RemoveInfoFetch(key, f)
-	if f.prev != nil {
-		<-f.prev.done
-	}
 	r.findAnswer(f, key)
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
@@ -65,17 +62,22 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 
 // findAnswer resolves an info fetch from the first source that has an answer. S3 is the last source that it tries.
 func (r *resolver) findAnswer(f *infoFetch, key object.Key) {
-	if r.withoutS3(f, key) {
+	var a answer
+	switch {
+	case f.prev != nil && r.awaitPrevious(f, key):
+		a = r.confirmPrevious(f, key)
+	case r.withoutS3(f, key):
 		return
-	}
-	if f.offeredBy != "" {
+	case f.offeredBy != "":
 		f.resolve(answer{err: errNoOffer})
 		return
-	}
-	if r.askTier(f, key) {
+	case r.askTier(f, key):
 		return
 	}
-	f.resolve(r.requestS3(f, key))
+	if a.isEmpty() {
+		a = r.requestS3(f, key)
+	}
+	f.resolve(a)
 	r.recordAnswer(f, key)
 }
 
@@ -101,7 +103,7 @@ func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	if a.isEmpty() && need.offeredBy == "" {
 		a.info = r.storedSince(key, &need, isGet)
 	}
-	if a.isEmpty() && !need.isNewer() {
+	if a.isEmpty() && need.acceptsFormer() {
 		a = answer{info: r.askFormerOwner(f, key, need.complete), from: fromFormer}
 	}
 	return f.resolveEarly(a, isGet)

@@ -51,9 +51,7 @@ func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 // headObject sends a HEAD and stores the info.
 func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 	purgeIndex := f.markSent(asking)
-	info, err := f.s3().Head(f.ctx, func(ctx context.Context) (*object.Info, error) {
-		return f.bucket.Origin.Head(ctx, key, "")
-	})
+	info, err := f.head(key)
 	if err != nil {
 		return answer{}, err
 	}

@@ -162,9 +162,10 @@ func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 			readers.Go(fail)
 		}
 		c.awaitReaders(t, 21)
+		elapse(100 * time.Millisecond)
 		gate.Open()
 		readers.Wait()
-		c.expectRequests("k", 0, 3) // one info fetch with three attempts
+		c.expectRequests("k", 1, 3) // one info fetch with three attempts, and the HEAD that overlaps it
 	})
 }
 

@@ -106,10 +106,12 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 	}
 	headOnly := *req
 	headOnly.HeadOnly, headOnly.Tree = true, object.TreeRequest{}
+	asked := r.Now()
 	res, node, err = r.askOwner(ctx, &headOnly)
 	if req.HeadOnly || err != nil {
 		return res, node, err
 	}
+	r.copies.KeepWhole(req, res, asked)
 	mayMixVersions := res.Outcome == object.Stale && res.ForwardStatus == 0 && validity.MayMixVersions(req, info.Size)
 	if res.Outcome == object.Bypass || res.Info.Version != info.Version || mayMixVersions {
 		return nil, "", nil

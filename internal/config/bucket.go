@@ -251,7 +251,8 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+
 				"keep it when the endpoint moves"),
 		key("ttl_seconds", moved(".freshness.default",
-			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "600", ""),
+			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))).
+			after(func(*section) { b.Freshness.HasDefault = true }), "600", ""),
 	}, obsolete("buckets.cache")...)
 }
 

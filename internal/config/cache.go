@@ -62,12 +62,14 @@ func freshnessKeys(f *Freshness) keys {
 			if f.Default == 0 {
 				f.StaleWhileRevalidate = 0 // ask S3 each time, unless the next key is set too
 			}
-		}), "10m",
-			"[TTL](../guide/freshness.md#set-lifetimes) if S3 sends none"),
+		}).stated(&f.HasDefault), "10m",
+			"[TTL](../guide/freshness.md#set-lifetimes) if S3 sends none. "+
+				"It applies to S3 clients only if you set it: otherwise S3 confirms each of their reads"),
 		key("stale_while_revalidate", lifetime(&f.StaleWhileRevalidate, time.Minute), "0s",
 			"How long a stale object is served during revalidation, if S3 sends no TTL. `0s` if `default` is `0s`"),
-		key("stale_if_error", lifetime(&f.StaleIfError, 24*time.Hour), "1h",
-			"How long a stale object is served while S3 fails, unless Cache-Control says otherwise"),
+		key("stale_if_error", lifetime(&f.StaleIfError, 24*time.Hour).stated(&f.HasStaleIfError), "1h",
+			"How long a stale object is served while S3 fails, unless Cache-Control says otherwise. "+
+				"It applies to confirmed reads only if you set it"),
 		key("negative", lifetime(&f.NotFound, 0).input().as("", "those of the next two").
 			after(func(*section) { f.Forbidden = f.NotFound }), "1s",
 			"TTL of a 404 or 403"),

@@ -187,6 +187,7 @@ func TestEveryKeyArrives(t *testing.T) {
 	freshness := Freshness{
 		Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second,
 		Forbidden: time.Second, OnHead: object.ConfirmAlways, Immutable: true, IgnoreLifetimes: true,
+		HasDefault: true, HasStaleIfError: true,
 	}
 	own := freshness
 	own.Default, own.IgnoreOrigin, own.Forbidden = 30*time.Second, true, 3*time.Second

@@ -84,6 +84,19 @@ func (v value) after(then func(s *section)) value {
 	return v
 }
 
+// stated sets a flag if the file has the key, for a key that means more than its default even with the same value. The
+// key is printed only then.
+func (v value) stated(is *bool) value {
+	then := v.then
+	v.field = [...]any{v.field, is}
+	return v.shownIf(func() bool { return *is }).after(func(s *section) {
+		*is = true
+		if then != nil {
+			then(s)
+		}
+	})
+}
+
 // readLater leaves reading to a later rule, because the bounds depend on other sections.
 func (v value) readLater() value {
 	v.read = func(s *section, key string) { s.take(key) }

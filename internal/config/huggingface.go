@@ -122,7 +122,7 @@ func (b *Bucket) checkMirror(s *section) {
 		cache.fail("identity", "mirrors with different tokens must not share their objects: leave it out")
 	}
 	h := b.HuggingFace
-	b.Freshness = object.Freshness{ExpiresOnly: true} // each object has its lifetime in its Cache-Control
+	b.Freshness = object.Freshness{IsPreset: true, ExpiresOnly: true} // each object has its lifetime in Cache-Control
 	b.S3 = S3{MaxConns: h.MaxConns, CountsBodies: h.CountsBodies, Protection: h.Protection, Location: Location{
 		// No other bucket shows its objects, and what a token has read is not served once the bucket has none.
 		Bucket:   fmt.Sprintf("huggingface:%s:%t", b.Name, h.Token != "" || h.TokenFile != ""),

@@ -43,7 +43,7 @@ buckets:
 		[]string{"models/acme/*", "datasets/squad"},
 		5 * time.Minute, "https://hub.test/mirror", "ca.pem", 7 * time.Second, 9, 3,
 		2,
-		object.Freshness{ExpiresOnly: true},
+		object.Freshness{IsPreset: true, ExpiresOnly: true},
 		"https://huggingface.co", time.Minute,
 	}
 	if !reflect.DeepEqual(got, want) {

@@ -55,6 +55,7 @@ var tableFileNames = []string{
 // what is cached. The bucket's own keys are read afterwards.
 func (b *Bucket) applyProfile(*section) {
 	f, before := &b.Freshness, b.Freshness
+	f.IsPreset, f.HasDefault, f.HasStaleIfError = true, true, true
 	f.IgnoreLifetimes, f.Override = true, object.Windows{}
 	switch b.Profile {
 	case exclusiveProfile:
@@ -186,3 +187,14 @@ func (b *Bucket) IsImmutable() bool { return b.Profile == immutableProfile }
 
 // IsStrict reports whether the bucket has the profile strict.
 func (b *Bucket) IsStrict() bool { return b.Profile == strictProfile }
+
+// LacksLifetime reports whether no lifetime is chosen for a name, so that S3 confirms each read of an S3 client.
+func (b *Bucket) LacksLifetime(name string) bool {
+	return !b.Rules.For(name, &b.Freshness).HasChosenLifetime()
+}
+
+// MayLackLifetime reports whether LacksLifetime may hold for some name.
+func (b *Bucket) MayLackLifetime() bool {
+	lacks := func(r object.FreshnessRule) bool { return !r.HasChosenLifetime() }
+	return !b.Freshness.HasChosenLifetime() || slices.ContainsFunc(b.Rules, lacks)
+}

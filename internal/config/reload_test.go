@@ -118,6 +118,8 @@ func TestEveryFieldHasAKey(t *testing.T) {
 	delete(fields, "Config.Cache.Freshness.Unsettled")
 	delete(fields, "Bucket.Freshness.ExpiresOnly") // each mirror has it
 	delete(fields, "Config.Cache.Freshness.ExpiresOnly")
+	delete(fields, "Bucket.Freshness.IsPreset") // a profile or a mirror sets it
+	delete(fields, "Config.Cache.Freshness.IsPreset")
 	delete(fields, "Bucket.Freshness.TrustsClients") // the node sets it for auth.s3
 	delete(fields, "Config.Cache.Freshness.TrustsClients")
 	for path, field := range fields {

@@ -127,7 +127,8 @@ func (c *Cache) oldMemoryKeys() keys {
 		key("max_cache_size_mb", moved("", units(&c.MemoryBytes, mib, 0, minMemoryBytes/mib, mostUnits)), "1024",
 			"`cache.memory`, in MiB"),
 		key("default_ttl_seconds", moved("cache.freshness.default",
-			units(&c.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "3600", ""),
+			units(&c.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))).
+			after(func(*section) { c.Freshness.HasDefault = true }), "3600", ""),
 	}, obsolete("cache.memory")...)
 }
 

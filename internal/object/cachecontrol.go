@@ -2,7 +2,8 @@ package object
 
 import "time"
 
-// CacheControl holds the cache directives of a client's request (RFC 9111 §5.2.1), if the bucket honours them.
+// CacheControl holds the cache directives of a read (RFC 9111 §5.2.1). They are the client's, if the bucket honours
+// them, or the node's own.
 type CacheControl struct {
 	NoCache      bool // ask S3 before using a stored response
 	NoStore      bool // store nothing new for this request
@@ -11,6 +12,25 @@ type CacheControl struct {
 	MaxAge   time.Duration
 	MaxStale time.Duration
 	MinFresh time.Duration // 0: none
+
+	// Confirms marks the directives of a confirmed read: an S3 client reads a name without a chosen lifetime. While S3
+	// fails, such a read gets a cached object only within Freshness.ChosenStaleIfError.
+	Confirms bool
+	// IsConfirmed says that S3 has confirmed a version for this reader already. The reader accepts a cached object of
+	// any age, and compares the versions itself.
+	IsConfirmed bool
+}
+
+// AnyAge is a value for max-age or max-stale that is so high that every cached object meets it.
+const AnyAge = 50 * 365 * 24 * time.Hour
+
+// IsConfirming reports whether the directives, which may be nil, are those of a confirmed read.
+func (c *CacheControl) IsConfirming() bool { return c != nil && c.Confirms }
+
+// AfterConfirmation returns the directives for a further read by a reader whose version S3 has just confirmed. c may be
+// nil. The max-age refuses a cached 404.
+func (c *CacheControl) AfterConfirmation() *CacheControl {
+	return &CacheControl{NoStore: c != nil && c.NoStore, MaxAge: AnyAge, MaxStale: AnyAge, Confirms: true, IsConfirmed: true}
 }
 
 // NoLimit stands for a limit that the client did not set.
@@ -48,6 +68,8 @@ func (l *Lifetime) For(age time.Duration, c *CacheControl) Use {
 	switch {
 	case c.NoCache, c.MinFresh > 0 && age+c.MinFresh > l.Fresh:
 		return UseNot
+	case c.IsConfirmed:
+		return UseFresh
 	case c.MaxAge != NoLimit && age > c.MaxAge && !(fresh && l.Immutable):
 		return UseNot
 	case fresh:
@@ -67,6 +89,6 @@ func (c *CacheControl) WithNoCache() *CacheControl {
 	if c != nil {
 		strict = *c
 	}
-	strict.NoCache = true
+	strict.NoCache, strict.Confirms, strict.IsConfirmed = true, false, false
 	return &strict
 }

@@ -35,6 +35,9 @@ type Freshness struct {
 	// Unsettled also limits the lifetime and the HEADs of objects whose headers S3 will change by itself, such as those
 	// with a restore in progress. It may be nil.
 	Unsettled *Freshness
+	// IsPreset says that a profile or a mirror has chosen the lifetimes. HasDefault and HasStaleIfError say that the
+	// configuration file sets these times, so they are not the built-in ones.
+	IsPreset, HasDefault, HasStaleIfError bool
 
 	Override, Max Windows
 }
@@ -102,8 +105,7 @@ func (f Freshness) Lifetime(i *Info) Lifetime {
 	if f.Unstored || f.MaxSize > 0 && i.Size > f.MaxSize {
 		l.Keep = false
 	}
-	f.Override.apply(&l, func(_, own time.Duration) time.Duration { return own })
-	f.Max.apply(&l, func(said, most time.Duration) time.Duration { return min(said, most) })
+	f.applyWindows(&l)
 	if i.Replica || mayExpire || f.Unsettled != nil {
 		f.shorten(&l, i)
 	}
@@ -130,6 +132,31 @@ func (f *Freshness) shorten(l *Lifetime, i *Info) {
 	if date, ok := i.Expiration(); ok {
 		l.endAt(max(0, date.Sub(i.Validated)))
 	}
+}
+
+// HasChosenLifetime reports whether the operator has said how long objects may be served without asking S3. If not, S3
+// confirms each read of an S3 client. An object's own headers are no such choice.
+func (f *Freshness) HasChosenLifetime() bool {
+	hasOverride := f.Override.Fresh != nil && *f.Override.Fresh > 0
+	hasDefault := f.HasDefault && f.Default > 0
+	return f.IsPreset || f.Immutable || hasDefault || hasOverride
+}
+
+// ChosenStaleIfError returns the age up to which a read that S3 should confirm may get a cached object while S3 fails.
+// It is zero unless the configuration file sets stale_if_error.
+func (f *Freshness) ChosenStaleIfError() time.Duration {
+	var l Lifetime
+	if f.HasStaleIfError {
+		l.StaleIfError = f.StaleIfError
+	}
+	f.applyWindows(&l)
+	return l.StaleIfError
+}
+
+// applyWindows applies Override and Max.
+func (f *Freshness) applyWindows(l *Lifetime) {
+	f.Override.apply(l, func(_, own time.Duration) time.Duration { return own })
+	f.Max.apply(l, func(said, most time.Duration) time.Duration { return min(said, most) })
 }
 
 // RevalidatesEveryRead reports whether no object, 404 or 403 is served without S3, whatever its headers say.

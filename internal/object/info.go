@@ -102,6 +102,11 @@ func (i *Info) IsConfirmedBy(other *Info) bool {
 	return i.Strong() && i.Version == other.Version && i.LastModified.Equal(other.LastModified)
 }
 
+// IsVariantOf reports whether the info is that of a variant of this version of an object, with the same headers.
+func (i *Info) IsVariantOf(source *Info) bool {
+	return i.Version == VariantVersion(source.Version, i.ETag, i.Size) && i.LastModified.Equal(source.LastModified)
+}
+
 // Pin returns the part of an Info that another node needs to read exactly this version from S3 or
 // its store.
 func (i *Info) Pin() Pin { return Pin{Version: i.Version, Size: i.Size, ETag: i.ETag, Note: i.Note} }

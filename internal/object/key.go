@@ -38,6 +38,10 @@ type Key struct {
 	Variant string
 }
 
+// IsVersionID reports whether an S3 version ID always names the same version. The ID "null" does not, because each
+// write to a bucket without versioning replaces the version with that ID.
+func IsVersionID(id string) bool { return id != "" && id != "null" }
+
 // Source returns the key of the object that a variant is made from.
 func (k Key) Source() Key {
 	k.Variant = ""

@@ -72,7 +72,9 @@ type Purpose uint8
 const (
 	ToRead       Purpose = 0
 	ToReadPinned Purpose = 1 // a read of a range for which the client names the version, with If-Match or If-Range
-	ToOpen       Purpose = 2 // a client's HEAD, which reads of ranges may follow; see OnHead
+	// ToOpen is a read that ranges may follow which must be of the same version: a client's HEAD (see OnHead), or a
+	// range that names no version, if no lifetime is chosen for its object.
+	ToOpen Purpose = 2
 	// ToRecheck requests the info of an object that seems to have changed. The owner revalidates the info with S3, at
 	// most once a second.
 	ToRecheck Purpose = 3

@@ -14,6 +14,9 @@ const (
 	controlOnlyIfCached = 1 << 2
 	controlMaxAge       = 1 << 3
 	controlMaxStale     = 1 << 4
+	// Nodes of 0.9.0 ignore these two flags, and follow the directives that come with them.
+	controlConfirms    = 1 << 5
+	controlIsConfirmed = 1 << 6
 )
 
 // appendCacheControl encodes the cache directives of a client's request, with durations in
@@ -29,6 +32,8 @@ func appendCacheControl(dst []byte, w *object.CacheControl) []byte {
 		{w.OnlyIfCached, controlOnlyIfCached},
 		{w.MaxAge != object.NoLimit, controlMaxAge},
 		{w.MaxStale != object.NoLimit, controlMaxStale},
+		{w.Confirms, controlConfirms},
+		{w.IsConfirmed, controlIsConfirmed},
 	} {
 		if f.set {
 			flags |= f.is
@@ -52,6 +57,8 @@ func (f *fields) cacheControl() *object.CacheControl {
 		MaxAge:       seconds(),
 		MaxStale:     seconds(),
 		MinFresh:     seconds(),
+		Confirms:     flags&controlConfirms != 0,
+		IsConfirmed:  flags&controlIsConfirmed != 0,
 	}
 	if flags&controlMaxAge == 0 {
 		w.MaxAge = object.NoLimit

@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -216,6 +217,14 @@ func (s *speeds) allowed(p phase) (d time.Duration, isKnown bool) {
 		return farBehind * max(own.median, s.timing.LeastTime), true
 	}
 	return farBehind * s.timing.AssumedTime, false
+}
+
+// UsualTime returns how long the bucket's S3 usually takes to begin a response.
+func (r *Retries) UsualTime() time.Duration {
+	s := &r.speeds
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.byPhase[headerPhase].median, s.timing.AssumedTime)
 }
 
 // add records how long a phase took. A slow sample is ignored while the usual time is unknown, so that one bad

@@ -131,6 +131,9 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 		WebServer: b.S3.WebServer,
 	}
+	if b.MayLackLifetime() {
+		r.LacksLifetime = b.LacksLifetime
+	}
 	rs.addGraphQL(&r, b)
 	addMirror(&r, b.HuggingFace)
 	if b.Events {

@@ -90,7 +90,8 @@ func (p *prefetching) Done(e *serve.Event) {
 func isPlainDownload(e *serve.Event) bool {
 	isCurrent := !e.IsDocument && e.Key.Version == "" && e.Key.Part == 0 && e.Variant == 0
 	hasBytes := e.Status <= http.StatusPartialContent && e.Sent > 0
-	return e.Kind == s3api.GetObject && isCurrent && hasBytes && e.Outcome != object.Bypass && !e.Requested
+	needsS3 := e.Requested || e.IsConfirmed
+	return e.Kind == s3api.GetObject && isCurrent && hasBytes && e.Outcome != object.Bypass && !needsS3
 }
 
 func (p *prefetching) listed(l *object.Listing) {

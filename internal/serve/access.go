@@ -41,6 +41,8 @@ type Permission struct {
 	Who *auth.Identity
 	// Revalidate says that S3 may have another version than the cache.
 	Revalidate bool
+	// Confirmed is the cached info, if S3's response to this very request has shown that it is current.
+	Confirmed *object.Info
 	// Check returns an error if the client must not get this result of the node. nil allows all.
 	Check func(found *object.Result) error
 	// Reader returns what the object is read from in place of the node. It may be nil.
@@ -191,6 +193,9 @@ func (a *Access) Permit(p Permission) error {
 		return err
 	}
 	a.grant = grant{bucket: a.bucket(), right: a.op.Right, Permission: p}
+	if p.Confirmed != nil && a.confirmer.covers(a.key()) {
+		a.confirmer.accept(a.key(), p.Confirmed)
+	}
 	return nil
 }
 

@@ -209,6 +209,10 @@ func (c *Core) dispatch(ctx context.Context, x *Exchange, name string) error {
 	}
 	x.facts.dropUnusedParameters(name)
 	x.facts.parseOperation(name)
+	if x.Bucket.LacksLifetime != nil && r.isFromS3Client() {
+		x.facts.confirmer = &confirmer{Reader: x.facts.reader, bucket: x.Bucket}
+		x.facts.reader = x.facts.confirmer
+	}
 	return x.Bucket.handler.Serve(ctx, x)
 }
 

@@ -72,7 +72,7 @@ func (x *Exchange) connect(c *Core, p *policy, route *routeState) {
 // connectWithin is connect for an exchange that serves the request of another one.
 func (x *Exchange) connectWithin(outer *facts) {
 	x.connect(outer.core, outer.policy, outer.route)
-	x.facts.reader = outer.reader
+	x.facts.reader, x.facts.confirmer = outer.reader, outer.confirmer
 }
 
 // LimitsOf returns the part of an exchange that counts its request against the limits.

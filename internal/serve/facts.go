@@ -23,6 +23,7 @@ type facts struct {
 	core      *Core
 	policy    *policy     // in force when the request arrived
 	reader    Reader      // the policy's, or one that stands before it for this request
+	confirmer *confirmer  // is part of reader; nil unless S3 may have to confirm the request's reads
 	route     *routeState // whose limits and observers count the request
 	requested object.Key  // the key that the client named
 	endpoint  Handler     // of the node itself; nil for other requests

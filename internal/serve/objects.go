@@ -67,6 +67,10 @@ func (o *Objects) readObject(ctx context.Context) error {
 	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
 	o.event.Variant = variantID(q.key.Variant)
 	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.reader)
+	if o.event.IsConfirmed = o.confirmer.covers(q.key); o.event.IsConfirmed && q.isPinnedRange() {
+		o.confirmer.named = &q.conditions
+	}
+	q.isConfirmed = o.event.IsConfirmed
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
 		found, v, err = q.open(ctx)

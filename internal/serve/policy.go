@@ -103,6 +103,9 @@ type Route struct {
 	NoAnonymousVersions bool
 	// ClientCacheControl honours the Cache-Control directives of requests.
 	ClientCacheControl bool
+	// LacksLifetime reports whether the operator has chosen no lifetime for a name. S3 then confirms each read of an S3
+	// client, and other clients' ranges of a partly cached object. It is nil if every name has a lifetime.
+	LacksLifetime func(name string) bool
 	// AuditReads records every read in the audit log, not only refused ones.
 	AuditReads bool
 	// CORSOfS3 returns the CORS fields that S3 sends to a web page, for a bucket without rules in CORS. key is an

@@ -26,6 +26,8 @@ type readRequest struct {
 	checksums   bool                 // the client asked for checksums
 	requestID   string
 	reader      Reader
+	// lacksLifetime says that no lifetime is chosen for the object, and isConfirmed that S3 confirms this read.
+	lacksLifetime, isConfirmed bool
 
 	first object.ReadRequest // the first request to the node
 	given object.Result      // memory that the node may use for its answer
@@ -40,6 +42,7 @@ func (q *readRequest) parse(r *Request, bucket *Bucket, who *auth.Identity, o *s
 	q.key = object.Key{Bucket: bucket.Bucket, Name: o.Name, Version: o.Version, Part: o.Part}
 	q.headOnly, q.overrides, q.sendsSpans = r.Method == "HEAD", o.Overrides, r.SendsSpans
 	q.checksums = strings.EqualFold(r.First("X-Amz-Checksum-Mode"), "ENABLED")
+	q.lacksLifetime = bucket.lacksLifetime(o.Name)
 	if bucket.ClientCacheControl {
 		q.control = cacheControlOf(r)
 	}
@@ -66,21 +69,35 @@ func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.ReadReque
 		q.sent, read.Lent = true, &q.given
 	}
 	read.Key, read.HeadOnly, read.Range, read.Wish, read.RequestID = q.key, headOnly, rng, q.control, q.requestID
-	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose()
+	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose(rng)
 	read.Transient, read.Relayed = q.transient, q.sendsSpans && q.key.Variant == ""
 	return read
 }
 
-func (q *readRequest) purpose() object.Purpose {
+// purpose returns the purpose of a request to the node for a range.
+func (q *readRequest) purpose(rng object.Range) object.Purpose {
 	switch {
 	case q.key.Part != 0: // readPart compares the versions itself
 		return object.ToRead
 	case q.headOnly:
 		return object.ToOpen
-	case q.conditions.IfRange != "" || q.conditions.IfMatch != "" && q.conditions.IfMatch != "*":
+	case q.namesVersion():
 		return object.ToReadPinned
+	case q.lacksLifetime && rng.Kind != object.Whole && q.key.Variant == "":
+		return object.ToOpen
 	}
 	return object.ToRead
+}
+
+// namesVersion reports whether the client says with If-Match or If-Range which version it expects.
+func (q *readRequest) namesVersion() bool {
+	hasETag := q.conditions.IfMatch != "" && q.conditions.IfMatch != "*"
+	return hasETag || q.conditions.IfRange != ""
+}
+
+// isPinnedRange reports whether the client reads a range of a version that it names.
+func (q *readRequest) isPinnedRange() bool {
+	return !q.headOnly && q.rng.Kind != object.Whole && q.namesVersion()
 }
 
 // sendsChecksums reports whether the client gets the checksums from the info of a request to the node. Only a 200 has
@@ -182,11 +199,4 @@ func drop(found *object.Result) {
 }
 
 // revalidate makes the node ask S3 before it uses a stored answer.
-func (q *readRequest) revalidate() {
-	control := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	if q.control != nil {
-		control = *q.control
-	}
-	control.NoCache = true
-	q.control = &control
-}
+func (q *readRequest) revalidate() { q.control = q.control.WithNoCache() }

@@ -15,7 +15,7 @@ const ifRangeWait = 3 * time.Second
 // failsAgainstCache reports whether a client's If-Match has failed without a request to S3. The client may
 // have the ETag from S3 itself, and know a newer version than the cache.
 func (q *readRequest) failsAgainstCache(found *object.Result, v selection, err error) bool {
-	if q.conditions.IfMatch == "" || q.isOnlyIfCached() {
+	if q.conditions.IfMatch == "" || !q.mayRecheck() {
 		return false
 	}
 	if err != nil {
@@ -26,7 +26,7 @@ func (q *readRequest) failsAgainstCache(found *object.Result, v selection, err e
 
 // changedForIfRange reports whether a client's If-Range has failed against the cache, and S3 has another version.
 func (q *readRequest) changedForIfRange(ctx context.Context, cached *object.Result, v selection) bool {
-	if !v.hasBody() || q.conditions.RangeHolds(&cached.Info) || !isFromCache(cached) || q.isOnlyIfCached() {
+	if !v.hasBody() || q.conditions.RangeHolds(&cached.Info) || !isFromCache(cached) || !q.mayRecheck() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, ifRangeWait)
@@ -47,7 +47,11 @@ func (q *readRequest) hasChanged(ctx context.Context, cached *object.Result) boo
 	return cached == nil || now.Info.ETag != cached.Info.ETag || !now.Info.LastModified.Equal(cached.Info.LastModified)
 }
 
-func (q *readRequest) isOnlyIfCached() bool { return q.control != nil && q.control.OnlyIfCached }
+// mayRecheck reports whether a request to S3 is allowed, and could show more than the read itself has.
+func (q *readRequest) mayRecheck() bool {
+	isOnlyIfCached := q.control != nil && q.control.OnlyIfCached
+	return !isOnlyIfCached && !q.isConfirmed
+}
 
 // isFromCache reports whether a result's version may be one that S3 named before the read began.
 func isFromCache(found *object.Result) bool {

@@ -99,6 +99,12 @@ func (r *Request) IsFromProxy() bool { return r.fromProxy }
 // isSignedForAWS reports whether the request has an AWS signature, checked or not.
 func (r *Request) isSignedForAWS() bool { return sigv4.SignedForAWS(r.Target, r.Header) }
 
+// isFromS3Client reports whether the client expects the consistency of S3, and not that of an HTTP cache. The SDKs of
+// AWS send an invocation ID with unsigned requests too. A presigned link does not count, because browsers open it.
+func (r *Request) isFromS3Client() bool {
+	return strings.HasPrefix(r.First("Authorization"), "AWS") || r.First("Amz-Sdk-Invocation-Id") != ""
+}
+
 // ForGuard returns the request in the form that guards check.
 func (r *Request) ForGuard(b *Bucket, right s3api.Right) auth.Request {
 	return auth.Request{

@@ -29,6 +29,9 @@ func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) 
 
 func (r *Retries) rules() *retry.Retries { return (*retry.Retries)(r) }
 
+// UsualTime returns how long S3 usually takes to begin a response.
+func (r *Retries) UsualTime() time.Duration { return r.rules().UsualTime() }
+
 // CountRequest counts a request to S3 for the retry budget. It must be called for every request.
 func (r *Retries) CountRequest() { r.rules().CountRequest() }
 

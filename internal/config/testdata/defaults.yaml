@@ -45,9 +45,7 @@ cache:
   disk: 10GiB
   finish_abandoned: 8MiB
   freshness:
-    default: 1h
     stale_while_revalidate: 1m
-    stale_if_error: 24h
     negative_404: 10s
     negative_403: 10s
     ignore_origin: false
@@ -137,9 +135,7 @@ buckets:
       enabled: false
     cache:
       freshness:
-        default: 1h
         stale_while_revalidate: 1m
-        stale_if_error: 24h
         negative_404: 10s
         negative_403: 10s
         ignore_origin: false

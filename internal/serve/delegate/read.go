@@ -23,6 +23,9 @@ func (h *handler) readPermitted(ctx context.Context, x *serve.Exchange, q *signe
 		return refusedClient(x, err)
 	}
 	terms := serve.Permission{Who: q.Identity(), Revalidate: isChanged, Reader: own.before, Check: own.finish}
+	if !own.isRemembered && !isChanged {
+		terms.Confirmed = own.entry
+	}
 	if err := serve.AccessOf(x).Permit(terms); err != nil { // a 304 is audited and limited too
 		return err
 	}

@@ -30,10 +30,16 @@ func (c *Set) KeepInfo(req *object.ReadRequest, res *object.Result, asked time.T
 	if c.Info(key) == nil {
 		c.setInfo(key, info, asked)
 	}
-	if req.Purpose == object.ToOpen && res.Outcome == object.Hit && asked.Sub(info.Validated) >= timing.JustConfirmed {
+	c.KeepWhole(req, res, asked)
+}
+
+// KeepWhole records a result of the key's owner if it is evidence that the owner has all bytes of the version.
+func (c *Set) KeepWhole(req *object.ReadRequest, res *object.Result, asked time.Time) {
+	wasUnconfirmed := asked.Sub(res.Info.Validated) >= timing.JustConfirmed
+	if req.Purpose == object.ToOpen && res.Outcome == object.Hit && wasUnconfirmed {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.wholes.Add(key.Hash(), whole{info.Version, asked})
+		c.wholes.Add(req.Key.Hash(), whole{res.Info.Version, asked})
 	}
 }
 
@@ -48,7 +54,7 @@ func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 	if isWholeAtOwner {
 		return true
 	}
-	return c.Rings.KeepsAll(key) && c.entries.IsWhollyStored(key, info)
+	return c.Rings.KeepsAll(key) && c.entries.WasWhollyStored(key, info)
 }
 
 // isPopular counts a read whose response has no body, and reports whether the response is worth keeping.

@@ -89,7 +89,7 @@ func (c *Set) HasFirstByte(req *object.ReadRequest, info *object.Info) bool {
 // Result builds a cache hit from this node's copy of the owner's info. It returns nil if the info is stale or may have
 // been purged. The caller must have checked that this node holds a lease.
 func (c *Set) Result(req *object.ReadRequest, info *object.Info) *object.Result {
-	ttl := c.validity.FreshFor(req, info, c.Now(), req.Purpose == object.ToOpen && c.isWhole(req.Key, info))
+	ttl := c.validity.FreshFor(req, info, c.Now(), func() bool { return c.isWhole(req.Key, info) })
 	if ttl <= 0 || c.validity.CheckPurges(req.Key, info) != purge.Alive {
 		return nil
 	}

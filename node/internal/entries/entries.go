@@ -33,8 +33,9 @@ type Cache struct {
 	// Unstorable holds the keys whose latest info forbade storing the object. A range read of such a key fetches only
 	// the requested bytes, instead of the whole blocks that storing would need.
 	Unstorable    host.KeySet
-	changes       [4096]atomic.Uint64 // counts changes of stored infos; many keys share a counter (see Changes)
-	readingForHot sync.Map            // the object.Hash of each large object that is being read into the hot set
+	changes       [4096]atomic.Uint64         // counts changes of stored infos; many keys share a counter (see Changes)
+	wholes        [4096]atomic.Pointer[whole] // many keys share an element (see WasWhollyStored)
+	readingForHot sync.Map                    // the object.Hash of each large object that is being read into the hot set
 
 	mu sync.Mutex
 	// newer records when S3 last responded about each key. The time is used to detect an outdated info from a node that
@@ -173,9 +174,11 @@ func (e *Cache) Changes(key object.Key) uint64 { return e.changesOf(key).Load() 
 func (e *Cache) countChange(key object.Key) uint64 { return e.changesOf(key).Add(1) + 1 }
 
 func (e *Cache) changesOf(key object.Key) *atomic.Uint64 {
-	h := key.Hash()
-	return &e.changes[(int(h[0])<<8|int(h[1]))%len(e.changes)]
+	return &e.changes[slotOf(key.Hash(), len(e.changes))]
 }
+
+// slotOf returns a key's index in a table of the given length.
+func slotOf(h object.Hash, length int) int { return (int(h[0])<<8 | int(h[1])) % length }
 
 // maxNegative limits the errors in the negative cache. Each needs about 300 bytes.
 const maxNegative = 10_000

@@ -21,7 +21,7 @@ func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
 		return nil, nil
 	}
 	now := e.Now()
-	ttl := e.validity.FreshFor(req, &hot.Info, now, isWhole)
+	ttl := e.validity.FreshFor(req, &hot.Info, now, func() bool { return isWhole })
 	if ttl <= 0 {
 		return nil, nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 	"rookery/store"
 )
@@ -28,7 +29,7 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	accept := func(o *store.Hit) bool {
 		var err error
 		from, to, err = req.Range.Resolve(o.Info.Size)
-		ttl = e.validity.FreshFor(req, &o.Info, e.Now(), false)
+		ttl = e.validity.FreshFor(req, &o.Info, e.Now(), func() bool { return e.WasWhollyStored(req.Key, &o.Info) })
 		return err == nil && from < to && ttl > 0 && e.validity.IsUnpurged(req.Key, o)
 	}
 	var o *store.Hit
@@ -137,6 +138,28 @@ func (e *Cache) HasBytes(key object.Key, info *object.Info, from, to int64) bool
 // larger than one extent (object.ExtentBytes), because other nodes may own the further extents.
 func (e *Cache) IsWhollyStored(key object.Key, info *object.Info) bool {
 	return info.Size <= object.ExtentBytes && e.HasBytes(key, info, 0, info.Size)
+}
+
+// whole records that all bytes of a version were stored at some time.
+type whole struct {
+	key     object.Hash
+	version object.Version
+	at      time.Time
+}
+
+// WasWhollyStored is like IsWhollyStored, but relies on a positive result for timing.JustConfirmed. Otherwise each hit
+// of a short range would look up all chunks of its object.
+func (e *Cache) WasWhollyStored(key object.Key, info *object.Info) bool {
+	hash, now := key.Hash(), e.Now()
+	slot := &e.wholes[slotOf(hash, len(e.wholes))]
+	if w := slot.Load(); w != nil && w.key == hash && w.version == info.Version && now.Sub(w.at) < timing.JustConfirmed {
+		return true
+	}
+	if !e.IsWhollyStored(key, info) {
+		return false
+	}
+	slot.Store(&whole{hash, info.Version, now})
+	return true
 }
 
 // HasSomeChunk reports whether a whole chunk of the object's first extent is stored.

@@ -242,6 +242,4 @@ const (
 	// Expired is the highest TTL that a stale result may have. It is a whole second below zero, because headers carry
 	// whole seconds, and a TTL of 0 would look fresh.
 	Expired = -time.Second
-	// AnyAge is a value for max-age or max-stale in a request that is so high that every cached object meets it.
-	AnyAge = 50 * 365 * 24 * time.Hour
 )

@@ -47,11 +47,13 @@ type Stored struct {
 	// IsSuspect says that the info must be revalidated with S3 before any use. The info is suspect if this node may
 	// have missed a purge that covers it, or if a list has contradicted it.
 	IsSuspect bool
+
+	rules *object.Freshness
 }
 
 // CheckInfo computes the age of a stored info, and whether it is suspect. unleased says that the node holds no lease.
 func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
-	s := Stored{Found: f, Age: v.Now().Sub(f.Info.Validated)}
+	s := Stored{Found: f, Age: v.Now().Sub(f.Info.Validated), rules: v.Freshness(key)}
 	if v.Store.Doubted(f.Info.Validated) {
 		s.Age = max(s.Age, f.Life.Fresh+f.Life.StaleWhileRevalidate)
 	}
@@ -81,7 +83,7 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 // IsFreshButRefused reports whether only a client's cache directives make the node revalidate the info. Such a client
 // needs a request that is sent after its arrival, while a ConfirmingHead shares any running request.
 func (s *Stored) IsFreshButRefused(req *object.ReadRequest) bool {
-	return s.Age < s.Life.Fresh && req.Wish.Strict() && !isConfirmingHead(req)
+	return s.Age < s.Life.Fresh && req.Wish.Strict() && !req.Wish.Confirms && !isConfirmingHead(req)
 }
 
 // UsedAs returns the lookup's result for an info that is served without a revalidation. The outcome is object.Stale
@@ -95,15 +97,12 @@ func (s *Stored) UsedAs(use object.Use) Found {
 }
 
 // WithoutS3 decides what to serve after a revalidation has failed with err. If stale-if-error allows it, WithoutS3
-// returns the cached info, marked as stale. Otherwise it returns an error. A client that sent no-cache always gets an
-// error.
+// returns the cached info, marked as stale. Otherwise it returns an error.
 func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
-	sentNoCache := req.Wish != nil && req.Wish.NoCache
-	isRefused := req.Suspect == s.Info.Version || sentNoCache
 	switch {
 	case IsServerError(err) && s.IsSuspect:
 		return Found{}, notRevalidated(err)
-	case !IsServerError(err) || ctx.Err() != nil || isRefused || s.Age >= s.Life.Fresh+s.Life.StaleIfError:
+	case !IsServerError(err) || ctx.Err() != nil || !s.isUsableInOutage(req):
 		return Found{}, err
 	}
 	f := s.Found
@@ -112,6 +111,17 @@ func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err err
 		f.Status = origin.Status
 	}
 	return f, nil
+}
+
+// isUsableInOutage reports whether a request may get the info although S3 has failed to revalidate it.
+func (s *Stored) isUsableInOutage(req *object.ReadRequest) bool {
+	switch {
+	case req.Suspect == s.Info.Version, s.Age >= s.Life.Fresh+s.Life.StaleIfError:
+		return false
+	case req.Wish.IsConfirming():
+		return s.Age < s.rules.ChosenStaleIfError()
+	}
+	return req.Wish == nil || !req.Wish.NoCache
 }
 
 // notRevalidated returns the error for an object that may have been purged and that S3 could not revalidate. It turns

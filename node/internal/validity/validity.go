@@ -78,8 +78,8 @@ func (v *Rules) IsFresh(key object.Key, info *object.Info) bool {
 }
 
 // FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if this request needs
-// a revalidation anyway. FreshFor does not check purges. isWhole says that the caller has all bytes of the object.
-func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
+// a revalidation anyway. FreshFor does not check purges. isWhole is as for ConfirmsOpen.
+func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole func() bool) time.Duration {
 	isTooLarge := req.MaxSize > 0 && info.Size > req.MaxSize
 	if isTooLarge || !req.Accepts(info) || req.Purpose == object.ToRecheck {
 		return 0
@@ -92,24 +92,31 @@ func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Ti
 	if req.Wish.Strict() && life.For(life.Fresh-ttl, req.Wish) != object.UseFresh {
 		return 0
 	}
-	if req.HeadOnly && v.ConfirmsHead(req, info, life, life.Fresh-ttl, func() bool { return isWhole }) {
+	if req.Purpose == object.ToOpen && v.ConfirmsOpen(req, info, life, life.Fresh-ttl, isWhole) {
 		return 0
 	}
 	return max(ttl, 0)
 }
 
-// ConfirmsHead reports whether the node must revalidate an info of the given age with S3 before it answers a client's
-// HEAD. Tools open a file with a HEAD or a list, and then read ranges without naming the version. Any range that has to
-// be fetched from S3 may belong to a newer version than the HEAD described. The setting object.ConfirmPartial therefore
-// requires a revalidation if some bytes are not cached, or if the info expires soon. The callback isWhole reports
-// whether all bytes are cached, and is called only when needed.
-func (v *Rules) ConfirmsHead(
+// ConfirmsOpen reports whether the node must revalidate an info of the given age with S3 before it answers a read with
+// the purpose object.ToOpen. Tools open a file with a HEAD or a first range, and then read ranges without naming the
+// version. Any range that has to be fetched from S3 may belong to a newer version than the first response. The setting
+// object.ConfirmPartial therefore requires a revalidation if some bytes are not cached, or if the info expires soon.
+// It applies to ranges whatever the bucket sets for HEADs. The callback isWhole reports whether all bytes are cached,
+// and is called only when needed.
+func (v *Rules) ConfirmsOpen(
 	req *object.ReadRequest, info *object.Info, life object.Lifetime, age time.Duration, isWhole func() bool,
 ) bool {
 	if req.Purpose != object.ToOpen || isImmutable(req.Key, life) || age < timing.JustConfirmed || req.OnlyStored() {
 		return false
 	}
-	switch v.Freshness(req.Key).OnHeadOf(info) {
+	when := object.ConfirmPartial
+	if req.Range.Kind == object.Whole {
+		when = v.Freshness(req.Key).OnHeadOf(info)
+	} else if coversAll(req.Range, info.Size) {
+		return false
+	}
+	switch when {
 	case object.ConfirmAlways:
 		return true
 	case object.ConfirmPartial:
@@ -145,12 +152,8 @@ func isConfirmingHead(req *object.ReadRequest) bool {
 
 // isImmutable reports whether a key always has the same bytes.
 func isImmutable(key object.Key, life object.Lifetime) bool {
-	return life.Immutable || IsVersionID(key.Version)
+	return life.Immutable || object.IsVersionID(key.Version)
 }
-
-// IsVersionID reports whether an S3 version ID always names the same version. The ID "null" does not, because each
-// write to a bucket without versioning replaces the version with that ID.
-func IsVersionID(id string) bool { return id != "" && id != "null" }
 
 // MayMixVersions reports whether a request reads a part of an object without naming the version. Its client would not
 // notice if the next part came from another version.
@@ -158,8 +161,13 @@ func MayMixVersions(req *object.ReadRequest, size int64) bool {
 	if req.HeadOnly || req.Purpose == object.ToReadPinned {
 		return false
 	}
-	from, to, err := req.Range.Resolve(size)
-	return err != nil || to-from != size
+	return !coversAll(req.Range, size)
+}
+
+// coversAll reports whether a range has all bytes of an object of the given size.
+func coversAll(r object.Range, size int64) bool {
+	from, to, err := r.Resolve(size)
+	return err == nil && to-from == size
 }
 
 // changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3

@@ -130,7 +130,9 @@ func TestHowLongAnInfoIsFreshForARequest(t *testing.T) {
 		"min-fresh accepts an info that lasts long enough": {given{aged, minFresh(left)}, left},
 		"a HEAD that S3 must confirm is refused":           {given{aged, clientsHead, onHead(object.ConfirmPartial), bytesMissing}, 0},
 		"a HEAD that needs no confirmation is accepted":    {given{aged, clientsHead, onHead(object.ConfirmPartial)}, left},
-	}.check(t, func(f *fixture) time.Duration { return f.FreshFor(f.req, f.info, f.Now(), f.isWhole) })
+	}.check(t, func(f *fixture) time.Duration {
+		return f.FreshFor(f.req, f.info, f.Now(), func() bool { return f.isWhole })
+	})
 }
 
 func TestWhichHeadsS3MustConfirm(t *testing.T) {
@@ -152,7 +154,7 @@ func TestWhichHeadsS3MustConfirm(t *testing.T) {
 		"only-if-cached is exempt":                         {given{always, aged, onlyIfCached}, false},
 		"a lookup that is not a client's HEAD is exempt":   {given{always, aged, func(f *fixture) { f.req.Purpose = object.ToRead }}, false},
 	}.check(t, func(f *fixture) bool {
-		return f.ConfirmsHead(f.req, f.info, f.life(), f.Now().Sub(f.info.Validated), func() bool { return f.isWhole })
+		return f.ConfirmsOpen(f.req, f.info, f.life(), f.Now().Sub(f.info.Validated), func() bool { return f.isWhole })
 	}, clientsHead)
 }
 
@@ -164,7 +166,7 @@ func TestBytesAreLookedUpOnlyIfTheyDecideAboutAHead(t *testing.T) {
 		"partial needs one lookup":                         {given{onHead(object.ConfirmPartial), after(time.Minute)}, 1},
 		"partial needs none for an info that expires soon": {given{onHead(object.ConfirmPartial), expiring}, 0},
 	}.check(t, func(f *fixture) (lookups int) {
-		f.ConfirmsHead(f.req, f.info, f.life(), f.Now().Sub(f.info.Validated), func() bool { lookups++; return true })
+		f.ConfirmsOpen(f.req, f.info, f.life(), f.Now().Sub(f.info.Validated), func() bool { lookups++; return true })
 		return lookups
 	}, clientsHead)
 }

@@ -68,7 +68,7 @@ func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
 	use := s.Use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
-		!v.validity.ConfirmsHead(req, s.Info, s.Life, s.Age, func() bool { return true }) {
+		!v.validity.ConfirmsOpen(req, s.Info, s.Life, s.Age, func() bool { return true }) {
 		return v.serveCounted(ctx, req, s.UsedAs(use))
 	}
 	source, err := v.readSource(ctx, v.validity.BucketOfRead(ctx, req.Key), confirmationRequest(req, s.Info))

@@ -91,11 +91,12 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if err != nil || !res.Info.Unchanged {
 			return res, err
 		}
-		marker := res.Info.Version
+		marker, modified := res.Info.Version, res.Info.LastModified
 		if res, err = v.readUnchanged(ctx, b, req, res, suspect); err != nil {
 			return nil, err
 		}
-		if marker == markerVersion(&res.Info) {
+		hasOtherHeaders := req.Wish.IsConfirming() && !modified.Equal(res.Info.LastModified)
+		if marker == markerVersion(&res.Info) && !hasOtherHeaders {
 			return res, nil
 		}
 		// A marker records that a variant equals its source. This marker is for another version of the source than the
@@ -148,12 +149,19 @@ func (v *Reader) readUnchanged(
 	if marker.Source == object.SourcePeer && marker.Outcome == object.Hit && marker.TTL > 0 {
 		v.Store.PutHotInfo(req.Key.Clone(), &marker.Info)
 	}
-	// Read marker.Made now, because reading the source may overwrite the marker's memory.
-	source, isMade := *req, marker.Made
+	// Read the marker's fields now, because reading the source may overwrite the marker's memory.
+	source, isMade, outcome := *req, marker.Made, marker.Outcome
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
+	isConfirmed := req.Wish.IsConfirming() && req.Wish.NoCache && outcome != object.Stale
+	if isConfirmed { // S3 has confirmed the source for the marker, and Open compares the two
+		source.Wish, source.Purpose = req.Wish.AfterConfirmation(), object.ToRead
+	}
 	res, err := v.read(ctx, b, &source)
 	if err != nil {
 		return nil, err
+	}
+	if isConfirmed && res.Outcome == object.Hit {
+		res.Outcome = object.Revalidated
 	}
 	res.Unchanged, res.Made = true, isMade
 	if isMade && res.Outcome != object.Bypass {

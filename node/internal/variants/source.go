@@ -11,7 +11,6 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/internal/buckets"
-	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
 
@@ -100,7 +99,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
-	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
+	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge}
 	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
 	case err != nil:
@@ -179,7 +178,7 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 		// The client reads a range without naming a version, so it would not notice if its ranges came from different
 		// versions. It must therefore not get a stale info while the info is revalidated. Any max-age in the request
 		// rules that out, so set a very high one.
-		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
+		source.Wish = &object.CacheControl{MaxAge: object.AnyAge, MaxStale: object.NoLimit}
 	}
 	return source
 }

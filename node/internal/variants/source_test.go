@@ -7,7 +7,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/testkit"
-	"rookery/node/internal/timing"
 )
 
 var someBytes = object.Range{Kind: object.FromTo, First: 10, Last: 19}
@@ -88,7 +87,7 @@ func TestAFurtherReadOfTheSourceAcceptsAnyAgeAndKeepsNoStore(t *testing.T) {
 	}, func(t *testing.T, o *owner, c *object.CacheControl) {
 		o.opens(func() {}, object.Range{}, someBytes)
 		testkit.Must(t, o.read(wishing(variant(0), c)).err)
-		want := object.CacheControl{NoStore: c.NoStore, MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
+		want := object.CacheControl{NoStore: c.NoStore, MaxAge: object.NoLimit, MaxStale: object.AnyAge}
 		expect(t, "the directives", *o.sourceReads()[1].Wish, want)
 	})
 }
@@ -126,7 +125,7 @@ func TestTheConfirmationOfAVariantAsksForWhatItsReaderNeeds(t *testing.T) {
 		"a whole variant may be stale": {func(*object.ReadRequest, *object.Info) {}, nil},
 		"a range rules out stale-while-revalidate": {
 			func(req *object.ReadRequest, _ *object.Info) { req.Range = someBytes },
-			&object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit},
+			&object.CacheControl{MaxAge: object.AnyAge, MaxStale: object.NoLimit},
 		},
 		"a suspect version needs S3": {func(req *object.ReadRequest, stored *object.Info) { req.Suspect = stored.Version }, noCache},
 	}, func(t *testing.T, o *owner, r rule) {
