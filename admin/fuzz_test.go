@@ -47,7 +47,7 @@ func FuzzPurge(f *testing.F) {
 			return
 		}
 		var sent map[string]json.RawMessage
-		if err := json.Unmarshal([]byte(body), &sent); err != nil || len(orders) != 1 {
+		if err := json.Unmarshal([]byte(body), &sent); err != nil || len(orders) == 0 {
 			t.Fatalf("%v, ordered %+v", err, orders)
 		}
 		want := purge.Bucket
@@ -56,7 +56,11 @@ func FuzzPurge(f *testing.F) {
 				want = kind
 			}
 		}
-		for _, s := range orders[0].Scopes {
+		var scopes []purge.Scope // of both buckets, which show the same objects
+		for _, o := range orders {
+			scopes = append(scopes, o.Scopes...)
+		}
+		for _, s := range scopes {
 			if s.Kind != want || (s.Bucket != "public" && s.Bucket != "empty" && want != purge.All) {
 				t.Fatalf("ordered %+v", orders)
 			}

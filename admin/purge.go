@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,7 +33,11 @@ type Purge struct {
 	Complete bool        `json:"complete"`
 	Pending  []string    `json:"pending"` // the nodes that the purge waits for
 	Nodes    []PurgeNode `json:"nodes"`
-	// Warnings are about names that look like mistakes. Only the answer to a purge request has them.
+	// AlsoPurged and LeftOut name the other buckets that show the objects, by whether the sender's token covers them.
+	// Only the answer to a purge request has these fields and Warnings.
+	AlsoPurged []string `json:"also_purged,omitempty"`
+	LeftOut    []string `json:"left_out,omitempty"`
+	// Warnings are about buckets that were left out, and about names that look like mistakes.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -92,7 +97,8 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	}
 	logged := request.order
 	logged.ID = loggedID(tokenOf(r.Context()), logged.ID)
-	report, err := c.Purge(r.Context(), logged, request.wait)
+	others := h.Settings().otherEntries(r.Context(), &logged)
+	report, err := purgeAfter(r.Context(), c, others.orders, logged, request.wait)
 	if errors.Is(err, council.ErrConflict) && logged.ID != request.order.ID {
 		err = fmt.Errorf("%w: %q", council.ErrConflict, request.order.ID)
 	}
@@ -102,7 +108,25 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	}
 	h.recordPurge(r, &request.order)
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
-	h.writePurge(w, withID(report, request.order.ID), h.purgeWarnings(r.Context(), request.order.Scopes))
+	v := purgeView(withID(report, request.order.ID), h.Cluster().Members)
+	v.AlsoPurged, v.LeftOut = others.purged, others.leftOut
+	v.Warnings = append(others.warnings(), h.purgeWarnings(r.Context(), request.order.Scopes)...)
+	writePurge(w, &v)
+}
+
+// purgeAfter commits an order after some others, and returns its report. Nodes apply the log in order, so the others
+// are complete when it is, and a client needs to follow only its id.
+func purgeAfter(
+	ctx context.Context, c Council, others []purge.Order, o purge.Order, wait time.Duration,
+) (*council.Report, error) {
+	if len(others) == 0 {
+		return c.Purge(ctx, o, wait)
+	}
+	reports, err := c.PurgeMany(ctx, append(others, o), wait)
+	if err != nil {
+		return nil, err
+	}
+	return reports[len(others)], nil
 }
 
 // progress answers GET /admin/cache/purges/{id}.
@@ -126,16 +150,14 @@ func (h *handler) progress(w http.ResponseWriter, r *http.Request) {
 	if slices.ContainsFunc(report.Order.Scopes, func(s purge.Scope) bool { return s.Name != "" && !sees(s.Bucket) }) {
 		report.Order.Scopes = nil
 	}
-	h.writePurge(w, report, nil)
+	writePurge(w, new(purgeView(report, h.Cluster().Members)))
 }
 
-func (h *handler) writePurge(w http.ResponseWriter, r *council.Report, warnings []string) {
+func writePurge(w http.ResponseWriter, v *Purge) {
 	status := http.StatusAccepted
-	if r.Complete {
+	if v.Complete {
 		status = http.StatusOK
 	}
-	v := purgeView(r, h.Cluster().Members)
-	v.Warnings = warnings
 	writeJSON(w, status, v)
 }
 

@@ -162,6 +162,8 @@ interface Purge {
   number: number;
   complete: boolean;
   soft?: boolean;
+  also_purged?: string[];
+  left_out?: string[];
   warnings?: string[];
   nodes: { name: string; applied: boolean; excused?: boolean; ms: number }[];
 }

@@ -168,7 +168,7 @@ func (c *purgeCmd) follow(
 		err := node.get(ctx, "/admin/cache/purges/"+url.PathEscape(last.ID), next, http.StatusAccepted)
 		switch {
 		case err == nil && next.ID == id:
-			next.Warnings = last.Warnings
+			next.Warnings, next.AlsoPurged, next.LeftOut = last.Warnings, last.AlsoPurged, last.LeftOut
 			last, failed = next, 0
 		case failed == maxFailedPolls:
 			return nil, cmp.Or(err, fmt.Errorf("%s answers for purge %q", node.base, next.ID))
@@ -193,6 +193,9 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 		o.begun = true
 		warn(o.stderr, p.Warnings...)
 		terminal.Fprintf(&text, "purge %s\n", p.ID)
+		for _, bucket := range p.AlsoPurged {
+			terminal.Fprintf(&text, "also in the bucket %s, which shows the same objects\n", bucket)
+		}
 	}
 	if p.Number == 0 && !p.Complete && !o.queued {
 		o.queued = true
@@ -216,8 +219,11 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 
 func (o *purgeProgress) end(p *admin.Purge) error {
 	text := "complete\n"
-	if !p.Complete {
+	switch {
+	case !p.Complete:
 		text = "pending: " + terminal.Escape(waitingFor(p)) + "\n"
+	case len(p.LeftOut) > 0:
+		text = "complete, except in " + terminal.Escape(strings.Join(p.LeftOut, ", ")) + "\n"
 	}
 	_, err := io.WriteString(o.w, text)
 	return err

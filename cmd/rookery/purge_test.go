@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/internal/purge/council"
 )
@@ -45,8 +46,9 @@ func (f *fakeCouncil) Purge(_ context.Context, o purge.Order, wait time.Duration
 	return f.nextReport(o.ID), nil
 }
 
-func (f *fakeCouncil) PurgeMany(context.Context, []purge.Order, time.Duration) ([]*council.Report, error) {
-	return nil, errors.New("the commands do not use PurgeMany")
+func (f *fakeCouncil) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error) {
+	last, err := f.Purge(ctx, orders[len(orders)-1], wait)
+	return slices.Repeat([]*council.Report{last}, len(orders)), err
 }
 
 func (f *fakeCouncil) Progress(_ context.Context, id string) (*council.Report, error) {
@@ -110,6 +112,22 @@ func governed(t *testing.T, f *fakeCouncil) (env map[string]string) {
 			}
 		}
 	})
+}
+
+func TestPurgeNamesTheOtherEntries(t *testing.T) {
+	views := object.Views{{Name: "app", Bucket: "acme"}, {Name: "public", Bucket: "acme"}, {Name: "theirs", Bucket: "acme"}}
+	settings := admin.NewSettings("admin", []string{"app", "public", "theirs"}, views).
+		WithTokens([]admin.NamedToken{{Name: "ci", Token: "ci", Actions: []string{"purge"}, Buckets: []string{"app", "public"}}})
+	env := node(t, func(o *admin.Options) {
+		o.Council = &fakeCouncil{reports: []council.Report{progress(7, false), progress(7, true)}}
+		o.Settings = func() *admin.Settings { return settings }
+	})
+	env["ROOKERY_TOKEN"] = "ci"
+	r := rookery(t, env, "purge", "--bucket", "app", "--key", "a", "--id", "x")
+	const want = "purge x\nalso in the bucket public, which shows the same objects\ncomplete, except in theirs\n"
+	if r.code != exitDone || r.stdout != want || !strings.Contains(r.stderr, `the bucket "theirs" shows these objects too`) {
+		t.Errorf("got %+v, want %q and a warning", r, want)
+	}
 }
 
 func TestPurgePrintsEachNode(t *testing.T) {

@@ -119,6 +119,15 @@ func (all Places) IsAmbiguous(bucket string) bool {
 	})
 }
 
+// SharesStore reports whether another configured bucket certainly reads from a bucket's store. Without places there
+// is only one store.
+func (all Places) SharesStore(bucket, other string) bool {
+	own := all.named(bucket)
+	return len(own) == 0 || slices.ContainsFunc(all.named(other), func(p Place) bool {
+		return p.Store == own[0].Store || p.Origin == own[0].Origin
+	})
+}
+
 // named returns the places of the bucket that clients know by a name.
 func (all Places) named(bucket string) (named Places) {
 	for _, p := range all {

@@ -31,6 +31,15 @@ func (v *View) ShownAs(key string) (name string, ok bool) {
 	return name, ok && name != ""
 }
 
+// ShownUnder returns the prefix of the names that clients see for the keys with a prefix at S3. It is empty if the
+// bucket shows only such keys. ok is false if it shows none.
+func (v *View) ShownUnder(keyPrefix string) (prefix string, ok bool) {
+	if strings.HasPrefix(v.Prefix, keyPrefix) {
+		return "", true
+	}
+	return v.ShownAs(keyPrefix)
+}
+
 // Every is the name of the configured bucket that shows every bucket of an endpoint, each under its own
 // name. Configured buckets with such a name come first.
 const Every = "*"
@@ -131,4 +140,18 @@ func (all Views) Twins(of Key) []Key {
 	}
 	key, _ := v.Key(of.Name)
 	return all.Shown(v.Bucket, key)
+}
+
+// Beside returns a view for each other configured bucket that shows a part of the same bucket at S3.
+func (all Views) Beside(own View) (others Views) {
+	for _, v := range all {
+		if v.Name == Every {
+			v, _ = all.Of(own.Bucket) // a configured bucket may have this name
+		}
+		isKnown := slices.ContainsFunc(others, func(other View) bool { return other.Name == v.Name })
+		if v.Name != "" && v.Name != own.Name && v.Bucket == own.Bucket && !isKnown {
+			others = append(others, v)
+		}
+	}
+	return others
 }

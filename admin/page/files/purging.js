@@ -109,12 +109,13 @@ export class Progress {
   /**
    * @param {number} number of the call of send or watch
    * @param {string} id
-   * @param {Purge} state the first answer; only that has warnings
+   * @param {Purge} state the first answer; only that has warnings, and names other buckets
    */
   async #follow(number, id, state) {
-    const { warnings } = state;
+    const { warnings, also_purged: others = [], left_out: leftOut = [] } = state;
+    const also = others.length > 0 ? ` The purge also covers these objects in ${others.join(", ")}.` : "";
     while (number === this.#latest) {
-      this.#display(summary(state), { ...state, warnings });
+      this.#display(summary(state, leftOut) + also, { ...state, warnings });
       if (state.complete) {
         return;
       }
@@ -127,8 +128,14 @@ export class Progress {
 /** @type {(id: string) => Promise<Purge>} */
 const progressOf = (id) => get(`admin/cache/purges/${encodeURIComponent(id)}`);
 
-/** @param {Purge} state */
-function summary(state) {
+/**
+ * @param {Purge} state
+ * @param {string[]} leftOut the buckets that show the objects, and that the token does not cover
+ */
+function summary(state, leftOut) {
+  if (state.complete && leftOut.length > 0) {
+    return `Complete, except in ${leftOut.join(", ")}, where nodes may still serve the old objects.`;
+  }
   if (state.complete) {
     return state.soft ? "Complete: all nodes treat these objects as stale." : "Complete: no node serves the old objects any more.";
   }
