@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	durations "rookery/internal/lib/duration"
 	"rookery/internal/object"
 )
 
@@ -115,7 +116,7 @@ func window(to **time.Duration) value {
 		if *to == nil {
 			return nil
 		}
-		return formatDuration(**to)
+		return durations.Format(**to)
 	}
 	return v
 }

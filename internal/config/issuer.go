@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	durations "rookery/internal/lib/duration"
 )
 
 // Issuer is an issuer of tokens.
@@ -229,7 +231,7 @@ func (i *Issuer) check(s *section) {
 	if i.JWKS != nil {
 		if i.JWKS.Keep < i.JWKS.Refresh {
 			s.fail("jwks_keep", "%s is less than jwks_refresh_interval_secs: there would be no keys in between",
-				formatDuration(i.JWKS.Keep))
+				durations.Format(i.JWKS.Keep))
 		}
 		if len(i.Algorithms) == 0 {
 			s.missing("algorithm")

@@ -78,8 +78,8 @@ func seconds(to *time.Duration, initial, lowest, highest time.Duration) value {
 func durationOf(
 	to *time.Duration, initial, lowest, highest time.Duration, parse func(scalar) (time.Duration, string),
 ) value {
-	return scalarOf(to, initial, "a duration such as 30s", parse, from(lowest, formatDuration)).
-		described("duration "+formatDuration(lowest)+"–"+formatDuration(highest),
+	return scalarOf(to, initial, "a duration such as 30s", parse, from(lowest, durations.Format)).
+		described("duration "+durations.Format(lowest)+"–"+durations.Format(highest),
 			schema{"type": "string", "pattern": durationPattern + "|" + referencePattern})
 }
 
@@ -90,7 +90,7 @@ func (v scalar) duration(lowest, highest time.Duration) (d time.Duration, proble
 		return 0, fmt.Sprintf("want a duration with its unit, such as 30s, 5m, 24h or 7d, got %q", v.source)
 	case d < lowest || d > highest:
 		return 0, fmt.Sprintf("%s is out of range: want %s to %s",
-			v.source, formatDuration(lowest), formatDuration(highest))
+			v.source, durations.Format(lowest), durations.Format(highest))
 	}
 	return d, ""
 }

@@ -3,7 +3,6 @@ package config
 import (
 	"math"
 	"testing"
-	"time"
 )
 
 func TestSizes(t *testing.T) {
@@ -39,18 +38,6 @@ func TestSizes(t *testing.T) {
 	} {
 		if got, err := parseSize(text); err == nil {
 			t.Errorf("%q is taken for %d", text, got)
-		}
-	}
-}
-
-func TestFormatDuration(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		0: "0s", time.Second: "1s", time.Minute: "1m", time.Hour: "1h", 24 * time.Hour: "24h", 90 * time.Second: "1m30s",
-		time.Hour + time.Second: "1h0m1s", 10 * time.Minute: "10m", 1500 * time.Millisecond: "1.5s", 20 * time.Hour: "20h",
-	} {
-		got := formatDuration(d)
-		if back, err := time.ParseDuration(got); got != want || back != d || err != nil {
-			t.Errorf("%v is shown as %s, want %s", d, got, want)
 		}
 	}
 }

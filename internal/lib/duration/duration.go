@@ -1,4 +1,4 @@
-// Package duration reads the durations that users write in the configuration, in flags and in requests.
+// Package duration reads and writes the durations that users give in the configuration, in flags and in requests.
 package duration
 
 import (
@@ -43,4 +43,16 @@ func Parse(text string) (time.Duration, error) {
 		return -sum, nil
 	}
 	return sum, nil
+}
+
+// Format writes a duration as Duration.String does, but 1h instead of 1h0m0s.
+func Format(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
 }
