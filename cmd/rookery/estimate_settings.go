@@ -26,7 +26,7 @@ type estimateSettings struct {
 	Zones  []int      `help:"Numbers of zones." default:"1,3"`
 	Spread []string   `help:"Settings of cluster.spread, for several zones." enum:"cluster,zone,auto" default:"cluster,zone,auto"`
 	Memory *byteSize  `help:"Each node's cache.memory." placeholder:"SIZE"`
-	TTL    *lifetime  `help:"How long all objects are fresh, such as 10m or 7d." placeholder:"DURATION"`
+	TTL    *lifetime  `help:"How long all objects are fresh, such as 10m or 7d. With 0s, S3 confirms each read, as it does for S3 clients without a chosen lifetime." placeholder:"DURATION"`
 
 	NodeGbit     float64 `help:"How many Gbit/s a node can send." default:"10" placeholder:"N"`
 	NodeRequests float64 `help:"How many requests a node can answer in a second." default:"20000" placeholder:"N"`

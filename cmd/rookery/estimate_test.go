@@ -241,3 +241,28 @@ func TestProgressBar(t *testing.T) {
 		}
 	}
 }
+
+func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
+	dir := t.TempDir()
+	log := logFile(t, dir, "log", s3Log(0, "a/b/c")+s3Log(2, "a/b/c"))
+	withCache := func(name, cache string) string {
+		return logFile(t, dir, name, "admin: {token: x}\nbuckets: [{name: shop, s3: {bucket: at-s3}, cache: {"+cache+"}}]")
+	}
+	for flags, want := range map[string]string{
+		"":         "a lifetime of 1h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 1h.",
+		"--ttl 2d": "a lifetime of 48h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 48h.",
+		"--ttl 0s": "a lifetime of 0s in at-s3, so S3 confirms each read.",
+
+		"--config " + withCache("short", "freshness: {default: 10m}"): "a lifetime of 10m in at-s3. ",
+		"--config " + withCache("tables", "profile: lakehouse"):       "0s in at-s3, unless a rule or the profile gives a name another. ",
+	} {
+		page := filepath.Join(t.TempDir(), "page.html")
+		r := rookery(t, nil, append(strings.Fields("estimate --html "+page+" "+flags), log)...)
+		inJSON := estimated(t, append(strings.Fields(flags), log)...).Lifetime
+		for _, text := range []string{r.stdout, string(testkit.ReadFile(t, page)), inJSON} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%q: got %s, want %q", flags, text, want)
+			}
+		}
+	}
+}

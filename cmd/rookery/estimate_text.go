@@ -22,7 +22,8 @@ type estimateTable struct {
 
 func estimateText(r *estimate.Report) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s\n\n%s%s\n", terminal.Escape(r.Recommendation.Text), inputText(&r.Input), demandText(r))
+	terminal.Fprintf(&out, "%s\n\n%s\n\n", r.Recommendation.Text, r.Lifetime)
+	fmt.Fprintf(&out, "%s%s\n", inputText(&r.Input), demandText(r))
 	recommended := &r.Scenarios[r.Recommendation.Scenario]
 	for _, t := range []estimateTable{wayTable(r), scenarioTable(r), monthTable(recommended), prefixTable(r)} {
 		fmt.Fprintf(&out, "\n%s\n\n", t.Title)

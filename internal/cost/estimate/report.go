@@ -22,6 +22,7 @@ type Report struct {
 	Ways           []Way          `json:"ways_in"`
 	Prices         savings.Prices `json:"prices"`
 	Assumptions    []string       `json:"assumptions"` // the prices as sentences
+	Lifetime       string         `json:"lifetime"`    // the assumed lifetimes of objects, as sentences
 	Caveats        []string       `json:"notes"`       // what limits the estimate
 	Peak           Load           `json:"peak"`        // of the clients, in their busiest minute
 	Input          logs.Summary   `json:"input"`
@@ -143,6 +144,7 @@ func (s *simulation) complete(r *Report) {
 	}
 	slices.SortStableFunc(r.Prefixes[:len(s.listed)],
 		func(a, b Prefix) int { return cmp.Compare(b.S3Alone, a.S3Alone) })
+	r.Lifetime = lifetimeText(r.Prefixes, s.options)
 }
 
 func (s *simulation) scenario(from *result, r *Report, toMonth float64) Scenario {
