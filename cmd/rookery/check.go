@@ -30,6 +30,7 @@ func (c *checkCmd) Validate() error {
 // Help returns the last part of the --help text.
 func (checkCmd) Help() string {
 	return "Prints each error to stderr on a line of its own, as file:line:column: message.\n" +
+		"A note there names the buckets without a chosen lifetime, in which S3 confirms each read of an S3 client.\n" +
 		"With --connect it names the key to change if a bucket cannot be read. " +
 		"It also reads one byte of a listed object, " +
 		"and warns if it finds none, cannot read it or would not cache it. " +
@@ -55,6 +56,9 @@ func (c *checkCmd) Run(ctx context.Context, p *process) error {
 	}
 	if err := checkFFmpeg(ctx, cfg, p.stderr); err != nil {
 		return err
+	}
+	if names := confirmedBuckets(cfg); names != "" { // after the results, which would push it off the screen
+		defer terminal.Fprintf(p.stderr, "note: S3 confirms each read of an S3 client in %s; %s\n", names, lifetimeHint)
 	}
 	if c.Connect {
 		return c.checkConnections(ctx, cfg, p)

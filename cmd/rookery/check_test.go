@@ -15,6 +15,7 @@ import (
 
 const connected = `
 node: {name: rook-0, data_dir: %[1]q}
+cache: {freshness: {default: 1h}}
 buckets:
   - name: a
     s3:

@@ -197,9 +197,12 @@ func writeConfig(t *testing.T, text string) string {
 	return path
 }
 
+// chosenHour spares a file the note on confirmed reads.
+const chosenHour = "cache: {freshness: {default: 1h}}\n"
+
 func TestCheck(t *testing.T) {
 	env := map[string]string{"ADMIN_TOKEN": "t0ken-of-admin", "SK": "very-s3cret"}
-	r := rookery(t, env, "check", "--config", writeConfig(t, goodConfig))
+	r := rookery(t, env, "check", "--config", writeConfig(t, goodConfig+chosenHour))
 	if r.code != exitDone || r.stderr != "" || !strings.Contains(r.stdout, "acme") {
 		t.Fatalf("%+v", r)
 	}
@@ -222,7 +225,7 @@ func TestCheckReportsEveryError(t *testing.T) {
 
 // check warns about a key without an effect, and succeeds.
 func TestCheckWarns(t *testing.T) {
-	path := writeConfig(t, goodConfig+"server: {threads: 4}\n")
+	path := writeConfig(t, goodConfig+"server: {threads: 4}\n"+chosenHour)
 	r := rookery(t, map[string]string{"ADMIN_TOKEN": "t", "SK": "s"}, "check", "--config", path)
 	if r.code != exitDone || !strings.Contains(r.stdout, "acme") || strings.Count(r.stderr, "\n") != 1 ||
 		!strings.HasPrefix(r.stderr, path+":7:10: warning: ") {

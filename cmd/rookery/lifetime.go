@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"rookery/internal/config"
 	"rookery/internal/lib/duration"
+	"rookery/internal/object"
 )
 
 // sharedProfiles are the cache profiles for buckets that programs change straight at S3.
@@ -60,4 +63,28 @@ var profileTexts = map[string]string{
 	"immutable": "Objects are cached for a year. Nothing may overwrite or delete them straight at S3.",
 	"lakehouse": "The data and history files of tables are cached for a day. S3 confirms all other reads.",
 	"strict":    "S3 confirms each read of every client. The cache saves the bytes, but not the request.",
+}
+
+// lifetimeHint tells the operator of a configuration file how to end the confirmations.
+const lifetimeHint = "to save these requests, choose a lifetime in a bucket's section cache, " +
+	"such as freshness: {default: 1h}, or a profile: see docs/guide/freshness.md"
+
+// mostNamedBuckets keeps the list of confirmedBuckets to one line.
+const mostNamedBuckets = 10
+
+// confirmedBuckets names the buckets in which S3 confirms the reads of S3 clients only because no lifetime is chosen.
+// It returns "" if there are none. Names that have a rule of their own do not count.
+func confirmedBuckets(cfg *config.Config) string {
+	var names []string
+	for i := range cfg.Buckets {
+		b := &cfg.Buckets[i]
+		f := b.Rules.For("", &b.Freshness) // only a rule for all names matches the empty one
+		if life := f.Lifetime(&object.Info{}); !f.HasChosenLifetime() && life.Keep && life.Fresh > 0 {
+			names = append(names, b.Name)
+		}
+	}
+	if more := len(names) - mostNamedBuckets; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:mostNamedBuckets], ", "), more)
+	}
+	return strings.Join(names, ", ")
 }

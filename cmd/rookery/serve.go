@@ -118,6 +118,9 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 		log.Info("the configuration is one of Yatagarasu: rookery migrate prints it as Rookery's own", "file", c.Config)
 	}
 	run.LogWarnings(log, warnings)
+	if names := confirmedBuckets(cfg); names != "" {
+		log.Info("S3 confirms each read of an S3 client", "buckets", names, "hint", lifetimeHint)
+	}
 	limitMemory(cfg.Cache.MemoryBytes, p.getenv)
 	ctx, drain := context.WithCancel(ctx)
 	defer drain()

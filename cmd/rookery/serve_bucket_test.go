@@ -71,6 +71,12 @@ func answered(t *testing.T, method, url, host string) string {
 		t.Fatal(err)
 	}
 	req.Host, req.Close = host, true
+	return outcomeOf(t, req)
+}
+
+// outcomeOf sends a request, and returns the response's status and X-Cache.
+func outcomeOf(t *testing.T, req *http.Request) string {
+	t.Helper()
 	res, err := new(http.Transport).RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
