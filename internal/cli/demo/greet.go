@@ -19,6 +19,7 @@ func greet(o Options, token, advice string) {
 			nodeName(i), o.Port+i, o.Port+adminOffset+i)
 	}
 	fmt.Fprintf(o.Out, "  origin   http://127.0.0.1:%d\n\n", o.Port+originOffset)
+	fmt.Fprintln(o.Out, "The demo chooses a lifetime of an hour. Without one, S3 confirms each read of an S3 client.")
 	fmt.Fprintf(o.Out, "A shop with a photo, a film and events is at http://127.0.0.1:%d/shop/%s\n",
 		o.Port, s3demo.ShopPage)
 	fmt.Fprintf(o.Out,
