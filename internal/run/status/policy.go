@@ -82,6 +82,13 @@ func (p *policy) confirmed(info *object.Info) (all []admin.CacheReason) {
 	case p.freshness.OnHead == object.ConfirmAlways && !life.Immutable:
 		all = append(all, p.bySetting(admin.EffectConfirmed, "S3 confirms HEAD requests", "on_head", "is `always`"))
 	}
+	if !p.freshness.HasChosenLifetime() && p.freshness.Lifetime(info).Fresh > 0 {
+		all = append(all, admin.CacheReason{
+			Effect: admin.EffectConfirmed, Setting: "default", Rule: p.rule,
+			Text: "S3 confirms each read of an S3 client, because no lifetime is chosen for the object" + p.inRule() +
+				". To save these requests, set the bucket's `cache.freshness.default`, or a `cache.profile`.",
+		})
+	}
 	if p.bucket.Auth.S3.Enabled {
 		all = append(all, admin.CacheReason{
 			Effect: admin.EffectConfirmed, Setting: "auth.s3",
@@ -122,9 +129,12 @@ func (p *policy) refusal(e *object.OriginError) admin.CacheReason {
 	status := strings.TrimSpace(fmt.Sprint(e.Status, " ", e.Code))
 	switch e.Status {
 	case http.StatusNotFound:
-		return admin.CacheReason{Effect: admin.EffectMissing, Setting: "negative_404", Rule: p.rule, Text: fmt.Sprintf(
-			"S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
-			status, p.freshness.NotFound, p.inRule())}
+		text := fmt.Sprintf("S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
+			status, p.freshness.NotFound, p.inRule())
+		if !p.freshness.HasChosenLifetime() {
+			text += " S3 confirms it for each read of an S3 client, because no lifetime is chosen."
+		}
+		return admin.CacheReason{Effect: admin.EffectMissing, Setting: "negative_404", Rule: p.rule, Text: text}
 	case http.StatusForbidden:
 		return admin.CacheReason{Effect: admin.EffectForbidden, Text: fmt.Sprintf(
 			"S3 refuses the node's request (%s). The node's credentials may not read the object, "+

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/testkit"
@@ -46,7 +47,7 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 		{"profile: lakehouse", nil, []string{"confirmed cache.profile *.lock"}},
 		{"profile: immutable", []string{"Cache-Control: no-cache"}, nil},
 	} {
-		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: o}, cache: {" + c.cache + "}}]"
+		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, cache: {" + c.cache + "}}]"
 		cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		testkit.Must(t, err)
 		info := &object.Info{Size: size, Validated: time.Now()}
@@ -64,6 +65,21 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("{%s} with %q: got %q, want %q", c.cache, c.headers, got, c.want)
+		}
+	}
+}
+
+func TestPolicySaysWhereS3ConfirmsTheReadsOfS3Clients(t *testing.T) {
+	const text = `node: {name: n}
+buckets: [{name: b, s3: {bucket: o}, cache: {rules: [{match: "img/*", freshness: {default: 1h}}]}}]`
+	cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
+	testkit.Must(t, err)
+	saysSo := func(r admin.CacheReason) bool { return strings.Contains(r.Text, "each read of an S3 client") }
+	for name, want := range map[string]bool{"state": true, "img/a": false} {
+		p := newPolicy(cfg, &cfg.Buckets[0], name, 1000)
+		ofObject, of404 := p.confirmed(&object.Info{Validated: time.Now()}), p.refusal(&object.OriginError{Status: 404})
+		if slices.ContainsFunc(ofObject, saysSo) != want || saysSo(of404) != want {
+			t.Errorf("%s: got %+v and %+v, want confirmed reads named: %t", name, ofObject, of404, want)
 		}
 	}
 }
