@@ -75,6 +75,8 @@ func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (foun
 		switch {
 		case need.afterArrival:
 			need.motive.Cause = object.CauseNoLease
+		case req.Wish.IsConfirming():
+			need.motive.Cause = object.CauseConfirmed
 		case req.Wish.Strict():
 			need.motive.Cause = object.CauseRequested
 		default:
@@ -162,7 +164,7 @@ func (fd *finder) useInfo(
 		waiting, cancel = context.WithTimeout(ctx, timing.PrecautionWait)
 		defer cancel()
 	}
-	cause := fd.validity.CauseOfRevalidation(req, &s, !need.afterArrival)
+	cause := fd.validity.CauseOfRevalidation(req, &s, !need.afterArrival, isWhole)
 	shared, err := fd.revalidate(waiting, req, info, infoNeed{
 		arrived: need.arrived, afterArrival: s.IsSuspect || s.Requested, complete: need.complete,
 		motive:          fd.validity.Motive(req.Key, cause, info),

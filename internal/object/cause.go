@@ -35,6 +35,7 @@ const (
 	CauseAbandoned
 	CauseCheck
 	CausePrefetch
+	CauseConfirmed
 	// CauseCount is the number of causes.
 	CauseCount
 )

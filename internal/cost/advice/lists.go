@@ -35,7 +35,8 @@ func cachedLists(s *Settings, c savings.Caused) (remedy, bool) {
 func (s *Settings) riskOfLists(age string) string {
 	risk := "Unless a purge or an event of S3 reports a change, lists may be " + age + " old. " +
 		"Do not set it if a tool commits or deletes by what it lists."
-	if s.IsImmutable || s.IsExclusive || s.IsStrict {
+	hasLifetime := s.hasRule((*object.Freshness).HasChosenLifetime)
+	if !hasLifetime || s.IsImmutable || s.IsExclusive || s.IsStrict {
 		return risk
 	}
 	return risk + " Readers of ranges, such as GDAL, learn of an overwrite from a list, " +

@@ -10,6 +10,8 @@ import (
 	"rookery/internal/object"
 )
 
+var chosenHour = object.Freshness{Default: time.Hour, HasDefault: true}
+
 // listsEvery returns the advice and the notes for a job that repeats its lists at an interval.
 func listsEvery(interval time.Duration, s Settings) string {
 	in, inAnHour := input(nil, 500, s), max(0, 1-interval.Hours())
@@ -38,7 +40,7 @@ func TestAdviceNamesALifetimeThatSavesTheLists(t *testing.T) {
 		{time.Hour, 0, "up to 24h", ""},
 		{6 * time.Hour, time.Hour, "up to 24h", ""},
 	} {
-		got := listsEvery(c.interval, Settings{Lists: c.lists})
+		got := listsEvery(c.interval, Settings{Lists: c.lists, Freshness: chosenHour})
 		if !strings.Contains(got, c.want) || !strings.Contains(got, c.saves) || !strings.Contains(got, "mix two versions") {
 			t.Errorf("got %q, want %+v with the risk", got, c)
 		}
@@ -50,13 +52,17 @@ func TestAdviceNamesALifetimeThatSavesTheLists(t *testing.T) {
 	}
 }
 
-func TestOnlySomeProfilesExcludeMixedVersions(t *testing.T) {
+func TestAdviceWarnsOfMixedVersionsOnlyWhereTheyCanMix(t *testing.T) {
+	preset := object.Freshness{IsPreset: true}
 	for name, c := range map[string]struct {
 		settings Settings
 		mayMix   bool
 	}{
-		"none": {Settings{}, true}, "lakehouse": {Settings{HasProfile: true}, true},
-		"immutable": {Settings{IsImmutable: true}, false}, "strict": {Settings{IsStrict: true}, false},
+		"no lifetime": {Settings{}, false},
+		"an hour":     {Settings{Freshness: chosenHour}, true},
+		"lakehouse":   {Settings{HasProfile: true, Freshness: preset}, true},
+		"immutable":   {Settings{IsImmutable: true, Freshness: preset}, false},
+		"strict":      {Settings{IsStrict: true, Freshness: preset}, false},
 	} {
 		got := listsEvery(time.Minute, c.settings)
 		if !strings.Contains(got, "cache.lists") || strings.Contains(got, "mix") != c.mayMix {

@@ -28,6 +28,7 @@ var subjects = map[object.Cause]string{
 	object.CauseMaxAge:       "Revalidations of unchanged objects with a max-age or Expires of their own",
 	object.CauseNoCache:      "Confirmations of unchanged objects with Cache-Control: no-cache or max-age=0",
 	object.CauseNoLifetime:   "Confirmations of unchanged objects that have no lifetime",
+	object.CauseConfirmed:    "Confirmations of objects without a chosen lifetime",
 	object.CauseHead:         "Confirmations of clients' HEADs",
 	object.CauseRequested:    "Requests that clients' Cache-Control has caused",
 	object.CausePermission:   "Checks of clients' own signatures",
@@ -58,6 +59,9 @@ func remedyFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts) (
 		}
 	default:
 		r, ok = otherRemedy(cause, s)
+	}
+	if s.confirmsReads() {
+		r = besideConfirmedReads(r, cause)
 	}
 	if r.subject = subjects[cause]; r.saving == nil {
 		r.saving = avoidableCost
@@ -158,10 +162,12 @@ func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 				"Do not set it if a tool looks for a table's next commit by its name, as Delta Lake does.",
 		}, f.NotFound < savings.AdvisedShared
 	case object.CauseMaxAge, object.CauseNoCache:
-		return remedy{
-			setting: "cache.freshness.override.fresh", givesUp: dayLate,
-			action: "Give them a max-age of a day, or set buckets[].cache.freshness.override.fresh: 24h",
-		}, f.Override.Fresh == nil
+		const override = "buckets[].cache.freshness.override.fresh: 24h"
+		action := "Give them a max-age of a day, or set " + override
+		if s.confirmsReads() { // a header chooses no lifetime
+			action = "Set " + override
+		}
+		return remedy{setting: "cache.freshness.override.fresh", action: action, givesUp: dayLate}, f.Override.Fresh == nil
 	}
 	action := "Set buckets[].cache.freshness.default: 24h"
 	switch {
@@ -183,6 +189,8 @@ func (s *Settings) hasRule(matches func(*object.Freshness) bool) bool {
 // otherRemedy returns the remedies that are no lifetime.
 func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 	switch cause {
+	case object.CauseConfirmed:
+		return chosenLifetime, s.confirmsReads()
 	case object.CauseWritten:
 		return remedy{
 			setting: "cache.on_write",

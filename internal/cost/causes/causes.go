@@ -133,6 +133,8 @@ func (e *Explainer) explainError(r *object.Reply) (object.Cause, float64) {
 		return object.CauseChanged, 0
 	case !isMissing:
 		return object.CauseRefused, 0
+	case m != nil && m.Cause == object.CauseConfirmed:
+		return m.Cause, e.repeated(r, m.Rules.NotFound)
 	case m != nil && (m.Cause == object.CauseNoLease || m.Cause == object.CauseRequested):
 		return m.Cause, 0
 	}
@@ -185,7 +187,7 @@ func (e *Explainer) causeOfAbsence(key object.Key, presence forecast.Presence) o
 func (e *Explainer) explainConfirmation(m *object.Motive) (object.Cause, float64) {
 	age, own := e.o.Now().Sub(m.Cached.Validated), m.Rules.Lifetime(m.Cached).Fresh
 	switch m.Cause {
-	case object.CauseHead, object.CauseRequested:
+	case object.CauseHead, object.CauseRequested, object.CauseConfirmed:
 		return m.Cause, avoidable(age, own)
 	case object.CauseExpired:
 		advised := object.Freshness{Default: savings.AdvisedLifetime, IgnoreLifetimes: true}

@@ -28,6 +28,7 @@ var Causes = [object.CauseCount]CauseInfo{
 	object.CauseNoStore:       {"no_store", "not storable by its own header", ItemGet},
 	object.CauseExcluded:      {"excluded", "not storable by the configuration", ItemGet},
 	object.CauseDisk:          {"disk", "not stored, because the disk was slow or full", ItemGet},
+	object.CauseConfirmed:     {"confirmed", "confirmed because no lifetime is chosen", ItemGet},
 	object.CauseNoCache:       {"no_cache", "confirmed because of its own header", ItemGet},
 	object.CauseNoLifetime:    {"no_lifetime", "confirmed because of a profile or a lifetime of 0", ItemGet},
 	object.CauseHead:          {"head", "confirmed for a client's HEAD", ItemGet},

@@ -23,8 +23,11 @@ func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 }
 
 // CauseOfRevalidation returns why a reader must revalidate a stored info. Every expired info gives object.CauseExpired,
-// whether the info's lifetime came from a header or from a setting.
-func (v *Rules) CauseOfRevalidation(req *object.ReadRequest, s *Stored, isLeased bool) object.Cause {
+// whether the info's lifetime came from a header or from a setting. Only a request that a chosen lifetime would have
+// saved gives object.CauseConfirmed. isWhole is as for ConfirmsOpen.
+func (v *Rules) CauseOfRevalidation(
+	req *object.ReadRequest, s *Stored, isLeased bool, isWhole func() bool,
+) object.Cause {
 	switch {
 	case IsSuspect(s.Info), req.Suspect == s.Info.Version, v.CheckPurges(req.Key, s.Info) != purge.Alive:
 		return object.CauseChanged
@@ -34,10 +37,14 @@ func (v *Rules) CauseOfRevalidation(req *object.ReadRequest, s *Stored, isLeased
 		return object.CauseNoLease
 	case isConfirmingHead(req): // the HEAD stands in for the GET of a gap
 		return object.CauseUncached
-	case s.Life.For(s.Age, req.Wish) == object.UseNot:
+	case s.Life.For(s.Age, req.Wish) == object.UseNot && !req.Wish.IsConfirming():
 		return object.CauseRequested
 	case !req.Accepts(s.Info): // the request needs the object's checksums, which a partial info lacks
 		return object.CauseUncached
+	case req.Purpose == object.ToOpen && req.Range.Kind != object.Whole:
+		return object.CauseConfirmed
+	case req.Wish.IsConfirming() && !v.ConfirmsOpen(req, s.Info, s.Life, s.Age, isWhole):
+		return object.CauseConfirmed
 	}
 	return object.CauseHead
 }

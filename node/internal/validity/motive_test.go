@@ -39,5 +39,7 @@ func TestWhatCausesARevalidation(t *testing.T) {
 		"missing checksums count as uncached":         {given{partialInfo}, object.CauseUncached},
 		"the HEAD for a far gap counts as uncached":   {given{after(time.Minute), confirmingHead}, object.CauseUncached},
 		"any other revalidation confirms a HEAD":      {given{clientsHead}, object.CauseHead},
-	}.check(t, func(f *fixture) object.Cause { return f.CauseOfRevalidation(f.req, f.stored(), f.IsLeased(f.key)) })
+	}.check(t, func(f *fixture) object.Cause {
+		return f.CauseOfRevalidation(f.req, f.stored(), f.IsLeased(f.key), func() bool { return false })
+	})
 }
