@@ -103,6 +103,9 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		}
 	}
 	for line := range strings.Lines(warnings) {
+		if strings.HasPrefix(line, "note: S3 confirms each read") { // no warning: the file needs no change
+			continue
+		}
 		const noEffect = ": has no effect: " // the advice after it changes with what the product can do
 		if key, _, isUnused := strings.Cut(line, noEffect); isUnused && strings.Contains(warned, key+noEffect) {
 			continue
