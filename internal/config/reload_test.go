@@ -122,6 +122,8 @@ func TestEveryFieldHasAKey(t *testing.T) {
 	delete(fields, "Config.Cache.Freshness.IsPreset")
 	delete(fields, "Bucket.Freshness.TrustsClients") // the node sets it for auth.s3
 	delete(fields, "Config.Cache.Freshness.TrustsClients")
+	delete(fields, "Bucket.Freshness.MayResolvePaths") // the node sets it by its stores
+	delete(fields, "Config.Cache.Freshness.MayResolvePaths")
 	for path, field := range fields {
 		kept := reflect.ValueOf(field.Interface())
 		field.Set(another(t, field))

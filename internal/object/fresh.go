@@ -23,6 +23,9 @@ type Freshness struct {
 	// 0 is no limit.
 	Unstored bool
 	MaxSize  int64
+	// MayResolvePaths says that the store may take keys for paths. It counts only in the policy for objects without a
+	// rule.
+	MayResolvePaths bool
 	// TrustsClients allows infos with FromClientField, in a bucket where S3 decides about each read.
 	TrustsClients bool
 	// OnHead says when a client's HEAD is confirmed at S3.
@@ -260,8 +263,15 @@ type FreshnessRule struct {
 // FreshnessRules are a bucket's rules. The first that matches applies.
 type FreshnessRules []FreshnessRule
 
+// otherSpelling is the policy for a name such as a//b at a store that may take it for a/b. A write to a/b cannot purge
+// all such names.
+var otherSpelling = Freshness{Unstored: true}
+
 // For returns the policy for an object's name; other is that of objects without a rule.
 func (r FreshnessRules) For(name string, other *Freshness) *Freshness {
+	if other.MayResolvePaths && !isPlain(name) {
+		return &otherSpelling
+	}
 	for i := range r {
 		if r[i].Matches(name) {
 			return &r[i].Freshness

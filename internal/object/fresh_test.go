@@ -308,7 +308,8 @@ func TestFreshnessRules(t *testing.T) {
 	if got := rules[:1].For("other", &Freshness{Default: 9}).Default; got != 9 {
 		t.Errorf("no rule matches: %d", got)
 	}
-	if n := testing.AllocsPerRun(10, func() { rules.For("live/a/b/latest-2.json", nil) }); n != 0 {
+	other := &Freshness{MayResolvePaths: true}
+	if n := testing.AllocsPerRun(10, func() { rules.For("live/a/b/latest-2.json", other) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

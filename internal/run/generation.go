@@ -61,6 +61,7 @@ func (g *generation) nodeBuckets() map[string]node.Bucket {
 			source = m.Origin
 		}
 		freshness, rules := freshnessOf(b)
+		freshness.MayResolvePaths = !hasLiteralNames(b, g.origins[b.Name])
 		all[b.Name] = node.Bucket{
 			Origin: source, Place: b.OriginID(), Freshness: freshness,
 			Rules: rules, Retry: retryOf(&b.S3), Tier: g.tierOf(b),

@@ -59,7 +59,10 @@ func (p *prefetching) settingsOf(bucket string) *config.Bucket {
 }
 
 // hasLifetime reports whether an object is stored, and then served without S3 for a while.
-func hasLifetime(b *config.Bucket, name string, info *object.Info) bool {
+func (p *prefetching) hasLifetime(b *config.Bucket, name string, info *object.Info) bool {
+	if object.Resolve(name) != name && !hasLiteralNames(b, p.live.origin(b.Name)) {
+		return false
+	}
 	life := b.Rules.For(name, &b.Freshness).Lifetime(info)
 	return life.Keep && life.Fresh > 0
 }
@@ -77,7 +80,7 @@ func (p *prefetching) Done(e *serve.Event) {
 		return
 	}
 	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: *e.Header, Validated: e.Started}
-	if b != nil && hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
+	if b != nil && p.hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
 		p.all.Report(&prefetch.Read{
 			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Sent,
 			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: e.ClientName(),
@@ -121,7 +124,7 @@ func (p *prefetching) MayGuess(key object.Key, size int64) bool {
 	}
 	stored, _ := p.hidden.Load(b.Name)
 	hidden, isKnown := stored.(serve.HiddenNames)
-	return isKnown && !hidden.Has(key.Name) && hasLifetime(b, key.Name, &object.Info{Size: size})
+	return isKnown && !hidden.Has(key.Name) && p.hasLifetime(b, key.Name, &object.Info{Size: size})
 }
 
 func (p *prefetching) HasRoom(key object.Key, size int64) bool {
