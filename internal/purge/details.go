@@ -34,6 +34,8 @@ type Details struct {
 const (
 	WriteID        = "write-"
 	NotificationID = "s3-"
+	// PersonalID is for a soft purge which says that the objects have got headers that S3 shows only to some readers.
+	PersonalID = "personal-"
 	// WithholdingID is for notifications of which some may be about the objects of another store.
 	WithholdingID = NotificationID + "withholding-"
 )

@@ -33,12 +33,16 @@ type routes struct {
 	audit     *audit.Log
 	log       *slog.Logger
 	metrics   *metrics.Set
+
+	hasPersonalHeader func(object.Key) bool
 }
 
 // liveParts are what handlers need from a running node.
 type liveParts struct {
 	feed  *events.Feed // nil if no node runs
 	audit *audit.Log   // nil for none
+	// hasPersonalHeader is as in gateway.S3Access.
+	hasPersonalHeader func(object.Key) bool
 }
 
 func newRoutes(e env, live *current, clientCAs *clientCAs, media *media, p liveParts) *routes {
@@ -48,7 +52,7 @@ func newRoutes(e env, live *current, clientCAs *clientCAs, media *media, p liveP
 	})
 	return &routes{
 		live: live, clientCAs: clientCAs, media: media, streams: streams,
-		audit: p.audit, log: e.log, metrics: e.metrics,
+		audit: p.audit, log: e.log, metrics: e.metrics, hasPersonalHeader: p.hasPersonalHeader,
 	}
 }
 

@@ -23,6 +23,7 @@ func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object
 		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Permit: rs.live.permittedByS3, Views: views,
 		Addresses: allowed.Addresses, Certificate: allowed.Certificate, OtherBuckets: b.Auth.S3.OtherBuckets,
 		CheckAddress: rs.live.addressCheck(b.Auth.S3.Addressing), Trusts304: rs.live.trusts304,
+		HasPersonalHeader: rs.hasPersonalHeader,
 	}
 }
 

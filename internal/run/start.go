@@ -211,7 +211,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	e.life.onClose("hand-over of the clients ledger", withoutError(clientLedger.HandOver))
 	e.life.onClose("hand-over of the savings ledger", withoutError(ledger.HandOver))
 	routes := newRoutes(e, live, clientCAs, media,
-		liveParts{feed: feed, audit: telemetry.outputs.audit})
+		liveParts{feed: feed, audit: telemetry.outputs.audit, hasPersonalHeader: purges.writes.HasPersonalHeader})
 	if err := routes.start(e.life, first); err != nil {
 		return nil, err
 	}

@@ -60,6 +60,8 @@ type S3Access struct {
 	// Trusts304 reports whether S3 is known to check all of a client's rights before it answers 304. It gets a cached
 	// object, with which it may find that out for later calls, and must not wait. nil trusts no store.
 	Trusts304 func(key object.Key, etag string) bool
+	// HasPersonalHeader reports whether a write through the cluster has given an object tags or a lock. It may be nil.
+	HasPersonalHeader func(key object.Key) bool
 	// Views are those of all buckets. They translate the sources of copies, which clients name as S3 does.
 	Views object.Views
 	// Ignores reports whether a query parameter is for Route.Variants and means nothing to S3. nil: none is.

@@ -27,7 +27,7 @@ func withEvents(made *Writer, sameS3 bool) (taken func() []purge.Details) {
 	made.o.Purge = func(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error) {
 		for _, o := range orders {
 			for i, s := range o.Scopes {
-				if s.Bucket == "twin" {
+				if s.Bucket == "twin" && !o.Soft { // a soft purge gives no event
 					got <- o.DetailsOf(i)
 				}
 			}

@@ -132,7 +132,7 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 		return nil, err
 	}
 	if len(req.Changes) == 0 {
-		return w.o.Send(ctx, req)
+		return w.sendUnchanging(ctx, req)
 	}
 	return w.change(ctx, req)
 }
@@ -170,6 +170,7 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 		if (len(changed) < len(req.Changes) || details != nil) && w.o.Events.originOf(req.Key.Bucket) == origin {
 			e.orders = w.ordersOf(req.Key.Bucket, changed, details)
 		}
+		e.orders = append(e.orders, w.personalOrders(req)...)
 		return w.purgeWritten(ctx, e, written, req.MayKeepVersion || w.isSameObject(source, req.Key))
 	}
 	return nil, err

@@ -1,6 +1,6 @@
 // Package written remembers which objects were written through the cluster. Every node learns that from the purges of
-// the writes. The package answers two questions: whether a miss is the first read of an upload, and whether a change
-// at S3 came from a writer that bypasses the cluster.
+// the writes. The package answers three questions: whether a miss is the first read of an upload, whether a change
+// at S3 came from a writer that bypasses the cluster, and whether an object has got tags or a lock.
 package written
 
 import (
@@ -17,6 +17,8 @@ import (
 const (
 	// slots is how many writes are remembered at most. A write replaces the one in its slot.
 	slots = 1 << 16
+	// maxPersonal is how many objects with tags or a lock are remembered. The least recently used one is dropped.
+	maxPersonal = 100_000
 	// maxChanges is how many changes wait for their writes, or are remembered so that they count once.
 	maxChanges = 1024
 	// maxWaiting is how many changes of one bucket wait. Further ones are ignored, because they would push the earlier
@@ -52,12 +54,14 @@ type Log struct {
 	writes  []write // nil until the first one
 	changes cache.LRU[name, change]
 	waiting map[string]int // the running timers, by bucket
+	// personal has the hashes of the objects that have got tags or a lock.
+	personal cache.LRU[uint64, struct{}]
 }
 
 // New returns an empty log. The caller closes it.
 func New() *Log {
 	l := &Log{began: time.Now(), seed: maphash.MakeSeed(), waiting: map[string]int{}}
-	l.changes.Max = maxChanges
+	l.changes.Max, l.personal.Max = maxChanges, maxPersonal
 	l.changes.Removed = func(n name, c change) {
 		if c.timer.Stop() {
 			l.endWait(n.bucket)
@@ -69,10 +73,29 @@ func New() *Log {
 // Observe records the writes among the purges of a step. It does not block.
 func (l *Log) Observe(step *purge.Step) {
 	for i := range step.Orders {
-		if o := &step.Orders[i]; strings.HasPrefix(o.ID, purge.WriteID) {
+		switch o := &step.Orders[i]; {
+		case strings.HasPrefix(o.ID, purge.WriteID):
 			l.add(o.Scopes)
+		case strings.HasPrefix(o.ID, purge.PersonalID):
+			l.addPersonal(o.Scopes)
 		}
 	}
+}
+
+func (l *Log) addPersonal(scopes []purge.Scope) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range scopes {
+		l.personal.Add(maphash.Comparable(l.seed, name{s.Bucket, s.Name}), struct{}{})
+	}
+}
+
+// HasPersonalHeader reports whether a write has given any version of an object tags or a lock.
+func (l *Log) HasPersonalHeader(key object.Key) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.personal.Get(maphash.Comparable(l.seed, name{key.Bucket, key.Name}))
+	return ok
 }
 
 func (l *Log) add(scopes []purge.Scope) {

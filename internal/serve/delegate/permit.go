@@ -109,7 +109,9 @@ func (p *permit) confirmsHeader(answer *object.Permission, stored *object.Info) 
 // needsOwnHeader reports whether a 304 cannot stand for a GET's header. A replica's date cannot be compared with that
 // of the first store.
 func (p *permit) needsOwnHeader(stored *object.Info) bool {
-	return stored.Replica || p.personal.has(p.exchange.Key(), stored)
+	key := p.exchange.Key()
+	wasWritten := p.s3.HasPersonalHeader != nil && p.s3.HasPersonalHeader(key)
+	return stored.Replica || wasWritten || p.personal.has(key, stored)
 }
 
 // errNoObject is for a success that is not about an object. Stores have pages of their own, which may be open to all
