@@ -78,8 +78,9 @@ func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 			"The fallback for a missing object"),
 		key("transform", text(&h.Transform, named, ""), "redact",
 			"The entry of `transforms` to enforce"),
-		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Hide }), "true",
-			"[Hide the names](../features/hooks.md#hidden-names) that a `deny` or `transform` matches"),
+		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Hide || h.Transform != "" }), "true",
+			"[Hide the names](../features/hooks.md#hidden-names) that a `deny` or `transform` matches. "+
+				"Required for a `transform` if S3 clients may list the bucket"),
 	}
 }
 

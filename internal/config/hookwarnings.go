@@ -13,7 +13,8 @@ import (
 	"rookery/internal/serve/hooks/expr"
 )
 
-// warnHooks warns of hooks that do less, or more, than they seem to. s is the section hooks.
+// warnHooks warns of hooks that do less, or more, than they seem to, and refuses those that would damage files. s is
+// the section hooks.
 func (b *Bucket) warnHooks(s *section) {
 	if s.off {
 		return
@@ -26,9 +27,9 @@ func (b *Bucket) warnHooks(s *section) {
 				s.doc.warn(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
 					"applies, and the result of a rewrite is not checked. %s", hook.name(), opener, hideAdvice(h))
 			}
-		case h.Transform != "" && b.listsForS3Clients():
-			s.doc.warn(hook.keyAt("transform"), "%s: lists have the size of the original, so S3 clients such as "+
-				"mc mirror may save cut files. %s", hook.name(), hideAdvice(h))
+		case h.Transform != "" && !hook.has("hide") && b.listsForS3Clients():
+			hook.fail("transform", "lists have the size of the original, so S3 clients such as mc mirror may save cut "+
+				"files. %s, or accept that with hide: false", hideAdvice(h))
 		}
 	}
 	for i, hook := range s.list("response") {
@@ -48,7 +49,8 @@ func hideAdvice(h *RequestHook) string {
 
 // listsForS3Clients reports whether an S3 client may list the bucket, and get a transform's result for an object.
 func (b *Bucket) listsForS3Clients() bool {
-	return b.AnonymousLists || b.Auth.S3.Enabled || slices.ContainsFunc(b.Auth.SigV4, func(k SigV4Key) bool {
+	mayList := b.AnonymousLists || b.Auth.S3.Enabled || b.Auth.Sessions
+	return mayList || slices.ContainsFunc(b.Auth.SigV4, func(k SigV4Key) bool {
 		return (len(k.Actions) == 0 || slices.Contains(k.Actions, "list")) && !slices.Contains(k.Actions, "original")
 	})
 }

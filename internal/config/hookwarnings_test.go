@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -47,16 +48,21 @@ func TestADenyThatANeighbourMayOpenGivesAWarning(t *testing.T) {
 	}
 }
 
-func TestATransformThatListsShowGivesAWarning(t *testing.T) {
+func TestATransformThatListsShowMustStateHide(t *testing.T) {
 	key := func(actions string) string {
 		return "auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: 0123456789abcdef0123456789abcdef" + actions + "}]}}"
 	}
-	const cut = "hooks.request[0]: lists have the size of the original"
+	const cut = "hooks.request[0].transform: lists have the size of the original"
 	for bucket, want := range map[string]string{
 		"anonymous_lists: false": "", "anonymous_lists: true": cut, key(""): cut, key(", actions: [read, list]"): cut,
 		key(", actions: [read]"): "", key(", actions: [read, list, original]"): "",
 	} {
-		checkWarning(t, bucket+`, hooks: {request: [{match: "a/*", transform: t}]}`, want)
+		const hook = `transforms: {t: {url: "http://t/"}}, hooks: {request: [{transform: t}]}, `
+		_, _, err := parse("f", []byte("buckets: [{name: b, s3: {bucket: o}, "+hook+bucket+"}]"), environment(), thisHost)
+		if (err != nil) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got the error %v, want %q", bucket, err, want)
+		}
+		checkWarning(t, bucket+`, hooks: {request: [{match: "a/*", transform: t, hide: false}]}`, "")
 		checkWarning(t, bucket+`, hooks: {request: [{match: "a/*", transform: t, hide: true}]}`, "")
 	}
 }

@@ -71,7 +71,7 @@ func nameRules(services string) []nameRule {
 		},
 		{
 			bucket: "transform", unread: both,
-			settings: hooks("transform: blank") + fmt.Sprintf(", transforms: {blank: {url: %q}}", services),
+			settings: hooks("transform: blank, hide: false") + fmt.Sprintf(", transforms: {blank: {url: %q}}", services),
 		},
 	}
 }

@@ -22,7 +22,7 @@ buckets:
         - {match: "redirect/*", when: *special, redirect: "'/b/special'", status: 301}
         - {match: "deny/*", when: *special, deny: true}
         - {match: "fallback/*", when: *special, if_missing: "'special'"}
-        - {match: "transform/*", when: *special, transform: redact}
+        - {match: "transform/*", when: *special, transform: redact, hide: false}
       response:
         - {match: "set/*", when: *special, set: {X-Special: "yes"}}
         - {set: {Cache-Control: "public, max-age=600"}}

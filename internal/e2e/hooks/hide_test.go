@@ -169,7 +169,7 @@ func TestAHookThatHidesHoldsWhereverItStands(t *testing.T) {
 			{`{rewrite: key}`, "private/a", "private/a"},
 			{`{match: "private/*", rewrite: "'open/a'"}`, "private/a", "private/a"},
 			{`{match: "private/*", redirect: "'/b/open/a'"}`, "private/a", "private/a"},
-			{`{transform: other}`, "private/a", "private/a"},
+			{`{transform: other, hide: false}`, "private/a", "private/a"},
 			{`{match: "v1/*", rewrite: "key.substring(3)"}`, "v1/private/a", "private/a"},
 			{`{match: "v1/*", rewrite: "key.substring(3)"}`, "v1/private/", "private/index.html"},
 			{`{match: "v1/*", if_missing: "key.substring(3)"}`, "v1/private/a", "private/a"},

@@ -36,7 +36,7 @@ func TestReloadsChangeHooksForCachedObjects(t *testing.T) {
 		`request: [{match: a, deny: true}]`:         func(r web.Response) { r.StatusIs(403) },
 		`request: [{match: a, rewrite: "'other'"}]`: func(r web.Response) { r.StatusIs(200).BodyIs("other") },
 		`request: [{match: a, redirect: "'/to'"}]`:  func(r web.Response) { r.StatusIs(302).HeaderIs("Location", "/to") },
-		`request: [{match: a, transform: redact}]`:  func(r web.Response) { r.StatusIs(200).BodyIs("a #") },
+		`request: [{match: a, transform: redact, hide: false}]`:  func(r web.Response) { r.StatusIs(200).BodyIs("a #") },
 		`response: [{remove: ["x-amz-meta-*"]}]`:    func(r web.Response) { r.HeaderIs("X-Amz-Meta-Author", "") },
 		`response: [{compute: {X-Hook: "address"}}]`: func(r web.Response) {
 			r.HeaderIs("X-Hook", "127.0.0.1").HeaderIs("Cache-Control", "private")
@@ -63,7 +63,7 @@ func TestARefusedReloadKeepsTheHooks(t *testing.T) {
 }
 
 func TestOnlyAReloadWithAnotherVersionCallsTheServiceAgain(t *testing.T) {
-	const enforced = `request: [{transform: redact}]`
+	const enforced = `request: [{transform: redact, hide: false}]`
 	w := start(t, hooked("1", enforced))
 	w.put("acme/a", "text/plain", "a 1")
 	for _, step := range []struct {

@@ -20,8 +20,8 @@ func marksFor(word string) string {
 func enforcers(t *testing.T) func(word string) string {
 	service := web.Serve(t, http.HandlerFunc(redact))
 	return func(word string) string {
-		return fmt.Sprintf(`transforms: {r: {url: "%s/?key=hidden", params: {lang: [en]}}}, hooks: {request: [{match: "%s*", transform: r}]}`,
-			service.URL, word)
+		return fmt.Sprintf(`transforms: {r: {url: "%s/?key=hidden", params: {lang: [en]}}}, `+
+			`hooks: {request: [{match: "%s*", transform: r, hide: false}]}`, service.URL, word)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestEveryWayToAProtectedKeyIsRefused(t *testing.T) {
     video: {enabled: true}
     `+publicAuth+`
     `+marksFor("secret/marked")+`
-    `+strings.NewReplacer(", hooks", "\n    hooks", "r}]", "r}, "+renames+"]").
+    `+strings.NewReplacer(", hooks", "\n    hooks", "false}]", "false}, "+renames+"]").
 		Replace(enforces("paid/transformed")))
 	for _, name := range []string{"paid/a", "secret/a", "paid/transformed", "secret/marked", "free/a"} {
 		w.put("stock/"+name, "image/png", photo, func(m *s3test.Meta) { m.VersionID = "v1" })

@@ -71,11 +71,11 @@ var files = `
       hasty: {url: "SERVICE/?key=hidden", timeout: 100ms}
     hooks:
       request:
-        - {match: "secret/slow", transform: hasty}
-        - {match: "secret/*", transform: redact}
-        - {match: "staff/*", when: "claims.?role.orValue('') != 'staff'", transform: redact}
-        - {match: "lab/*", when: "!('x-lab' in headers)", transform: redact}
-        - {match: "broken/*", when: "claims.role != 'staff'", transform: redact}
+        - {match: "secret/slow", transform: hasty, hide: false}
+        - {match: "secret/*", transform: redact, hide: false}
+        - {match: "staff/*", when: "claims.?role.orValue('') != 'staff'", transform: redact, hide: false}
+        - {match: "lab/*", when: "!('x-lab' in headers)", transform: redact, hide: false}
+        - {match: "broken/*", when: "claims.role != 'staff'", transform: redact, hide: false}
         - {match: "alias/*", rewrite: "'secret/' + key.substring(6)"}
         - {match: "app/*", if_missing: "'secret/a.txt'"}
   - name: drop
@@ -87,7 +87,7 @@ var files = `
     s3: {S3, bucket: judged}
     auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}
     transforms: {redact: {url: "SERVICE/?key=hidden", params: {lang: [en, de]}}}
-    hooks: {request: [{match: "secret/*", transform: redact}]}`
+    hooks: {request: [{match: "secret/*", transform: redact, hide: false}]}`
 
 const isPublic = "public, max-age=600"
 

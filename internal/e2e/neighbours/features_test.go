@@ -34,7 +34,7 @@ const (
 	thumbs    = "enabled: true, presets: {thumb: {w: 32, fmt: auto}}"
 	// otherRules are those of a bucket that protects only other objects.
 	otherRules = `graphql: {enabled: true}, video: {enabled: true}, transforms: {redact: {url: SERVICE}},
-		hooks: {request: [{match: "other/*", transform: redact}]},
+		hooks: {request: [{match: "other/*", transform: redact, hide: false}]},
 		images: {` + thumbs + `, watermarks: [{match: "other/*", ` + watermark + `}]}`
 )
 
@@ -132,7 +132,7 @@ var features = []feature{
 	},
 	{
 		name: "transforms", withholds: "records", ways: []string{"/{path}?transform=redact"},
-		keys: `transforms: {redact: {url: SERVICE}}, hooks: {request: [{match: "dir-records/*", transform: redact}]}`,
+		keys: `transforms: {redact: {url: SERVICE}}, hooks: {request: [{match: "dir-records/*", transform: redact, hide: false}]}`,
 	},
 	{name: "images", keys: `images: {` + thumbs + `}`, ways: []string{"/{path}?preset=thumb", "/{path}?info"}},
 	{

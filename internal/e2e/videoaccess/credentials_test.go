@@ -187,7 +187,7 @@ func TestNoVideoGetsAroundAnEnforcedTransform(t *testing.T) {
 	defer service.Close()
 	w := start(t, inproc.Bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
 		`transforms: {blur: {url: "`+service.URL+`"}}`,
-		`hooks: {request: [{match: "*.mp4", when: "claims.?sub.orValue('') != 'ann'", transform: blur}]}`))
+		`hooks: {request: [{match: "*.mp4", when: "claims.?sub.orValue('') != 'ann'", transform: blur, hide: false}]}`))
 	ann := web.Bearer(token("ann"))
 	for _, path := range []string{"/films/a.mp4", "/films/paid/a.mp4"} {
 		w.put(path[1:], film)

@@ -53,7 +53,7 @@ func TestLadderNeedsTheRightToEachFile(t *testing.T) {
 		"images: {enabled: true, "+strings.Replace(marks, "paid/*", "paid_720*", 1)+"}", `transforms: {blur: {url: "http://127.0.0.1:1"}}`,
 		`hooks: {request: [{match: "hidden_720*", deny: true, hide: true},
 			{match: "members_720*", when: "claims.?sub.orValue('') != 'ann'", deny: true},
-			{match: "blurred_720*", when: "claims.?sub.orValue('') != 'ann'", transform: blur}]}`))
+			{match: "blurred_720*", when: "claims.?sub.orValue('') != 'ann'", transform: blur, hide: false}]}`))
 	for _, name := range []string{"closed/a", "films/paid", "films/members", "films/blurred", "films/hidden"} {
 		w.put(name+"_360.mp4", film)
 		w.put(name+"_720.mp4", film)
