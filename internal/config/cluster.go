@@ -67,7 +67,7 @@ func (c *Cluster) keys() keys {
 		key("peer_bind", text(&c.PeerBind, hostPort, "0.0.0.0:7947"), "10.0.0.1:7947",
 			"Where reads between nodes arrive, TCP"),
 		key("join", texts(&c.Join, joinAddress), `["dns+rook:7946", "10.0.0.2:7946"]`,
-			"Nodes to contact, repeatedly. `dns+` uses every address of the name. Needs a gossip key"),
+			"Nodes to contact, repeatedly. `dns+` uses every address of the name. Needs a gossip key and `expect`"),
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
 			"Shared secret that protects [traffic between nodes](../guide/access.md#between-nodes)"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",

@@ -16,13 +16,13 @@ func TestBadClustersAreRefused(t *testing.T) {
 		{`cluster: {join: [h, dns+:1], gossip_key: ${KEY16}}`, `1:18: cluster.join: "h" is not host:port
 1:21: cluster.join: ":1" is not host:port`},
 		{`cluster: {join: [1], gossip_key: ${KEY16}}`, `1:18: cluster.join: want text, got a number: put it in quotes`},
-		{"cluster:\n  join: [h:1]", `2:3: cluster.join: ` + needsKey},
+		{"cluster:\n  join: [h:1]\n  expect: 3", `2:3: cluster.join: ` + needsKey},
 		{"cluster:\n  expect: 3", `2:3: cluster.expect: ` + needsKey},
-		{"cluster:\n  join: [h:1]\n  peer_tls: {cert: a, key: b, ca: c}", `2:3: cluster.join: ` + needsKey},
+		{"cluster:\n  join: [h:1]\n  expect: 3\n  peer_tls: {cert: a, key: b, ca: c}", `2:3: cluster.join: ` + needsKey},
 		{`cluster: {gossip_key: nope}`, `1:23: cluster.gossip_key: 3 bytes long: want base64 of 16, 24 or 32 bytes`},
 		{`cluster: {gossip_key: MDEyMzQ1Njc4OWFiY2Q=}`, `1:23: cluster.gossip_key: 14 bytes long: want base64 of 16, 24 or 32 bytes`},
 		{
-			`cluster: {gossip_key: '***', join: [h:1]}`,
+			`cluster: {gossip_key: '***', join: [h:1], expect: 3}`,
 			`1:23: cluster.gossip_key: *** is the mask of a printed configuration: put the secret itself`,
 		},
 		{`cluster: {peer_tls: {cert: a, key: b}}`, `1:11: cluster.peer_tls: want all of cert, key and ca, or none of them`},

@@ -355,9 +355,9 @@ func TestMissingFounderGivesAWarning(t *testing.T) {
 
 // With cluster.expect 1 a founder that has lost its disk starts a second council if no other node
 // answers.
-func TestFounderWithoutExpectGivesAWarning(t *testing.T) {
+func TestAFounderThatExpectsOneNodeGivesAWarning(t *testing.T) {
 	for cluster, warned := range map[string]bool{
-		"join: [a:1]": true, "join: [a:1], expect: 1": true, "join: [a:1], expect: 2": false, "join: [a:1], founder: n-1": false, "": false,
+		"join: [a:1], expect: 1": true, "join: [a:1], expect: 2": false, "join: [a:1], expect: 1, founder: n-1": false, "": false,
 	} {
 		text := "node: {name: n-0}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + cluster + "}\nbuckets: [{name: b, s3: {bucket: b}}]"
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)

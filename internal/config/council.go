@@ -12,8 +12,8 @@ func (c *Cluster) councilKeys() keys {
 			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
 			"The node that starts [the first council](council.md#the-first-council)"),
 		key("expect", integer(&c.Expect, 1, 10000), "3",
-			"Nodes needed to start the council. Without `founder`, it must exceed half of all nodes. "+
-				"More than 1 needs a gossip key"),
+			"Nodes needed to start the council; required with `join`. Without `founder`, it must exceed half of "+
+				"all nodes. More than 1 needs a gossip key"),
 		key("voter", boolean(&c.Voter, true), "false",
 			"`false`: the node [never votes](../guide/operations.md#keep-the-vote-on-stable-machines) or founds a "+
 				"council"),
@@ -44,6 +44,9 @@ func founderOf(name string, k *Cluster) string {
 // checkFounder reports settings with which no council, or more than one, would start.
 func checkFounder(s *section, name string, k *Cluster) {
 	switch {
+	case len(k.Join) > 0 && !s.has("expect"):
+		s.fail("join", "needs %s: set it to how many nodes there are. With 1, a founder that has lost its disk "+
+			"begins a second council if nobody answers when it starts", s.key("expect"))
 	case k.Alone() && k.Founder != name && s.has("founder") && name != "":
 		s.fail("founder",
 			"%s is another node, but this one is alone (no join, no gossip_key): nobody would start its council",

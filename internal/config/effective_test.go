@@ -73,7 +73,7 @@ buckets:
 `,
 		"odd texts": `
 node: {name: "123", zone: "0x1", data_dir: "/a b/#c: $${D} \"é\"'"}
-cluster: {join: ["dns+h:1"], gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, peer_tls: {cert: " x ", key: "- y", ca: "{z"}}
+cluster: {join: ["dns+h:1"], expect: 3, gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, peer_tls: {cert: " x ", key: "- y", ca: "{z"}}
 admin: {token: "no"}
 prices: {get_per_1000: 1e-9, egress_per_gb: 123456789.125}
 buckets: [{name: "null", path_prefix: "/ü &a", s3: {bucket: "1_000", access_key: "~", secret_key: "a: b"}}]

@@ -62,7 +62,7 @@ log:
   access: ${ON}
   level: ${LEVEL:-warn}
 admin: {port: ${ADMIN_PORT:-9081}} # a comment may say ${ANYTHING}
-cluster: {join: [${HOST}:7946, "dns+${N}.x:${PORT}"], gossip_key: ${KEY:-MDEyMzQ1Njc4OWFiY2RlZg==}}
+cluster: {join: [${HOST}:7946, "dns+${N}.x:${PORT}"], expect: 1, gossip_key: ${KEY:-MDEyMzQ1Njc4OWFiY2RlZg==}}
 buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, secret_key: "$${N}", access_key: k}}]
 `
 	c := mustParse(t, text, getenv)
