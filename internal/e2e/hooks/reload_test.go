@@ -33,11 +33,11 @@ func TestReloadsChangeHooksForCachedObjects(t *testing.T) {
 	}
 	isPlain()
 	for hooks, check := range map[string]func(r web.Response){
-		`request: [{match: a, deny: true}]`:         func(r web.Response) { r.StatusIs(403) },
-		`request: [{match: a, rewrite: "'other'"}]`: func(r web.Response) { r.StatusIs(200).BodyIs("other") },
-		`request: [{match: a, redirect: "'/to'"}]`:  func(r web.Response) { r.StatusIs(302).HeaderIs("Location", "/to") },
-		`request: [{match: a, transform: redact, hide: false}]`:  func(r web.Response) { r.StatusIs(200).BodyIs("a #") },
-		`response: [{remove: ["x-amz-meta-*"]}]`:    func(r web.Response) { r.HeaderIs("X-Amz-Meta-Author", "") },
+		`request: [{match: a, deny: true}]`:                     func(r web.Response) { r.StatusIs(403) },
+		`request: [{match: a, rewrite: "'other'"}]`:             func(r web.Response) { r.StatusIs(200).BodyIs("other") },
+		`request: [{match: a, redirect: "'/to'"}]`:              func(r web.Response) { r.StatusIs(302).HeaderIs("Location", "/to") },
+		`request: [{match: a, transform: redact, hide: false}]`: func(r web.Response) { r.StatusIs(200).BodyIs("a #") },
+		`response: [{remove: ["x-amz-meta-*"]}]`:                func(r web.Response) { r.HeaderIs("X-Amz-Meta-Author", "") },
 		`response: [{compute: {X-Hook: "address"}}]`: func(r web.Response) {
 			r.HeaderIs("X-Hook", "127.0.0.1").HeaderIs("Cache-Control", "private")
 		},

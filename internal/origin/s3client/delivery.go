@@ -58,12 +58,7 @@ func (v *delivery) run(ctx context.Context) (*object.Written, error) {
 				continue
 			}
 			return nil, v.unanswered(ctx, err)
-		case res.StatusCode == http.StatusExpectationFailed && v.expects:
-			v.dropExpect()
-		case v.trailer == sendOnDemand && demandsChecksum(res):
-			v.trailer = sendTrailer
-			v.demandsChecksums.Store(true)
-		case !v.follow(ctx, res):
+		case !v.adapt(ctx, res):
 			return v.finish(res, a)
 		}
 		repeatable := a.end()
@@ -102,10 +97,20 @@ func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, erro
 	return v.ownRequest(ctx, v.w, v.to, a)
 }
 
-// dropExpect stops the node from adding "Expect: 100-continue" to this write and to all later writes to the bucket.
-func (v *delivery) dropExpect() {
-	v.expects = false
-	v.refusesExpect.Store(true)
+// adapt reports whether a response calls for another attempt, and prepares that attempt. A refusal of Expect and a
+// demand for a checksum also apply to all later writes to the bucket.
+func (v *delivery) adapt(ctx context.Context, res *http.Response) bool {
+	switch {
+	case res.StatusCode == http.StatusExpectationFailed && v.expects:
+		v.expects = false
+		v.refusesExpect.Store(true)
+	case v.trailer == sendOnDemand && demandsChecksum(res):
+		v.trailer = sendTrailer
+		v.demandsChecksums.Store(true)
+	default:
+		return v.follow(ctx, res)
+	}
+	return true
 }
 
 // follow reports whether the response is a redirect that should be followed. If so, it points the next attempt at the
