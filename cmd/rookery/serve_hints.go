@@ -63,7 +63,7 @@ func (l *localNode) printLifetime(w io.Writer, purge string) {
 	case l.ttl != "" || l.cacheProfile != "":
 		terminal.Fprintf(w, "After a change at S3:\n  %s\n", purge)
 	default:
-		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or with --cache-profile immutable or lakehouse.")
+		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or --cache-profile immutable or lakehouse.")
 		terminal.Fprintf(w, "Browsers and curl get cached objects for an hour, unless their headers say otherwise. "+
 			"After a change at S3:\n  %s\n", purge)
 	}

@@ -74,7 +74,7 @@ func readGraphs() []panel {
 		},
 		{
 			kind: graph, title: "Hit ratio by bucket", width: 12, unit: percent,
-			about:   "A falling line means new objects, too little disk, or short lifetimes of objects. " +
+			about: "A falling line means new objects, too little disk, or short lifetimes of objects. " +
 				"S3 clients get no hits in a bucket without a chosen lifetime.",
 			queries: []query{{hits(" by (bucket)", "$__rate_interval"), "{{bucket}}"}},
 		},

@@ -167,7 +167,8 @@ func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 		if s.confirmsReads() { // a header chooses no lifetime
 			action = "Set " + override
 		}
-		return remedy{setting: "cache.freshness.override.fresh", action: action, givesUp: dayLate}, f.Override.Fresh == nil
+		r := remedy{setting: "cache.freshness.override.fresh", action: action, givesUp: dayLate}
+		return r, f.Override.Fresh == nil
 	}
 	action := "Set buckets[].cache.freshness.default: 24h"
 	switch {

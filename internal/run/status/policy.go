@@ -129,7 +129,8 @@ func (p *policy) refusal(e *object.OriginError) admin.CacheReason {
 	status := strings.TrimSpace(fmt.Sprint(e.Status, " ", e.Code))
 	switch e.Status {
 	case http.StatusNotFound:
-		text := fmt.Sprintf("S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
+		text := fmt.Sprintf(
+			"S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
 			status, p.freshness.NotFound, p.inRule())
 		if !p.freshness.HasChosenLifetime() {
 			text += " S3 confirms it for each read of an S3 client, because no lifetime is chosen."
