@@ -26,19 +26,23 @@ const plain, versioned = "plain", "versioned"
 
 var signer = sigtest.Signer{AccessKey: "AKSIMULATION", Secret: "the secret of the simulation's clients"}
 
-// newConfig returns the configuration of the buckets. Timeouts, retries and limits have the product's defaults.
+// newConfig returns the configuration of the buckets, which chooses no lifetime if that is 0. Timeouts, retries and
+// limits have the product's defaults.
 func newConfig(lifetime time.Duration) (*config.Config, error) {
-	text := "node: {name: sim, data_dir: /cache}\nbuckets:\n"
+	text, cache := "node: {name: sim, data_dir: /cache}\nbuckets:\n", ""
+	if lifetime > 0 {
+		cache = fmt.Sprintf("freshness: {default: %v}", lifetime)
+	}
 	for _, name := range []string{plain, versioned} {
 		text += fmt.Sprintf(`  - name: %[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: "http://s3.test", access_key: AKNODE, secret_key: secret}
     writes: true
-    cache: {freshness: {default: %[2]v}}
+    cache: {%[2]s}
     auth:
       enabled: true
       public: true
       sigv4: {keys: [{access_key: %[3]s, secret_key: %[4]q, actions: [read, list, write]}]}
-`, name, lifetime, signer.AccessKey, signer.Secret)
+`, name, cache, signer.AccessKey, signer.Secret)
 	}
 	cfg, _, err := config.Parse("sim.yaml", []byte(text), func(string) (string, bool) { return "", false })
 	return cfg, err
@@ -122,7 +126,9 @@ func (p *process) openGateway() error {
 	}
 	policy := gateway.Policy{NoAccessLog: true, AnswerWithin: cfg.Server.RequestTimeout}
 	for _, name := range []string{plain, versioned} {
-		policy.Routes = append(policy.Routes, gateway.Route{Bucket: name, Guard: guards.Bucket(name).Guard, Writes: true})
+		policy.Routes = append(policy.Routes, gateway.Route{
+			Bucket: name, Guard: guards.Bucket(name).Guard, Writes: true, LacksLifetime: cfg.Bucket(name).LacksLifetime,
+		})
 	}
 	p.core, err = gateway.New(gateway.Options{
 		Reader: p.node, Writer: p.openWriter(), Policy: policy, BufferBytes: 4 * mib, MemoryBytes: 48 * mib,

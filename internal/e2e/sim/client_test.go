@@ -32,6 +32,9 @@ func (w *world) runClient(own *rand.Rand) {
 	if w.plan.hasLists {
 		steps = append(steps, w.list)
 	}
+	if w.plan.weather >= changing && w.plan.isConfirmed() {
+		steps = append(steps, w.overwriteBetweenReads, w.overwriteBetweenReads, w.deleteBetweenReads)
+	}
 	for range w.plan.steps {
 		r := w.plan.random(own.Uint64())
 		time.Sleep(upTo(r, w.plan.think))
@@ -106,14 +109,35 @@ func (w *world) overwrite(r *rand.Rand, f *file) {
 	w.readOnce(r, f)
 }
 
+// overwriteBetweenReads changes an object at S3 while a node may be waiting for a response about it.
+func (w *world) overwriteBetweenReads(r *rand.Rand, f *file) {
+	w.log.count("client: overwrite between reads")
+	w.betweenReads(r, f, func() { w.put(f, f.content(fmt.Sprint(r.Uint64()), f.size+r.Int64N(2))) })
+}
+
+// deleteBetweenReads deletes an object at S3, and later creates it again.
+func (w *world) deleteBetweenReads(r *rand.Rand, f *file) {
+	if f.key.Bucket == versioned {
+		return
+	}
+	w.log.count("client: delete between reads")
+	w.betweenReads(r, f, func() { w.remove(f) })
+	w.overwriteBetweenReads(r, f)
+}
+
 // purgeBetweenReads purges an object that has not changed, while it is being read or afterwards. Then it repeats the read.
 func (w *world) purgeBetweenReads(r *rand.Rand, f *file) {
+	w.betweenReads(r, f, func() { w.purge(r, f) })
+}
+
+// betweenReads calls change during a read or afterwards. Then it repeats the read.
+func (w *world) betweenReads(r *rand.Rand, f *file, change func()) {
 	var first sync.WaitGroup
 	defer first.Wait()
 	p, x := w.anyProcess(r), newRead(r, f)
 	first.Go(func() { w.read(p, x) })
 	time.Sleep(upTo(r, 2*w.plan.s3Takes))
-	w.purge(r, f)
+	change()
 	w.read(w.anyProcess(r), pick(r, x, newRead(r, f)))
 	w.read(w.anyProcess(r), x)
 }

@@ -27,8 +27,13 @@
 // A third of the schedules have seven nodes, with weights, and with some that own nothing. All of them read the same
 // bytes at once, so that they form trees (trees_test.go).
 //
+// Independently, a third of the seeds choose no lifetime. Four reads in five are then signed, as by S3 clients.
+// Objects are also overwritten and deleted at S3 between reads, and while a response of S3 is on its way.
+// TestConfirmedSeeds runs 24 of these seeds in every test run.
+//
 // # Checks
 //
+//   - Without a chosen lifetime, the signed reads of each object are linearisable with its changes, in any weather.
 //   - The status, length, range and every byte of a response are those of the version that its ETag names.
 //   - No response is older than a purge or a write before it (package history). Unless the weather is stormy, none is
 //     older than a list either.

@@ -86,7 +86,7 @@ func (w *world) checkPair(a, b *get) {
 	if from >= to {
 		return
 	}
-	if reason := whyTwice(a, b, from, to); reason != "" {
+	if reason := w.whyTwice(a, b, from, to); reason != "" {
 		w.log.count("fetched twice: " + reason)
 		return
 	}
@@ -96,7 +96,7 @@ func (w *world) checkPair(a, b *get) {
 }
 
 // whyTwice returns the rule of docs/dev/limits.md by which a fetches the bytes [from, to) of b again, or "".
-func whyTwice(a, b *get, from, to int64) string {
+func (w *world) whyTwice(a, b *get, from, to int64) string {
 	switch {
 	case a.file.size <= store.HotMax && (a.isColdPart() || b.isColdPart()):
 		return "a part of a small object, which was then fetched in one piece"
@@ -106,9 +106,14 @@ func whyTwice(a, b *get, from, to int64) string {
 		return "a cold suffix and a cold range, which share blocks unless the size is known"
 	case a.isColdRangeDuring(b) || b.isColdRangeDuring(a):
 		return "a cold range of the key's owner, which the owner of its extent has not got yet"
+	case w.plan.isConfirmed() && (a.isColdBeyond(from, to) || b.isColdBeyond(from, to)):
+		return "a GET that confirms a read, and also brings bytes that are missing"
 	}
 	return ""
 }
+
+// isColdBeyond reports whether the GET names no version, and has bytes outside of [from, to).
+func (g *get) isColdBeyond(from, to int64) bool { return g.isCold && (g.from < from || to < g.to) }
 
 // isColdRangeDuring reports whether this is the GET of a cold range on another node, and its bytes may not have reached
 // the disk of their owner when the other GET was sent.

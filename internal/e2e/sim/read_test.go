@@ -97,6 +97,7 @@ type transfer struct {
 	use      *use
 	// lostBefore is the result of lostRecords when the read began.
 	lostBefore uint64
+	isSigned   bool // the read is that of an S3 client
 
 	version  version
 	first    int64 // the offset of the body in the object
@@ -105,7 +106,11 @@ type transfer struct {
 }
 
 func (x *transfer) String() string {
-	return fmt.Sprintf("%s %s %s at %s", x.method, x.file.key.Name, x.rangeField(), x.Name)
+	text := fmt.Sprintf("%s %s %s at %s", x.method, x.file.key.Name, x.rangeField(), x.Name)
+	if x.isSigned {
+		return "signed " + text
+	}
+	return text
 }
 
 // patience returns how long a client may have to wait for the headers, or for the next bytes.
@@ -115,6 +120,9 @@ func (w *world) patience() time.Duration {
 	}
 	return 2 * time.Minute
 }
+
+// unsignedEvery says which reads are those of a browser, if no lifetime is chosen. Otherwise all are.
+const unsignedEvery = 5
 
 // read sends a read to a node, which may be nil, and checks the response.
 func (w *world) read(p *process, plan read) {
@@ -126,6 +134,7 @@ func (w *world) read(p *process, plan read) {
 	defer cancel(nil)
 	x := &transfer{read: plan, process: p, ctx: ctx, use: plan.file.beginUse(), lostBefore: w.lostRecords()}
 	defer x.use.end()
+	x.isSigned = w.plan.isConfirmed() && w.reads.Add(1)%unsignedEvery != 0
 	x.watchdog = time.AfterFunc(w.patience(), func() {
 		w.fail(x.file, "%v has waited %v after %d bytes, want progress or an error", x, w.patience(), x.received)
 		cancel(errTooSlow)
@@ -146,19 +155,25 @@ func (x *transfer) exchange() (outcome string) {
 	if x.form != whole {
 		request.Header.Set("Range", x.rangeField())
 	}
-	get := history.Get{Key: x.file.key, Node: x.Name, Route: []string{x.Name}, Invoked: w.record.Now()}
+	if x.isSigned {
+		signer.Sign(request)
+	}
+	get := history.Get{Key: x.file.key, Node: x.Name, Route: []string{x.Name}, IsConfirmed: x.isSigned, Invoked: w.record.Now()}
 	answer, header := x.serve(x.ctx, request)
 	x.watchdog.Reset(w.patience())
 	if answer.Status >= http.StatusMultipleChoices {
 		var text strings.Builder
 		_ = answer.Send(x.ctx, &text)
+		if answer.Status == http.StatusNotFound && w.plan.isConfirmed() { // only these schedules delete objects
+			x.record(get)
+			return "status 404"
+		}
 		return x.checkRefusal(answer.Status, text.String())
 	}
 	length := x.checkHeader(answer.Status, header)
 	w.log.add(x.file.key.Name, "%v gets version %d, %s", x, x.version.number, header.Get("X-Cache"))
-	if x.wrong == nil && x.Gate.Pass(x.life) == nil {
-		get.Version, get.Completed, get.Via = x.version.number, w.record.Now(), time.Now().Format(time.RFC3339Nano)
-		w.record.Get(get)
+	if x.wrong == nil {
+		x.record(get)
 	}
 	x.checkAge(header.Get("X-Cache"))
 	err := answer.Send(x.ctx, x)
@@ -176,6 +191,14 @@ func (x *transfer) exchange() (outcome string) {
 		w.fail(x.file, "%v ended without an error after %d bytes, want %d", x, x.received, length)
 	}
 	return x.method + " " + header.Get("X-Cache")
+}
+
+// record adds the response to the history, unless its node ends first.
+func (x *transfer) record(get history.Get) {
+	if x.Gate.Pass(x.life) == nil {
+		get.Version, get.Completed, get.Via = x.version.number, x.world.record.Now(), time.Now().Format(time.RFC3339Nano)
+		x.world.record.Get(get)
+	}
 }
 
 // checkHeader finds the response's version, and returns the length that the body must have.

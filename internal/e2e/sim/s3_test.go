@@ -97,6 +97,18 @@ func (w *world) put(f *file, o pattern.Object) string {
 	return v.etag
 }
 
+// remove deletes an object at S3. The deletion counts as a version without an ETag.
+func (w *world) remove(f *file) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	v, invoked := version{number: len(f.versions) + 1, etag: "deleted", created: time.Now()}, w.record.Now()
+	w.s3.Delete(f.key.Bucket, f.key.Name)
+	v.stored = w.record.Now()
+	w.record.Overwrite(history.Overwrite{Key: f.key, Version: v.number, Deleted: true, Invoked: invoked, Completed: v.stored})
+	f.versions = append(f.versions, v)
+	w.log.add(f.key.Name, "S3 has deleted %s, as version %d", f.path(), v.number)
+}
+
 func (w *world) fileOf(name string) *file {
 	if i := slices.IndexFunc(w.files, func(f *file) bool { return f.key.Name == name }); i >= 0 {
 		return w.files[i]
@@ -150,7 +162,11 @@ func (w *world) respond(q s3test.Request) s3test.Stub {
 	w.log.count("S3: " + name)
 	w.log.add(q.Key, "S3 gets %s %s %s%.7s from %s, and %s",
 		q.Method, q.Target, q.Header.Get("Range"), q.Header.Get("If-Match"), q.Remote, name)
-	_ = pause.For(context.Background(), delay+upTo(r, w.plan.s3Takes))
+	delay += upTo(r, w.plan.s3Takes)
+	if w.plan.isConfirmed() && delay > 0 {
+		stub.Late = upTo(r, delay) // so that a response can be outdated when it arrives
+	}
+	_ = pause.For(context.Background(), delay-stub.Late)
 	return stub
 }
 

@@ -38,6 +38,20 @@ func TestFixedSeeds(t *testing.T) {
 	t.Logf("what happened:\n%v", total)
 }
 
+// TestConfirmedSeeds is like TestFixedSeeds for buckets without a chosen lifetime.
+func TestConfirmedSeeds(t *testing.T) {
+	total := tally{}
+	for n := range uint64(min(fixedSeeds, seedsOfAKind)) {
+		if !runSchedule(t, firstConfirmed+n, total) {
+			return
+		}
+	}
+	t.Logf("what happened:\n%v", total)
+	if total[confirmedAfterChange] == 0 {
+		t.Error("no confirmed read followed a change, want some")
+	}
+}
+
 // TestRareSchedules runs those schedules of long runs that reach a case which the fixed ones lack.
 func TestRareSchedules(t *testing.T) {
 	runSchedule(t, 1798818912010, tally{}) // S3 fails between the stored and the missing bytes of a relay

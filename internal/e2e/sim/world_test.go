@@ -42,6 +42,7 @@ type world struct {
 	lastOutage  atomic.Pointer[time.Time]   // when S3 last was out of some node's reach, or will be
 	objectDelay atomic.Int64                // how much later S3 responds to all requests but probes, in nanoseconds
 	failures    atomic.Int32
+	reads       atomic.Int32
 }
 
 // simulate runs one schedule in the bubble of t, and returns what happened how often.
@@ -174,7 +175,10 @@ func (w *world) failAt(at time.Time, f *file, format string, args ...any) {
 	}
 }
 
-// checkHistory checks that no read was older than a purge, a write or a list before it.
+const confirmedAfterChange = "checked: confirmed reads that were the first after a change"
+
+// checkHistory checks that no read was older than a purge, a write or a list before it, and that the confirmed reads
+// are linearisable.
 func (w *world) checkHistory() {
 	summary, err := w.record.Check()
 	if err != nil {
@@ -187,4 +191,7 @@ func (w *world) checkHistory() {
 	}
 	w.log.countMany("checked: reads after a purge or write of a new version", summary.Newer)
 	w.log.countMany("checked: reads after a list", summary.Lists.Checked)
+	w.log.countMany("checked: confirmed reads", summary.Confirmed.Checked)
+	w.log.countMany("checked: confirmed reads of deleted objects", summary.Confirmed.Absent)
+	w.log.countMany(confirmedAfterChange, summary.Confirmed.Changed)
 }
