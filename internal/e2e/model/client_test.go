@@ -104,14 +104,24 @@ func (c *client) try(ctx context.Context, url string, x *transfer, a *attempt) (
 	if x.etag != "" {
 		request.Header.Set("If-Match", x.etag)
 	}
+	if x.asS3Client != nil {
+		x.asS3Client(request)
+	}
+	isPinned, invoked := x.etag != "", x.object.record.Now()
 	response, err := c.http.Do(request)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnavailable, err)
 	}
 	defer response.Body.Close()
 	a.answered, a.cache = time.Now(), response.Header.Get("X-Cache")
-	if err := x.checkHeader(response, a.byteRange); err != nil || x.method == http.MethodHead {
+	if err := x.checkHeader(response, a.byteRange); err != nil {
 		return err
+	}
+	if x.asS3Client != nil && !isPinned {
+		x.recordConfirmed(invoked, a.cache)
+	}
+	if x.method == http.MethodHead {
+		return nil
 	}
 	return x.readBody(response.Body, timer, c.timeout)
 }

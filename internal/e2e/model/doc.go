@@ -30,6 +30,13 @@
 //     MiB, at a byte that was evicted since: one of that extent, or one that S3 had sent to a node.
 //   - S3 hung or crawled, the reader gave up, and the rest of the body got 412. The same happens straight.
 //
+// # S3 clients
+//
+// The comparison runs once more with readers that sign their requests, or send the header of an SDK. No bucket chooses
+// a lifetime. Beside twelve readers with the reads above, four read one small object, and overwrite it at S3 before
+// every third read. The reads of each object must be linearisable with its overwrites (package history). Only the rest
+// of a broken body is exempt, because it names its version.
+//
 // # Prefetching
 //
 // The comparison runs once more with cache.prefetch. Twelve readers each read a folder in order, half of them after a

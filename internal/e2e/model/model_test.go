@@ -32,9 +32,10 @@ type way struct {
 	took      time.Duration
 }
 
+func atRandom(p planner, _ int, objects []*object) []read { return p.plan(objects, readsEach) }
+
 func TestReadsSucceedAsAtS3(t *testing.T) {
 	s3 := startOrigin(t, true)
-	atRandom := func(p planner, _ int, objects []*object) []read { return p.plan(objects, readsEach) }
 	straight := &way{name: "straight", objects: addObjects(s3, "straight"), plan: atRandom}
 	through := &way{name: "nodes", objects: addObjects(s3, "nodes"), plan: atRandom}
 	compare(t, s3, straight, through, startNodes(t, s3, 3))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -18,6 +19,7 @@ type object struct {
 	key    string
 	size   int64 // of the first version. Later ones are larger, so a range of the first is valid for all
 	s3     *s3test.Server
+	record *history.Recorder
 
 	mu       sync.Mutex
 	versions []version
@@ -29,6 +31,7 @@ type object struct {
 // version is the content of one write.
 type version struct {
 	pattern.Object
+	number   int       // in the history; the first is 1
 	replaced time.Time // when S3 had the next version; zero for the current one
 	purged   time.Time // when a later purge or upload through a node was complete; zero if none was
 }
@@ -53,11 +56,13 @@ func (o *object) addVersion() pattern.Object {
 	if o.bucket.versioned {
 		meta.VersionID = content.Version
 	}
+	invoked := o.record.Now()
 	o.s3.Put(content, meta)
+	o.record.Overwrite(history.Overwrite{Key: o.historyKey(), Version: n + 1, Invoked: invoked, Completed: o.record.Now()})
 	if n > 0 {
 		o.versions[n-1].replaced = time.Now()
 	}
-	o.versions = append(o.versions, version{Object: content})
+	o.versions = append(o.versions, version{Object: content, number: n + 1})
 	return content
 }
 

@@ -11,12 +11,13 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/s3test"
 )
 
 const (
-	latency   = 10 * time.Millisecond // before each response of S3
+	latency   = 10 * time.Millisecond // of a read at S3, which looks at the object in the middle of that time
 	bandwidth = 100 * mib             // of each response, in bytes per second
 )
 
@@ -25,6 +26,7 @@ type origin struct {
 	*s3test.Server
 	objects  sync.Map // *object by path
 	requests atomic.Int64
+	record   history.Recorder
 }
 
 // fault is a request that S3 did not answer well.
@@ -57,18 +59,20 @@ func startOrigin(t *testing.T, faulty bool) *origin {
 	s := &origin{Server: s3test.Start(t)}
 	s.Limit(bandwidth)
 	s.Choose(func(r s3test.Request) s3test.Stub {
-		_ = nodes.Pause(t.Context(), latency) // fails only at the end of the test
+		_ = nodes.Pause(t.Context(), latency/2) // fails only at the end of the test
+		var stub s3test.Stub
 		if o, ok := s.objects.Load("/" + r.Bucket + "/" + r.Key); ok && faulty && r.Method != http.MethodPut {
-			return s.nextStub(o.(*object), r)
+			stub = s.nextStub(o.(*object), r)
 		}
-		return s3test.Stub{}
+		stub.Late = latency / 2
+		return stub
 	})
 	return s
 }
 
 // add writes the first version of an object.
 func (s *origin) add(b bucket, key string, size int64) *object {
-	o := &object{bucket: b, key: key, size: size, s3: s.Server}
+	o := &object{bucket: b, key: key, size: size, s3: s.Server, record: &s.record}
 	o.write()
 	s.objects.Store(o.path(), o)
 	return o

@@ -16,6 +16,9 @@ type read struct {
 	byteRange string // the Range header; "" for none
 	leaveAt   int64  // the reader closes the body after so many bytes; 0 for never
 
+	// asS3Client gives a request the mark of an S3 client. It is nil for other clients.
+	asS3Client func(*http.Request)
+
 	writeBefore bool   // the object is overwritten before the read
 	prepare     func() // runs before the read, unless it is nil
 
