@@ -48,6 +48,9 @@
 // kill -9, SIGSTOP of any node and of the leader, restarts, one node killed while another is stopped, partitions, cuts,
 // bodies that S3 holds back at their first byte, and an unavailable S3. Package history checks every response.
 //
+// S3 clients read the same objects through an entry without a chosen lifetime, before and after overwrites and
+// deletions that go straight to S3. Their reads must be linearisable for each object.
+//
 // # TestSoak
 //
 // Three nodes have 128 MiB of memory and 1 GiB of disk, each on an ext4 file system of 1.5 GiB. Leases, timeouts and

@@ -39,6 +39,8 @@ const faultBuckets = `
     s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
     auth: ` + writerAuth + `
     cache: {on_write: true}
+  - name: confirmed
+    s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
 `
 
 // machine is one node: a namespace, a disk, and at most one running process.

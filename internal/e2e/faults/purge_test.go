@@ -120,15 +120,18 @@ func (p *purging) report(t *testing.T, lasts time.Duration) {
 		median(p.took), p99(p.took), median(p.tookCalm), p99(p.tookCalm))
 	fmt.Printf("writes: %d acknowledged, %d without an answer that S3 has\n",
 		v.Acknowledged, v.Interrupted)
+	fmt.Println(v.Confirmed)
 	fmt.Printf("troubles: %v\n", p.troubles)
 	for _, repeated := range p.writes.repeated() {
 		t.Errorf("S3 got a write %s", repeated)
 	}
-	switch {
+	switch unconfirmed := v.Gets - v.Confirmed.Checked; {
 	case lasts >= purgeLong && v.Gets+v.Purges < purgeEnough:
 		t.Errorf("%d reads and purges, wanted are %d", v.Gets+v.Purges, purgeEnough)
-	case 5*p.hits < v.Gets:
-		t.Errorf("%d hits in %d answers: too few to mean anything", p.hits, v.Gets)
+	case 5*p.hits < unconfirmed:
+		t.Errorf("%d hits in %d answers: too few to mean anything", p.hits, unconfirmed)
+	case 10*v.Confirmed.Changed < v.Confirmed.Checked || v.Confirmed.Absent == 0:
+		t.Errorf("%v; want a tenth after a change, and some without an object", v.Confirmed)
 	case 2*v.Acknowledged < p.writes.count():
 		t.Errorf("only %d of %d writes were acknowledged", v.Acknowledged, p.writes.count())
 	case 2*v.Complete < v.Purges:

@@ -114,7 +114,7 @@ func (p *purging) lookAtAll(ctx context.Context, r *rand.Rand) error {
 func (p *purging) readAll(ctx context.Context, r *rand.Rand) error {
 	for _, s := range p.shelves {
 		for _, m := range p.machines[:members] {
-			if err := p.get(ctx, r, m, s); err != nil {
+			if err := errors.Join(p.get(ctx, r, m, s), p.getConfirmed(ctx, r, m, s)); err != nil {
 				return fmt.Errorf("%s gives no answer about %s after all trouble: %w", m.name, s.key, err)
 			}
 		}
@@ -145,10 +145,22 @@ func (p *purging) one(ctx context.Context, r *rand.Rand) {
 		for range 2 {
 			_ = p.get(ctx, r, p.any(r), s)
 		}
+	case 5, 6, 7:
+		p.overwriteBetweenReads(ctx, r, s)
 	default:
 		if p.get(ctx, r, p.any(r), s) != nil {
 			_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(afterRefusal)))) // a node that is down refuses quickly
 		}
+	}
+}
+
+// overwriteBetweenReads changes an object straight at S3, and tells no node. S3 clients read it before and afterwards.
+func (p *purging) overwriteBetweenReads(ctx context.Context, r *rand.Rand, s *purgeShelf) {
+	for i := range 4 {
+		if i == 2 {
+			s.overwrite(p.s3, &p.record, r)
+		}
+		_ = p.getConfirmed(ctx, r, p.any(r), s) // errors are counted
 	}
 }
 
@@ -246,13 +258,27 @@ func (p *purging) lives() (names []string) {
 
 // get is read for a client with little patience.
 func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
-	timeout := 2 * time.Second
-	if r.IntN(8) == 0 {
-		timeout = 15 * time.Second // the client is still waiting when a paused node resumes
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout(r))
 	defer cancel()
 	return p.read(m, s, func(g *history.Get) (bool, error) { return p.request(ctx, r, m, s, g) })
+}
+
+// getConfirmed is like get for an S3 client of confirmedBucket. Its responses do not count as hits.
+func (p *purging) getConfirmed(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout(r))
+	defer cancel()
+	return p.read(m, s, func(g *history.Get) (bool, error) {
+		g.IsConfirmed = true
+		_, err := p.request(ctx, r, m, s, g)
+		return false, err
+	})
+}
+
+func readTimeout(r *rand.Rand) time.Duration {
+	if r.IntN(8) == 0 {
+		return 15 * time.Second // the client is still waiting when a paused node resumes
+	}
+	return 2 * time.Second
 }
 
 // read records the answer to a request through a node. It returns an error if there is no answer or the answer is
@@ -291,7 +317,12 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 		w.From = 1 + r.Int64N(1000)
 		options = append(options, web.Header("Range", fmt.Sprintf("bytes=%d-", w.From)))
 	}
-	request, err := web.NewRequest(ctx, method, m.publicURL+s.path(), options...)
+	path := s.path()
+	if g.IsConfirmed {
+		path = reads.PathOf(pattern.Object{Bucket: confirmedBucket, Key: s.key.Name})
+		options = append(options, writerSigner.Sign)
+	}
+	request, err := web.NewRequest(ctx, method, m.publicURL+path, options...)
 	if err != nil {
 		panic(err) // the test has built a wrong URL
 	}

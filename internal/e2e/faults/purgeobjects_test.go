@@ -17,7 +17,10 @@ import (
 )
 
 const (
-	purgedBucket  = "purged" // fresh for a day
+	purgedBucket = "purged" // fresh for a day
+	// confirmedBucket shows the same objects to S3 clients, without a chosen lifetime.
+	confirmedBucket = "confirmed"
+
 	versionHeader = "X-Amz-Meta-Version"
 	tagsHeader    = "X-Amz-Meta-Cache-Tag"
 )

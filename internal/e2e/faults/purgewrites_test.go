@@ -30,6 +30,8 @@ const (
 	purgedAfter = 15 * time.Second
 )
 
+var writerSigner = sigtest.Signer{AccessKey: writerKey, Secret: writerSecret}
+
 // uploads tracks all writes through the cluster. They go to the bucket "written", which shows the same objects as
 // the bucket that is read.
 type uploads struct {
@@ -131,7 +133,7 @@ func (w *sent) scopes() []purge.Scope {
 // upload sends a write once.
 func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (pending bool, err error) {
 	q, err := web.NewRequest(ctx, http.MethodPut, m.publicURL+"/written/"+w.shelf.key.Name, web.Body(w.object.Bytes(0, w.object.Size)),
-		web.Header(writeHeader, id), sigtest.Signer{AccessKey: writerKey, Secret: writerSecret}.Sign)
+		web.Header(writeHeader, id), writerSigner.Sign)
 	if err != nil {
 		panic(err) // the test built the URL
 	}
