@@ -42,7 +42,8 @@ type price struct {
 }
 
 // needed returns the price of a run. Each range costs once, and once more for each attempt that failed. With auth.s3, hits
-// cost a request too, and a large miss costs one more.
+// cost a request too, and a large miss costs one more. A confirmed hit costs a request and no bytes, and so does a
+// client's hedge, which is a read of its own.
 func (w *world) needed(o *outcome) (p price) {
 	type part struct {
 		key  string
@@ -55,6 +56,13 @@ func (w *world) needed(o *outcome) (p price) {
 		if c.pieces != nil && !isHit {
 			isPaid[part{c.object.Key, c.from}] = true
 			times++
+		}
+		if o.way == confirmed && c.method == http.MethodGet {
+			confirmations := c.hedges
+			if c.pieces != nil && isHit {
+				confirmations++
+			}
+			p.gets, p.requests = p.gets+float64(confirmations), p.requests+confirmations
 		}
 		switch {
 		case c.folder != nil:

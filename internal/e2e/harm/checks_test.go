@@ -3,6 +3,7 @@ package harm
 import (
 	"fmt"
 	"math"
+	"net/http"
 	"time"
 )
 
@@ -45,6 +46,7 @@ func (c *comparison) checkAll() {
 	c.checkAttemptsOfEachKey()
 	c.checkBill()
 	c.checkWaste()
+	c.checkNoGuesses()
 }
 
 // checkFailures checks that no greater share of a team's attempts and calls fails than straight.
@@ -125,6 +127,27 @@ func (c *comparison) checkBill() {
 	}
 	if got.bytes > most.bytes {
 		c.harm("bill", "the store sends %d MiB, want at most %d", got.bytes/mib, most.bytes/mib)
+	}
+}
+
+// checkNoGuesses checks that confirmed reads start no prefetching.
+func (c *comparison) checkNoGuesses() {
+	if c.nodes.way != confirmed || c.teams[0].warms {
+		return
+	}
+	wanted := map[string]time.Duration{} // when a client first asked for each key
+	for _, one := range c.nodes.calls {
+		if at, ok := wanted[one.object.Key]; !ok || one.began < at {
+			wanted[one.object.Key] = one.began
+		}
+	}
+	got := c.nodes.count(func(q request) bool {
+		at, ok := wanted[q.key]
+		isEarly := !ok || q.arrived < at
+		return isEarly && q.method == http.MethodGet // probes are HEADs
+	})
+	if got > 0 {
+		c.harm("guesses", "the store gets %d GETs before any client has asked for their keys, want none", got)
 	}
 }
 

@@ -47,6 +47,7 @@ type call struct {
 	operation
 	began, ended time.Duration
 	failures     []failure
+	hedges       int // the requests that the client sent a second time, because they were late
 	// pieces are the times at which the successful attempt got each MiB and its end. It is nil if the call failed.
 	pieces []time.Duration
 	// waits are the times for which the client waited for each piece. The first one includes the failed attempts.

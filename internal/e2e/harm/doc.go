@@ -30,14 +30,17 @@
 //   - uploaders has 200 clients that upload. In mixed, 40 upload while 120 read.
 //   - some-readers and some-writers have 16 clients, and small-crowd has 48 readers. They occur only in the first 40
 //     seeds.
+//   - working-set has 16 clients that read the same 40 objects again and again. In hot-object, they share one.
 //   - In warm, the nodes prewarm 24 objects at once, and 24 clients read them straight. Its store is always uneven.
 //
-// # The two ways
+// # The three ways
 //
-// The same clients run once straight at the store, and once through default nodes. The nodes are those of run.Start,
-// with the files of `rookery init --writes --memory 1GiB`. The clock is simulated (testing/synctest), and the network
-// and the disks are in memory and take no time. So both ways have equal hops, and the test measures what nodes decide,
-// not how fast they are.
+// The same S3 clients run once straight at the store, and twice through nodes. The nodes are those of run.Start, with
+// the files of `rookery init --writes --memory 1GiB`. In the subtest confirmed, the files choose no lifetime, so the
+// store confirms each read. In the subtest lifetime, they have `--ttl 1h`. Both have the same checks and margins.
+//
+// The clock is simulated (testing/synctest), and the network and the disks are in memory and take no time. So all ways
+// have equal hops, and the test measures what nodes decide, not how fast they are.
 //
 // A client makes three attempts with full jitter, waits a minute for a response, and checks every byte. It has a pace,
 // which bounds the processor time. For the same reason most stores take longer the more clients there are, up to 0.5 s.
@@ -55,7 +58,8 @@
 //   - Further attempts: the store gets no more reads than the manual's price of the misses, the budgets for prefetching
 //     and retries, one for each success, and those that a node sends while it has no read running. It refuses a key at
 //     most a dozen times for each attempt of a client.
-//   - Bill: the store serves no more GETs and bytes than the price of the misses and the budget for prefetching.
+//   - Bill: the store serves no more GETs and bytes than the price of the misses and the budget for prefetching. A
+//     confirmed hit or a client's hedge costs one request and no bytes, and confirmed reads start no prefetching.
 //   - Waste: at most one in twenty of the requests that the store works on has been given up.
 //
 // # Peaks
@@ -72,6 +76,7 @@
 //   - long-retry-after has downloads of 96 MiB at a store that counts a request until its body ends, and refuses with a
 //     Retry-After of a minute. No download fails, and at most 5 % of the small reads beside them do.
 //   - impatient has 100 clients that always give up before the first byte, and try again. All get their objects.
+//     This needs a lifetime, because a confirmed read never uses a request that was sent before it arrived.
 //
 // # Margins
 //
@@ -96,11 +101,11 @@
 //
 // # Running
 //
-// "make test-harm" runs the seeds from 1 to 300. SEEDS=40 has each store on one node and on three; the other seeds have
+// "make test-harm" runs the seeds from 1 to 340. SEEDS=40 has each store on one node and on three; the other seeds have
 // each store with each client. A failure prints its seed, the figures of both runs, and a line with HARM for each
 // failed check. TESTARGS takes these flags:
 //
-//   - "-run Peaks" runs only the 30 peaks.
+//   - "-run Peaks" runs only the 34 peaks.
 //   - "-figures" shows the figures of worlds that pass.
 //   - "-timeline 1s" shows the load on the store over time, and "-log" the nodes' logs.
 //

@@ -7,16 +7,17 @@ import (
 
 // The fixed worlds are part of every test run.
 
-// judgeFixed runs a world on one node both ways, and applies the checks and a bar, which may be nil.
+// judgeFixed runs a world on one node each way, and applies the checks and a bar, which may be nil.
 func judgeFixed(t *testing.T, w *world, bar func(*comparison)) {
 	t.Helper()
 	t.Parallel()
 	w.name, w.nodes = t.Name(), 1
-	c := judge(t, w)
-	if bar != nil {
-		bar(c)
-	}
-	c.report(t, "go test ./internal/e2e/harm -run "+t.Name())
+	judge(t, w, "go test ./internal/e2e/harm -run "+t.Name(), func(c *comparison) {
+		c.checkAll()
+		if bar != nil {
+			bar(c)
+		}
+	})
 }
 
 func TestRandomRefusalsDoNotSlowReads(t *testing.T) {
@@ -76,7 +77,7 @@ func TestSettingsThatShieldAStore(t *testing.T) {
 				nodes: 1, s3Settings: c.settings, teams: []team{crowd(160, 1)}, lasts: time.Second,
 				store: character{distance: 2 * time.Millisecond, takes: 400 * time.Millisecond, atOnce: 80},
 			}
-			o := simulate(t, w, throughNodes)
+			o := simulate(t, w, confirmed)
 			refusals, failures := o.with(refused), o.tally(allTeams).failedAttempts
 			if c.shields && refusals+failures > 0 {
 				t.Errorf("the store refuses %d requests and %d reads fail, want none\n%s", refusals, failures, w.figures(o))

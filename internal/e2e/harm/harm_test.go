@@ -47,13 +47,13 @@ func TestWorlds(t *testing.T) {
 		w := newWorld(seed)
 		t.Run(w.name, func(t *testing.T) {
 			t.Parallel()
-			judge(t, w).report(t, fmt.Sprint("make test-harm SEED=", seed))
+			judge(t, w, fmt.Sprint("make test-harm SEED=", seed), (*comparison).checkAll)
 		})
 	}
 }
 
 func TestSeedsCoverEachStoreWithEachClient(t *testing.T) {
-	const seeds = 300 // of make test-harm
+	const seeds = 340 // of make test-harm
 	met, sharesOf := map[string]bool{}, map[scope][]float64{}
 	for seed := range uint64(seeds) {
 		w := newWorld(seed + 1)
@@ -61,7 +61,7 @@ func TestSeedsCoverEachStoreWithEachClient(t *testing.T) {
 		sharesOf[w.store.scope] = append(sharesOf[w.store.scope], w.store.share)
 	}
 	for _, store := range stores {
-		for _, kind := range append([]kind{store.first}, kinds...) {
+		for _, kind := range slices.Concat([]kind{store.first}, kinds, rereading) {
 			if !met[store.name+"/"+kind.name] {
 				t.Errorf("no seed up to %d has the store %s with the clients %s", seeds, store.name, kind.name)
 			}
@@ -74,22 +74,24 @@ func TestSeedsCoverEachStoreWithEachClient(t *testing.T) {
 	}
 }
 
-// judge runs a world once each way, and applies the checks.
-func judge(t *testing.T, w *world) *comparison {
-	t.Helper()
-	c := compare(t, w)
-	c.checkAll()
-	return c
-}
-
-// compare runs a world once each way.
-func compare(t *testing.T, w *world) *comparison {
+// judge runs a world straight, and compares each way through nodes with that run in a subtest. command repeats the world.
+func judge(t *testing.T, w *world, command string, check func(*comparison)) {
 	t.Helper()
 	defer time.AfterFunc(stuckAfter, func() {
 		debug.SetTraceback("all")
 		panic(w.name + " does not end. Look for a goroutine that spins, or waits for a mutex")
 	}).Stop()
-	return &comparison{world: w, straight: simulate(t, w, straight), nodes: simulate(t, w, throughNodes)}
+	control := simulate(t, w, straight)
+	for _, by := range nodeWays {
+		if by == confirmed && w.needsLifetime {
+			continue
+		}
+		t.Run(string(by), func(t *testing.T) {
+			c := &comparison{world: w, straight: control, nodes: simulate(t, w, by)}
+			check(c)
+			c.report(t, command)
+		})
+	}
 }
 
 // report fails the test if the checks have found harm. command repeats the world.

@@ -56,25 +56,23 @@ func TestPeaks(t *testing.T) {
 	for seed := first; seed <= last; seed++ {
 		round, p := int(seed-1)/len(peaks), peaks[int(seed-1)%len(peaks)]
 		t.Run(fmt.Sprint(p.name, "/seed=", seed), func(t *testing.T) {
-			p.judge(t, seed, 3-2*(round%2), 1+round/2%2).report(t, fmt.Sprintf("make test-harm SEED=%d TESTARGS='-run Peaks'", seed))
+			p.judge(t, seed, 3-2*(round%2), 1+round/2%2, fmt.Sprintf("make test-harm SEED=%d TESTARGS='-run Peaks'", seed))
 		})
 	}
 }
 
-func (p peak) judge(t *testing.T, seed uint64, nodes, size int) *comparison {
+func (p peak) judge(t *testing.T, seed uint64, nodes, size int, command string) {
 	t.Helper()
 	t.Parallel()
 	w := p.of(rand.New(rand.NewPCG(seed, 0)), size)
 	w.name, w.random, w.nodes = t.Name(), seed, nodes
-	c := compare(t, w)
-	p.check(c)
-	return c
+	judge(t, w, command, p.check)
 }
 
 // judgeFixed runs the small world of a peak with three nodes.
 func (p peak) judgeFixed(t *testing.T) {
 	t.Helper()
-	p.judge(t, 0, 3, 1).report(t, "go test ./internal/e2e/harm -run "+t.Name())
+	p.judge(t, 0, 3, 1, "go test ./internal/e2e/harm -run "+t.Name())
 }
 
 func TestWaitingReadsLeaveRoomForUploads(t *testing.T)         { straightUploadsPeak.judgeFixed(t) }
@@ -207,7 +205,8 @@ func impatientReaders(_ *rand.Rand, size int) *world {
 	impatient := newReaders(make([]time.Duration, 100))
 	impatient.attempts, impatient.retriesAtOnce, impatient.givesUpAfter = 80, true, time.Second/time.Duration(size)
 	store := character{distance: 2 * time.Millisecond, takes: 2 * impatient.givesUpAfter}
-	return &world{store: store, teams: []team{impatient}, lasts: time.Duration(impatient.attempts) * impatient.givesUpAfter}
+	lasts := time.Duration(impatient.attempts) * impatient.givesUpAfter
+	return &world{store: store, teams: []team{impatient}, lasts: lasts, needsLifetime: true}
 }
 
 func (c *comparison) checkAllAreServed() {

@@ -34,6 +34,7 @@ func (c *client) hedgedAttempt(one *call) (status int, ok bool) {
 		if r = <-results; !r.ok {
 			r = <-results
 		}
+		r.call.hedges++
 	}
 	*one = r.call
 	return r.status, r.ok
@@ -58,13 +59,17 @@ func TestWorldsWithStragglers(t *testing.T) {
 		for _, nodes := range []int{1, 3} {
 			t.Run(fmt.Sprint(name, "/nodes=", nodes), func(t *testing.T) {
 				t.Parallel()
-				both := judge(t, &world{name: t.Name(), nodes: nodes, store: c.store, teams: []team{c.team}, lasts: shortestRun})
-				got, other := percentile99(both.nodes.callsOf(0, math.MaxInt)), percentile99(both.straight.callsOf(0, math.MaxInt))
-				if got > other*3/2 {
-					both.harm("bar", "the 99th percentile is %v, want at most 1.5 times the straight %v", got, other)
-				}
-				both.report(t, "go test ./internal/e2e/harm -run TestWorldsWithStragglers")
+				w := &world{name: t.Name(), nodes: nodes, store: c.store, teams: []team{c.team}, lasts: shortestRun}
+				judge(t, w, "go test ./internal/e2e/harm -run TestWorldsWithStragglers", (*comparison).checkStragglers)
 			})
 		}
+	}
+}
+
+func (c *comparison) checkStragglers() {
+	c.checkAll()
+	got, other := percentile99(c.nodes.callsOf(0, math.MaxInt)), percentile99(c.straight.callsOf(0, math.MaxInt))
+	if got > other*3/2 {
+		c.harm("bar", "the 99th percentile is %v, want at most 1.5 times the straight %v", got, other)
 	}
 }

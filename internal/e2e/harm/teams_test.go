@@ -74,6 +74,12 @@ var (
 	warming     = kind{name: "warm", pieces: 228, hasOptionalWork: true, teams: func(int) []team { return []team{warmers()} }}
 )
 
+// rereading are the kinds whose objects are cached, so that only confirmations reach the store.
+var rereading = []kind{
+	{name: "working-set", pieces: 160, teams: readers(16, workingSet(40))},
+	{name: "hot-object", pieces: 160, teams: readers(16, workingSet(1))},
+}
+
 // firstTeam is the prefix of the names that the kinds of clients use.
 const firstTeam = "a/"
 
@@ -123,6 +129,11 @@ func scattered(prefix string, folders, n int) pattern.Object {
 // newest reads one object, and another one in each wave.
 func newest(_ int, at time.Duration) operation {
 	return get(scattered(firstTeam+"news", 1, int(at/wave)))
+}
+
+// workingSet reads the same few objects again and again.
+func workingSet(objects int) func(int, time.Duration) operation {
+	return func(n int, _ time.Duration) operation { return get(scattered(firstTeam+"set", 1, n%objects)) }
 }
 
 // parquet reads the footer of each file of a table, and then one column of each of its four row groups.

@@ -25,8 +25,12 @@ type way string
 
 const (
 	straight     way = "straight"
-	throughNodes way = "nodes"
+	withLifetime way = "lifetime"  // through nodes that have a lifetime of an hour
+	confirmed    way = "confirmed" // through nodes without a lifetime, so that the store confirms each read
 )
+
+// nodeWays are the ways that are compared with the straight one.
+var nodeWays = []way{withLifetime, confirmed}
 
 const (
 	bucket    = "data"
@@ -57,7 +61,7 @@ func simulate(t *testing.T, w *world, by way) *outcome {
 		s := startStore(t, n.boot(storeIP), w)
 		at := storeDoor
 		if by != straight {
-			at = startNodes(t, n, w)
+			at = startNodes(t, n, w, by)
 		}
 		s.begin()
 		o.calls = runClients(t, w, n, s, at)
@@ -71,11 +75,14 @@ func simulate(t *testing.T, w *world, by way) *outcome {
 }
 
 // startNodes starts nodes with the files of rookery init, and waits until they are ready.
-func startNodes(t *testing.T, n *network, w *world) (at door) {
+func startNodes(t *testing.T, n *network, w *world, by way) (at door) {
 	t.Helper()
 	settings := setup.Settings{
 		Buckets: []string{bucket}, Region: "us-east-1", Endpoint: "http://" + storeIP, Writes: true,
 		Memory: "1GiB", Disk: setup.DefaultDisk, DataDir: t.TempDir(),
+	}
+	if by == withLifetime {
+		settings.TTL = "1h"
 	}
 	for i := range w.nodes {
 		settings.Hosts = append(settings.Hosts, fmt.Sprint("10.0.0.", i+1))

@@ -19,6 +19,7 @@ type world struct {
 
 	hasOptionalWork bool     // the first team sets off prefetching, parallel parts or prewarming
 	s3Settings      []string // lines for the nodes' section s3; none for default nodes
+	needsLifetime   bool     // its clients cannot wait for the store, so they fail straight and with confirmed reads
 }
 
 // hasUsers reports whether the store must see the clients' own keys, so that the nodes need auth.s3.
@@ -132,13 +133,16 @@ const (
 
 // newWorld returns the world of a seed, which begins at 1. A round has a seed for each store. In the first two rounds
 // each store meets its first clients with a share of a fifth, on one node and on three. Then each store meets each kind of
-// client before any of them meet again.
+// client before any of them meet again. The two rounds after that have the clients that read objects again.
 func newWorld(seed uint64) *world {
 	n := int(seed - 1)
 	round, store := n/len(stores), stores[n%len(stores)]
 	kind, nodes, share := store.first, 1+2*round, 0.2
 	if round >= 2 {
 		kind, nodes, share = kinds[n%len(kinds)], 1+2*((n+round)%2), shares[round%len(shares)]
+	}
+	if n := round - 2 - len(kinds); 0 <= n && n < len(rereading) {
+		kind = rereading[n]
 	}
 	d := demand{random: rand.New(rand.NewPCG(seed, 0)), rate: float64(kind.pieces), share: share}
 	for _, t := range kind.teams(1) {
