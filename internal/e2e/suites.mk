@@ -42,7 +42,7 @@ test-clients: env = ROOKERY_CLIENTS=$(PROGRAM) ROOKERY_CLIENTS_TOOLS=$(TOOLS) RO
 test-clients: flags = -parallel 2
 
 SUITES += test-data-tools
-test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd and OpenTofu while their files change, and the bills of GDAL and samtools
+test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd, TensorStore and OpenTofu while their files change, and the bills of GDAL and samtools
 test-data-tools: tools = minio
 test-data-tools: setup = .ci/data-tools && chdb=$$(.ci/chdb) && .tools/data-tools/bin/ruff check --no-cache $(suite)/testdata && \
 	.tools/data-tools/bin/ruff format --no-cache --diff $(suite)/testdata
@@ -260,7 +260,7 @@ sim: flags = -run TestLongRun -duration=$(DURATION) -seed=$(SEED)
 sim: limit = 0
 
 SUITES += test-harm
-test-harm: ## Look for stores and clients with which nodes are worse than no cache (SEEDS=300, SEED=7, TESTARGS='-run /queue/crowd')
+test-harm: ## Look for stores and clients with which nodes are worse than no cache (SEEDS=340, SEED=7, TESTARGS='-run /queue/crowd')
 test-harm: flags = -seeds=$(SEEDS) -seed=$(SEED)
 test-harm: limit = 0
 

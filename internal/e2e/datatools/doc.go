@@ -1,6 +1,6 @@
 // Package datatools checks what data tools read after their files have changed. The tools are DuckDB, PyArrow,
-// Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd and OpenTofu. Their requests go round robin to
-// three nodes in front of MinIO.
+// Polars, deltalake, PyIceberg, Lance, ClickHouse, Zarr, s3fs, s5cmd, TensorStore and OpenTofu. Their requests go
+// round robin to three nodes in front of MinIO.
 //
 // The package has only tests. `make test-data-tools` runs them. Otherwise they are skipped.
 //
@@ -8,10 +8,14 @@
 // overwrites it, or deletes and re-creates it. At least a second later, a new process reads the data through the nodes
 // and straight from MinIO. A tool that gets no hit fails.
 //
-// The two results must be equal if the tool writes through the nodes, or if the bucket has the profile lakehouse.
-// Otherwise the nodes may give the result from before the change. Zarr's may then be mixed, because Zarr neither lists
-// chunks nor sends a HEAD. Only in this case may a compare-and-swap with If-Match lose one attempt. OpenTofu must also
-// see each new holder of its lock, and must not create a resource twice where its state is current.
+// The two results must be equal with default settings, with the profile lakehouse, and if the tool writes through the
+// nodes. Only if it writes straight to a bucket with a lifetime of an hour may the nodes give the result from before the
+// change. Zarr's may then be mixed, because Zarr neither lists chunks nor sends a HEAD, and a compare-and-swap with
+// If-Match may lose one attempt. OpenTofu must also see each new holder of its lock, and must not create a resource twice
+// where its state is current.
+//
+// TensorStore and OpenTofu also write in turns, straight and through nodes with default settings, without a pause. S3
+// must keep every element of the array, and the id of every resource.
 //
 // Lance, ClickHouse, Zarr, GDAL and samtools run a job on larger data: once straight, and twice through the nodes. The
 // results must be equal, and a proxy counts the requests and bytes at MinIO. docs/guide/freshness.md quotes these

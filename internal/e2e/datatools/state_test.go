@@ -63,14 +63,37 @@ func applyArgs(resources int) []string {
 	return []string{"apply", "-auto-approve", fmt.Sprint("-var=n=", resources)}
 }
 
+// newTofu returns a working directory whose state has one resource.
+func (w *world) newTofu(t *testing.T, cluster, bucket, name string) *tofu {
+	t.Helper()
+	o := &tofu{world: w, home: t.TempDir(), bucket: bucket, key: "opentofu/" + name + ".tfstate"}
+	testkit.Must(t, os.WriteFile(filepath.Join(o.home, "main.tf"), fmt.Appendf(nil, tofuModule, o.bucket, o.key), 0o600))
+	o.run(t, cluster, "init")
+	o.run(t, cluster, applyArgs(1)...)
+	return o
+}
+
+// testOpenTofuInTurns lets one user go straight and one through default nodes. They add resources in turn, without a
+// pause. Each resource must keep its id, because otherwise it was created twice.
+func (w *world) testOpenTofuInTurns(t *testing.T) {
+	cluster := w.startBalancer(t)
+	o := w.newTofu(t, cluster, defaultBucket, "in-turns")
+	for count := 2; count < 8; count++ {
+		o.run(t, cluster, "plan", fmt.Sprint("-var=n=", count)) // caches the state
+		was := o.ids(t, w.s3)
+		o.run(t, []string{w.s3, cluster}[count%2], applyArgs(count)...)
+		got := o.ids(t, w.s3)
+		if kept := strings.TrimRight(was, "]\n"); !strings.HasPrefix(got, kept) || strings.Count(got, ",") != count-1 {
+			t.Fatalf("S3's state has the resources %s, want one more than %s", got, was)
+		}
+	}
+}
+
 func (w *world) testOpenTofu(t *testing.T) {
 	cluster := w.startBalancer(t)
 	for _, s := range setups {
 		t.Run(s.name, func(t *testing.T) {
-			o := &tofu{world: w, home: t.TempDir(), bucket: s.bucket, key: "opentofu/" + s.name + ".tfstate"}
-			testkit.Must(t, os.WriteFile(filepath.Join(o.home, "main.tf"), fmt.Appendf(nil, tofuModule, o.bucket, o.key), 0o600))
-			o.run(t, cluster, "init")
-			o.run(t, cluster, applyArgs(1)...)
+			o := w.newTofu(t, cluster, s.bucket, s.name)
 			o.testChanges(t, s, cluster)
 			o.testLock(t, w.writer(s, cluster), cluster)
 		})
@@ -117,6 +140,19 @@ func (o *tofu) testLock(t *testing.T, writer, cluster string) {
 	}
 	awaitQuietSecond(t)
 	o.run(t, cluster, applyArgs(3)...)
+}
+
+// testTensorStoreInTurns lets one program go straight and one through default nodes. They write the elements of one
+// chunk in turn, and each reads the chunk first.
+func (w *world) testTensorStoreInTurns(t *testing.T) {
+	script, err := filepath.Abs("testdata/turns_tensorstore.py")
+	testkit.Must(t, err)
+	text, err := testkit.Output(w.command(t.Context(), t.TempDir(), "data-tools-tensorstore", "python", script,
+		defaultBucket, w.s3, w.startBalancer(t)))
+	testkit.Must(t, err)
+	if got, want := strings.TrimSpace(text), "[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]"; got != want {
+		t.Errorf("S3 has the array %s, want %s", got, want)
+	}
 }
 
 // testCompareAndSwap checks that a client whose cached version is old loses one attempt at most.

@@ -20,7 +20,7 @@ type tool struct {
 	environment string
 	// layouts are the ways in which it opens data: a "file" by HEAD, a "folder" by list, or a "table" of its format.
 	layouts []string
-	// mayMix says that the tool reads objects without a HEAD or a list, so the default settings guarantee nothing.
+	// mayMix says that the tool reads objects without a HEAD or a list, so a lifetime lets it mix versions.
 	mayMix bool
 }
 
@@ -88,6 +88,14 @@ func TestDataTools(t *testing.T) {
 		t.Parallel()
 		w.testOpenTofu(t)
 	})
+	t.Run("opentofu-in-turns", func(t *testing.T) {
+		t.Parallel()
+		w.testOpenTofuInTurns(t)
+	})
+	t.Run("tensorstore-in-turns", func(t *testing.T) {
+		t.Parallel()
+		w.testTensorStoreInTurns(t)
+	})
 	t.Run("compare-and-swap", func(t *testing.T) {
 		t.Parallel()
 		w.testCompareAndSwap(t)
@@ -115,7 +123,7 @@ func (w *world) testTool(t *testing.T, tool tool) {
 			t.Errorf("%s:\n got %s\nwant %s\n was %s", d.Path, got, want, was)
 		}
 	}
-	t.Logf("%d cases; with unseen writers and the default settings %d old, %d mixed", len(all), old, mixed)
+	t.Logf("%d cases; with unseen writers and a lifetime %d old, %d mixed", len(all), old, mixed)
 }
 
 func (w *world) datasets(tool tool, cluster string) (all []dataset) {

@@ -29,6 +29,7 @@ const (
 	secretKey = "data-tools-test-secret"
 
 	defaultBucket   = "default"
+	hourBucket      = "hour" // has chosen that lifetime
 	lakehouseBucket = "lakehouse"
 )
 
@@ -40,13 +41,14 @@ type setup struct {
 }
 
 var setups = []setup{
-	{"through-the-cluster", defaultBucket, false},
+	{"through-the-cluster", hourBucket, false},
+	{"unseen-hour", hourBucket, true},
 	{"unseen-lakehouse", lakehouseBucket, true},
 	{"unseen-default", defaultBucket, true},
 }
 
 // mayBeOld reports whether readers may get the result from before a change.
-func (s setup) mayBeOld() bool { return s.unseen && s.bucket == defaultBucket }
+func (s setup) mayBeOld() bool { return s.unseen && s.bucket == hourBucket }
 
 // world is MinIO, and three nodes in front of it.
 type world struct {
@@ -76,6 +78,7 @@ func newWorld(t *testing.T) *world {
 	w.nodes = nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoLifetime: true,
 		Buckets: w.addBucket(t, defaultBucket, w.s3, "") + w.addBucket(t, lakehouseBucket, w.s3, "profile: lakehouse") +
+			w.addBucket(t, hourBucket, w.s3, "freshness: {default: 1h}") +
 			w.addBucket(t, archiveBucket, w.meter.url, "profile: lakehouse") +
 			w.addBucket(t, sparseBucket, w.meter.url, "profile: lakehouse, fill_chunks: false") +
 			w.addBucket(t, warehouseBucket, w.meter.url, "profile: immutable") + archives.String(),
