@@ -9,10 +9,10 @@
 // and straight from MinIO. A tool that gets no hit fails.
 //
 // The two results must be equal with default settings, with the profile lakehouse, and if the tool writes through the
-// nodes. Only if it writes straight to a bucket with a lifetime of an hour may the nodes give the result from before the
-// change. Zarr's may then be mixed, because Zarr neither lists chunks nor sends a HEAD, and a compare-and-swap with
-// If-Match may lose one attempt. OpenTofu must also see each new holder of its lock, and must not create a resource twice
-// where its state is current.
+// nodes. Only if it writes straight to a bucket with a lifetime of an hour may the nodes give the result from before
+// the change. Zarr's may then be mixed, because Zarr neither lists chunks nor sends a HEAD, and a compare-and-swap with
+// If-Match may lose one attempt. OpenTofu must also see each new holder of its lock, and must not create a resource
+// twice where its state is current.
 //
 // TensorStore and OpenTofu also write in turns, straight and through nodes with default settings, without a pause. S3
 // must keep every element of the array, and the id of every resource.

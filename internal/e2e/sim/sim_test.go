@@ -41,8 +41,8 @@ func TestFixedSeeds(t *testing.T) {
 // TestConfirmedSeeds is like TestFixedSeeds for buckets without a chosen lifetime.
 func TestConfirmedSeeds(t *testing.T) {
 	total := tally{}
-	for n := range uint64(min(fixedSeeds, seedsOfAKind)) {
-		if !runSchedule(t, firstConfirmed+n, total) {
+	for n := range min(fixedSeeds, seedsOfAKind) {
+		if !runSchedule(t, uint64(firstConfirmed+n), total) {
 			return
 		}
 	}

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -64,14 +63,15 @@ func (r *register) check(v *Summary, g Get) {
 	oldest := max(stored, r.latest.version)
 	version, ok := r.match(g, oldest)
 	if !ok {
-		why := fmt.Sprintf("a confirmed read got version %d (0 is none), but S3 had version %d when it began", g.Version, stored)
+		why := fmt.Sprintf("a confirmed read got version %d (0 is none), but S3 had version %d when it began",
+			g.Version, stored)
 		if oldest > stored {
 			why += fmt.Sprintf(", and a read that ended at %d got version %d", r.latest.completed, oldest)
 		}
 		v.Violations = append(v.Violations, Violation{Get: g, Why: why})
 		return
 	}
-	i, _ := slices.BinarySearchFunc(r.running, g.Completed, func(o result, end Moment) int { return cmp.Compare(o.completed, end) })
+	i := sort.Search(len(r.running), func(i int) bool { return r.running[i].completed > g.Completed })
 	r.running = slices.Insert(r.running, i, result{version, g.Completed})
 }
 

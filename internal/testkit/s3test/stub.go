@@ -25,7 +25,7 @@ type Stub struct {
 	Drop bool
 	// Silent sends nothing until the client disconnects or the server closes.
 	Silent bool
-	// Late is the time between the server's look at the object and its answer to a read. The object may change meanwhile.
+	// Late delays the answer to a read after the server has looked at the object, which may change meanwhile.
 	Late time.Duration
 
 	IgnoreRange   bool // answer a Range with 200 and the whole object
