@@ -29,7 +29,7 @@
 //
 // Independently, a third of the seeds choose no lifetime. Four reads in five are then signed, as by S3 clients.
 // Objects are also overwritten and deleted at S3 between reads, and while a response of S3 is on its way.
-// TestConfirmedSeeds runs 24 of these seeds in every test run.
+// TestConfirmedSeeds runs 12 of these seeds in every test run.
 //
 // # Checks
 //

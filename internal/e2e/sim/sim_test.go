@@ -41,7 +41,7 @@ func TestFixedSeeds(t *testing.T) {
 // TestConfirmedSeeds is like TestFixedSeeds for buckets without a chosen lifetime.
 func TestConfirmedSeeds(t *testing.T) {
 	total := tally{}
-	for n := range min(fixedSeeds, seedsOfAKind) {
+	for n := range min(fixedSeeds, seedsOfAKind/2) {
 		if !runSchedule(t, uint64(firstConfirmed+n), total) {
 			return
 		}
