@@ -71,8 +71,11 @@ var meanings = []meaning{
 	{code: "NotSignedUp", cause: WrongCredentials, refusesNode: true},
 	{code: "SignatureDoesNotMatch", cause: WrongCredentials, refusesNode: true},
 	{code: "TokenRefreshRequired", cause: WrongCredentials, refusesNode: true},
-	{code: "XAdminUserNotFound", cause: WrongCredentials, refusesNode: true},                         // versitygw
-	{code: "Unauthorized", status: 401, scope: signedS3, cause: WrongCredentials, refusesNode: true}, // R2
+	{code: "XAdminUserNotFound", cause: WrongCredentials, refusesNode: true}, // versitygw
+	{ // R2. A gateway may use the same code for one object
+		code: "Unauthorized", status: 401, scope: signedS3, cause: WrongCredentials, refusesNode: true,
+		message: beginning(`Unauthorized$`),
+	},
 	{ // Garage
 		code: "AccessDenied", status: 403, scope: signedS3, cause: WrongCredentials, refusesNode: true,
 		message: beginning(`Forbidden: (Invalid signature|No such key|Access key \S+ has expired)`),

@@ -138,6 +138,8 @@ func TestSimilarErrorsDoNotMatch(t *testing.T) {
 		{403, "Unauthorized", ""},
 		{401, "UnauthorizedAccess", "bucket is not authorized"},
 		{401, "", ""},
+		{401, "Unauthorized", "This object has been withdrawn."},
+		{401, "Unauthorized", "Unauthorized access to this object"},
 		{403, "InvalidRegionName", ""},
 		{403, "AccessDenied", "Cannot upload files, storage cap exceeded."},
 		{403, "AccessDenied", "Forbidden: Operation is not allowed for this key."},

@@ -108,13 +108,14 @@ func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched
 }
 
 // isPartOfObject reports whether a 200 has a Content-Range for less than the whole object, as rclone answers a range.
+// The body's length must be known and fit the range, because other servers copy a range that they ignore.
 func isPartOfObject(res *http.Response) bool {
 	contentRange := res.Header.Get("Content-Range")
 	if res.StatusCode != http.StatusOK || contentRange == "" {
 		return false
 	}
 	from, to, size, ok := parseContentRange(contentRange)
-	return ok && to-from != size && res.ContentLength != size
+	return ok && to-from != size && res.ContentLength == to-from
 }
 
 // parseContentRange parses "bytes first-last/size" (RFC 9110 §14.4) into a half-open interval. A

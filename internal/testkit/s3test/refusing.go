@@ -46,7 +46,7 @@ func StartPicky(t *testing.T, status int, code string) *Picky {
 			return
 		}
 		w.WriteHeader(s.status)
-		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>no</Message></Error>", s.code)
+		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", s.code, http.StatusText(s.status))
 	}))
 	t.Cleanup(s.Close)
 	return s
