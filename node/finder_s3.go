@@ -184,7 +184,7 @@ func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind
 func (fd *finder) revalidate(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (share, error) {
-	need.request, need.seen = revalidationRequest(req, info), info.Validated
+	need.request, need.fallback, need.seen = revalidationRequest(req, info), fallbackOf(req), info.Validated
 	fd.confirmWithGet(ctx, req, info, &need)
 	sentNoCache := req.Wish != nil && req.Wish.NoCache
 	need.afterArrival = need.afterArrival || sentNoCache
@@ -206,6 +206,9 @@ func (fd *finder) revalidate(
 func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
 	need := infoNeed{bucket: fd.validity.BucketOfRead(ctx, key), seen: info.Validated}
 	need.motive = fd.validity.Motive(key, object.CauseExpired, info)
+	if key.Part == 0 {
+		need.fallback = new(firstByte)
+	}
 	if key.Part == 0 && info.Strong() && info.Size <= object.ChunkBytes && !validity.HasChangingHeaders(info) {
 		need.request = getRequest
 	}

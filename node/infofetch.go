@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -42,10 +43,11 @@ type infoFetch struct {
 	isGet    bool
 	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 until the fetch sends a request,
 	// and 1 if the fetch got its answer without S3.
-	sent       uint64
-	purgeIndex object.PurgeIndex // this node's position in the purge log before the last request to S3
-	refs       int               // the reference count: one for each reader, and one for the fetch's goroutine
-	hasAside   bool
+	sent          uint64
+	purgeIndex    object.PurgeIndex // this node's position in the purge log before the last request to S3
+	refs          int               // the reference count: one for each reader, and one for the fetch's goroutine
+	hasAside      bool
+	hasFallenBack bool // a HEAD has not confirmed the cached version, so a GET decides
 	// shown is the version that asides have returned before this fetch had a response. It is nil if they have not, and
 	// it no longer changes once hasResponse is true.
 	shown       *object.Info
@@ -130,6 +132,7 @@ func (f *infoFetch) join(need *infoNeed) share {
 	// whole object would download these ranges again.
 	prefersGet := need.request == getRequest && !f.hasAside
 	f.isGet = f.isGet || need.request == getOnly || prefersGet
+	f.fallback = cmp.Or(f.fallback, need.fallback)
 	f.takesFormer = f.acceptsFormer() && need.acceptsFormer()
 	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
 	if need.offeredBy == "" {

@@ -233,6 +233,18 @@ func (f *infoFetch) dropRange() {
 	f.part = object.Range{}
 }
 
+// fallBack makes further attempts send the GET that the field fallback describes.
+func (f *infoFetch) fallBack() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if f.fallback.Kind == object.Whole || f.complete {
+		f.isGet = true
+	} else {
+		f.part = *f.fallback
+	}
+	f.fallback, f.hasFallenBack = nil, true
+}
+
 // hold attaches r, the object's record from the external cache, to the fetch. r may be nil. The fetch releases the
 // record later. Only the fetch's goroutine calls hold, and only before the fetch has its answer.
 func (f *infoFetch) hold(r *tiers.Record) { f.record = r }

@@ -193,7 +193,7 @@ func TestWhatCausesNoPurge(t *testing.T) {
 		},
 		"another replica": func(c *watchingCluster) pattern.Object {
 			o := c.object("k", "2", 1000)
-			c.replica.Put(o, s3test.Meta{})
+			c.replica.Put(o, s3test.Meta{LastModified: s3test.LastModified.Add(time.Hour)})
 			c.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable})
 			return o
 		},

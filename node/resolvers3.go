@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
@@ -27,7 +26,11 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 		if err == nil {
 			return a
 		}
-		if errors.Is(err, errContradicted) || validity.IsAbsent(err) && f.compareWithShown(nil) != nil {
+		if r.lacksHeldVersion(f, key, err) {
+			err = errLagging
+		}
+		isContradicted := errors.Is(err, errContradicted) || validity.IsAbsent(err) && f.compareWithShown(nil) != nil
+		if isContradicted || errors.Is(err, errHeadDisagrees) {
 			continue
 		}
 		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
@@ -52,7 +55,7 @@ func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 	purgeIndex := f.markSent(asking)
 	info, err := f.head(key)
-	if err != nil {
+	if err = r.checkHead(f, key, info, err); err != nil {
 		return answer{}, err
 	}
 	if err := f.compareWithShown(info); err != nil {
@@ -72,10 +75,8 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 // object is stored. If the store's 304 could hide new headers, a HEAD replaces the conditional GET.
 func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 	stored := r.infoToConfirm(f, key)
-	if stored != nil && f.bucket.HasDateless304s.Load() {
-		if a, err := r.headObject(f, key); !mayRefuseOnlyHeads(err) {
-			return a, err
-		}
+	if stored != nil && f.bucket.HasDateless304s.Load() && !f.hasFallenBack {
+		return r.headObject(f, key)
 	}
 	purgeIndex := f.markSent(asking)
 	get, err := f.s3().Whole(f.ctx, key, stored)
@@ -87,13 +88,6 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 	}
 	get.Info.Note = purgeIndex
 	return r.useGet(f, key, get)
-}
-
-// mayRefuseOnlyHeads reports whether a HEAD's error is one that a proxy sends if it allows only GETs.
-func mayRefuseOnlyHeads(err error) bool {
-	refused, ok := errors.AsType[*object.OriginError](err)
-	statuses := []int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}
-	return ok && slices.Contains(statuses, refused.Status)
 }
 
 // getRange sends a GET for the info fetch's range, and stores the info. The body becomes a chunk fetch. If S3's
@@ -122,6 +116,10 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 // useGet builds the info fetch's answer from a GET's response. A chunk fetch takes over reading the body. That chunk
 // fetch stops at the end of the extent in which it begins, because another node may own the next extent.
 func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answer, err error) {
+	if r.isLagging(f, key, get.Info) {
+		get.Close()
+		return answer{}, errLagging
+	}
 	if err := f.compareWithShown(get.Info); err != nil {
 		get.Close()
 		return answer{}, err

@@ -62,7 +62,9 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 // body has. The caller has already checked the ETag.
 func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	etag := res.Header.Get("ETag")
+	hasUnknownStart := f.From > 0 && res.ContentLength < 0 && res.Header.Get("Content-Range") != ""
 	switch {
+	case res.StatusCode == http.StatusOK && hasUnknownStart: // the body may be the range, or the whole object
 	case res.StatusCode == http.StatusOK && f.To == 0,
 		res.StatusCode == http.StatusOK && f.From == 0 && f.To == res.ContentLength:
 		return &object.Fetched{

@@ -21,6 +21,7 @@ func TestInconsistentAnswers(t *testing.T) {
 	etag := s3test.ETag(pattern.Object{Bucket: "b", Key: "dir/k", Size: size})
 	whole, part := object.Fetch{}, object.Fetch{From: 1000, To: 2000, IfMatch: etag}
 	head := func(field, value string) s3test.Stub { return s3test.Stub{Header: http.Header{field: {value}}} }
+	copied := http.Header{"Content-Range": {"bytes 1000-1999/10000"}}
 	cases := []struct {
 		name  string
 		stub  s3test.Stub
@@ -44,6 +45,8 @@ func TestInconsistentAnswers(t *testing.T) {
 			object.Fetch{From: 1000, To: size + 1, IfMatch: etag},
 			object.ErrBroken,
 		},
+		{"200 with the range that it ignores", s3test.Stub{IgnoreRange: true, Header: copied}, part, nil},
+		{"the same without length", s3test.Stub{IgnoreRange: true, NoLength: true, Header: copied}, part, object.ErrBroken},
 		{"200 to a part that is everything", s3test.Stub{IgnoreRange: true}, object.Fetch{To: size}, nil},
 		{"part is longer", s3test.Stub{Extra: 1}, part, object.ErrBroken},
 		{"part is shorter", s3test.Stub{Extra: -1}, part, object.ErrBroken},
