@@ -60,3 +60,10 @@ func (f *infoFetch) compareWithShown(info *object.Info) error {
 	}
 	return nil
 }
+
+// shownInfo returns the version that the fetch's asides have returned, or nil.
+func (f *infoFetch) shownInfo() *object.Info {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.shown
+}

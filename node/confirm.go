@@ -15,42 +15,9 @@ import (
 // confirms that S3 still has the first missing bytes. clusterBody.fail handles an overwrite that happens after this
 // confirmation.
 
-// farGap is the offset from which a gap is too far ahead for its GET to confirm the version for a read without a range.
-// Tools such as samtools open a file with such a read, and leave after the file's header. If each open fetched the next
-// gap, the node would fetch the whole file for nobody. A HEAD confirms the version instead.
-const farGap = 4 << 20
-
 // mayLeaveEarly reports whether a read is a client's GET without a range.
 func mayLeaveEarly(req *object.ReadRequest) bool {
 	return req.Range.Kind == object.Whole && !req.Prewarm
-}
-
-// hasFarGap reports whether the first gap in [from, to) begins at farGap or later, and running fetches will not bring
-// all the missing bytes. It consults only the store's index, and so counts purged bytes as stored.
-func (o *owner) hasFarGap(key object.Key, pin object.Pin, from, to int64) bool {
-	if to <= farGap {
-		return false
-	}
-	gap := o.flights.StoredEnd(key, pin, object.PurgeIndex{}, from, to)
-	return farGap <= gap && o.flights.HeldEnd(key, pin, object.PurgeIndex{}, gap, to) < to
-}
-
-// confirmWithHead runs on the key's owner. It confirms a version with a HEAD, and waits at most timing.PrecautionWait.
-// It returns object.ErrGone if the object has another version, or is deleted or forbidden. needsGet says that the HEAD
-// has failed in another way before that time, so the GET of the gap must confirm the version after all.
-func (o *owner) confirmWithHead(
-	ctx context.Context, req *object.ReadRequest, v object.Version,
-) (needsGet bool, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
-	defer cancel()
-	f, err := o.finder.find(ctx, validity.ConfirmingHead(req.Key, req.RequestID))
-	if f.fetch != nil {
-		defer f.fetch.release()
-	}
-	if validity.IsAbsent(err) || err == nil && f.Info.Version != v {
-		return false, object.ErrGone
-	}
-	return ctx.Err() == nil && (err != nil || f.Outcome == object.Stale), nil
 }
 
 // isUnconfirmed reports whether a result's info was served from the cache without any response from S3.
@@ -78,10 +45,9 @@ func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 }
 
 // confirmFrom asks the owners of the body's bytes, starting at the offset from, to confirm that S3 still has the
-// version. It asks each owner at most once, and stops as soon as one owner has found a gap or has failed. If that owner
-// has skipped a far gap, the key's owner confirms the version with a HEAD. The only error that confirmFrom returns is
-// object.ErrGone.
-func (b *clusterBody) confirmFrom(from int64, skipsFarGap bool) error {
+// version. It asks each owner at most once, and stops as soon as one owner has found a gap or has failed. The only error
+// that it returns is object.ErrGone.
+func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 	ctx, cancel := context.WithTimeout(b.ctx, timing.PrecautionWait)
 	defer cancel()
 	asked := map[string]bool{}
@@ -94,27 +60,14 @@ func (b *clusterBody) confirmFrom(from int64, skipsFarGap bool) error {
 			continue
 		}
 		asked[owner] = true
-		switch outcome, err := b.router.remote.Confirm(ctx, owner, b.rangeOf(from, b.end), b.requestID, skipsFarGap); {
+		rest := b.rangeOf(from, b.end)
+		rest.MayLeaveEarly = mayLeaveEarly
+		switch hasAskedS3, err := b.router.remote.Confirm(ctx, owner, rest, b.requestID); {
 		case errors.Is(err, object.ErrGone):
 			return err
-		case outcome == object.Stale:
-			return b.confirmWithHead(ctx, from)
-		case outcome != object.Hit:
+		case err != nil, hasAskedS3:
 			return nil
 		}
-	}
-	return nil
-}
-
-// confirmWithHead has the key's owner confirm the version with a HEAD. If that fails in time, the GET of the first gap
-// at the offset from or later confirms it.
-func (b *clusterBody) confirmWithHead(ctx context.Context, from int64) error {
-	res, _, err := b.router.askOwner(ctx, validity.ConfirmingHead(b.key, b.requestID))
-	if validity.IsAbsent(err) || err == nil && res.Info.Version != b.pin.Version {
-		return object.ErrGone
-	}
-	if hasFailed := err != nil || res.Outcome == object.Stale; hasFailed && ctx.Err() == nil {
-		return b.confirmFrom(from, false)
 	}
 	return nil
 }

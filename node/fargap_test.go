@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,7 +14,7 @@ import (
 	"rookery/node"
 )
 
-// farGap is the offset from which a gap is confirmed with a HEAD.
+// farGap is the offset from which a gap gets a GET that is only held open.
 const farGap = 4 * mib
 
 // gappedObject is an object whose bytes are cached up to a gap. Node a owns its first extent, and node b its second.
@@ -35,15 +36,21 @@ func startGapped(t *testing.T, through string, gap, size int64, adjust ...func(*
 	return g
 }
 
-// withFarGaps runs a test for each place of a far gap, and through each node.
+// withFarGaps runs a test for each place of a far gap, and through each node. One GET can bring the rest of the object.
 func withFarGaps(t *testing.T, test func(*testing.T, *gappedObject), adjust ...func(*node.Options)) {
-	for name, row := range map[string]struct{ gap, size int64 }{
-		"at the key's owner": {farGap, farGap + 4*mib},
-		"at another owner":   {object.ExtentBytes, object.ExtentBytes + 4*mib},
-	} {
+	withFarGapsOf(t, 4*mib, test, adjust...)
+}
+
+// withLongGaps is withFarGaps for an object that goes on after the gap's extent.
+func withLongGaps(t *testing.T, test func(*testing.T, *gappedObject)) {
+	withFarGapsOf(t, object.ExtentBytes+mib, test)
+}
+
+func withFarGapsOf(t *testing.T, length int64, test func(*testing.T, *gappedObject), adjust ...func(*node.Options)) {
+	for name, gap := range map[string]int64{"at the key's owner": farGap, "at another owner": object.ExtentBytes} {
 		for _, through := range []string{"a", "b", "c"} {
 			runInBubble(t, name+", through "+through, func(t *testing.T) {
-				test(t, startGapped(t, through, row.gap, row.size, adjust...))
+				test(t, startGapped(t, through, gap, gap+length, adjust...))
 			})
 		}
 	}
@@ -59,68 +66,79 @@ func (g *gappedObject) readHeader(t *testing.T) time.Duration {
 	return took
 }
 
+// expectUnread checks that the node has read at most so many bytes from S3, and that so many GETs are open.
+func (g *gappedObject) expectUnread(t *testing.T, most int64, open int) {
+	t.Helper()
+	all := g.s3.requests()
+	got := len(slices.DeleteFunc(slices.Clone(all), func(r timedRequest) bool { return !r.isOpen }))
+	if sent := g.s3.sent(); sent > most || got != open {
+		t.Errorf("the node has read %d bytes, and %d GETs are open: %v; want at most %d, and %d", sent, got, all, most, open)
+	}
+}
+
 // From the third read on, a node that does not own the header has a copy of it.
 func TestReadingAHeaderAgainFetchesNoBytes(t *testing.T) {
-	withFarGaps(t, func(t *testing.T, g *gappedObject) {
-		for heads := 1; heads <= 6; heads++ {
+	withLongGaps(t, func(t *testing.T, g *gappedObject) {
+		for reads := 1; reads <= 12; reads++ {
 			if took := g.readHeader(t); took != roundTrip {
-				t.Errorf("read %d began after %v, want %v", heads, took, roundTrip)
+				t.Errorf("read %d began after %v, want %v", reads, took, roundTrip)
 			}
+			g.s3.expectRequests(t, 0, reads)
+			g.expectUnread(t, int64(reads), 1)
 			elapse(2 * time.Second)
-			g.s3.expectRequests(t, heads, 0)
 		}
-	}, withBucket(func(b *node.Bucket) { b.Freshness.OnHead = object.ConfirmNever }))
-}
-
-func TestRevalidationFetchesNoFarGap(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		g := startGapped(t, "a", farGap, 2*object.ExtentBytes)
-		elapse(2 * time.Hour)
-		g.readHeader(t)
-		g.s3.expectRequests(t, 1, 0)
-	})
-}
-
-func TestReadersShareTheHeadOfAFarGapForASecond(t *testing.T) {
-	withFarGaps(t, func(t *testing.T, g *gappedObject) {
-		opened := make(chan error)
-		for _, n := range g.cluster.nodes {
-			go func() {
-				res, err := n.Open(t.Context(), partial(get(g.Key)))
-				if err == nil {
-					res.CloseBody()
-				}
-				opened <- err
-			}()
-			elapse(roundTrip / 5)
-		}
-		for range g.cluster.nodes {
-			if err := <-opened; err != nil {
-				t.Error(err)
-			}
-		}
-		elapse(900 * time.Millisecond)
-		if took := g.readHeader(t); took != 0 {
-			t.Errorf("within a second, the response began after %v, want at once", took)
-		}
-		g.s3.expectRequests(t, 1, 0)
-		elapse(200 * time.Millisecond)
-		g.readHeader(t)
-		g.s3.expectRequests(t, 2, 0)
-	})
-}
-
-func TestWholeReadWithAFarGapCostsOneHead(t *testing.T) {
-	withFarGaps(t, func(t *testing.T, g *gappedObject) {
-		g.node.read(t, partial(get(g.Key)), g.Object)
-		g.s3.expectRequests(t, 1, 1)
-
 		elapse(time.Minute)
-		g.s3.serve(connection{})
-		if took := g.readHeader(t); took != 0 {
-			t.Errorf("wholly cached, the response began after %v, want at once", took)
+		g.expectUnread(t, 12, 0)
+	})
+}
+
+// An open GET delays an upload at MinIO.
+func TestRepeatedOpensDoNotKeepOneGetOpen(t *testing.T) {
+	withLongGaps(t, func(t *testing.T, g *gappedObject) {
+		for range 20 {
+			g.readHeader(t)
+			elapse(2 * time.Second)
 		}
-		g.s3.expectRequests(t, 0, 0)
+		if first := g.s3.requests()[0]; first.isOpen {
+			t.Errorf("%v is still open after 40 s", first)
+		}
+	})
+}
+
+func TestRevalidationHoldsAFarGap(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		g := startGapped(t, "a", farGap, 3*farGap)
+		elapse(2 * time.Hour)
+		res, _ := g.node.openTimed(t, partial(get(g.Key)))
+		synctest.Wait()
+		g.expectUnread(t, 0, 1)
+		g.s3.put(g.Key, "2", 1000)
+		consume(t, res, g.Object, 0, g.Size)
+		g.s3.expectRequests(t, 0, 1)
+	})
+}
+
+func TestReadersShareTheGetOfAFarGapForASecond(t *testing.T) {
+	withLongGaps(t, func(t *testing.T, g *gappedObject) {
+		for gets := 1; gets <= 2; gets++ {
+			for _, n := range g.cluster.nodes {
+				g.node = n
+				g.readHeader(t)
+				elapse(200 * time.Millisecond)
+			}
+			g.s3.expectRequests(t, 0, gets)
+			elapse(time.Second)
+		}
+	})
+}
+
+func TestWholeReadWithAFarGapKeepsItsVersion(t *testing.T) {
+	withFarGaps(t, func(t *testing.T, g *gappedObject) {
+		res, _ := g.node.openTimed(t, partial(get(g.Key)))
+		g.s3.put(g.Key, "2", 1000)
+		elapse(20 * time.Second)
+		consume(t, res, g.Object, 0, g.Size)
+		g.s3.expectRequests(t, 0, 1)
 	})
 }
 
@@ -133,21 +151,32 @@ func TestRangeWithAFarGapIsConfirmedByItsGet(t *testing.T) {
 	})
 }
 
-func TestNearGapIsConfirmedByItsGet(t *testing.T) {
+func TestNearGapIsFetchedAtOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		g := startGapped(t, "c", farGap-mib, 2*farGap)
 		g.readHeader(t)
-		g.s3.expectRequests(t, 0, 1)
+		if g.s3.expectRequests(t, 0, 1); g.s3.sent() < mib {
+			t.Errorf("the node has read %d bytes of the gap, want a chunk or more", g.s3.sent())
+		}
 	})
 }
 
-func TestHeadOfAFarGapFindsANewVersion(t *testing.T) {
-	withFarGaps(t, func(t *testing.T, g *gappedObject) {
-		g.node.read(t, partial(get(g.Key)), g.s3.put(g.Key, "2", 2*mib))
-	})
+func TestFarGapShowsANewVersion(t *testing.T) {
+	for _, isHeld := range []bool{false, true} {
+		withLongGaps(t, func(t *testing.T, g *gappedObject) {
+			if isHeld {
+				g.readHeader(t)
+				elapse(2 * time.Second)
+			}
+			now := g.s3.put(g.Key, "2", 2*mib)
+			if res := g.node.read(t, partial(get(g.Key)), now); res.Info.Size != now.Size {
+				t.Errorf("got %d bytes, want %d", res.Info.Size, now.Size)
+			}
+		})
+	}
 }
 
-func TestHeadOfAFarGapFindsADeletion(t *testing.T) {
+func TestFarGapShowsADeletion(t *testing.T) {
 	withFarGaps(t, func(t *testing.T, g *gappedObject) {
 		g.s3.serve(connection{err: &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey"}})
 		_, err := g.node.Open(t.Context(), partial(get(g.Key)))
@@ -157,7 +186,7 @@ func TestHeadOfAFarGapFindsADeletion(t *testing.T) {
 	})
 }
 
-func TestResponseBeginsIfTheHeadOfAFarGapFails(t *testing.T) {
+func TestResponseBeginsIfTheGetOfAFarGapFails(t *testing.T) {
 	withFarGaps(t, func(t *testing.T, g *gappedObject) {
 		g.s3.serve(connection{err: &object.OriginError{Status: http.StatusInternalServerError, Code: "InternalError"}})
 		if took := g.readHeader(t); took >= precautionWait {
@@ -171,28 +200,24 @@ func TestResponseBeginsIfTheHeadOfAFarGapFails(t *testing.T) {
 	})
 }
 
-// headless is an S3 that refuses every HEAD.
-type headless struct {
-	node.Origin
-	status int
-}
+// doubting is an S3 that needs a second request to find that a refused version is gone.
+type doubting struct{ node.Origin }
 
-func (o headless) Head(context.Context, object.Key, string) (*object.Info, error) {
-	return nil, &object.OriginError{Status: o.status, RetryAfter: 60}
-}
-
-func TestTheGetOfAFarGapConfirmsIfTheHeadFails(t *testing.T) {
-	for _, status := range []int{http.StatusMethodNotAllowed, http.StatusServiceUnavailable} {
-		withFarGaps(t, func(t *testing.T, g *gappedObject) {
-			replaced := g.s3.put(g.Key, "2", 1000)
-			if g.Size <= object.ExtentBytes {
-				g.node.read(t, partial(get(g.Key)), replaced)
-			} else if res, err := g.node.Open(t.Context(), partial(get(g.Key))); err == nil { // only a HEAD replaces its info
-				res.CloseBody()
-				t.Errorf("got a response with %d bytes, want an error in place of a body that would be cut", res.Info.Size)
-			}
-		}, withBucket(func(b *node.Bucket) { b.Origin = headless{b.Origin, status} }))
+func (o doubting) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+	got, err := o.Origin.Get(ctx, f)
+	if errors.Is(err, object.ErrGone) {
+		(*f.OnRefusal)()
+		_, _ = o.Head(ctx, f.Key, "")
 	}
+	return got, err
+}
+
+func TestASlowRefusalKeepsTheResponseFromBeginning(t *testing.T) {
+	withFarGaps(t, func(t *testing.T, g *gappedObject) {
+		now := g.s3.put(g.Key, "2", 1000)
+		g.s3.serve(connection{delay: precautionWait * 2 / 3})
+		g.node.read(t, partial(get(g.Key)), now)
+	}, withBucket(func(b *node.Bucket) { b.Origin = doubting{b.Origin} }))
 }
 
 // The sockets to another node would take more than the stored bytes, and so make the owner fetch the gap.
@@ -208,37 +233,7 @@ func TestResultForAnotherNodeEndsBeforeAFarGap(t *testing.T) {
 		if err := check(res, g.Object); err != nil || res.Length != farGap {
 			t.Errorf("got %d bytes and the error %v, want %d bytes", res.Length, err, farGap)
 		}
-		g.s3.expectRequests(t, 1, 0)
+		elapse(20 * time.Second)
+		g.expectUnread(t, 0, 1)
 	})
-}
-
-// olderPeers makes a node treat requests as 0.8.0 does, which ignores NoReadAhead in a request without a body.
-type olderPeers struct {
-	node.Peers
-	older string
-}
-
-func (p olderPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	plain := *req
-	plain.NoReadAhead = req.NoReadAhead && (name != p.older || !req.HeadOnly)
-	return p.Peers.Open(ctx, name, &plain)
-}
-
-func TestFarGapIsConfirmedBesideAnOlderNode(t *testing.T) {
-	for name, row := range map[string]struct {
-		older       string
-		heads, gets int
-	}{
-		"the key's owner sends the HEAD": {"a", 1, 0},
-		"the gap's owner sends its GET":  {"b", 0, 1},
-	} {
-		runInBubble(t, name, func(t *testing.T) {
-			beside := func(o *node.Options) { o.Peers = olderPeers{o.Peers, row.older} }
-			g := startGapped(t, "c", object.ExtentBytes, 2*object.ExtentBytes, beside)
-			g.readHeader(t)
-			g.s3.expectRequests(t, row.heads, row.gets)
-			elapse(time.Minute)
-			g.node.read(t, partial(get(g.Key)), g.s3.put(g.Key, "2", 2*mib))
-		})
-	}
 }

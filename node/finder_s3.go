@@ -247,16 +247,16 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 	part.From = gap
 	if from, to := fd.flights.Plan(part); from < to {
 		need.request, need.part = headRequest, object.Range{Kind: object.FromTo, First: from, Last: to - 1}
+		need.holds = mayLeaveEarly(req) && gap >= flight.FarGap
 	}
 }
 
 // wantsGap reports whether a part has missing bytes that its reader will probably reach. gap is the offset of the first
 // missing byte. A client with an open-ended range often stops early, so for such a client only a gap at the start of
-// the part counts. For a read without a range, only a gap before farGap counts.
+// the part counts.
 func wantsGap(req *object.ReadRequest, part *flight.Part, gap int64) bool {
 	isOpenWithLaterGap := req.Range.Last == math.MaxInt64 && gap > part.From
-	isFar := mayLeaveEarly(req) && gap >= farGap
-	return gap != part.To && !isOpenWithLaterGap && !isFar
+	return gap != part.To && !isOpenWithLaterGap
 }
 
 // canConfirmWithGet reports whether the GET for a read's missing bytes can also revalidate the info. This requires that

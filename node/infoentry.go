@@ -43,6 +43,8 @@ type infoNeed struct {
 	// isExact is true if the field part is exactly the reader's range, without rounding to whole blocks. The range is
 	// not rounded if the object will probably not be stored.
 	isExact bool
+	// holds is true if the field part is a far gap, whose GET is read only when a reader needs it (see flight.FarGap).
+	holds bool
 	// complete is true if the reader does not accept a partial info, which lacks the whole object's checksums.
 	complete bool
 	arrived  uint64 // the value of the requestClock when the reader arrived

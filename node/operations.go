@@ -132,15 +132,11 @@ func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.R
 	if err != nil {
 		return nil, err
 	}
+	p.MayLeaveEarly = op.MayLeaveEarly
 	for extent := *p; extent.From < p.To; extent.From = extent.To {
 		extent.To = object.ExtentEnd(extent.From, p.To)
 		if extent.From != p.From && !o.Rings.Owns(p.Key, object.ExtentOf(extent.From), p.Pin.Size) {
 			continue
-		}
-		if op.SkipsFarGap && o.hasFarGap(p.Key, p.Pin, extent.From, extent.To) {
-			res := pinnedResult(&p.Pin)
-			res.Outcome = object.Stale
-			return res, nil
 		}
 		hasAskedS3, err := o.flights.Confirm(ctx, extent)
 		if err != nil {

@@ -103,26 +103,20 @@ func (o *owner) openBody(
 	b, err := o.flights.Open(ctx, flight.Part{
 		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, Floor: mark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
-		NoReadAhead: req.NoReadAhead, CallRun: f.chunks(),
+		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(),
 	})
 	if err != nil {
 		return err
 	}
 	o.attachBody(req.Key, pin, b, res)
-	mustConfirm := f.Info != nil && isUnconfirmed(f.Outcome, f.Status) && o.validity.NeedsConfirmedGap(req, f.Info)
-	isFar := mustConfirm && mayLeaveEarly(req) && o.hasFarGap(req.Key, pin, 0, res.Length)
-	if isFar {
-		mustConfirm, err = o.confirmWithHead(ctx, req, pin.Version)
+	if f.Info != nil && isUnconfirmed(f.Outcome, f.Status) && o.validity.NeedsConfirmedGap(req, f.Info) {
+		if err := confirmBody(ctx, b, res); err != nil {
+			b.Close()
+			return err
+		}
 	}
-	if mustConfirm {
-		err = confirmBody(ctx, b, res)
-	}
-	if err != nil {
-		b.Close()
-		return err
-	}
-	hasLaterGap := !mustConfirm && res.Source == object.SourceDisk && res.Outcome == object.Miss && pin.Strong()
-	if req.Asker != "" && (isFar || hasLaterGap) {
+	mayHaveLaterGap := res.Source == object.SourceDisk && res.Outcome != object.Hit && pin.Strong()
+	if req.Asker != "" && mayHaveLaterGap {
 		res.Length = b.EndBeforeGap() - res.Offset
 	}
 	return nil

@@ -40,8 +40,12 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 }
 
 // giveUp returns the last error of an info fetch as its answer. It also caches a 404 or 403, and purges the stored
-// version if the error shows that the object was deleted.
+// version if the error shows that the object was deleted. After other errors it stores the version that the fetch's
+// asides have returned, so that a lagging replica cannot bring back an older one.
 func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
+	if shown := f.shownInfo(); shown != nil && isOutage(err) {
+		r.storeInfo(f, key, shown)
+	}
 	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
 		if r.fetches.mayStore(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
@@ -141,6 +145,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	f.adopt()
 	whole := flight.Whole{
 		Context: f.ctx, Span: f.span, S3: f.bucket.S3, Key: key, Info: info, Get: get,
+		Holds:    f.holds && get.Offset > 0,
 		Complete: func() { r.storeInfo(f, key, info) },
 	}
 	var isStored bool

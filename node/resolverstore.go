@@ -100,8 +100,8 @@ func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	if f.record != nil && r.validity.IsTrusted(key, &f.record.Info) {
 		return &f.record.Info
 	}
-	if f.shown != nil {
-		return f.shown
+	if shown := f.shownInfo(); shown != nil {
+		return shown
 	}
 	return r.copies.AnyInfo(key)
 }

@@ -68,6 +68,9 @@ type Fetch struct {
 	// IfNoneMatch requests a body only if the ETag has changed; "" for none. If it has not, the result is
 	// ErrNotModified.
 	IfNoneMatch string
+	// OnRefusal is called if the store refuses IfMatch, and a further request must show whether the version is gone. It
+	// may be nil, and is a pointer so that a Fetch stays comparable.
+	OnRefusal *func()
 }
 
 // IsWhole reports whether the GET has no Range header.

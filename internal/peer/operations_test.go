@@ -109,7 +109,7 @@ func TestOperationsKeepTheirFlagsAndArriveUnchanged(t *testing.T) {
 		{peerop.FetchAhead{Part: part}, "0521 false"},
 		{peerop.MakeAhead{Key: variant}, "0120 false"},
 		{peerop.Confirmation{Part: part}, "0501 true"},
-		{peerop.Confirmation{Part: part, SkipsFarGap: true}, "0511 true"}, // older nodes read NoReadAhead, and ignore it
+		{peerop.Confirmation{Part: part, MayLeaveEarly: true}, "0509 true"}, // 0.9.0 reads a purpose, and ignores it
 		{peerop.Question{Part: part}, "0701 true"},
 	} {
 		frame, err := appendRequest(nil, request{read: c.op.Request()})

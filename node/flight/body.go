@@ -32,6 +32,8 @@ type Part struct {
 	OnlyStored bool
 	// NoReadAhead excludes the part from the detection of sequential reads.
 	NoReadAhead bool
+	// MayLeaveEarly says that the reader is a client's GET without a range, which may never reach a far gap.
+	MayLeaveEarly bool
 	// Exact limits fetches to the blocks that the part itself needs. Open sets Exact while parallel GETs for other
 	// ranges of the object are pending, because a wider fetch would download their bytes again.
 	Exact bool
@@ -72,6 +74,8 @@ type Body struct {
 	diskEnd    int64 // the end of the bytes requested from the disk so far
 	// isFillFreed is true if the memory buffer (fill) at pos was freed while the reader was reading it.
 	isFillFreed bool
+	// endsBeforeGap is true if EndBeforeGap has shortened the body, so that its reader will ask for the gap later.
+	endsBeforeGap bool
 	// sequential is true if the reader has read the preceding ranges of the object in order.
 	sequential bool
 	// openedBy records whether the reader started or joined the fetch of its first bytes. confirmedBy records whether
@@ -117,7 +121,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	if b.fetch == nil && !p.OnlyStored {
 		if b.fetch = t.joinAny(b.version, p.Floor, b.pos, p.To); b.fetch != nil {
 			b.addFetch(b.fetch)
-			b.window.isOpen = true
+			b.window.isOpen = !b.fetch.IsHeld()
 		}
 	}
 	b.moveWindow()
@@ -308,7 +312,7 @@ func (b *Body) missingFrom(offset int64) missing {
 	p := &b.part
 	return missing{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: offset, to: p.To, sequential: b.sequential,
-		exact: p.Exact || p.S3.IsSparse, kind: b.kind,
+		exact: p.Exact || p.S3.IsSparse, kind: b.kind, mayLeaveEarly: p.MayLeaveEarly,
 	}
 }
 
@@ -375,6 +379,11 @@ func (b *Body) Offset() int64 { return b.pos }
 // more than once.
 func (b *Body) Close() error {
 	b.release()
+	if b.endsBeforeGap && b.pos == b.part.To {
+		for _, f := range b.window.fetches() {
+			f.holdForLater(b.arrived)
+		}
+	}
 	b.window.close()
 	if f := b.onClose; f != nil {
 		b.onClose = nil

@@ -2,6 +2,7 @@ package flight
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"rookery/internal/object"
@@ -33,16 +34,23 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.addFetch(f)
 		joinsAnother := how == joinedFetch && f != b.fetch
-		b.window.isOpen, b.joined = true, b.joined || joinsAnother
-		b.confirmedBy = how
+		b.joined, b.confirmedBy = b.joined || joinsAnother, how
+		if f.IsHeld() {
+			b.confirmedBy = startedFetch // its GET or a probe confirms the whole version for this reader
+		} else {
+			b.window.isOpen = true
+		}
 	})
 }
 
 // Confirm does the same as Body.Confirm, but for a reader that will open the part later. The caller limits the wait
 // through ctx.
 func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
-	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, from: p.From, to: p.To}
-	return t.confirm(ctx, m, t.now(), func(f *ChunkFetch, _ entry) { f.expect() })
+	m := missing{
+		target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, from: p.From, to: p.To, mayLeaveEarly: p.MayLeaveEarly,
+	}
+	arrived := t.now()
+	return t.confirm(ctx, m, arrived, func(f *ChunkFetch, _ entry) { f.expect(arrived) })
 }
 
 // confirm joins or starts the fetch for the first missing bytes of m, and waits for S3's response. It calls the
@@ -54,6 +62,7 @@ func (t *Table) confirm(
 		if m.from = t.firstGap(ctx, &m); m.from >= m.to || ctx.Err() != nil {
 			break
 		}
+		m.holds = m.mayLeaveEarly && m.from >= FarGap
 		f, how, err := t.join(m)
 		if err != nil {
 			return true, err
@@ -63,9 +72,17 @@ func (t *Table) confirm(
 			continue
 		}
 		keep(f, how)
-		if m.from, err = f.awaitEvidence(ctx, m.from, m.to, arrived); err != nil || m.from == 0 {
+		certainTo, err := f.awaitEvidence(ctx, &m, arrived)
+		if endsEarly := 0 < certainTo && certainTo < m.pin.Size; endsEarly && f.IsHeld() {
+			certainTo, err = 0, f.probe(ctx, m.from)
+		}
+		if errors.Is(err, object.ErrGone) {
+			t.node.DropInfo(m.key, m.pin.Version)
+		}
+		if err != nil || certainTo == 0 {
 			return true, err
 		}
+		m.from = certainTo
 	}
 	return false, ctx.Err()
 }
@@ -82,16 +99,16 @@ func (t *Table) firstGap(ctx context.Context, m *missing) int64 {
 	return at
 }
 
-// awaitEvidence waits until it is known where the fetch gets the byte at offset. It returns 0 if the byte comes from a
+// awaitEvidence waits until it is known where the fetch gets the byte at m.from. It returns 0 if the byte comes from a
 // GET that confirms that S3 still has the version. Otherwise it returns the offset up to which the fetch will deliver
 // bytes even if S3 has replaced the version.
-func (f *ChunkFetch) awaitEvidence(
-	ctx context.Context, offset, to int64, arrived time.Time,
-) (certainTo int64, err error) {
-	t := f.table
+func (f *ChunkFetch) awaitEvidence(ctx context.Context, m *missing, arrived time.Time) (certainTo int64, err error) {
+	t, offset, to := f.table, m.from, m.to
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f.raiseWanted(offset + 1)
+	if !m.holds || !f.isHeld() {
+		f.raiseWanted(offset + 1)
+	}
 	for !f.isDecided(offset) {
 		if err := f.changed.await(ctx, &t.mu); err != nil {
 			return 0, err
@@ -100,9 +117,9 @@ func (f *ChunkFetch) awaitEvidence(
 	switch {
 	case f.err != nil:
 		return 0, f.err
-	case !f.goneAt.IsZero():
+	case !f.goneAt.IsZero(), f.isRefused:
 		return 0, object.ErrGone
-	case f.isEvidence(to, arrived):
+	case f.isEvidence(to, arrived), m.holds && arrived.Sub(f.probed) < timing.RecentGet:
 		return 0, nil
 	case f.state.isOver() || f.get.to == 0:
 		return max(f.next, offset+1), nil
@@ -123,8 +140,18 @@ func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
 // But the wait continues while a hedged (second) request for the same bytes is pending, because the hedged request may
 // find that the version is gone. The caller holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
-	if f.state.isOver() || f.next > offset || f.unstored {
+	if f.state.isOver() || f.next > offset || f.unstored || f.isRefused {
 		return true
 	}
 	return f.get.to > 0 && f.get.unanswered.Load() == 0
+}
+
+// refuse records a 412 that may not be the store's last word. The readers that wait for evidence start again at once,
+// and have the version revalidated. Otherwise the store's further request could outlast their wait, and they would
+// begin a body that cannot end.
+func (f *ChunkFetch) refuse() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.isRefused = true
+	f.changed.raise()
 }

@@ -39,16 +39,22 @@ func (f *ChunkFetch) Leave() {
 	}
 }
 
-func (f *ChunkFetch) hasReaders() bool {
+// isAwaited reports whether a reader waits for the fetch's request, or may come for it.
+func (f *ChunkFetch) isAwaited() bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	return f.demand.readers > 0
+	return f.demand.readers > 0 || f.isHeld() && f.table.now().Before(f.heldUntil)
 }
 
 // expect keeps the fetch running for a reader that will come later. The caller must be a reader of the fetch, and it
 // stays in the reader count as a placeholder for the later reader. The placeholder is removed when a reader joins, or
-// after timing.ExpectFor on the node's clock.
-func (f *ChunkFetch) expect() {
+// after timing.ExpectFor on the node's clock. A held fetch needs no placeholder, so the caller leaves it.
+func (f *ChunkFetch) expect(arrived time.Time) {
+	if f.IsHeld() {
+		f.holdForLater(arrived)
+		f.Leave()
+		return
+	}
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.endExpecting()
@@ -118,6 +124,9 @@ const (
 
 // nextAction decides what the fetch does after a chunk. The caller holds Table.mu.
 func (f *ChunkFetch) nextAction() action {
+	if f.isHeld() {
+		return f.actionIfHeld()
+	}
 	if !f.demand.expected.IsZero() && f.table.now().Sub(f.demand.expected) >= timing.ExpectFor {
 		f.endExpecting()
 	}

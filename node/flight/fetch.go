@@ -9,6 +9,7 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/internal/retry"
+	"rookery/node/internal/timing"
 )
 
 // ChunkFetch reads consecutive blocks of one version for several readers. It uses a single GET unless the GET breaks
@@ -35,11 +36,15 @@ type ChunkFetch struct {
 	next, end  int64 // the bytes [next, end) are still to be fetched; demand.go moves end
 	isSplit    bool  // true if parallel fetches have taken over the later bytes of the open GET
 	// goneAt is when another request showed that S3 no longer has the version; see outlive.
-	goneAt   time.Time
-	filling  *fill // the buffer for the bytes that are arriving, from the offset in the field next
-	unstored bool  // true if the store could not write the last buffer
-	waits    waits
-	small    []byte // all bytes of a small object when they have arrived; read-only
+	goneAt time.Time
+	// isRefused is true between a 412 and the store's answer to the question whether it really lacks the version.
+	isRefused bool
+	// heldUntil is when a held fetch without readers ends, and probed when a probe last confirmed its version.
+	heldUntil, probed time.Time
+	filling           *fill // the buffer for the bytes that are arriving, from the offset in the field next
+	unstored          bool  // true if the store could not write the last buffer
+	waits             waits
+	small             []byte // all bytes of a small object when they have arrived; read-only
 }
 
 // order holds the parameters that a fetch was started with. Immutable.
@@ -64,6 +69,9 @@ type order struct {
 	refetch bool
 	// readAhead is true if the fetch is a prefetch, which starts and continues without readers.
 	readAhead bool
+	// holds is true if the fetch reads nothing until a reader needs its bytes; see hold.go.
+	holds bool
+	began time.Time // set only if holds is true
 }
 
 // openGet describes the response body that a fetch is reading. The fetch's readers may inspect it.
@@ -105,8 +113,12 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 		get: openGet{to: openTo, sent: o.answered}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
+	if o.holds {
+		f.began = t.now()
+		f.heldUntil = f.began.Add(timing.HoldFor)
+	}
 	f.watch.SetOnlyGet(o.singleGet)
-	f.watch.Wait.Clients = f.hasReaders
+	f.watch.Wait.Clients = f.isAwaited
 	return f
 }
 

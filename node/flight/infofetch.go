@@ -88,6 +88,8 @@ type Whole struct {
 	// Changes is the key's change count at the time when the info was stored, or 0 if that count is not known. The
 	// count rises whenever the key's info is stored or dropped.
 	Changes uint64
+	// Holds says that the GET is for a far gap, so its bytes are read only when a reader needs them (see hold.go).
+	Holds bool
 	// Complete is called when all chunks of a version without a strong ETag are stored.
 	Complete func()
 }
@@ -105,6 +107,7 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 		target:  target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)},
 		version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
 		first: from, needed: from, opened: w.Get, answered: t.now(), singleGet: !w.Info.Strong(), complete: w.Complete,
+		holds: w.Holds,
 	}
 	t.mu.Lock()
 	if f = t.joinFetch(&missing{target: o.target, from: from}); f != nil {

@@ -24,6 +24,8 @@ type missing struct {
 	exact bool
 	// readAhead is true for a prefetch: no reader has asked for the bytes yet.
 	readAhead bool
+	// mayLeaveEarly is as in Part, and holds says that a new fetch is a held one (see hold.go).
+	mayLeaveEarly, holds bool
 	// stored holds the stored blocks of the chunk in which the missing bytes begin. The method plan sets it.
 	stored blockSet
 	// stall records how long the reader has waited without progress. If the reader's last fetch has reached
@@ -123,7 +125,7 @@ func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
 	ctx, span := trace.Share(t.ctx, m.ctx, "fetch chunks")
 	f := newChunkFetch(t, order{
 		target: m.target, ctx: ctx, span: span, version: m.version(), s3: m.s3, info: m.info,
-		first: from, needed: m.from, refetch: m.refetch, readAhead: m.readAhead,
+		first: from, needed: m.from, refetch: m.refetch, readAhead: m.readAhead, holds: m.holds,
 	}, to)
 	f.watch.Priority.Set(m.kind)
 	f.watch.Inherit(m.stall)

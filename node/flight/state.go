@@ -65,6 +65,7 @@ func (f *ChunkFetch) beginBody(supplier object.Source, to int64, socket object.S
 	defer f.table.mu.Unlock()
 	f.enter(streaming)
 	f.supplier, f.get.to, f.get.socket, f.get.sent = supplier, to, socket, sent
+	f.isRefused = false
 	if supplier != object.SourceOrigin {
 		// Bytes from another cache may have left S3 before this fetch began. They are only known to be newer than the
 		// purge at f.mark, so lower their purge index to f.mark.
@@ -103,7 +104,7 @@ func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpectin
 		f.enter(idle)
 		f.changed.raise()
 	}
-	return f.changed.next(), !f.demand.expected.IsZero()
+	return f.changed.next(), !f.demand.expected.IsZero() || f.isHeld()
 }
 
 // finish ends the fetch, removes it from the table, and wakes its readers.

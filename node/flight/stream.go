@@ -134,7 +134,8 @@ func (s *stream) open() error {
 		}
 		sent := t.now()
 		ctx, watched := object.WithMotive(f.ctx, f.motive(s.offset)), f.s3.Under((*Watch)(&f.watch))
-		body, err := watched.Part(ctx, object.Fetch{Key: f.key, From: s.offset, To: s.end}, f.pin)
+		fetch := object.Fetch{Key: f.key, From: s.offset, To: s.end, OnRefusal: new(f.refuse)}
+		body, err := watched.Part(ctx, fetch, f.pin)
 		if err == nil {
 			s.use(body, object.SourceOrigin, sent)
 		} else if err := s.retry(err); err != nil {

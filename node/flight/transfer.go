@@ -32,6 +32,11 @@ func (f *ChunkFetch) fetchChunks() error {
 		return nil // nothing to fetch: the byte was stored after the reader had checked the store
 	}
 	f.shorten()
+	if f.holds {
+		if err := s.open(); err != nil {
+			return err
+		}
+	}
 	t := f.table
 	for {
 		t.mu.Lock()

@@ -105,7 +105,7 @@ func (b *Body) EndBeforeGap() int64 {
 	}
 	gap := b.table.storedEnd(&b.target, b.pos, p.To)
 	if gap > b.pos && p.To >= object.ExtentEnd(gap, p.Pin.Size) && p.To-gap > minWindow {
-		p.To = gap
+		p.To, b.endsBeforeGap = gap, true
 	}
 	return p.To
 }

@@ -9,7 +9,7 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-const lazy = "cache: {on_write: lazy}"
+const lazy = "cache: {on_write: lazy, freshness: {default: 1h}}"
 
 func TestLazyUploadCostsOneHeadAtItsFirstRead(t *testing.T) {
 	t.Parallel()

@@ -22,7 +22,7 @@ func Decode(req *object.ReadRequest) (Operation, error) {
 	case req.Confirm && req.OnlyIfHave:
 		return Question{Part: part, AsksSlowNode: req.IsOnlySource}, nil
 	case req.Confirm:
-		return Confirmation{Part: part, SkipsFarGap: req.NoReadAhead}, nil
+		return Confirmation{Part: part, MayLeaveEarly: req.Purpose == object.ToOpen}, nil
 	}
 	return FetchAhead{part}, nil
 }
@@ -69,7 +69,10 @@ func (m MakeAhead) Request() *object.ReadRequest {
 // Request implements Operation.
 func (c Confirmation) Request() *object.ReadRequest {
 	req := c.ReadRequest()
-	req.HeadOnly, req.Confirm, req.NoReadAhead = true, true, c.SkipsFarGap
+	req.HeadOnly, req.Confirm = true, true
+	if c.MayLeaveEarly {
+		req.Purpose = object.ToOpen
+	}
 	return req
 }
 

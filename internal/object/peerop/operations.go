@@ -56,10 +56,9 @@ type MakeAhead struct {
 // version. The outcome is object.Hit if the node has sent no request.
 type Confirmation struct {
 	Part
-	// SkipsFarGap says that the client may never read far into the object. If the first missing bytes are far from the
-	// object's start, the node does not fetch them. The outcome is then object.Stale, and the sender must confirm the
-	// version itself. Nodes of 0.8.0 or older ignore the field, and send the GET.
-	SkipsFarGap bool
+	// MayLeaveEarly says that the client may never read far into the object. If the first missing bytes are far from the
+	// object's start, the node holds their GET open without reading it. Nodes of 0.9.0 ignore the field.
+	MayLeaveEarly bool
 }
 
 // Question asks a node whether it has stored a part, or is fetching it. If so, the outcome is object.Hit. The node

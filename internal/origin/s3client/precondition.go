@@ -56,6 +56,9 @@ func (c *Client) getRefused(ctx context.Context, f object.Fetch, gone error) (*o
 	if _, isDialect := c.objects.(byDialect); isDialect || c.view.isAWS {
 		return nil, gone
 	}
+	if f.OnRefusal != nil {
+		(*f.OnRefusal)()
+	}
 	info, err := c.Head(ctx, f.Key, "")
 	if failed, ok := errors.AsType[*object.OriginError](err); ok && failed.Temporary() {
 		return nil, err

@@ -62,19 +62,14 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 	return err
 }
 
-// Confirm asks a node to check that S3 still has the object version that p names. peerop.Confirmation explains
-// skipsFarGap and the outcomes. The error is object.ErrGone if S3 no longer has the version.
-func (r *Nodes) Confirm(
-	ctx context.Context, node string, p *flight.Part, requestID string, skipsFarGap bool,
-) (object.Outcome, error) {
-	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID), SkipsFarGap: skipsFarGap})
-	switch {
-	case errors.Is(err, object.ErrNotHeld): // the node runs release 0.3.0, which has no Confirmation
-		return object.Hit, nil
-	case err != nil:
-		return object.Miss, err
+// Confirm asks a node to check that S3 still has the object version that p names (see peerop.Confirmation). It reports
+// whether that node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
+func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
+	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly})
+	if errors.Is(err, object.ErrNotHeld) { // the node runs release 0.3.0, which has no Confirmation
+		return false, nil
 	}
-	return res.Outcome, nil
+	return err == nil && res.Outcome != object.Hit, err
 }
 
 // FetchAhead asks a node to prefetch the byte range p from S3 (see peerop.FetchAhead). It does not wait for the bytes.

@@ -53,8 +53,11 @@ const (
 	// ExpectFor is how long a GET for uncached bytes stays open while the reader that needs these bytes has not arrived
 	// yet. The reader may be late because it is still reading earlier bytes of the object from another node.
 	ExpectFor = 30 * time.Second
-	// ExpectCheck is how often a paused fetch checks whether ExpectFor has passed. It must poll, because the node's
-	// clock has no timers.
+	// HoldFor is how long the GET for a far gap stays open without a reader, so that a tool which opens a file again
+	// and again costs few such GETs. It is short, because an open GET delays an upload of its object at MinIO.
+	HoldFor = 5 * time.Second
+	// ExpectCheck is how often a paused fetch checks whether ExpectFor or HoldFor has passed. It must poll, because the
+	// node's clock has no timers.
 	ExpectCheck = time.Second
 )
 

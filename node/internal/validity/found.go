@@ -80,10 +80,9 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	return use
 }
 
-// IsFreshButRefused reports whether only a client's cache directives make the node revalidate the info. Such a client
-// needs a request that is sent after its arrival, while a ConfirmingHead shares any running request.
+// IsFreshButRefused reports whether only a client's cache directives make the node revalidate the info.
 func (s *Stored) IsFreshButRefused(req *object.ReadRequest) bool {
-	return s.Age < s.Life.Fresh && req.Wish.Strict() && !req.Wish.Confirms && !isConfirmingHead(req)
+	return s.Age < s.Life.Fresh && req.Wish.Strict() && !req.Wish.Confirms
 }
 
 // UsedAs returns the lookup's result for an info that is served without a revalidation. The outcome is object.Stale

@@ -35,8 +35,6 @@ func (v *Rules) CauseOfRevalidation(
 		return object.CauseExpired
 	case !isLeased:
 		return object.CauseNoLease
-	case isConfirmingHead(req): // the HEAD stands in for the GET of a gap
-		return object.CauseUncached
 	case s.Life.For(s.Age, req.Wish) == object.UseNot && !req.Wish.IsConfirming():
 		return object.CauseRequested
 	case !req.Accepts(s.Info): // the request needs the object's checksums, which a partial info lacks

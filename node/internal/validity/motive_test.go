@@ -2,10 +2,8 @@ package validity_test
 
 import (
 	"testing"
-	"time"
 
 	"rookery/internal/object"
-	"rookery/node/internal/validity"
 )
 
 func TestAMotiveHasTheFreshnessRuleOfItsKey(t *testing.T) {
@@ -26,7 +24,6 @@ func TestWhatCausesAMiss(t *testing.T) {
 
 func TestWhatCausesARevalidation(t *testing.T) {
 	expired := after(lifetime)
-	confirmingHead := func(f *fixture) { f.req = validity.ConfirmingHead(f.key, "") }
 	rules[object.Cause]{
 		"a contradicting list is a change":            {given{markedSuspect}, object.CauseChanged},
 		"a version that is reported gone is a change": {given{reportedGone}, object.CauseChanged},
@@ -37,7 +34,6 @@ func TestWhatCausesARevalidation(t *testing.T) {
 		"a missing lease counts before no-cache":      {given{noLease, noCache}, object.CauseNoLease},
 		"no-cache counts before missing checksums":    {given{noCache, partialInfo}, object.CauseRequested},
 		"missing checksums count as uncached":         {given{partialInfo}, object.CauseUncached},
-		"the HEAD for a far gap counts as uncached":   {given{after(time.Minute), confirmingHead}, object.CauseUncached},
 		"any other revalidation confirms a HEAD":      {given{clientsHead}, object.CauseHead},
 	}.check(t, func(f *fixture) object.Cause {
 		return f.CauseOfRevalidation(f.req, f.stored(), f.IsLeased(f.key), func() bool { return false })

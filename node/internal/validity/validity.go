@@ -135,21 +135,6 @@ func (v *Rules) NeedsConfirmedGap(req *object.ReadRequest, info *object.Info) bo
 		!isImmutable(req.Key, v.Lifetime(req.Key, info))
 }
 
-// ConfirmingHead returns the request for an info that S3 has confirmed within the last timing.JustConfirmed. The key's
-// owner serves it like any read with max-age, so every release understands it. NoReadAhead means nothing for a HEAD,
-// and only shows that the max-age is not a client's.
-func ConfirmingHead(key object.Key, requestID string) *object.ReadRequest {
-	return &object.ReadRequest{
-		Key: key, HeadOnly: true, AcceptsPartial: true, NoReadAhead: true, RequestID: requestID,
-		Wish: &object.CacheControl{MaxAge: timing.JustConfirmed, MaxStale: timing.JustConfirmed},
-	}
-}
-
-// isConfirmingHead reports whether ConfirmingHead has made the request, on any node.
-func isConfirmingHead(req *object.ReadRequest) bool {
-	return req.HeadOnly && req.NoReadAhead && req.Wish != nil && req.Wish.MaxAge == timing.JustConfirmed
-}
-
 // isImmutable reports whether a key always has the same bytes.
 func isImmutable(key object.Key, life object.Lifetime) bool {
 	return life.Immutable || object.IsVersionID(key.Version)
