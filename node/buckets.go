@@ -30,6 +30,8 @@ type Bucket struct {
 	Parallel int
 	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
 	IsSparse bool
+	// HasVariants says that the nodes may derive variants from the bucket's objects.
+	HasVariants bool
 	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
 	TagHeaders []string
 	// StaleWithoutLease lets the node serve stored objects while it has no lease from the cluster's leader. The node
@@ -103,7 +105,7 @@ func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket)
 	own := &buckets.Bucket{
 		Name: name, Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Rules: b.Rules, Retry: b.Retry,
 		Parallel: b.Parallel, TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists,
-		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes,
+		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes, HasVariants: b.HasVariants,
 		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
 		HasDateless304s: new(atomic.Bool),
 	}

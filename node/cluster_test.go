@@ -40,6 +40,7 @@ type testCluster struct {
 	names  []string
 	adjust func(*store.Options)
 	// hasRealFiles replaces disk by the operating system's files, which do not outlast a restart.
+	hasVariants  bool
 	hasRealFiles bool
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
@@ -159,7 +160,9 @@ func (c *testCluster) start(name string) {
 	peers := &fakePeers{cluster: c, name: name, broken: make(map[string]int64), refusing: make(map[string]error)}
 	options := node.Options{
 		Name: name, Store: s, Ring: c.ring, Purges: node.Leased(), Peers: peers, FlightBytes: 64 << 20, FinishBytes: 0, Now: now,
-		Buckets: map[string]node.Bucket{bucket: {Origin: client, Freshness: c.fresh, Rules: c.rules, Retry: c.retry}},
+		Buckets: map[string]node.Bucket{bucket: {
+			Origin: client, Freshness: c.fresh, Rules: c.rules, Retry: c.retry, HasVariants: c.hasVariants,
+		}},
 	}
 	options.Transitions = checkedTransitions(c.t)
 	if c.adjustNode != nil {

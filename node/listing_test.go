@@ -224,3 +224,22 @@ func TestWhichListsRenew(t *testing.T) {
 		c.expectPurges(t, 0)
 	})
 }
+
+func TestVariantsEndWithTheSourceThatAListReplaces(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newWatching(t, func(kit *testCluster) { kit.hasVariants = true })
+		d, old := c.deriving(), c.put("k", "1", 1000, s3test.Meta{})
+		c.readOnAll(variant("k", 100), d.of(old, 100))
+		c.list(entryOf(old))
+		c.awaitLists(t)
+		c.expectPurges(t, 0)
+
+		c.clock.pass(time.Second)
+		now := c.put("k", "2", 1000, s3test.Meta{})
+		c.list(entryOf(now))
+		c.awaitLists(t)
+		c.settle(t)
+		c.readOnAll(variant("k", 100), d.of(now, 100))
+		c.expectPurges(t, 1)
+	})
+}

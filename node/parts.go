@@ -67,7 +67,8 @@ func assemble(o *Options) *Node {
 	resolver := &resolver{b, replaced, fetches}
 	queries := lists.New(b.Host, lists.Options{
 		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,
-		Changed: o.Changed, Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
+		Changed: o.Changed, Replaced: replaced.endListed,
+		Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
 	})
 	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}
 	owner.rechecks.last.Max = maxRechecks

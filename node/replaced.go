@@ -133,9 +133,23 @@ func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err err
 
 // purgeIfReplaced starts a cluster-wide purge of the version old, if needsPurge returns true for it.
 func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, err error) {
-	if !r.needsPurge(key, old, now, err) {
-		return
+	if r.needsPurge(key, old, now, err) {
+		r.purgeReplaced(key, old)
 	}
+}
+
+// endListed is called when a list shows that S3 has replaced the version old. The list itself ends that version on all
+// nodes, but not its variants, which have other keys. So a bucket with variants needs a purge.
+func (r *replacements) endListed(key object.Key, old *object.Info) {
+	if r.purge != nil && r.validity.Bucket(key).HasVariants {
+		r.purgeReplaced(key, old)
+	} else {
+		r.changed(key, old.Version)
+	}
+}
+
+// purgeReplaced starts a cluster-wide purge of a version that S3 has replaced, unless one is in progress.
+func (r *replacements) purgeReplaced(key object.Key, old *object.Info) {
 	end := r.begin(key, old.Version)
 	if end == nil {
 		return
@@ -150,17 +164,21 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 	// the current council (the group of nodes that keeps the purge log). An older copy would remain, and would trigger
 	// another purge.
 	r.copies.Drop(key)
-	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
-	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
 	r.Tasks.Start(func() {
 		defer timer.Stop()
 		defer end()
-		err := r.purge(r.Tasks.Context, order, timing.ReplacedWait)
+		err := r.purge(r.Tasks.Context, orderFor(key), timing.ReplacedWait)
 		if err != nil && r.Tasks.Context.Err() == nil {
 			r.Log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires",
 				"key", key.String(), "err", err)
 		}
 	})
+}
+
+// orderFor returns a new order to purge an object.
+func orderFor(key object.Key) purge.Order {
+	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
+	return purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
 }
 
 // handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica, so

@@ -216,6 +216,11 @@ func (b *Bucket) check(s *section) {
 	}
 }
 
+// HasVariants reports whether the bucket has a feature that derives variants from its objects.
+func (b *Bucket) HasVariants() bool {
+	return b.Images.Enabled || b.Video.Enabled || b.Compress.Enabled || len(b.Transforms) > 0
+}
+
 func (b *Bucket) cacheKeys(c *Config) keys {
 	freshness := part(inherited(freshnessKeys(&b.Freshness), "cache.freshness"))
 	freshness.reset = func() { b.Freshness = c.Cache.Freshness }

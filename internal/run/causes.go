@@ -68,7 +68,7 @@ func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 		FollowsClients: b.ClientCacheControl, AsksForPermissions: b.Auth.S3.Enabled,
 		Lists: b.Lists, Freshness: b.Freshness, Rules: ruleSetOf(b).Own(), OwnKeys: cfg.OwnLifetimes(b),
 		MemoryForLists: memoryForLists(cfg.Cache.MemoryBytes, t.causes.ListShortage()),
-		HasVariants:    b.Images.Enabled || b.Video.Enabled || b.Compress.Enabled || len(b.Transforms) > 0,
+		HasVariants:    b.HasVariants(),
 		FillsChunks:    b.FillChunks, Prefetches: b.Prefetch, FinishesFetches: cfg.Cache.FinishAbandonedBytes > 0,
 	}, true
 }

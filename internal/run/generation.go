@@ -65,7 +65,8 @@ func (g *generation) nodeBuckets() map[string]node.Bucket {
 		all[b.Name] = node.Bucket{
 			Origin: source, Place: b.OriginID(), Freshness: freshness,
 			Rules: rules, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
-			IsSparse: !b.FillChunks, TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
+			IsSparse: !b.FillChunks, HasVariants: b.HasVariants(),
+			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
 			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers, Writes: b.WritePolicy(),
 		}
 	}

@@ -37,6 +37,7 @@ type Bucket struct {
 	Rules             object.FreshnessRules
 	Retry             flight.Retry
 	Parallel          int
+	HasVariants       bool
 	TagHeaders        []string
 	StaleWithoutLease bool
 	Lists             time.Duration

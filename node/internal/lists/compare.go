@@ -172,14 +172,14 @@ func (l *Cache) endNotFound(key object.Key) {
 	}
 }
 
-// reportChange calls Options.Changed if a list shows that a cached object was replaced without a purge. The list must
+// reportChange calls Options.Replaced if a list shows that a cached object was replaced without a purge. The list must
 // be newer than the info, and must show a different ETag or size. A different date alone proves nothing, because stores
 // round dates in different ways.
 func (l *Cache) reportChange(key object.Key, info *object.Info, e *object.ListEntry, list *object.Listing) {
 	hasOtherBytes := entries.Differs(info, &object.ListEntry{ETag: e.ETag, Size: e.Size})
 	if hasOtherBytes && !list.Replica && !info.Replica && list.Sent.After(info.Validated) &&
 		l.o.Validity.CheckPurges(key, info) == purge.Alive {
-		l.o.Changed(key, info.Version)
+		l.o.Replaced(key, info)
 	}
 }
 

@@ -39,7 +39,9 @@ type Options struct {
 	// older than the list, so the fetch must compare its result with the entry.
 	MarkFetches func(key object.Key, e *object.ListEntry)
 	// Changed is the callback node.Options.Changed. It must not be nil.
-	Changed   func(key object.Key, old object.Version)
+	Changed func(key object.Key, old object.Version)
+	// Replaced is called in place of Changed if a list shows other bytes for a cached object. It must not be nil.
+	Replaced  func(key object.Key, old *object.Info)
 	Announcer Announcer // sends lists to the other nodes; nil if there is only one node
 	Owners    Owners    // reads lists from their owners; if nil, this node fetches all lists itself
 	// Bytes limits the memory of documents. Cached lists may use half of it. 0 means that the memory is unlimited and
