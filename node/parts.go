@@ -105,6 +105,11 @@ func (f *flightNode) Floor(key object.Key, info *object.Info) object.PurgeIndex 
 // DropInfo implements flight.Node.
 func (f *flightNode) DropInfo(key object.Key, v object.Version) { f.replaced.handleGone(key, v) }
 
+// EndDamaged implements flight.Node.
+func (f *flightNode) EndDamaged(key object.Key, v object.Version, sum object.Field) {
+	f.replaced.endDamaged(key, v, sum)
+}
+
 // KeepHot implements flight.Node.
 func (f *flightNode) KeepHot(key object.Key, info *object.Info, body []byte, changes uint64) {
 	if f.Rings.Owns(key, 0, info.Size) {

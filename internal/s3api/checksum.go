@@ -1,15 +1,10 @@
 package s3api
 
 import (
-	"crypto/md5"
-	"crypto/sha1"
 	"crypto/sha256"
-	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
 	"hash"
-	"hash/crc32"
-	"hash/crc64"
 	"strings"
 
 	"rookery/internal/object"
@@ -17,33 +12,8 @@ import (
 
 const contentMD5 = "content-md5"
 
-// nvme is the reversed polynomial of CRC-64/NVME.
-const nvme = 0x9a6c9329ac4bc9b5
-
-// newSum returns the hash for a header field with a checksum (S3 API reference, "Checking object integrity"); nil for
-// other fields. name is in lower case.
-func newSum(name string) hash.Hash {
-	switch name {
-	case contentMD5, "x-amz-checksum-md5":
-		return md5.New()
-	case "x-amz-checksum-crc32":
-		return crc32.NewIEEE()
-	case "x-amz-checksum-crc32c":
-		return crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	case "x-amz-checksum-crc64nvme":
-		return crc64.New(crc64.MakeTable(nvme))
-	case "x-amz-checksum-sha1":
-		return sha1.New()
-	case "x-amz-checksum-sha256":
-		return sha256.New()
-	case "x-amz-checksum-sha512":
-		return sha512.New()
-	}
-	return nil
-}
-
 // CanCompute reports whether Checksums verifies the checksum in a field. It skips all others.
-func CanCompute(name string) bool { return newSum(strings.ToLower(name)) != nil }
+func CanCompute(name string) bool { return object.NewSum(strings.ToLower(name)) != nil }
 
 // IsChecksumField reports whether a field has or announces a checksum of the body.
 func IsChecksumField(name string) bool {
@@ -52,7 +22,7 @@ func IsChecksumField(name string) bool {
 }
 
 func isChecksumOfNothing(name, value string) bool {
-	sum := newSum(name)
+	sum := object.NewSum(name)
 	return sum != nil && base64.StdEncoding.EncodeToString(sum.Sum(nil)) == value
 }
 
@@ -74,7 +44,7 @@ func NewChecksums(of *object.Write) *Checksums {
 	}
 	for _, f := range append([]object.Field{{Name: of.Trailer}}, of.Header...) {
 		name := strings.ToLower(f.Name)
-		if sum := newSum(name); sum != nil {
+		if sum := object.NewSum(name); sum != nil {
 			c.sums[name] = sum
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"encoding/xml"
 	"errors"
-	"hash/crc64"
 	"io"
 	"reflect"
 	"runtime"
@@ -104,12 +103,9 @@ func FuzzReadDeletes(f *testing.F) {
 
 // TestChecksums changes a body on its way. S3 cannot notice it, since it gets another body.
 func TestChecksums(t *testing.T) {
-	if sum := crc64.Checksum([]byte("123456789"), crc64.MakeTable(nvme)); sum != 0xae8b14860a799888 { // the check value of CRC-64/NVME
-		t.Errorf("%x", sum)
-	}
 	body := []byte("<Delete/>")
 	sumOf := func(name string) []byte {
-		sum := newSum(strings.ToLower(name))
+		sum := object.NewSum(strings.ToLower(name))
 		_, _ = sum.Write(body)
 		return sum.Sum(nil)
 	}

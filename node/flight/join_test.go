@@ -43,9 +43,10 @@ func (o *testOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, 
 // testNode is a node without purges, hot set or former owners.
 type testNode struct{}
 
-func (testNode) Floor(object.Key, *object.Info) object.PurgeIndex { return object.PurgeIndex{} }
-func (testNode) DropInfo(object.Key, object.Version)              {}
-func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64) {}
+func (testNode) Floor(object.Key, *object.Info) object.PurgeIndex    { return object.PurgeIndex{} }
+func (testNode) EndDamaged(object.Key, object.Version, object.Field) {}
+func (testNode) DropInfo(object.Key, object.Version)                 {}
+func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64)    {}
 func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.PurgeIndex, int64, int64) (*Get, int64) {
 	return nil, 0
 }

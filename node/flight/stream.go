@@ -26,6 +26,10 @@ type stream struct {
 	// then does not count as a failure.
 	hasPaused bool
 
+	// sum is nil unless the fetch's first response has announced the whole object, and a checksum for it.
+	sum       *object.Checksum
+	isDamaged bool // the object's bytes contradict sum
+
 	hedges *retry.Hedges[*Get] // the hedges of the open body; nil if it cannot be hedged
 	skip   int64               // how many bytes of a hedge to discard, because the slow GET has delivered them
 }
@@ -68,6 +72,7 @@ func (s *stream) read(p []byte) (int, error) {
 		switch {
 		case n > 0:
 			s.count(n)
+			s.verify(p[:n])
 			return n, nil
 		case err == nil:
 			continue
@@ -113,6 +118,19 @@ func (s *stream) count(n int) {
 		s.fetch.s3.FormerBytes.Add(n)
 	}
 	s.failures.Received(n)
+}
+
+// verify adds bytes to the checksum. If they are the object's last ones and the checksum differs, verify has the object
+// removed from the cache before any reader gets them, so that a client's next attempt reaches S3.
+func (s *stream) verify(p []byte) {
+	if s.sum == nil {
+		return
+	}
+	_, _ = s.sum.Write(p) // a hash accepts everything
+	if f := s.fetch; s.offset == f.pin.Size && !s.sum.Matches() {
+		s.isDamaged = true
+		f.table.node.EndDamaged(f.key, f.pin.Version, s.sum.Field)
+	}
 }
 
 // open ensures that a body is open at the next byte. A body from S3 covers the rest of the fetch. A body from a former

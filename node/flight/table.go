@@ -32,6 +32,9 @@ type Node interface {
 	Floor(key object.Key, info *object.Info) object.PurgeIndex
 	// DropInfo tells the node to stop using the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
+	// EndDamaged tells the node that a version's bytes contradict the checksum in the field sum. When it returns, new
+	// readers no longer get the bytes that were stored.
+	EndDamaged(key object.Key, v object.Version, sum object.Field)
 	// KeepHot offers a complete small object to the hot set (the cache in memory), which then owns body. The argument
 	// changes is the key's change count when the info was stored; see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)

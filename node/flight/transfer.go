@@ -28,6 +28,9 @@ func (f *ChunkFetch) fetchChunks() error {
 	if f.opened != nil {
 		s.end = f.opened.Offset + f.opened.Length
 		s.use(f.opened, object.SourceOrigin, f.get.sent)
+		if f.first == 0 && f.lastEnd() == f.pin.Size {
+			s.sum = f.info.Checksum()
+		}
 	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
 		return nil // nothing to fetch: the byte was stored after the reader had checked the store
 	}
@@ -90,7 +93,7 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 		have += n
 		fl.grow(n)
 	}
-	f.keep(fl, t.now().Sub(began))
+	f.keep(fl, t.now().Sub(began), s.isDamaged)
 	return nil
 }
 
@@ -99,8 +102,8 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 const smallBody = store.HotMax
 
 // keep gives a complete buffer (fill) to the store, and moves the fetch past the buffer's bytes. took is how long these
-// bytes took to arrive.
-func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
+// bytes took to arrive. The last buffer of a damaged object is kept only in memory, for the present readers.
+func (f *ChunkFetch) keep(fl *fill, took time.Duration, isDamaged bool) {
 	t := f.table
 	t.mu.Lock()
 	fl.purgeIndex = f.purgeIndex
@@ -110,11 +113,14 @@ func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 	if f.info != nil && f.pin.Size <= smallBody && fl.to-fl.from == f.pin.Size {
 		small = fl.buf
 	}
-	isStored := f.store(fl)
+	isStored := !isDamaged && f.store(fl)
+	if isDamaged {
+		f.endWrite(fl, ErrPurged)
+	}
 	if f.singleGet && isStored && fl.to == f.pin.Size {
 		f.complete()
 	}
-	if small != nil {
+	if small != nil && !isDamaged {
 		t.node.KeepHot(f.key, f.info, small, f.changes)
 	}
 	t.mu.Lock()

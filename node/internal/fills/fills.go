@@ -42,6 +42,9 @@ func (c *Cache) BeginFill(key object.Key) object.Fill {
 		if !filled.IsCacheable || !info.Strong() || c.validity.CheckPurges(key, info) == purge.Dead {
 			return filled
 		}
+		if c.isDamaged(key, info, body) {
+			return filled
+		}
 		ctx, cancel := context.WithTimeout(ctx, timing.HandOffWait)
 		defer cancel()
 		stored, err := c.fillBlocks(ctx, key, info, offset, body)
@@ -54,6 +57,20 @@ func (c *Cache) BeginFill(key object.Key) object.Fill {
 		filled.IsComplete = err == nil && stored == int64(len(body))
 		return filled
 	}
+}
+
+// isDamaged reports whether a body is a whole object, and contradicts the object's checksum.
+func (c *Cache) isDamaged(key object.Key, info *object.Info, body []byte) bool {
+	sum := info.Checksum()
+	if sum == nil || int64(len(body)) != info.Size {
+		return false
+	}
+	_, _ = sum.Write(body) // a hash accepts everything
+	if sum.Matches() {
+		return false
+	}
+	c.LogDamage(key, sum.Field)
+	return true
 }
 
 // fillBlocks stores each complete block of a body on the node that owns the block, and returns the number of bytes

@@ -107,3 +107,9 @@ func (l *Backlog) Len() int {
 	defer l.mu.Unlock()
 	return len(l.busy)
 }
+
+// LogDamage logs that an object's bytes contradict the checksum in the field sum.
+func (h *Host) LogDamage(key object.Key, sum object.Field) {
+	h.Log.Warn("the bytes from S3 contradict the object's checksum, so no node keeps them",
+		"key", key.String(), "header", sum.Name, "checksum", sum.Value)
+}

@@ -67,8 +67,8 @@ func (w *Write) run() {
 	}
 	w.Release()
 	// Check again that the bucket has a tier. A configuration reload may have removed the tier, for example because the
-	// bucket is no longer public.
-	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil {
+	// bucket is no longer public. And the object is purged by now if its bytes were damaged.
+	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil && t.validity.IsTrusted(w.Key, w.Info) {
 		outcome = count.Written
 		if err := w.Bucket.Tier.Put(t.Tasks.Context, w.Key, encoded); err != nil {
 			outcome = count.WritesFailed

@@ -66,6 +66,8 @@ const (
 	// PurgeWait is how long this node waits to apply a purge that another node has already applied. The wait can be
 	// short, because the council commits a purge in milliseconds.
 	PurgeWait = 500 * time.Millisecond
+	// PurgeAgain is the pause before the node repeats a purge of its own that must not be lost.
+	PurgeAgain = 5 * time.Second
 	// LaggingFor applies after another node has failed to apply a purge in time. For this long, requests that require
 	// the purge are not sent to that node. As a result, only one read per second waits for the lagging node.
 	LaggingFor = time.Second
