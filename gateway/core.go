@@ -45,6 +45,8 @@ type Options struct {
 	BufferBytes int64
 	// Turns is the send gate, which delays large bodies while the processors are busy; nil: they are sent at once.
 	Turns *sendgate.Gate
+	// Cuts keeps clients from resuming a download with another version; nil: they may.
+	Cuts serve.Cuts
 	// Ready and Health answer the probes; nil always succeeds.
 	Ready, Health func() bool
 	Now           func() time.Time
@@ -117,7 +119,7 @@ func New(o Options) (*Core, error) {
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
 		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer, IsWatched: o.IsWatched,
-		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.Turns,
+		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.Turns, Cuts: o.Cuts,
 		Ready: o.Ready, Health: o.Health, Now: o.Now, NewRequestID: o.NewRequestID,
 	})
 	if err := c.SetPolicy(o.Policy); err != nil {

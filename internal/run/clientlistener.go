@@ -10,6 +10,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
+	"rookery/internal/peer/cuts"
 	"rookery/internal/run/facade"
 	"rookery/internal/serve"
 	"rookery/node"
@@ -17,6 +18,7 @@ import (
 
 // gatewayParts are the parts that the gateway calls.
 type gatewayParts struct {
+	cuts        *cuts.Table
 	cache       *node.Node
 	writer      gateway.Writer
 	gate        *sendgate.Gate
@@ -35,7 +37,7 @@ func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, er
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
-		IsWatched: t.watches.IsWatched,
+		IsWatched: t.watches.IsWatched, Cuts: p.cuts,
 		Observers: func(r *serve.Route) []serve.Observer { return append(t.observers(r), p.prefetching.observer(r)) },
 	}
 	if p.facade != nil {

@@ -15,6 +15,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/object"
+	"rookery/internal/peer/cuts"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
 	"rookery/internal/run/reserves"
@@ -181,6 +182,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	views.register()
 	ledger.Register()
 	clientLedger.Register()
+	cutDownloads := cuts.New(membership.mesh, time.Now)
 	prewarm.Handle(membership.mesh.Mux(), tasks.Load)
 	others.lists.Handle(membership.mesh.Mux(), listReceiver{cache, telemetry.causes, prefetching})
 	if err := membership.join(ctx, e, cache, gate, outputs.tracer); err != nil {
@@ -219,7 +221,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	first.policy.Filler = cache.Buckets()
 	core, err := newGateway(e, first.policy, gatewayParts{
 		cache: cache, writer: writer, gate: gate, telemetry: telemetry, facade: facade, isReady: isReady,
-		prefetching: prefetching,
+		prefetching: prefetching, cuts: cutDownloads,
 	})
 	if err != nil {
 		return nil, err

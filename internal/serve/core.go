@@ -43,6 +43,8 @@ type Options struct {
 	MemoryBytes int64
 	// SendGate schedules large bodies; nil: they are sent at once.
 	SendGate *sendgate.Gate
+	// Cuts keeps clients from resuming a download with another version; nil: they may.
+	Cuts Cuts
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
 	// IsWatched reports whether an observer needs the Timing of all requests at the moment; nil for never.

@@ -63,6 +63,9 @@ func (o *Objects) readObject(ctx context.Context) error {
 		q.revalidate()
 	}
 	o.event.Key, o.event.Range, r.signed = q.key, q.rangeHeader, o.request.isSignedForAWS()
+	if o.resumesCut() {
+		return errResumed
+	}
 	// The event has no description, because that may contain a client's data.
 	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
 	o.event.Variant = variantID(q.key.Variant)

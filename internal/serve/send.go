@@ -39,6 +39,7 @@ func (x *Exchange) Send(ctx context.Context, w io.Writer) error {
 	sent, err := body.send(w)
 	if err != nil {
 		x.Event.Failure = failureOf(ctx, err)
+		x.objects.rememberCut(ctx, w, sent, err)
 	}
 	x.finish(ctx, x.sentEarly+sent, err)
 	return err

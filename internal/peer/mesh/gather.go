@@ -24,7 +24,7 @@ var errNodeFailed = errors.New("the node has failed")
 func (m *Mesh) GetFromOthers(
 	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
 ) (used []string, missing map[string]string) {
-	used, errs := m.getFromOthers(ctx, path, query, use)
+	used, errs := m.sendToOthers(ctx, Request{Method: http.MethodGet, Path: path, Query: query}, use)
 	missing = map[string]string{}
 	for node, err := range errs {
 		missing[node] = err.Error()
@@ -32,8 +32,16 @@ func (m *Mesh) GetFromOthers(
 	return used, missing
 }
 
-func (m *Mesh) getFromOthers(
-	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
+// PostToOthers sends a POST without a body to all other nodes concurrently. It waits until each has responded or
+// failed.
+func (m *Mesh) PostToOthers(ctx context.Context, path string, query url.Values) {
+	post := Request{Method: http.MethodPost, Path: path, Query: query}
+	m.sendToOthers(ctx, post, func(string, []byte) error { return nil })
+}
+
+// sendToOthers sends a request without a body to all other nodes.
+func (m *Mesh) sendToOthers(
+	ctx context.Context, r Request, use func(node string, body []byte) error,
 ) (used []string, missing map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
@@ -48,7 +56,7 @@ func (m *Mesh) getFromOthers(
 		others.Go(func() {
 			body, err := []byte(nil), errNodeFailed
 			if member.State != cluster.Failed {
-				body, err = m.Do(ctx, Request{Method: http.MethodGet, Node: member.Name, Path: path, Query: query})
+				body, err = m.Do(ctx, Request{Method: r.Method, Node: member.Name, Path: r.Path, Query: r.Query})
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -77,7 +85,8 @@ type Reply[T any] struct {
 // node name. The other nodes must serve the path with HandleJSON.
 func Gather[T any](ctx context.Context, m *Mesh, path string, query url.Values, own T) []Reply[T] {
 	all := []Reply[T]{{Node: m.Self(), Value: own}}
-	_, missing := m.getFromOthers(ctx, path, query, func(node string, body []byte) error {
+	get := Request{Method: http.MethodGet, Path: path, Query: query}
+	_, missing := m.sendToOthers(ctx, get, func(node string, body []byte) error {
 		r := Reply[T]{Node: node}
 		err := json.Unmarshal(body, &r.Value)
 		if err == nil {

@@ -1,0 +1,117 @@
+// Package cuts remembers the downloads that an overwrite has cut, on all nodes. Programs such as wget resume a download
+// with a range that names no version, and would append the new version's bytes to those of the old one. The package
+// recognises such a range. It stores nothing on disk.
+package cuts
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"rookery/internal/object"
+	"rookery/internal/peer/mesh"
+)
+
+const (
+	path = "/cuts"
+	// keepFor is how long a cut is remembered.
+	keepFor = 10 * time.Minute
+	// maxCuts limits the memory, and the time of a search. The oldest cuts are dropped first.
+	maxCuts = 1 << 14
+	// lostBytes is how many of the bytes that a node has sent may be lost in buffers when the connection is aborted.
+	lostBytes = 16 << 20
+)
+
+// Table has the recent cuts of the whole cluster. It is safe for concurrent use.
+type Table struct {
+	mesh *mesh.Mesh
+	now  func() time.Time
+
+	mu   sync.RWMutex
+	cuts []cut // the oldest is first
+}
+
+// cut is a download that has ended early. It has hashes only, so that a client cannot choose its size.
+type cut struct {
+	download uint64 // the object and the program
+	client   uint64 // the address
+	offset   int64
+	at       time.Time
+}
+
+// New returns an empty Table, and registers its path with the mesh.
+func New(m *mesh.Mesh, now func() time.Time) *Table {
+	t := &Table{mesh: m, now: now}
+	m.Mux().HandleFunc("POST "+path, t.receive)
+	return t
+}
+
+func cutOf(d object.Download) cut {
+	return cut{
+		download: xxh3.HashStringSeed(d.UserAgent, xxh3.HashString(d.Key.String())),
+		client:   xxh3.Hash(d.Client.AsSlice()),
+		offset:   d.Offset,
+	}
+}
+
+// Remember records that an overwrite has cut a download. It returns when all other nodes have stored that too, or have
+// failed to, because the client may resume at any node.
+func (t *Table) Remember(ctx context.Context, d object.Download) {
+	c := cutOf(d)
+	t.add(c)
+	t.mesh.PostToOthers(ctx, path, url.Values{
+		"download": {strconv.FormatUint(c.download, 10)}, "client": {strconv.FormatUint(c.client, 10)},
+		"offset": {strconv.FormatInt(c.offset, 10)},
+	})
+}
+
+func (t *Table) receive(_ http.ResponseWriter, r *http.Request) {
+	// A number that is invalid becomes 0, which matches no download.
+	var c cut
+	c.download, _ = strconv.ParseUint(r.FormValue("download"), 10, 64)
+	c.client, _ = strconv.ParseUint(r.FormValue("client"), 10, 64)
+	c.offset, _ = strconv.ParseInt(r.FormValue("offset"), 10, 64)
+	t.add(c)
+}
+
+func (t *Table) add(c cut) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.at = t.now()
+	recent := t.recent(c.at)
+	if len(recent) == maxCuts {
+		recent = recent[1:]
+	}
+	t.cuts = append(recent, c) //nolint:gocritic // recent is the end of t.cuts
+}
+
+// recent returns the cuts that have not expired. The caller holds the lock.
+func (t *Table) recent(now time.Time) []cut {
+	first, _ := slices.BinarySearchFunc(t.cuts, now.Add(-keepFor), func(c cut, at time.Time) int {
+		return c.at.Compare(at)
+	})
+	return t.cuts[first:]
+}
+
+// IsResumed reports whether a range that begins at d.Offset continues a download that was cut. That is so if the same
+// program begins at the very byte of the cut. Its address may differ then, because it may be that of a load balancer.
+// It is also so if the program has the same address, and begins shortly before the cut.
+func (t *Table) IsResumed(d object.Download) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if len(t.cuts) == 0 {
+		return false
+	}
+	next := cutOf(d)
+	return slices.ContainsFunc(t.recent(t.now()), func(c cut) bool {
+		lost := c.offset - next.offset
+		isShortlyBefore := c.client == next.client && lost > 0 && lost <= lostBytes
+		return c.download == next.download && (lost == 0 || isShortlyBefore)
+	})
+}
