@@ -1,0 +1,84 @@
+package node_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/testkit/s3test"
+)
+
+// unnamedRange returns a web client's range that names no version, of an object without a chosen lifetime.
+func unnamedRange(key string, from, to int64) *object.ReadRequest {
+	return withPurpose(readOf(key, from, to), object.ToOpen)
+}
+
+func TestWhichRangesOfWebClientsAreConfirmed(t *testing.T) {
+	immutable := s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=3600, immutable"}}}
+	for name, s := range map[string]struct {
+		size, cached, end int64
+		meta              s3test.Meta
+		after             time.Duration
+		heads             int
+	}{
+		"partly cached":           {size: 2 * mib, cached: mib, end: 10, after: time.Second, heads: 1},
+		"just confirmed":          {size: 2 * mib, cached: mib, end: 10, after: time.Second - 1},
+		"immutable":               {size: 2 * mib, cached: mib, end: 10, after: time.Minute, meta: immutable},
+		"whole, small":            {size: 1000, cached: 1000, end: 10, after: time.Minute},
+		"whole, large":            {size: 2 * mib, cached: 2 * mib, end: 10, after: time.Minute},
+		"about to expire":         {size: 1000, cached: 1000, end: 10, after: 59 * time.Minute, heads: 1},
+		"all bytes, expires soon": {size: 1000, cached: 1000, end: 5000, after: 59 * time.Minute},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			c := newWatching(t)
+			o := c.put("k", "1", s.size, s.meta)
+			for range 4 { // fills the hot sets and the copies
+				c.readThroughAll(t, readOf("k", 0, s.cached), o)
+			}
+			c.clock.pass(s.after)
+			c.s3.Forget()
+			c.readThroughAll(t, unnamedRange("k", 0, s.end), o)
+			c.expectRequests("k", s.heads, 0)
+		})
+	}
+}
+
+func TestRangesOfWebClientsAreConfirmedOnceASecond(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate = 0 })
+		o := c.put("k", "1", 2*mib, s3test.Meta{})
+		c.readThroughAll(t, readOf("k", 0, mib), o)
+		c.s3.Forget()
+		for range 50 {
+			c.clock.pass(100 * time.Millisecond)
+			c.readThroughAll(t, unnamedRange("k", 0, 10), o)
+		}
+		c.expectRequests("k", 5, 0)
+
+		newer := c.put("k", "2", 2*mib, s3test.Meta{})
+		c.clock.pass(time.Second)
+		c.readThroughAll(t, unnamedRange("k", 0, 10), newer)
+	})
+}
+
+func TestTheCacheAnswersARangeThatS3CannotConfirm(t *testing.T) {
+	for name, c := range map[string]struct {
+		s3          connection
+		least, most time.Duration
+	}{
+		"S3 fails": {connection{err: &object.OriginError{Status: http.StatusInternalServerError}}, roundTrip, time.Second},
+		"S3 hangs": {connection{delay: forever}, 3 * time.Second, 3 * time.Second},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			n, s3 := startTimedNode(t)
+			o := s3.put("k", "1", 2*mib)
+			n.read(t, readOf("k", 0, mib), o)
+			elapse(time.Minute)
+			s3.serve(c.s3)
+			if took := n.startRead(t, unnamedRange("k", 0, 10), o)(); took < c.least || took > c.most {
+				t.Errorf("the range took %v, want from %v to %v", took, c.least, c.most)
+			}
+		})
+	}
+}
