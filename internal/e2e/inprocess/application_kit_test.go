@@ -17,7 +17,7 @@ import (
 	"rookery/internal/testkit/web"
 )
 
-// application is a cluster whose bucket has the default lifetimes, and a client that signs its reads and writes.
+// application is a cluster whose bucket has a chosen lifetime of an hour, and a client that signs its reads and writes.
 type application struct{ *testCluster }
 
 // versionHeader names the version of an object's pattern.
@@ -35,7 +35,7 @@ func newApplication(t *testing.T, nodes int, keys string, more change) applicati
 func newStoppedApplication(t *testing.T, nodes int, keys string, more change) application {
 	t.Helper()
 	c := newStoppedCluster(t, nodes, func(cfg *config.Config, o *run.Options) {
-		text := "node: {name: n}\nbuckets:\n"
+		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets:\n"
 		for _, name := range []string{bucket, "twin"} {
 			text += fmt.Sprintf(`- {name: %s, s3: {bucket: %s, region: eu-1, endpoint: %q, anonymous: true}, writes: true,
   auth: {enabled: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: %q, actions: [read, list, write]}]}}, %s}
