@@ -3,6 +3,7 @@ package s3test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,7 +90,7 @@ func (s *Server) find(n name, versionID string) *version {
 	if versionID == "" && len(versions) > 0 {
 		return versions[len(versions)-1]
 	}
-	for _, v := range versions {
+	for _, v := range slices.Backward(versions) { // each write without versioning replaces the version "null"
 		if versionID != "" && v.meta.VersionID == versionID {
 			return v
 		}
