@@ -330,8 +330,8 @@ func TestAPermissionConfirmsOnlyItsOwnRead(t *testing.T) {
 	for _, name := range []string{"GET", "HEAD", "a range", "a part", "a suffix"} {
 		t.Run(name, func(t *testing.T) {
 			c, read, began := cluster.in(t), confirmedReads[name], time.Now()
-			signedAt := func(second time.Duration) web.Option {
-				signer := sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret, Region: "eu-1", At: began.Add(second * time.Second)}
+			signedAt := func(second int) web.Option {
+				signer := sigtest.Signer{AccessKey: aliceKey, Secret: aliceSecret, Region: "eu-1", At: began.Add(time.Duration(second) * time.Second)}
 				return web.All(web.Host(realS3Name), signer.Sign)
 			}
 			o := c.putVersion(name, 1, 1000, "")
