@@ -45,8 +45,8 @@ func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 }
 
 // confirmFrom asks the owners of the body's bytes, starting at the offset from, to confirm that S3 still has the
-// version. It asks each owner at most once, and stops as soon as one owner has found a gap or has failed. The only error
-// that it returns is object.ErrGone.
+// version. It asks each owner at most once, and stops as soon as one owner has found a gap or has failed. The only
+// error that it returns is object.ErrGone.
 func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 	ctx, cancel := context.WithTimeout(b.ctx, timing.PrecautionWait)
 	defer cancel()

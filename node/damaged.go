@@ -8,9 +8,9 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// endDamaged removes an object from all nodes, because the bytes that S3 has sent contradict its checksum. The copies on
-// this node and on others all have a lower purge index than the purge, so it covers those that are still being written.
-// endDamaged waits at most timing.ReplacedWait, and repeats a purge that fails.
+// endDamaged removes an object from all nodes, because the bytes that S3 has sent contradict its checksum. All copies
+// have a lower purge index than the purge, so it also covers those that are still being written. endDamaged waits
+// at most timing.ReplacedWait, and repeats a purge that fails.
 func (r *replacements) endDamaged(key object.Key, v object.Version, sum object.Field) {
 	r.LogDamage(key, sum)
 	r.entries.DropInfo(key, v)

@@ -37,8 +37,8 @@ type infoNeed struct {
 	// part is a byte range that the fetch may request with a GET instead of sending a HEAD (see coldRange). It is the
 	// zero Range if there is no such range.
 	part object.Range
-	// fallback is the range of the GET that follows if a HEAD does not confirm the cached version (see checkHead). It is
-	// the zero Range for a GET of the whole object, and nil if the HEAD decides.
+	// fallback is the range of the GET that follows if a HEAD does not confirm the cached version (see checkHead). It
+	// is the zero Range for a GET of the whole object, and nil if the HEAD decides.
 	fallback *object.Range
 	// isExact is true if the field part is exactly the reader's range, without rounding to whole blocks. The range is
 	// not rounded if the object will probably not be stored.
