@@ -215,7 +215,7 @@ func (c *Client) openAlone(
 	ctx context.Context, node string, req *object.ReadRequest, probe bool,
 ) (*object.Result, error) {
 	for tries := 1; ; tries++ {
-		conn, err := c.pool.get(ctx, node, tries > 1)
+		conn, err := c.pool.get(ctx, node, tries > 1, isUrgent(req))
 		reused := conn != nil
 		if err == nil && !reused {
 			conn, err = c.connect(ctx, node, dialsFor(req, probe))

@@ -229,7 +229,7 @@ func count(set *metrics.Set, name string) int { return int(set.GetOrCreateCounte
 // idleTo takes an idle connection to the owner from the pool.
 func idleTo(t testing.TB, c *Client) *conn {
 	t.Helper()
-	conn, err := c.pool.get(t.Context(), "owner", false)
+	conn, err := c.pool.get(t.Context(), "owner", false, false)
 	if err != nil {
 		t.Fatal(err)
 	}

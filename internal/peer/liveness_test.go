@@ -368,7 +368,7 @@ func TestConcurrentDialsAreBounded(t *testing.T) {
 func TestACanceledWaiterPassesItsTurnOn(t *testing.T) {
 	p := newPool(1, time.Minute, func(*conn) bool { return true })
 	for range maxDials {
-		if c, err := p.get(t.Context(), "n", false); c != nil || err != nil {
+		if c, err := p.get(t.Context(), "n", false, false); c != nil || err != nil {
 			t.Fatal(c, err)
 		}
 	}
@@ -378,19 +378,19 @@ func TestACanceledWaiterPassesItsTurnOn(t *testing.T) {
 	p.add(c)
 	gone, grants := make(chan grant, 1), make(chan grant, 1)
 	q := p.queues["n"]
-	q.waiting = []chan grant{gone, grants}
+	q.waiting = []waiter{{granted: gone}, {granted: grants}}
 	p.put(c, time.Now())
 	p.leaveQueue("n", gone)
 	if got := <-grants; got.conn != c {
 		t.Error("the connection is lost")
 	}
-	q.waiting = []chan grant{gone, grants}
+	q.waiting = []waiter{{granted: gone}, {granted: grants}}
 	p.dialed("n")
 	p.leaveQueue("n", gone)
 	if got := <-grants; got != (grant{}) || q.dialing != maxDials {
 		t.Errorf("the right to dial is lost: %d dial", q.dialing)
 	}
-	q.waiting = []chan grant{gone}
+	q.waiting = []waiter{{granted: gone}}
 	p.leaveQueue("n", gone)
 	if len(q.waiting) != 0 {
 		t.Error("the canceled request is still in the queue")

@@ -53,7 +53,24 @@ const maxDials = 8
 // queue counts the dials to a node and holds the requests that wait for a connection.
 type queue struct {
 	dialing int
-	waiting []chan grant // one channel of capacity 1 for each waiting request, oldest first
+	waiting []waiter // the urgent requests and then the others, each oldest first
+}
+
+// waiter is a request that waits for a connection.
+type waiter struct {
+	granted  chan grant // has the capacity 1
+	isUrgent bool
+}
+
+// add queues a request, and returns the channel on which it gets its grant. The caller holds pool.mu.
+func (q *queue) add(isUrgent bool) chan grant {
+	at := len(q.waiting)
+	for isUrgent && at > 0 && !q.waiting[at-1].isUrgent {
+		at--
+	}
+	w := waiter{make(chan grant, 1), isUrgent}
+	q.waiting = slices.Insert(q.waiting, at, w)
+	return w.granted
 }
 
 // grant is the outcome of a wait for a connection: a connection, an error, or neither. If both fields are nil, the
@@ -82,8 +99,9 @@ func (p *pool) add(c *conn) bool {
 
 // get returns a connection to node. It prefers the most recently used idle connection, but skips idle connections if
 // fresh is set. It may also wait for a connection that another request has finished with. If get returns neither a
-// connection nor an error, the caller must dial, and must then call dialed even if the dial has failed.
-func (p *pool) get(ctx context.Context, node string, fresh bool) (*conn, error) {
+// connection nor an error, the caller must dial, and must then call dialed even if the dial has failed. An
+// urgent request waits ahead of the others.
+func (p *pool) get(ctx context.Context, node string, fresh, isUrgent bool) (*conn, error) {
 	p.mu.Lock()
 	c, stale := p.takeIdle(node, fresh)
 	if c != nil {
@@ -107,8 +125,7 @@ func (p *pool) get(ctx context.Context, node string, fresh bool) (*conn, error) 
 		p.mu.Unlock()
 		return nil, nil
 	}
-	mine := make(chan grant, 1)
-	q.waiting = append(q.waiting, mine)
+	mine := q.add(isUrgent)
 	p.mu.Unlock()
 	select {
 	case t := <-mine:
@@ -155,7 +172,7 @@ func (p *pool) takeIdle(node string, fresh bool) (c *conn, stale []*conn) {
 func (p *pool) leaveQueue(node string, mine chan grant) {
 	p.mu.Lock()
 	q := p.queues[node]
-	if i := slices.Index(q.waiting, mine); i >= 0 {
+	if i := slices.IndexFunc(q.waiting, func(w waiter) bool { return w.granted == mine }); i >= 0 {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 		p.mu.Unlock()
 		return
@@ -169,13 +186,13 @@ func (p *pool) leaveQueue(node string, mine chan grant) {
 	}
 }
 
-// serve sends t to the request that has waited longest for a connection, and so ends its wait. It returns false if no
-// request is waiting. The caller holds pool.mu.
+// serve sends t to the first waiting request, and so ends its wait. It returns false if no request is waiting. The
+// caller holds pool.mu.
 func (q *queue) serve(t grant) bool {
 	if q == nil || len(q.waiting) == 0 {
 		return false
 	}
-	q.waiting[0] <- t
+	q.waiting[0].granted <- t
 	q.waiting = q.waiting[1:]
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/memnet"
 )
 
@@ -193,5 +195,37 @@ func TestTooManyConnectionsAreClosed(t *testing.T) {
 		}
 		a.Body.Close()
 		<-closed
+	})
+}
+
+// All dials are taken, so the requests queue. Each dial that ends then lets one of them go on.
+func TestRequestsForStoredBytesGetAConnectionFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(1, time.Hour, func(*conn) bool { return true })
+		for range maxDials {
+			if _, err := p.get(t.Context(), "owner", false, false); err != nil {
+				t.Fatal(err)
+			}
+		}
+		offer := peerop.Offer{From: "asker"}
+		requests := []*object.ReadRequest{{}, offer.Request(), {}, {OnlyIfHave: true}}
+		served := make(chan int, len(requests))
+		for i, req := range requests {
+			go func() {
+				if _, err := p.get(t.Context(), "owner", false, isUrgent(req)); err != nil {
+					t.Error(err)
+				}
+				served <- i
+			}()
+			synctest.Wait()
+		}
+		var got []int
+		for range requests {
+			p.dialed("owner")
+			got = append(got, <-served)
+		}
+		if want := []int{1, 3, 0, 2}; !slices.Equal(got, want) {
+			t.Errorf("the requests got connections in the order %v, want %v", got, want)
+		}
 	})
 }

@@ -266,3 +266,8 @@ func milliseconds(d time.Duration) uint32 {
 	}
 	return uint32(min(max(0, ms), math.MaxUint32))
 }
+
+// isUrgent reports whether a request goes ahead of clients' reads, in the queue for a connection and at the gate for
+// large bodies. Requests for stored data do. Their sender waits only briefly and then fetches the bytes from S3 again,
+// and the reads in the queues may be waiting for the very same bytes.
+func isUrgent(req *object.ReadRequest) bool { return req.OnlyIfHave }

@@ -114,8 +114,8 @@ func (w *reply) release() {
 
 // send writes a whole response. It returns false if the connection must be closed.
 func (w *reply) send(a *object.Result, r *request) bool {
-	if a.Length >= gatedBytes {
-		w.session.server.opts.SendGate.Wait(w.ctx)
+	if gate := w.session.server.opts.SendGate; gate != nil && a.Length >= gatedBytes && !isUrgent(r.read) {
+		gate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
 		// Without a body, the head is the last frame, and the client may send its next request as soon as it has the

@@ -290,3 +290,43 @@ func TestConnectTimeoutIsCountedAsUnreachable(t *testing.T) {
 		t.Errorf("no %s in\n%s", want, page.String())
 	}
 }
+
+// countingGate counts the bodies that have waited at it.
+type countingGate struct{ waited atomic.Int64 }
+
+func (g *countingGate) Wait(context.Context) { g.waited.Add(1) }
+
+// A node waits only briefly for another node's stored bytes. If these queued behind a crowd of clients, it would fetch
+// them from S3 again.
+func TestOnlyLargeBodiesForClientsWaitAtTheGate(t *testing.T) {
+	for name, c := range map[string]struct {
+		size int64
+		req  object.ReadRequest
+		want int64
+	}{
+		"a large body for a client": {gatedBytes, object.ReadRequest{}, 1},
+		"a small body for a client": {gatedBytes - 1, object.ReadRequest{}, 0},
+		"a copy of a chunk":         {object.ChunkBytes, object.ReadRequest{OnlyIfHave: true, IsOnlySource: true}, 0},
+		"a former owner's bytes":    {4 * object.ChunkBytes, object.ReadRequest{OnlyIfHave: true}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, gate := testObject(c.size), new(countingGate)
+			answer := func(context.Context, *object.ReadRequest) (*object.Result, error) {
+				body := io.NopCloser(o.Reader())
+				return &object.Result{Info: infoOf(o), Length: o.Size, Body: body}, nil
+			}
+			s := startServer(t, ServerOptions{Handler: handlerFunc(answer), SendGate: gate})
+			res, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &c.req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer res.CloseBody()
+			if _, err := o.CheckReader(res.Body, 0, o.Size); err != nil {
+				t.Fatal(err)
+			}
+			if got := gate.waited.Load(); got != c.want {
+				t.Errorf("the body waited %d times at the gate, want %d", got, c.want)
+			}
+		})
+	}
+}

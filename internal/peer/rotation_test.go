@@ -111,7 +111,7 @@ func TestRotationUnderLoad(t *testing.T) {
 				until := reads.Load() + readsPerStep
 				opening.Unlock()
 				for reads.Load() < until && !t.Failed() {
-					conn, err := client.pool.get(t.Context(), "owner", false)
+					conn, err := client.pool.get(t.Context(), "owner", false, false)
 					if conn != nil {
 						client.pool.drop(conn)
 					} else if err == nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/internal/lib/sendgate"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 )
@@ -66,7 +65,7 @@ type ServerOptions struct {
 	Unchecked     bool          // send bytes outside of TLS without CRCs, if the client asks for that
 
 	// SendGate limits how many large bodies are sent at once; nil: no limit.
-	SendGate *sendgate.Gate
+	SendGate interface{ Wait(context.Context) }
 
 	// Tracer continues the traces of other nodes. If it is nil, the server adds no spans.
 	Tracer  *trace.Tracer
