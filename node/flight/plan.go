@@ -46,6 +46,8 @@ func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	if !m.exact && m.stored.blockRuns+underWay().countIn(chunk)+1 >= denseMisses {
 		from, to = firstMissing(m.stored, from), max(to, object.ChunkEnd(from, size))
 	}
+	// Stop at the next fetch first. Otherwise its bytes would count as a reason to download stored bytes again.
+	_, to = m.fit(underWay(), from, to)
 	return from, stored.endBeforeStored(m.from, to)
 }
 

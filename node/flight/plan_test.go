@@ -55,6 +55,10 @@ func TestPlan(t *testing.T) {
 			wanted: missing{from: 8 * block, to: 9 * block},
 			stored: spans{{0, block}}, underWay: spans{{2 * block, 3 * block}}, want: span{3 * block, chunk},
 		},
+		"a fetch does not end with stored blocks when another has taken the gap after them": {
+			wanted: missing{from: 8 * block, to: chunk + 8*block},
+			stored: spans{{12 * block, chunk}}, underWay: spans{{chunk, chunk + 8*block}}, want: span{8 * block, 12 * block},
+		},
 		"a fetch does not begin with stored blocks when another has taken the gap before them": {
 			wanted: missing{from: 4 * block, to: 5 * block},
 			stored: spans{{2 * block, 4 * block}}, underWay: spans{{block, 2 * block}}, want: span{4 * block, chunk},
