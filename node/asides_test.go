@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -177,6 +178,44 @@ func TestOnlyLongRangesOfOtherNodesWaitForTheInfo(t *testing.T) {
 				t.Errorf("%d bytes from %d took %v, want %v", c.length, c.from, took, c.want)
 			}
 		})
+	}
+}
+
+// A confirmed reader plans a GET for its missing bytes. Before that GET is sent, another reader fetches some of them.
+func TestDelayedGetLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
+	const inParallel = 1 + node.MaxAsides
+	const at = inParallel * mib
+	for name, c := range map[string]struct{ from, to int64 }{
+		"its first blocks": {at, at + 2*block},
+		"its last blocks":  {at + 2*block, at + 4*block},
+		"all its blocks":   {at, at + 4*block},
+	} {
+		for state, other := range map[string]connection{"stored": {}, "under way": {delay: 3 * roundTrip}} {
+			runInBubble(t, name+" are "+state, func(t *testing.T) {
+				n, s3 := startTimedNode(t)
+				o := s3.put("k", "1", at+mib)
+				n.read(t, head("k"), o)
+				s3.serve(connection{delay: 2 * roundTrip})
+				var readers []func() time.Duration
+				for from := int64(0); from <= at; from += mib { // the last reader must queue
+					req := readOf("k", from, from+4*block)
+					req.Wish = &object.CacheControl{NoCache: true, Confirms: true}
+					readers = append(readers, n.startRead(t, req, o))
+					synctest.Wait()
+				}
+				s3.serve(connection{}, other)
+				for _, wait := range append(readers, n.startRead(t, readOf("k", c.from, c.to), o)) {
+					wait()
+				}
+				if elapse(time.Second); s3.sent() != 4*block {
+					t.Errorf("%d bytes were fetched, want four blocks: %v", s3.sent(), s3.requests())
+				}
+				isConfirmation := func(r timedRequest) bool { return r.IfMatch == "" }
+				if !slices.ContainsFunc(s3.requests(), isConfirmation) {
+					t.Errorf("got the requests %v, want one that confirms the last reader", s3.requests())
+				}
+			})
+		}
 	}
 }
 

@@ -104,3 +104,6 @@ func (n *Node) BucketSettings(name string) Bucket {
 	b := n.Buckets().set.Configured(name)
 	return Bucket{Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Tier: b.Tier, Tiers: b.Tiers}
 }
+
+// MaxAsides is how many cold ranges of a key are fetched beside its main info fetch.
+const MaxAsides = maxAsides

@@ -226,11 +226,11 @@ func (f *infoFetch) renewPurgeIndex() object.PurgeIndex {
 	return f.purgeIndex
 }
 
-// dropRange makes further attempts send a HEAD instead of the GET of a range.
-func (f *infoFetch) dropRange() {
+// setRange changes the range that further attempts request. The zero Range makes them send a HEAD.
+func (f *infoFetch) setRange(part object.Range) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	f.part = object.Range{}
+	f.part = part
 }
 
 // fallBack makes further attempts send the GET that the field fallback describes.

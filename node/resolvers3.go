@@ -15,6 +15,7 @@ import (
 
 // requestS3 sends the request of an info fetch to S3, and retries it.
 func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
+	r.leaveOutHeld(f, key)
 	for failures := 1; ; failures++ {
 		send := r.headObject
 		if f.isGet {
@@ -36,6 +37,27 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
 			return r.giveUp(f, key, flight.AsOrigin(err))
 		}
+	}
+}
+
+// leaveOutHeld ends the fetch's range before any bytes that other requests have begun to fetch since its reader chose
+// it. If that leaves nothing, the fetch sends a HEAD.
+func (r *resolver) leaveOutHeld(f *infoFetch, key object.Key) {
+	if f.part.Kind != object.FromTo || f.isExact {
+		return
+	}
+	info, ok := r.Store.Info(key)
+	from, end, err := f.part.Resolve(info.Size)
+	if !ok || !info.Strong() || err != nil {
+		return
+	}
+	pin, mark := info.Pin(), r.validity.PurgeMark(key, &info)
+	_, to := r.flights.Plan(flight.Part{Key: key, Pin: pin, Floor: mark, From: from, To: end, Exact: true})
+	switch {
+	case to <= from, r.flights.HeldEnd(key, pin, mark, from, from+1) > from:
+		f.setRange(object.Range{})
+	case to < end:
+		f.setRange(object.Range{Kind: object.FromTo, First: from, Last: to - 1})
 	}
 }
 
@@ -100,7 +122,7 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	purgeIndex := f.markSent(asking)
 	get, err := f.s3().Range(f.ctx, key, f.part)
 	if flight.LacksInfo(err) {
-		f.dropRange()
+		f.setRange(object.Range{})
 		return r.headObject(f, key)
 	}
 	if err != nil {
