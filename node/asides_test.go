@@ -133,6 +133,42 @@ func TestPausedColdRangeDelaysNoOtherReader(t *testing.T) {
 	})
 }
 
+// stalledContext delays its reader once, at its first use after a given time, as a busy processor would.
+type stalledContext struct {
+	context.Context
+	from       time.Time
+	hasStalled atomic.Bool
+}
+
+func (c *stalledContext) Value(key any) any {
+	if !time.Now().Before(c.from) && !c.hasStalled.Swap(true) {
+		elapse(time.Second)
+	}
+	return c.Context.Value(key)
+}
+
+// The reader of a cold range in another node's extent opens its body long after S3 has answered.
+func TestHandOverDoesNotDependOnTheFirstReader(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c, s3 := startTimed(t, three)
+		key, owner, _ := c.splitKey(t)
+		o := s3.put(key, "1", 70*mib)
+		ctx, ended := &stalledContext{Context: t.Context(), from: time.Now().Add(roundTrip)}, make(chan error)
+		go func() {
+			res, err := owner.Open(ctx, readOf(key, 67*mib+mib/2, 68*mib+mib/2))
+			if err == nil {
+				err = check(res, o)
+			}
+			ended <- err
+		}()
+		elapse(2 * roundTrip)
+		owner.startRead(t, readOf(key, 67*mib, 69*mib), o)()
+		if err := <-ended; err != nil || s3.sent() != 2*mib {
+			t.Errorf("got %v after %d bytes were fetched, want 2 MiB: %v", err, s3.sent(), s3.requests())
+		}
+	})
+}
+
 // The size is known when the second range's GET has no header yet. Each later reader of its bytes shares that GET.
 func TestEachKindOfReaderSharesTheGetOfAColdRange(t *testing.T) {
 	const size = 32 * mib

@@ -38,6 +38,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 		// could be long.
 		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes)
 		defer f.setHandOver(false)
+		f.chunks.RunAhead() // a pause would end the wait for the hand-over
 	}
 	if !f.isUnstored {
 		f.retire()

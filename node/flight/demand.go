@@ -92,6 +92,9 @@ func (f *ChunkFetch) want(to, rest int64) int64 {
 	return to
 }
 
+// RunAhead lets the fetch run as far as its first reader will, without waiting until that reader opens its body.
+func (f *ChunkFetch) RunAhead() { f.want(f.first+minWindow, f.table.finishBytes) }
+
 // raiseWanted lets the fetch run at least up to offset to. The caller holds Table.mu.
 func (f *ChunkFetch) raiseWanted(to int64) {
 	if to > f.demand.wanted {
