@@ -112,11 +112,16 @@ func (w *reply) release() {
 	}
 }
 
-// send writes a whole response. It returns false if the connection must be closed.
-func (w *reply) send(a *object.Result, r *request) bool {
+// awaitTurn waits at the gate if the response has a large body for a client.
+func (w *reply) awaitTurn(a *object.Result, r *request) {
 	if gate := w.session.server.opts.SendGate; gate != nil && a.Length >= gatedBytes && !isUrgent(r.read) {
 		gate.Wait(w.ctx)
 	}
+}
+
+// send writes a whole response. It returns false if the connection must be closed.
+func (w *reply) send(a *object.Result, r *request) bool {
+	w.awaitTurn(a, r)
 	if a.Length == 0 {
 		// Without a body, the head is the last frame, and the client may send its next request as soon as it has the
 		// head. w.head sends a long head at once, so mark the response as ending before calling w.head.
