@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -246,8 +247,9 @@ func override(h http.Header, stub Stub) {
 
 // refuse answers with an error document, if HTTP allows a body.
 func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, stub Stub) {
+	message := cmp.Or(stub.Message, "scripted: "+p.code)
 	document := fmt.Sprintf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"+
-		"<Error><Code>%s</Code><Message>scripted: %s</Message><RequestId>S3TEST</RequestId></Error>", p.code, p.code)
+		"<Error><Code>%s</Code><Message>%s</Message><RequestId>S3TEST</RequestId></Error>", p.code, message)
 	isOfCondition := p.status == http.StatusNotModified || p.status == http.StatusPreconditionFailed
 	if isOfCondition && p.version != nil { // as MinIO does
 		validators(w.Header(), p.version.meta)

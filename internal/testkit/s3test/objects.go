@@ -1,7 +1,9 @@
 package s3test
 
 import (
+	"encoding/base64"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strings"
@@ -48,6 +50,13 @@ type version struct {
 func ETag(o pattern.Object) string {
 	h := xxh3.HashString128(fmt.Sprintf("%q %q %q %d", o.Bucket, o.Key, o.Version, o.Size)).Bytes()
 	return fmt.Sprintf(`"%x"`, h)
+}
+
+// CRC32 returns the value of X-Amz-Checksum-Crc32 for an object's bytes. A node caches no object with another value.
+func CRC32(data []byte) string {
+	sum := crc32.NewIEEE()
+	sum.Write(data)
+	return base64.StdEncoding.EncodeToString(sum.Sum(nil))
 }
 
 // Put makes o the current version of its bucket and key. For an overwrite, call it with another

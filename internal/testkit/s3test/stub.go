@@ -15,6 +15,8 @@ type Stub struct {
 	// Status, if not 0, replaces the answer with an error document, which has Code in its XML.
 	Status int
 	Code   string
+	// Message is the message of the error document; "" means "scripted: " and the code.
+	Message string
 	// Header replaces fields of the answer's header, such as Content-Range by a wrong one. An empty
 	// list of values removes the field.
 	Header http.Header
