@@ -102,7 +102,7 @@ func (d *disk) fill(round int) {
 	d.head(head, "MISS")
 	d.heads = append(d.heads, head)
 	d.ranged = pattern.Object{Bucket: "kept", Key: fmt.Sprintf("%d/ranged", round), Size: rangedBytes}
-	d.s3.Put(d.ranged, withChecksum)
+	d.s3.Put(d.ranged, withChecksum(d.ranged))
 	testkit.Until(d.t, "the range is on the disk", func() bool { return d.readRange(d.ranged) == "HIT" })
 	for _, size := range []int64{0, 1, 5000, hotMost, hotMost + 1, 3<<20 + 7, extentBytes + 1} {
 		o := d.put("kept", fmt.Sprintf("%d/of %d bytes", round, size), size)

@@ -18,10 +18,13 @@ const (
 	rangedBytes        = 2<<20 + 7
 	rangeFrom, rangeTo = 1<<20 + 100, 1<<20 + 70_000
 	checksumField      = "X-Amz-Checksum-Crc32"
-	checksum           = "AAAAAA=="
 )
 
-var withChecksum = s3test.Meta{Header: http.Header{checksumField: {checksum}}}
+func checksumOf(o pattern.Object) string { return s3test.CRC32(o.Bytes(0, o.Size)) }
+
+func withChecksum(o pattern.Object) s3test.Meta {
+	return s3test.Meta{Header: http.Header{checksumField: {checksumOf(o)}}}
+}
 
 // readRange reads a part of an object, checks each byte, and returns X-Cache.
 func (n *node) readRange(o pattern.Object) string {
@@ -39,7 +42,7 @@ func (n *node) readWithChecksum(o pattern.Object) {
 	n.t.Helper()
 	response := n.get(o, "X-Amz-Checksum-Mode", "ENABLED")
 	defer response.Body.Close()
-	if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil || response.Header.Get(checksumField) != checksum {
+	if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil || response.Header.Get(checksumField) != checksumOf(o) {
 		n.t.Errorf("%s: %s with the checksum %q: %v", n.running.name, response.Status, response.Header.Get(checksumField), err)
 	}
 }
@@ -54,7 +57,7 @@ func (n *node) get(o pattern.Object, field, value string) *http.Response {
 // rangeAcross reads a cold range at its owner. Then it reads the range and the whole object through every node.
 func rangeAcross(t *testing.T, s3 *s3test.Server, all []*node, o pattern.Object, owner *node) {
 	t.Helper()
-	s3.Put(o, withChecksum)
+	s3.Put(o, withChecksum(o))
 	owner.readRange(o)
 	for _, n := range all {
 		n.readRange(o)

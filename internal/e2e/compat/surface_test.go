@@ -143,7 +143,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	for _, o := range objects {
 		s3.Put(o, s3test.Meta{VersionID: "v1", Tags: [][2]string{{"colour", "red"}}, Header: http.Header{
 			"Content-Type": {"text/plain"}, "Content-Language": {"de"}, "X-Amz-Meta-Colour": {"red"}, "X-Amz-Meta-Cache-Tag": {"red"},
-			"X-Amz-Checksum-Crc32c": {"yZRlqg=="}, "X-Amz-Storage-Class": {"STANDARD_IA"},
+			checksumField: {checksumOf(o)}, "X-Amz-Storage-Class": {"STANDARD_IA"},
 		}, Parts: []int64{o.Size / 2, o.Size - o.Size/2}})
 	}
 	s3.Put(pattern.Object{Bucket: "open", Key: "private", Size: 100}, s3test.Meta{Header: http.Header{"Cache-Control": {"no-store"}}})

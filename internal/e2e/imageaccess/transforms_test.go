@@ -106,7 +106,7 @@ func (w *world) putRecord(path string) (etag string) {
 	return w.put(path, "text/plain", record, func(m *s3test.Meta) {
 		m.VersionID = "v1"
 		m.Header.Set("Cache-Control", isPublic)
-		m.Header.Set("X-Amz-Checksum-Crc32", "AAAAAA==")
+		m.Header.Set("X-Amz-Checksum-Crc32", s3test.CRC32(record))
 	})
 }
 

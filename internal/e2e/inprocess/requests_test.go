@@ -166,9 +166,9 @@ func TestHeadMatchesGet(t *testing.T) {
 	stale := maps.Clone(rich.Header)
 	stale.Set("Cache-Control", "max-age=0")
 	stale.Del("Expires")
-	small, large := c.put("small", 1000, rich), c.put("large", 300_000, rich)
-	empty, expired := c.put("empty", 0, rich), c.put("expired", 1000, s3test.Meta{Header: stale})
-	headFirst := c.put("head first", 5000, rich)
+	small, large := c.putRich("small", 1000, rich), c.putRich("large", 300_000, rich)
+	empty, expired := c.putRich("empty", 0, rich), c.putRich("expired", 1000, s3test.Meta{Header: stale})
+	headFirst := c.putRich("head first", 5000, rich)
 	for _, o := range []pattern.Object{headFirst, small, large, empty, expired} {
 		owner, others := c.owner(o.Key, 0)
 		if o == headFirst {

@@ -32,7 +32,7 @@ func TestWhatClientsSee(t *testing.T) {
 	t.Run("errors of S3", func(t *testing.T) { errorsOfS3(c.in(t)) })
 }
 
-// rich has every header with which S3 may describe an object.
+// rich has every header with which S3 may describe an object, except the checksum, which putRich adds.
 var rich = s3test.Meta{
 	VersionID: "3sL4kqtJlcpXroDTDmJ+rmSpXd3dIbrHY+MTRCxf3vjVBH40Nr8X8gdRQBpUMLUo",
 	Header: http.Header{
@@ -44,7 +44,6 @@ var rich = s3test.Meta{
 		"Expires":                         {"Thu, 01 Dec 2033 16:00:00 GMT"},
 		"X-Amz-Meta-Colour":               {"grün"},
 		"X-Amz-Meta-Empty":                {""},
-		"X-Amz-Checksum-Crc32c":           {"yZRlqg=="},
 		"X-Amz-Checksum-Type":             {"FULL_OBJECT"},
 		"X-Amz-Server-Side-Encryption":    {"AES256"},
 		"X-Amz-Storage-Class":             {"STANDARD_IA"},
@@ -53,8 +52,17 @@ var rich = s3test.Meta{
 	},
 }
 
+// putRich is put, but adds the object's checksum to the metadata.
+func (c *testCluster) putRich(key string, size int64, m s3test.Meta) pattern.Object {
+	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}
+	m.Header = m.Header.Clone()
+	m.Header.Set("X-Amz-Checksum-Crc32", s3test.CRC32(o.Bytes(0, size)))
+	c.S3.Put(o, m)
+	return o
+}
+
 func everySource(c *testCluster) {
-	small, large := c.put("small", 1000, rich), c.put("large", 300_000, rich) // the hot set takes objects of up to 256 KiB
+	small, large := c.putRich("small", 1000, rich), c.putRich("large", 300_000, rich) // the hot set takes objects of up to 256 KiB
 	smallOwner, smallOthers := c.owner("small", 0)
 	largeOwner, largeOthers := c.owner("large", 0)
 	for _, at := range []struct {
@@ -127,6 +135,7 @@ func (c *testCluster) checkRich(h http.Header, o pattern.Object) {
 		"Etag": s3test.ETag(o), "Last-Modified": s3test.LastModified.Format(http.TimeFormat),
 		"X-Amz-Version-Id": rich.VersionID, "Accept-Ranges": "bytes", "Content-Length": strconv.FormatInt(o.Size, 10),
 		"Server": "", "X-Amz-Id-2": "", "X-Amz-Request-Id": h.Get("X-Request-Id"),
+		"X-Amz-Checksum-Crc32": s3test.CRC32(o.Bytes(0, o.Size)),
 	} {
 		if h.Get(field) != want {
 			c.T.Errorf("%s: %q, want %q", field, h.Get(field), want)
@@ -155,7 +164,7 @@ func (c *testCluster) checkPart(i int, o pattern.Object) {
 	response, err := c.fetch(i, o, 100, 200)
 	testkit.Must(c.T, err)
 	h := response.Header
-	if want := fmt.Sprintf("bytes 100-199/%d", o.Size); h.Get("Content-Range") != want || h.Get("X-Amz-Checksum-Crc32c") != "" ||
+	if want := fmt.Sprintf("bytes 100-199/%d", o.Size); h.Get("Content-Range") != want || h.Get("X-Amz-Checksum-Crc32") != "" ||
 		h.Get("X-Amz-Meta-Colour") != "grün" || h.Get("Content-Encoding") != "gzip" {
 		c.T.Errorf("a part's headers: %v", h)
 	}
@@ -289,8 +298,8 @@ func withoutStrongETag(c *testCluster) {
 
 func emptyObjects(c *testCluster) {
 	first := http.Header{"Range": {"bytes=0-0"}}
-	ranged := c.put("empty, ranged first", 0, rich)
-	whole := c.put("empty", 0, rich)
+	ranged := c.putRich("empty, ranged first", 0, rich)
+	whole := c.putRich("empty", 0, rich)
 	for i := range c.Nodes {
 		response := c.do(i, http.MethodGet, c.target(i, ranged.Key), first)
 		if response.Status != http.StatusRequestedRangeNotSatisfiable || response.Header.Get("Content-Range") != "bytes */0" {
