@@ -59,7 +59,7 @@ buckets:
           original_claims: [{claim: plan, operator: equals, value: paid}]
     hooks:
       request:
-        - {match: "records/*", transform: redact}
+        - {match: "records/*", transform: redact, hide: false}
         - {match: "broken/*", rewrite: "query.name"}
       response:
         - {when: "'x-beta' in headers", set: {X-Beta: "on"}, remove: [x-amz-meta-*]}

@@ -18,7 +18,7 @@ func asAlias(r *http.Request) {
 func TestSecondAddressHasTheRulesOfTheFirst(t *testing.T) {
 	w := start(t, inproc.Bucket("closed", video, privateAuth)+inproc.Bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
 		`transforms: {blur: {url: "http://127.0.0.1:1"}}`, `hooks: {request: [{match: "*secret.mp4", deny: true},
-			{match: "*hidden.mp4", deny: true, hide: true}, {match: "*blurred.mp4", transform: blur},
+			{match: "*hidden.mp4", deny: true, hide: true}, {match: "*blurred.mp4", transform: blur, hide: false},
 			{match: "latest", rewrite: "'a.mp4'"}, {match: "*.m3u8", when: "key.startsWith('only/')", deny: true}]}`))
 	for _, path := range []string{
 		"closed/a.mp4", "closed/b.mp4", "films/a.mp4", "films/only/a.mp4", "films/paid/a.mp4", "films/secret.mp4", "films/hidden.mp4",
