@@ -28,7 +28,7 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 		{Status: 403, Code: "SignatureDoesNotMatch"},
 		{Status: 403, Code: "RequestTimeTooSkewed"},
 		{Status: 400, Code: "ExpiredToken"},
-		{Status: 401, Code: "Unauthorized"},
+		{Status: 401, Code: "Unauthorized", Message: "Unauthorized"}, // as R2 refuses a key
 	} {
 		c.S3.Everything(&e)
 		c.read(0, stale)
