@@ -3,6 +3,8 @@ package council
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -114,7 +116,7 @@ func (s *replica) execute(next memberChange) error {
 	case promote:
 		return s.promote(id, prev)
 	case demote:
-		return s.raft.DemoteVoter(id, prev, limit).Error()
+		return s.demote(id, prev)
 	case remove:
 		return s.raft.RemoveServer(id, prev, limit).Error()
 	case transfer:
@@ -141,6 +143,49 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	})
 	defer nudge.Stop()
 	return s.raft.AddVoter(id, raft.ServerAddress(id), prev, s.o.Heartbeat).Error()
+}
+
+var errQuorumAtRisk = errors.New("most of the other voters do not respond")
+
+// demote takes a member's vote, if a majority of the other voters responds now. raft uses a new set of voters as soon
+// as it has appended the change. If that set had no running majority, no leader could commit the change or undo it. The
+// plan cannot rule that out, because a voter that has just failed still looks healthy.
+func (s *replica) demote(id raft.ServerID, prev uint64) error {
+	others := slices.DeleteFunc(slices.Clone(s.members()), func(m raft.Server) bool {
+		return m.Suffrage != raft.Voter || m.ID == id
+	})
+	if !s.majorityResponds(others) {
+		return errQuorumAtRisk
+	}
+	return s.raft.DemoteVoter(id, prev, s.o.Heartbeat).Error()
+}
+
+// majorityResponds reports whether most of the given members respond to a request within a heartbeat.
+func (s *replica) majorityResponds(members []raft.Server) bool {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
+	defer cancel()
+	results := make(chan error, len(members))
+	for _, m := range members {
+		calls.Go(func() {
+			var err error
+			if string(m.ID) != s.id {
+				_, err = s.call(ctx, string(m.ID), &request{Op: opApplied})
+			}
+			results <- err
+		})
+	}
+	responses := 0
+	for range members {
+		if <-results == nil {
+			responses++
+		}
+		if 2*responses > len(members) {
+			return true
+		}
+	}
+	return false
 }
 
 // transferLeadership makes another voter the leader. It also returns when s.ctx ends, because raft may never report a

@@ -198,3 +198,49 @@ func TestVotersThatStopTogetherDelayNoPurge(t *testing.T) {
 		}
 	})
 }
+
+// The leader takes a voter for failed only after ReplaceAfter, and gossip may list it as alive even longer.
+func TestAVoterThatLeavesSoonAfterAFailureKeepsTheQuorum(t *testing.T) {
+	for _, c := range []struct {
+		nodes, failures int
+		after           time.Duration
+		hangs           bool // the failed voters' connections stay open
+	}{
+		{nodes: 3, failures: 1},
+		{nodes: 3, failures: 1, hangs: true},
+		{nodes: 3, failures: 1, after: 5 * time.Second},
+		{nodes: 3, failures: 1, after: 15 * time.Second},
+		{nodes: 5, failures: 2},
+		{nodes: 5, failures: 2, after: 5 * time.Second, hangs: true},
+	} {
+		for _, role := range []string{"leader", "follower"} {
+			t.Run(fmt.Sprintf("%s %+v", role, c), func(t *testing.T) {
+				raceOnlyIf(t, c.nodes == 3 && c.after == 0)
+				bubble(t, func(t *testing.T, w *world) {
+					w.start(c.nodes)
+					leaver := w.settle(c.nodes)
+					followers := w.others(leaver)
+					if role == "follower" {
+						leaver = followers[0]
+					}
+					failed := followers[len(followers)-c.failures:]
+					for _, n := range failed {
+						if c.hangs {
+							w.freeze(n)
+							continue
+						}
+						w.change(func() { w.staleAlive = n.name })
+						w.stop(n)
+					}
+					time.Sleep(c.after)
+					w.leave(leaver)
+					w.stop(leaver)
+					time.Sleep(2 * testLease)
+					w.timePurge(w.leader(slices.DeleteFunc(w.running(), func(n *node) bool { return slices.Contains(failed, n) })))
+					w.open(leaver)
+					w.until("a lease after the restart", 2*testLease, leaver.leased)
+				})
+			})
+		}
+	}
+}
