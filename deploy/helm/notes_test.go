@@ -66,8 +66,8 @@ func TestChartWarnsOfTheDefaultTag(t *testing.T) {
 
 func TestChartWarnsIfRecoveryCanLeaveTwoCouncils(t *testing.T) {
 	const (
-		exclusive = `config.buckets=[{"name": "a", "s3": {"bucket": "a"}}, ` +
-			`{"name": "backups", "s3": {"bucket": "b"}, "writes": true, "cache": {"profile": "exclusive"}}]`
+		writable = `config.buckets=[{"name": "a", "s3": {"bucket": "a"}}, ` +
+			`{"name": "backups", "s3": {"bucket": "b"}, "writes": true}]`
 		recovers = `config.cluster.recover_after="5m"`
 		scales   = "autoscaling.enabled=true"
 	)
@@ -75,19 +75,19 @@ func TestChartWarnsIfRecoveryCanLeaveTwoCouncils(t *testing.T) {
 		values []string
 		want   string // the advised cluster.expect
 	}{
-		{[]string{exclusive, recovers, "replicas=3"}, ""},
-		{[]string{exclusive, recovers, "replicas=4"}, ""},
-		{[]string{exclusive, recovers, "replicas=6"}, ""},
-		{[]string{exclusive, recovers, "replicas=7"}, "5"},
-		{[]string{exclusive, recovers, "replicas=12"}, "10"},
-		{[]string{exclusive, recovers, "replicas=7", "config.cluster.expect=5"}, ""},
-		{[]string{exclusive, recovers, "replicas=4", "config.cluster.expect=2"}, "3"},
-		{[]string{exclusive, recovers, scales, "autoscaling.maxReplicas=5"}, ""},
-		{[]string{exclusive, recovers, scales, "autoscaling.maxReplicas=6"}, "4"},
-		{[]string{exclusive, "replicas=7"}, ""},
+		{[]string{writable, recovers, "replicas=3"}, ""},
+		{[]string{writable, recovers, "replicas=4"}, ""},
+		{[]string{writable, recovers, "replicas=6"}, ""},
+		{[]string{writable, recovers, "replicas=7"}, "5"},
+		{[]string{writable, recovers, "replicas=12"}, "10"},
+		{[]string{writable, recovers, "replicas=7", "config.cluster.expect=5"}, ""},
+		{[]string{writable, recovers, "replicas=4", "config.cluster.expect=2"}, "3"},
+		{[]string{writable, recovers, scales, "autoscaling.maxReplicas=5"}, ""},
+		{[]string{writable, recovers, scales, "autoscaling.maxReplicas=6"}, "4"},
+		{[]string{writable, "replicas=7"}, ""},
 		{[]string{recovers, "replicas=7"}, ""},
 	} {
-		got := matches(`exclusive buckets: backups\..*?Set config.cluster.expect to (\d+)`, notes(t, c.values...))
+		got := matches(`writes to these buckets: backups\..*?Set config.cluster.expect to (\d+)`, notes(t, c.values...))
 		if strings.Join(got, "") != c.want {
 			t.Errorf("%v: the warning advises %q, want %q", c.values, got, c.want)
 		}

@@ -41,14 +41,15 @@ func TestHealthWarnsIfRecoveryCanLeaveTwoCouncils(t *testing.T) {
 		"too low an expect":     {func(*config.Config) {}, true},
 		"a safe expect":         {func(cfg *config.Config) { cfg.Cluster.Expect = 3 }, false},
 		"no recovery":           {func(cfg *config.Config) { cfg.Cluster.RecoverAfter = 0 }, false},
-		"no exclusive bucket":   {func(cfg *config.Config) { cfg.Buckets[0].Profile = "" }, false},
+		"an exclusive bucket":   {func(cfg *config.Config) { cfg.Buckets[0].Profile = "exclusive" }, true},
+		"no writable bucket":    {func(cfg *config.Config) { cfg.Buckets[0].Writes = false }, false},
 		"one node may not vote": {func(cfg *config.Config) { cfg.Cluster.Voter = cfg.Node.Name != nodeName(3) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 4, func(cfg *config.Config, o *run.Options) {
 				longLeases(cfg, o)
 				cfg.Cluster.Expect, cfg.Cluster.RecoverAfter = 2, time.Hour
-				cfg.Buckets[0].Writes, cfg.Buckets[0].Profile = true, "exclusive"
+				cfg.Buckets[0].Writes = true
 				k.change(cfg)
 			})
 			for i := range 4 {

@@ -84,22 +84,22 @@ func (c *Council) countNodes() (live, mayVote int) {
 	return live, mayVote
 }
 
-// recoveryFaults says if a partition can give an exclusive bucket two councils, which would both take writes.
+// recoveryFaults says if a partition can leave two councils, which would both take writes.
 func (c *Council) recoveryFaults(buckets []config.Bucket) []string {
 	_, mayVote := c.countNodes()
 	if !c.Recovers || c.Expect >= safeExpect(mayVote) {
 		return nil
 	}
-	var exclusive []string
+	var writable []string
 	for i := range buckets {
-		if buckets[i].WritePolicy().IsExclusive {
-			exclusive = append(exclusive, buckets[i].Name)
+		if buckets[i].Writes {
+			writable = append(writable, buckets[i].Name)
 		}
 	}
-	if len(exclusive) == 0 {
+	if len(writable) == 0 {
 		return nil
 	}
-	return []string{recoveryMaySplit.text(strings.Join(exclusive, ", "), safeExpect(mayVote))}
+	return []string{recoveryMaySplit.text(strings.Join(writable, ", "), safeExpect(mayVote))}
 }
 
 // safeExpect returns the lowest cluster.expect that the nodes outside a quorum of voters cannot reach. It takes the

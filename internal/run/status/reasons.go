@@ -152,7 +152,7 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	},
 	recoveryMaySplit: {
 		"a partition that outlasts cluster.recover_after can leave two councils, " +
-			"and then each side misses the other's writes to the exclusive buckets %s",
+			"and then each side misses the other's writes to the buckets %s",
 		"raise cluster.expect to %d, let fewer nodes vote with `cluster.voter: false`, or remove cluster.recover_after",
 	},
 	writesRefused: {
