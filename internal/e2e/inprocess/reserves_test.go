@@ -20,6 +20,7 @@ const modelPrefix = `mo"del\`
 func TestAReservedModelSurvivesScansAndALeavingNode(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
 		cfg.Cache.DiskBytes = 64 * mib
+		cfg.Buckets[0].S3.LiteralNames = true // otherwise a name with a backslash is not cached
 		cfg.Buckets[0].Reserves = []config.Reserve{{Match: modelPrefix + "*", Bytes: 14 * mib, Idle: time.Hour}}
 	})
 	readMany := func(prefix string, objects int) (all []pattern.Object) {
