@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"strings"
 
 	"rookery/internal/object"
 	"rookery/internal/s3api"
@@ -28,8 +29,8 @@ var errResumed = &s3api.Error{
 // resumesCut reports whether the read would append bytes of the current version to those of a version that is gone.
 func (o *Objects) resumesCut() bool {
 	q, cuts := &o.read, o.core.options.Cuts
-	isPlainRest := q.rng.Last == math.MaxInt64 && q.rng.First > 0 && !q.headOnly && !q.namesVersion()
-	return isPlainRest && cuts != nil && cuts.IsResumed(o.download(q.rng.First))
+	mayResume := q.rng.Kind == object.FromTo && q.rng.First > 0 && !q.headOnly && !q.namesVersion()
+	return mayResume && cuts != nil && cuts.IsResumed(o.download(q.rng.First, min(q.rng.Last, math.MaxInt64-1)+1))
 }
 
 // rememberCut is called before the connection is aborted, when a body has ended with err after sent bytes.
@@ -42,9 +43,10 @@ func (o *Objects) rememberCut(ctx context.Context, w io.Writer, sent int64, err 
 	if flush, ok := w.(flusher); ok {
 		flush.Flush() // so that the client resumes at the very byte
 	}
-	cuts.Remember(ctx, o.download(v.from+sent))
+	cuts.Remember(ctx, o.download(v.from+sent, v.to))
 }
 
-func (o *Objects) download(offset int64) object.Download {
-	return object.Download{Key: o.event.Key, UserAgent: o.event.UserAgent, Client: o.request.client, Offset: offset}
+func (o *Objects) download(from, to int64) object.Download {
+	client, _, _ := strings.Cut(o.request.First("X-Forwarded-For"), ",")
+	return object.Download{Key: o.event.Key, UserAgent: o.event.UserAgent, Forwarded: client, From: from, To: to}
 }

@@ -28,10 +28,11 @@ func TestCutDownloadCannotBeResumed(t *testing.T) {
 			want   int
 		}{
 			{"the rest", http.Header{"Range": {rest}}, http.StatusPreconditionFailed},
+			{"the rest as a closed range", http.Header{"Range": {fmt.Sprint(rest, old.Size-1)}}, http.StatusPreconditionFailed},
 			{"the rest of the old version", http.Header{"Range": {rest}, "If-Range": {s3test.ETag(old)}}, http.StatusOK},
 			{"the rest of the new version", http.Header{"Range": {rest}, "If-Match": {s3test.ETag(next)}}, wantRest},
 			{"another program's rest", http.Header{"Range": {rest}, "User-Agent": {"other"}}, wantRest},
-			{"a closed range", http.Header{"Range": {fmt.Sprintf("%s%d", rest, received+9)}}, wantRest},
+			{"a short range", http.Header{"Range": {fmt.Sprintf("%s%d", rest, received+9)}}, wantRest},
 			{"a new beginning", http.Header{"Range": {"bytes=0-"}}, http.StatusPartialContent},
 		} {
 			for i := range c.Nodes {

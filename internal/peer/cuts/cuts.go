@@ -24,7 +24,7 @@ const (
 	keepFor = 10 * time.Minute
 	// maxCuts limits the memory, and the time of a search. The oldest cuts are dropped first.
 	maxCuts = 1 << 14
-	// lostBytes is how many of the bytes that a node has sent may be lost in buffers when the connection is aborted.
+	// lostBytes is how much of a body a proxy may discard when the node aborts the response.
 	lostBytes = 16 << 20
 )
 
@@ -40,8 +40,8 @@ type Table struct {
 // cut is a download that has ended early. It has hashes only, so that a client cannot choose its size.
 type cut struct {
 	download uint64 // the object and the program
-	client   uint64 // the address
-	offset   int64
+	client   uint64 // the forwarded address; 0 without a proxy
+	from, to int64
 	at       time.Time
 }
 
@@ -53,11 +53,11 @@ func New(m *mesh.Mesh, now func() time.Time) *Table {
 }
 
 func cutOf(d object.Download) cut {
-	return cut{
-		download: xxh3.HashStringSeed(d.UserAgent, xxh3.HashString(d.Key.String())),
-		client:   xxh3.Hash(d.Client.AsSlice()),
-		offset:   d.Offset,
+	c := cut{download: xxh3.HashStringSeed(d.UserAgent, xxh3.HashString(d.Key.String())), from: d.From, to: d.To}
+	if d.Forwarded != "" {
+		c.client = xxh3.HashString(d.Forwarded)
 	}
+	return c
 }
 
 // Remember records that an overwrite has cut a download. It returns when all other nodes have stored that too, or have
@@ -67,7 +67,7 @@ func (t *Table) Remember(ctx context.Context, d object.Download) {
 	t.add(c)
 	t.mesh.PostToOthers(ctx, path, url.Values{
 		"download": {strconv.FormatUint(c.download, 10)}, "client": {strconv.FormatUint(c.client, 10)},
-		"offset": {strconv.FormatInt(c.offset, 10)},
+		"from": {strconv.FormatInt(c.from, 10)}, "to": {strconv.FormatInt(c.to, 10)},
 	})
 }
 
@@ -76,7 +76,8 @@ func (t *Table) receive(_ http.ResponseWriter, r *http.Request) {
 	var c cut
 	c.download, _ = strconv.ParseUint(r.FormValue("download"), 10, 64)
 	c.client, _ = strconv.ParseUint(r.FormValue("client"), 10, 64)
-	c.offset, _ = strconv.ParseInt(r.FormValue("offset"), 10, 64)
+	c.from, _ = strconv.ParseInt(r.FormValue("from"), 10, 64)
+	c.to, _ = strconv.ParseInt(r.FormValue("to"), 10, 64)
 	t.add(c)
 }
 
@@ -99,9 +100,9 @@ func (t *Table) recent(now time.Time) []cut {
 	return t.cuts[first:]
 }
 
-// IsResumed reports whether a range that begins at d.Offset continues a download that was cut. That is so if the same
-// program begins at the very byte of the cut. Its address may differ then, because it may be that of a load balancer.
-// It is also so if the program has the same address, and begins shortly before the cut.
+// IsResumed reports whether a range continues a download that was cut. That is so if the same program asks for the
+// object's rest from the very byte of the cut. A client behind a proxy may also begin shortly before the cut, so the
+// table recognises it by its address too.
 func (t *Table) IsResumed(d object.Download) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -110,8 +111,10 @@ func (t *Table) IsResumed(d object.Download) bool {
 	}
 	next := cutOf(d)
 	return slices.ContainsFunc(t.recent(t.now()), func(c cut) bool {
-		lost := c.offset - next.offset
-		isShortlyBefore := c.client == next.client && lost > 0 && lost <= lostBytes
-		return c.download == next.download && (lost == 0 || isShortlyBefore)
+		if c.download != next.download || next.to < c.to {
+			return false
+		}
+		lost, isSameProxied := c.from-next.from, c.client != 0 && c.client == next.client
+		return lost == 0 || isSameProxied && lost > 0 && lost <= lostBytes
 	})
 }
