@@ -71,6 +71,10 @@ func (r *resolver) isLagging(f *infoFetch, key object.Key, info *object.Info) bo
 	if held == nil || held.ETag == info.ETag && held.Size == info.Size {
 		return false
 	}
+	// Replication keeps the version id, while encryption with another key changes the ETag.
+	if id := versionIDOf(key, held); id != "" && id == info.Get("X-Amz-Version-Id") {
+		return false
+	}
 	return !info.LastModified.After(held.LastModified)
 }
 

@@ -82,3 +82,17 @@ func TestALaggingReplicaDoesNotReplaceThePrimarysVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplicaWithTheSameVersionIDMayHaveAnotherETag(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newWatching(t, withSecondS3)
+		id := http.Header{"X-Amz-Version-Id": {"v1"}}
+		n, o := c.nodes[three[0]], c.put("k", "1", 1000, s3test.Meta{Header: id})
+		c.replica.Put(o, s3test.Meta{Header: id, ETag: `"encrypted again"`})
+		n.read(t, get("k"), o)
+		c.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable})
+		if res := n.read(t, withCacheControl(get("k"), wantsNoCache), o); !res.Info.Replica {
+			t.Errorf("got %v from the primary, want the replica's response", res.Outcome)
+		}
+	})
+}
