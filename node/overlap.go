@@ -67,6 +67,9 @@ func (r *resolver) gainsByHead(f *infoFetch, key object.Key) bool {
 	if need.part.Kind != object.Whole || r.validity.Freshness(key).Unstored || r.entries.Unstorable.Has(key) {
 		return false
 	}
+	if need.motive.Cause == object.CauseChanged {
+		return false // the previous fetch probably brings a new version, which a HEAD beside it cannot confirm
+	}
 	stored, isStored := r.Store.Info(key)
 	if !isStored {
 		_, bringsBytes := f.prev.needs()
