@@ -147,7 +147,8 @@ func (fd *finder) useInfo(
 	// A precaution is the revalidation of an info that is still usable. Its only purpose is to keep a client's download
 	// from mixing the bytes of two versions.
 	isWhole := func() bool { return fd.entries.WasWhollyStored(req.Key, info) }
-	isPrecaution := use != object.UseNot && fd.validity.ConfirmsOpen(req, info, s.Life, s.Age, isWhole)
+	isPrecaution := use != object.UseNot && fd.validity.ConfirmsOpen(req, info, s.Life, s.Age, isWhole) &&
+		!fd.entries.SkipsPrecaution(req)
 	if use != object.UseNot && !isPrecaution {
 		if use == object.UseWhileRevalidating && !req.OnlyStored() {
 			fd.revalidateLater(ctx, req.Key, info)
@@ -156,6 +157,9 @@ func (fd *finder) useInfo(
 	}
 	if other, done, err := fd.findUnshared(ctx, req); done {
 		return other, err
+	}
+	if req.Wish.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole {
+		return fd.findRangeAlone(ctx, req, &s)
 	}
 	s.Requested = s.IsFreshButRefused(req)
 	waiting := ctx
@@ -172,12 +176,23 @@ func (fd *finder) useInfo(
 	})
 	switch {
 	case isPrecaution && validity.IsServerError(err) && ctx.Err() == nil:
+		fd.entries.FailPrecaution(req.Key)
 		return found{Found: s.UsedAs(use)}, nil
 	case err != nil:
 		f, err = s.WithoutS3(ctx, req, err)
 		return found{Found: f}, err
 	}
 	return fd.revalidated(req.Key, s.Found, shared), nil
+}
+
+// findRangeAlone serves a confirmed range of an object without a strong ETag. S3 cannot confirm the stored bytes, and
+// replacing them would fetch the whole object for each range. So the reader gets its range from S3.
+func (fd *finder) findRangeAlone(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (found, error) {
+	f, err := fd.findNoStore(ctx, req)
+	if err != nil {
+		f.Found, err = s.WithoutS3(ctx, req, err)
+	}
+	return f, err
 }
 
 // handOver returns a stored info to another node, which checks the info's age and the purges itself. For a suspect info

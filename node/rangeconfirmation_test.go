@@ -79,6 +79,30 @@ func TestTheCacheAnswersARangeThatS3CannotConfirm(t *testing.T) {
 			if took := n.startRead(t, unnamedRange("k", 0, 10), o)(); took < c.least || took > c.most {
 				t.Errorf("the range took %v, want from %v to %v", took, c.least, c.most)
 			}
+			if took := n.startRead(t, unnamedRange("k", 10, 20), o)(); took > 0 {
+				t.Errorf("the next range took %v, want no wait", took)
+			}
+			elapse(10 * time.Second)
+			if took := n.startRead(t, unnamedRange("k", 20, 30), o)(); took == 0 {
+				t.Error("a range after ten seconds took no time, want a new confirmation")
+			}
 		})
 	}
+}
+
+func TestAConfirmedRangeWithoutAStrongETagFetchesOnlyItself(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newWatching(t)
+		weak := s3test.Meta{ETag: `W/"1"`}
+		c.readThroughAll(t, get("k"), c.put("k", "1", 3*mib, weak))
+		newer := c.put("k", "2", 3*mib, weak)
+		c.s3.Forget()
+		c.readThroughAll(t, confirmed(readOf("k", 2*mib, 2*mib+10)), newer)
+		c.expectRequests("k", 0, len(c.nodes))
+		for _, r := range c.s3.Requests() {
+			if got, want := r.Header.Get("Range"), "bytes=2097152-2097161"; got != want {
+				t.Errorf("S3 got the range %q, want %q", got, want)
+			}
+		}
+	})
 }

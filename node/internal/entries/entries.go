@@ -17,7 +17,7 @@ import (
 	"rookery/node/internal/validity"
 )
 
-// maxNewer limits the number of keys in Cache.newer. Each key needs about 100 bytes.
+// maxNewer limits the number of keys in Cache.newer and Cache.unconfirmed. Each key needs about 100 bytes.
 const maxNewer = 10_000
 
 // Cache is a node's local cache. It keeps the hot set (the objects in memory) consistent with the infos in the store.
@@ -41,6 +41,8 @@ type Cache struct {
 	// newer records when S3 last responded about each key. The time is used to detect an outdated info from a node that
 	// owned the key before: the info is outdated if it was validated before the recorded time.
 	newer cache.LRU[object.Hash, time.Time]
+	// unconfirmed records when a precaution for each key last failed.
+	unconfirmed cache.LRU[object.Hash, time.Time]
 }
 
 // New returns the cache of a node.
@@ -50,6 +52,8 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
 		Negative: &Negative{now: h.Now, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
 		Listed:   &Listed{now: h.Now, Began: h.Now(), seed: maphash.MakeSeed()},
 		newer:    cache.LRU[object.Hash, time.Time]{Max: maxNewer},
+
+		unconfirmed: cache.LRU[object.Hash, time.Time]{Max: maxNewer},
 	}
 }
 

@@ -21,6 +21,8 @@ const (
 	// PrecautionWait limits the wait for an optional request to S3 that confirms a cached version, so that a slow or
 	// failing S3 does not hold back cached bytes. After the wait, the request continues in the background.
 	PrecautionWait = 3 * time.Second
+	// PrecautionPause is how long the ranges of an object need no such request after one has failed.
+	PrecautionPause = 10 * time.Second
 	// DocumentMemoryWait is how long a query to S3, such as a listing, may wait for the memory to hold its response.
 	// After that the client gets 503, and can try another node.
 	DocumentMemoryWait = 2 * time.Second
