@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
 	"rookery/internal/testkit/s3test"
 )
@@ -78,9 +80,9 @@ func TestInfoOfAVariant(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, three)
 		d := c.deriving()
-		source := c.put("k", "1", 5000, s3test.Meta{Header: http.Header{
-			"Content-Type": {"image/png"}, "Cache-Control": {"max-age=100"}, "X-Amz-Meta-A": {"b"}, "X-Amz-Checksum-Crc32": {"AAAAAA=="},
-		}})
+		meta := withChecksumOf(pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 5000})
+		maps.Copy(meta.Header, http.Header{"Content-Type": {"image/png"}, "Cache-Control": {"max-age=100"}, "X-Amz-Meta-A": {"b"}})
+		source := c.put("k", "1", 5000, meta)
 		owner, others := c.owner("k")
 		if owner.read(t, get("k"), source).Info.Get("X-Amz-Checksum-Crc32") == "" {
 			t.Fatal("the source has no checksum")

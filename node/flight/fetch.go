@@ -108,14 +108,15 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 	if o.opened != nil {
 		purgeIndex, openTo = o.info.Note, end
 	}
+	var heldUntil time.Time
+	if o.holds {
+		o.began = t.now()
+		heldUntil = o.began.Add(timing.HoldFor)
+	}
 	f := &ChunkFetch{
-		order: o, table: t,
+		order: o, table: t, heldUntil: heldUntil,
 		get: openGet{to: openTo, sent: o.answered}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
-	}
-	if o.holds {
-		f.began = t.now()
-		f.heldUntil = f.began.Add(timing.HoldFor)
 	}
 	f.watch.SetOnlyGet(o.singleGet)
 	f.watch.Wait.Clients = f.isAwaited

@@ -100,6 +100,8 @@ func (w *world) whyTwice(a, b *get, from, to int64) string {
 	switch {
 	case a.file.size <= store.HotMax && (a.isColdPart() || b.isColdPart()):
 		return "a part of a small object, which was then fetched in one piece"
+	case a.isProbe() || b.isProbe():
+		return "the byte that confirms a version, while an earlier GET holds it open"
 	case a.from < from && to < a.to && to-from < object.ChunkBytes:
 		return "stored blocks between two gaps, to save a request"
 	case a.isCold && b.isCold && (a.coldRange.Kind == object.Suffix) != (b.coldRange.Kind == object.Suffix):
@@ -111,6 +113,9 @@ func (w *world) whyTwice(a, b *get, from, to int64) string {
 	}
 	return ""
 }
+
+// isProbe reports whether the GET asks for one byte of a version, where a fetch would ask for a block.
+func (g *get) isProbe() bool { return !g.isCold && g.to-g.from == 1 && g.to < g.file.size }
 
 // isColdBeyond reports whether the GET names no version, and has bytes outside of [from, to).
 func (g *get) isColdBeyond(from, to int64) bool { return g.isCold && (g.from < from || to < g.to) }
