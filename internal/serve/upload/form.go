@@ -2,20 +2,16 @@ package upload
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"mime"
 	"mime/multipart"
-	"os"
 	"slices"
 	"strings"
 
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
-	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
 )
@@ -145,27 +141,6 @@ func (f *form) replaceFileName() {
 	for field, value := range f.fields {
 		f.fields[field] = strings.ReplaceAll(value, "${filename}", name)
 	}
-}
-
-// hold reads the whole file into memory.
-func (f *form) hold() (io.Reader, int64, error) {
-	held := bytes.NewBuffer(make([]byte, 0, f.rest+bytes.MinRead)) // never grows
-	if _, err := held.ReadFrom(f.file); err != nil {
-		return nil, 0, formError(err)
-	}
-	return held, int64(held.Len()), nil
-}
-
-// spool copies the whole file to an empty one.
-func (f *form) spool(to *os.File) (io.Reader, int64, error) {
-	size, err := io.Copy(struct{ io.Writer }{to}, f.file) // File.ReadFrom would wrap the errors of the body too
-	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
-		return nil, 0, fmt.Errorf("spool a form: %w: %w", object.ErrBusy, err)
-	}
-	if err != nil {
-		return nil, 0, formError(err)
-	}
-	return io.NewSectionReader(to, 0, size), size, nil
 }
 
 // stream returns the file and its size, which S3 must know first. It is computed from that of the form, so the file
