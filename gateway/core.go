@@ -34,7 +34,7 @@ type Options struct {
 	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to MemoryBytes. It waits until
 	// ctx ends.
 	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
-	// SpoolDir is the folder for the files of forms that find no memory; "" is the system's temporary folder.
+	// SpoolDir is the folder for the forms and parts that find no memory; "" is the system's temporary folder.
 	SpoolDir string
 	// Audit records every refused read, and all reads of buckets with AuditReads.
 	Audit *audit.Log

@@ -48,7 +48,7 @@ type Options struct {
 	RequesterPays bool
 	// NoTrailers says that the store refuses trailing checksums. The Client then verifies them, and sends plain bodies.
 	NoTrailers bool
-	// AvoidsTrailers does the same for a store over plain HTTP, except for parts whose checksums that store demands.
+	// AvoidsTrailers does the same for a store over plain HTTP, but sends the checksum of a part in a header.
 	AvoidsTrailers bool
 	// Timeout limits the wait for a response header, including the time to connect. It also limits each wait for more
 	// of a body. 0 means DefaultTimeout.

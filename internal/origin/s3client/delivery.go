@@ -18,11 +18,10 @@ const (
 	maxAttempts = 8
 )
 
-// delivery sends one write. It repeats the request only in four cases, in which S3 cannot have carried out the write:
+// delivery sends one write. It repeats the request only in three cases, in which S3 cannot have carried out the write:
 //
 //   - S3 redirects the request (at most once).
 //   - S3 responds to the node's own Expect with a 417 (RFC 9110 §10.1.1).
-//   - S3 refuses a part for want of the checksum that the node has removed.
 //   - A reused connection ends before S3 has received the whole body, and the write needs that body.
 //
 // A repeat is only possible if the body is still unread, or is kept in memory.
@@ -33,15 +32,14 @@ type delivery struct {
 	x    *exchange
 
 	to          *target
-	trailer     trailerUse
 	wasRedirect bool
 	expects     bool // the node adds "Expect: 100-continue" to the request
 }
 
-func newDelivery(d *direct, w *object.Write, trailer trailerUse, body *upload, x *exchange) *delivery {
+func newDelivery(d *direct, w *object.Write, body *upload, x *exchange) *delivery {
 	large := w.Length < 0 || w.Length >= expectFrom
 	return &delivery{
-		direct: d, w: w, body: body, x: x, to: d.at.Load(), trailer: trailer,
+		direct: d, w: w, body: body, x: x, to: d.at.Load(),
 		expects: large && !d.refusesExpect.Load() && headerOf(w)["Expect"] == nil,
 	}
 }
@@ -91,25 +89,17 @@ func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, erro
 	if v.w.Signed != nil {
 		return signedRequest(ctx, v.w, v.to, a)
 	}
-	if v.trailer != sendTrailer {
-		return v.ownRequest(ctx, withoutChecksums(v.w), v.to, a)
-	}
 	return v.ownRequest(ctx, v.w, v.to, a)
 }
 
-// adapt reports whether a response calls for another attempt, and prepares that attempt. A refusal of Expect and a
-// demand for a checksum also apply to all later writes to the bucket.
+// adapt reports whether a response calls for another attempt, and prepares that attempt. A refusal of Expect also
+// applies to all later writes to the bucket.
 func (v *delivery) adapt(ctx context.Context, res *http.Response) bool {
-	switch {
-	case res.StatusCode == http.StatusExpectationFailed && v.expects:
-		v.expects = false
-		v.refusesExpect.Store(true)
-	case v.trailer == sendOnDemand && demandsChecksum(res):
-		v.trailer = sendTrailer
-		v.demandsChecksums.Store(true)
-	default:
+	if res.StatusCode != http.StatusExpectationFailed || !v.expects {
 		return v.follow(ctx, res)
 	}
+	v.expects = false
+	v.refusesExpect.Store(true)
 	return true
 }
 

@@ -58,8 +58,6 @@ type direct struct {
 	anyRegion bool
 	// refusesExpect says that S3, or a proxy in front of it, has responded to the node's Expect with a 417.
 	refusesExpect atomic.Bool
-	// demandsChecksums says that S3 has refused a part of an upload because the node had removed its trailer.
-	demandsChecksums atomic.Bool
 
 	// countRepeated counts a request whose response was dropped, because the request had to be repeated with another
 	// Accept-Encoding.

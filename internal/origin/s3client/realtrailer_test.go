@@ -3,15 +3,20 @@ package s3client
 import (
 	"bytes"
 	"crypto/md5"
+	"encoding/base64"
 	"encoding/xml"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -20,31 +25,55 @@ import (
 	"rookery/internal/testkit/stores"
 )
 
-// TestRealMultipartChecksums uploads parts to MinIO over plain HTTP, with their checksums in headers and in trailers.
-// The object must get the checksum that its upload has asked for.
+// TestRealMultipartChecksums uploads parts over plain HTTP, with their checksums in headers, in trailers, and in
+// trailers of which an older node passes one on.
 func TestRealMultipartChecksums(t *testing.T) {
-	address := stores.Start(t, stores.Options{Program: stores.MinIO, AccessKey: realKey, SecretKey: realSecret, Region: realRegion})
-	straight := newWriter(t, address)
+	for _, program := range []string{stores.MinIO, stores.Versitygw, stores.Garage, stores.SeaweedFS, stores.Rclone} {
+		t.Run(filepath.Base(program), func(t *testing.T) {
+			isOptional := program != stores.MinIO && program != stores.Versitygw
+			if _, err := os.Stat(filepath.Join(os.Getenv("ROOKERY_REAL_ORIGINS"), program)); err != nil && isOptional {
+				t.Skip("the store is not installed: .ci/stores does that")
+			}
+			multipartChecksumsAt(t, program)
+		})
+	}
+}
+
+func multipartChecksumsAt(t *testing.T, program string) {
+	secret := strings.Repeat("c0ffee42", 8) // in the form that Garage needs
+	key := "GK" + secret[:24]
+	address := stores.Start(t, stores.Options{Program: program, AccessKey: key, SecretKey: secret, Region: realRegion})
+	straight := s3.New(newWriter(t, address).Options(), func(o *s3.Options) {
+		o.Credentials = credentials.NewStaticCredentialsProvider(key, secret, "")
+	})
 	_, err := straight.CreateBucket(testkit.Context(t), &s3.CreateBucketInput{Bucket: aws.String(realBucket)})
 	testkit.Must(t, err)
+	node := func(avoids bool) *Client {
+		return connect(t, "http://"+address, func(o *Options) {
+			o.Bucket, o.Region, o.AccessKey, o.SecretKey, o.AvoidsTrailers = realBucket, realRegion, key, secret, avoids
+		})
+	}
 	parts := [][]byte{numbered(5 << 20), numbered(100)}
-	for _, kind := range []string{"", "COMPOSITE", "FULL_OBJECT"} {
-		for _, inTrailers := range []bool{false, true} {
-			t.Run(fmt.Sprintf("type %q, trailers %t", kind, inTrailers), func(t *testing.T) {
-				c := connect(t, "http://"+address, func(o *Options) {
-					o.Bucket, o.Region, o.AccessKey, o.SecretKey = realBucket, realRegion, realKey, realSecret
-					avoidsTrailers(o)
-				})
-				uploadParts(t, c, parts, kind, inTrailers)
-				got, err := straight.GetObject(testkit.Context(t), &s3.GetObjectInput{
-					Bucket: aws.String(realBucket), Key: aws.String("k"), ChecksumMode: types.ChecksumModeEnabled,
-				})
+	for _, sum := range [][2]string{{"CRC32", ""}, {"CRC32", "COMPOSITE"}, {"CRC32", "FULL_OBJECT"}, {"CRC64NVME", "FULL_OBJECT"}} {
+		for _, form := range []string{"headers", "trailers", "mixed"} {
+			if form == "mixed" && program == stores.Rclone {
+				continue // it garbles the older node's part
+			}
+			u := multipart{name: sum[0] + sum[1] + form, algorithm: sum[0], kind: sum[1], inTrailers: form != "headers"}
+			t.Run(u.name, func(t *testing.T) {
+				u.upload(t, []*Client{node(form != "mixed"), node(true)}, parts)
+				read := &s3.GetObjectInput{Bucket: aws.String(realBucket), Key: &u.name}
+				if program == stores.MinIO { // Garage returns a composite checksum as if it were the whole object's
+					read.ChecksumMode = types.ChecksumModeEnabled
+				}
+				got, err := straight.GetObject(testkit.Context(t), read)
 				testkit.Must(t, err)
 				defer got.Body.Close()
 				if body, err := io.ReadAll(got.Body); err != nil || !bytes.Equal(body, slices.Concat(parts...)) {
 					t.Errorf("got %d other bytes and %v, want the parts", len(body), err)
 				}
-				if has, want := got.ChecksumCRC32 != nil, kind != ""; has != want {
+				has := got.ChecksumCRC32 != nil || got.ChecksumCRC64NVME != nil
+				if want := u.kind != ""; program == stores.MinIO && has != want {
 					t.Errorf("the object has a checksum: %t, want %t", has, want)
 				}
 			})
@@ -52,10 +81,23 @@ func TestRealMultipartChecksums(t *testing.T) {
 	}
 }
 
-// uploadParts writes the object k as an SDK does. kind is the upload's type of checksum, or "" for none.
-func uploadParts(t *testing.T, c *Client, parts [][]byte, kind string, inTrailers bool) {
-	send := func(w *object.Write, method, query string, header ...object.Field) *object.Written {
-		w.Method, w.Query, w.Header = method, query, header
+// multipart is an upload. kind is its type of checksum, or "" if it announces none.
+type multipart struct {
+	name, algorithm, kind string
+	inTrailers            bool
+}
+
+func (u multipart) checksumOf(body []byte) object.Field {
+	name := "x-amz-checksum-" + strings.ToLower(u.algorithm)
+	sum := object.NewSum(name)
+	sum.Write(body)
+	return object.Field{Name: name, Value: base64.StdEncoding.EncodeToString(sum.Sum(nil))}
+}
+
+// upload writes the object as an SDK does. Each part goes through its own node, and the rest through the first.
+func (u multipart) upload(t *testing.T, nodes []*Client, parts [][]byte) {
+	send := func(c *Client, w *object.Write, method, query string, header ...object.Field) *object.Written {
+		w.Key.Name, w.Method, w.Query, w.Header = u.name, method, query, header
 		written, err := c.Write(testkit.Context(t), w)
 		if err != nil {
 			t.Fatalf("%s ?%s: %v", method, query, err)
@@ -63,25 +105,30 @@ func uploadParts(t *testing.T, c *Client, parts [][]byte, kind string, inTrailer
 		return written
 	}
 	var announced, whole []object.Field
-	if kind != "" {
-		announced = []object.Field{{Name: "X-Amz-Checksum-Algorithm", Value: "CRC32"}, {Name: "X-Amz-Checksum-Type", Value: kind}}
+	if u.kind != "" {
+		announced = []object.Field{{Name: "X-Amz-Checksum-Algorithm", Value: u.algorithm}, {Name: "X-Amz-Checksum-Type", Value: u.kind}}
 	}
-	if kind == "FULL_OBJECT" {
-		whole = []object.Field{announced[1], {Name: crc32Trailer, Value: crc32Of(slices.Concat(parts...))}}
+	if u.kind == "FULL_OBJECT" {
+		whole = []object.Field{announced[1], u.checksumOf(slices.Concat(parts...))}
 	}
 	var created struct {
 		ID string `xml:"UploadId"`
 	}
-	testkit.Must(t, xml.Unmarshal(send(putOf(nil), http.MethodPost, "uploads=", announced...).Document, &created))
+	testkit.Must(t, xml.Unmarshal(send(nodes[0], putOf(nil), http.MethodPost, "uploads=", announced...).Document, &created))
 	upload, list := "uploadId="+url.QueryEscape(created.ID), ""
 	for i, part := range parts {
-		w, header := putOf(part), []object.Field{{Name: crc32Trailer, Value: crc32Of(part)}}
-		if inTrailers {
-			w, header = trailedPart(part), nil
+		sum := u.checksumOf(part)
+		w, header := putOf(part), []object.Field{{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: u.algorithm}, sum}
+		if u.inTrailers {
+			w, header = asPart(withTrailer(w, sum.Name, sum.Value)), header[:1]
 		}
-		send(w, http.MethodPut, fmt.Sprintf("partNumber=%d&%s", i+1, upload), header...)
-		list += fmt.Sprintf("<Part><PartNumber>%d</PartNumber><ETag>%x</ETag><ChecksumCRC32>%s</ChecksumCRC32></Part>",
-			i+1, md5.Sum(part), crc32Of(part))
+		send(nodes[i], w, http.MethodPut, fmt.Sprintf("partNumber=%d&%s", i+1, upload), header...)
+		list += fmt.Sprintf(`<Part><PartNumber>%d</PartNumber><ETag>"%x"</ETag>`, i+1, md5.Sum(part))
+		if u.kind != "" {
+			list += fmt.Sprintf("<Checksum%[1]s>%[2]s</Checksum%[1]s>", u.algorithm, sum.Value)
+		}
+		list += "</Part>"
 	}
-	send(putOf([]byte("<CompleteMultipartUpload>"+list+"</CompleteMultipartUpload>")), http.MethodPost, upload, whole...)
+	document := "<CompleteMultipartUpload>" + list + "</CompleteMultipartUpload>"
+	send(nodes[0], putOf([]byte(document)), http.MethodPost, upload, whole...)
 }

@@ -1,14 +1,11 @@
 package s3client
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/xml"
 	"io"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"rookery/internal/object"
 	"rookery/internal/s3api"
@@ -28,28 +25,41 @@ type trailerUse int
 const (
 	sendTrailer  trailerUse = iota // the write goes as the client has sent it, with or without one
 	omitTrailer                    // S3 gets neither a trailer nor an announcement of checksums
-	sendOnDemand                   // as omitTrailer, unless S3 then demands the checksum
+	moveToHeader                   // the node holds the body, and S3 gets the checksum in a header
 )
 
-// apply decides on a write's trailer. If S3 may not get it, the returned write has a body that ends with an error if
-// the checksum is wrong, so that upload withholds the last bytes.
-func (p trailerPolicy) apply(w *object.Write, to *direct) (*object.Write, trailerUse, error) {
+// apply returns the write as S3 gets it. If that has lost its trailer, the node verifies the checksum: the body ends
+// with an error if the checksum is wrong, so that S3 never gets the last bytes.
+func (p trailerPolicy) apply(w *object.Write, to *direct) (*object.Write, error) {
 	use := p.useFor(w, to)
-	if use == sendTrailer || w.Trailer == "" {
-		return w, use, nil
+	if use == sendTrailer {
+		return w, nil
 	}
-	if !s3api.CanCompute(w.Trailer) {
-		return nil, use, errTrailer
+	plain := *w
+	plain.Trailer, plain.TrailerValue = "", nil
+	if w.Trailer != "" {
+		if !s3api.CanCompute(w.Trailer) {
+			return nil, errTrailer
+		}
+		sums := s3api.NewChecksums(&object.Write{Trailer: w.Trailer, TrailerValue: w.TrailerValue})
+		plain.Body = verified{io.TeeReader(cmp.Or[io.Reader](w.Body, http.NoBody), sums), sums}
 	}
-	checked := *w
-	sums := s3api.NewChecksums(&object.Write{Trailer: w.Trailer, TrailerValue: w.TrailerValue})
-	checked.Body = verified{io.TeeReader(cmp.Or[io.Reader](w.Body, http.NoBody), sums), sums}
-	return &checked, use, nil
+	if use == omitTrailer {
+		plain.Header = slices.DeleteFunc(slices.Clone(w.Header), announcesChecksum)
+		return &plain, nil
+	}
+	held, err := w.Hold(plain.Body)
+	if err != nil {
+		return nil, err
+	}
+	plain.Body = held
+	plain.Header = append(slices.Clone(w.Header), object.Field{Name: w.Trailer, Value: w.TrailerValue()})
+	return &plain, nil
 }
 
-// useFor removes the algorithm from CreateMultipartUpload only for a store that never gets trailers, because that store
-// might insist on the checksums of the parts. Otherwise the parts may bring their checksums in headers, and MinIO
-// refuses the checksum of a whole object if the upload has no algorithm.
+// useFor removes the algorithm from CreateMultipartUpload only for a store that is set to get no trailers. Any other
+// store must get the checksum of each part, because the upload may have announced it, also through another node.
+// Without it MinIO and versitygw refuse the part, and Garage crashes.
 func (p trailerPolicy) useFor(w *object.Write, to *direct) trailerUse {
 	if w.Signed != nil {
 		return sendTrailer
@@ -59,43 +69,21 @@ func (p trailerPolicy) useFor(w *object.Write, to *direct) trailerUse {
 	switch {
 	case p.never && (w.Trailer != "" || query.Has("uploads")):
 		return omitTrailer
-	case avoids && !query.Has("uploadId"):
+	case avoids && w.Method == http.MethodPut && query.Has("uploadId"):
+		return moveToHeader
+	case avoids:
 		return omitTrailer
-	case avoids && !to.demandsChecksums.Load():
-		return sendOnDemand
 	}
 	return sendTrailer
 }
 
-// announcesChecksum lists the header fields that make a store expect a checksum.
-var announcesChecksum = []string{"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Checksum-Algorithm", "X-Amz-Checksum-Type"}
-
-// withoutChecksums returns a write without its trailer, and without the fields that announce checksums.
-func withoutChecksums(w *object.Write) *object.Write {
-	plain := *w
-	plain.Trailer, plain.TrailerValue = "", nil
-	plain.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool {
-		return slices.Contains(announcesChecksum, http.CanonicalHeaderKey(f.Name))
-	})
-	return &plain
-}
-
-// demandsChecksum reports whether a response refuses a part because it lacks the checksum that its upload has
-// announced. No store has an error code for that. The response's body stays readable.
-func demandsChecksum(res *http.Response) bool {
-	const longestRefusal = 8 << 10
-	if res.StatusCode != http.StatusBadRequest {
-		return false
+// announcesChecksum reports whether a header field makes a store expect a checksum.
+func announcesChecksum(f object.Field) bool {
+	switch http.CanonicalHeaderKey(f.Name) {
+	case "X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Checksum-Algorithm", "X-Amz-Checksum-Type":
+		return true
 	}
-	var read bytes.Buffer
-	var refusal struct{ Code, Message string }
-	err := xml.NewDecoder(io.TeeReader(io.LimitReader(res.Body, longestRefusal), &read)).Decode(&refusal)
-	res.Body = struct {
-		io.Reader
-		io.Closer
-	}{io.MultiReader(&read, res.Body), res.Body}
-	isInvalid := refusal.Code == "InvalidArgument" || refusal.Code == "InvalidRequest"
-	return err == nil && isInvalid && strings.Contains(strings.ToLower(refusal.Message), "checksum")
+	return false
 }
 
 // verified is a body that returns the error of a wrong checksum in place of io.EOF.

@@ -5,11 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -136,7 +134,15 @@ func avoidsTrailers(o *Options) { o.AvoidsTrailers = true }
 // trailedPart returns a part of an upload with the right CRC32 in a trailer.
 func trailedPart(body []byte) *object.Write {
 	w := withTrailer(putOf(body), crc32Trailer, crc32Of(body))
+	return asPart(w)
+}
+
+func asPart(w *object.Write) *object.Write {
 	w.Query = "partNumber=1&uploadId=u"
+	w.Hold = func(body io.Reader) (io.Reader, error) {
+		held, err := io.ReadAll(body)
+		return bytes.NewReader(held), err
+	}
 	return w
 }
 
@@ -146,7 +152,7 @@ func crc32Of(body []byte) string {
 
 func TestOnlyAStoreOverHTTPSGetsTrailersByDefault(t *testing.T) {
 	for endpoint, want := range map[string][2]trailerUse{
-		"http://s3.test": {omitTrailer, sendOnDemand}, "https://s3.test": {sendTrailer, sendTrailer},
+		"http://s3.test": {omitTrailer, moveToHeader}, "https://s3.test": {sendTrailer, sendTrailer},
 	} {
 		c := connect(t, endpoint, avoidsTrailers)
 		to := c.objects.(*direct)
@@ -176,51 +182,24 @@ func TestChecksumsInHeadersPassUnchangedByDefault(t *testing.T) {
 	}
 }
 
-// refusingPlainParts has a store refuse each part without a trailer, before it reads the body.
-func refusingPlainParts(code, message string) func(http.ResponseWriter, *http.Request) bool {
-	return func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Header.Get("X-Amz-Trailer") != "" || !r.URL.Query().Has("uploadId") {
-			return false
-		}
-		w.WriteHeader(http.StatusBadRequest)
-		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message><Key>checksum</Key></Error>", code, message)
-		return true
-	}
-}
-
-func TestAStoreThatDemandsTheChecksumsOfPartsGetsTheirTrailers(t *testing.T) {
+func TestAPartOverPlainHTTPHasItsChecksumInAHeader(t *testing.T) {
 	for _, size := range trailerSizes {
-		s3 := newWriteLog(t, refusingPlainParts("InvalidArgument", "checksum missing"))
-		c := connect(t, s3.URL, func(o *Options) { avoidsTrailers(o); withRoom(t)(o) })
-		body := numbered(size)
-		for _, w := range []*object.Write{trailedPart(body), trailedPart(body), withTrailer(putOf(body), crc32Trailer, crc32Of(body))} {
-			if _, err := c.Write(within(t), w); err != nil {
-				t.Fatalf("%d bytes, ?%s: %v", size, w.Query, err)
+		s3, body := newWriteLog(t, nil), numbered(size)
+		w := trailedPart(body)
+		w.Header = []object.Field{{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: "CRC32"}}
+		if _, err := connect(t, s3.URL, avoidsTrailers).Write(within(t), w); err != nil {
+			t.Fatalf("%d bytes: %v", size, err)
+		}
+		got := s3.stored()[0]
+		if !bytes.Equal(got.body, body) || s3.requests.Load() != 1 {
+			t.Errorf("got %d bytes in %d requests, want the part's %d in one", len(got.body), s3.requests.Load(), size)
+		}
+		for name, want := range map[string]string{
+			crc32Trailer: crc32Of(body), "X-Amz-Sdk-Checksum-Algorithm": "CRC32", "X-Amz-Trailer": "", "Content-Encoding": "",
+		} {
+			if got := got.Header.Get(name); got != want {
+				t.Errorf("%d bytes: got %s: %q, want %q", size, name, got, want)
 			}
-		}
-		var got []bool
-		for _, w := range s3.stored() {
-			got = append(got, bytes.HasSuffix(w.body, []byte(lastChunk(crc32Trailer, crc32Of(body)))))
-		}
-		if want := []bool{true, true, false}; !slices.Equal(got, want) || s3.requests.Load() != 4 {
-			t.Errorf("%d bytes: got the trailers %v in %d requests, want %v in 4", size, got, s3.requests.Load(), want)
-		}
-	}
-}
-
-func TestOtherRefusalsOfAPartBringNoTrailer(t *testing.T) {
-	for _, c := range []struct {
-		code, message string
-		setting       func(*Options)
-	}{
-		{"InvalidArgument", "The part number is too high", avoidsTrailers},
-		{"BadDigest", "The checksum does not match", avoidsTrailers},
-		{"InvalidArgument", "checksum missing", noTrailers},
-	} {
-		s3 := newWriteLog(t, refusingPlainParts(c.code, c.message))
-		_, err := connect(t, s3.URL, c.setting).Write(within(t), trailedPart(nil))
-		if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Code != c.code || s3.requests.Load() != 1 {
-			t.Errorf("%s, %q: got %v after %d requests, want that refusal after one", c.code, c.message, err, s3.requests.Load())
 		}
 	}
 }

@@ -47,8 +47,7 @@ func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, e
 	if err := checkWrite(w); err != nil {
 		return nil, err
 	}
-	w, trailer, err := c.trailers.apply(w, d)
-	if err != nil {
+	if w, err = c.trailers.apply(w, d); err != nil {
 		return nil, err
 	}
 	if w, err = c.view.writeAtS3(w); err != nil {
@@ -63,7 +62,7 @@ func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, e
 	if mayTakeLong(w) {
 		ctx = x.silence.allowLong(ctx, c.longTimeout)
 	}
-	written, err := newDelivery(d, w, trailer, body, x).run(ctx)
+	written, err := newDelivery(d, w, body, x).run(ctx)
 	if err != nil || written.Body == nil {
 		x.cancel(nil)
 	}

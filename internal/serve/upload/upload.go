@@ -28,7 +28,7 @@ type Sender struct {
 	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to the budget for requests. It
 	// waits until ctx ends, and may be nil.
 	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
-	// SpoolDir is the folder for the files of forms that find no memory; "" is the system's temporary folder.
+	// SpoolDir is the folder for the forms and parts that find no memory; "" is the system's temporary folder.
 	SpoolDir string
 	Log      *slog.Logger
 }
@@ -134,6 +134,10 @@ func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
 	}
 	if err := x.CheckWrite(ctx, write, write.Length); err != nil {
 		return err
+	}
+	if write.Trailer != "" {
+		release := s.offerHold(ctx, x, write)
+		defer release()
 	}
 	return s.Send(ctx, x, write)
 }
