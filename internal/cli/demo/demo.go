@@ -163,6 +163,7 @@ buckets:
       access_key: %[10]s
       secret_key: %[11]s
       path_style: true
+      literal_names: true # so that samples such as double//slash.bin are cached
   - name: private
     path_prefix: /private
     cache: {identity: demo-private, prefetch: true}
