@@ -30,7 +30,8 @@ func (c *CacheControl) IsConfirming() bool { return c != nil && c.Confirms }
 // AfterConfirmation returns the directives for a further read by a reader whose version S3 has just confirmed. c may be
 // nil. The max-age refuses a cached 404.
 func (c *CacheControl) AfterConfirmation() *CacheControl {
-	return &CacheControl{NoStore: c != nil && c.NoStore, MaxAge: AnyAge, MaxStale: AnyAge, Confirms: true, IsConfirmed: true}
+	noStore := c != nil && c.NoStore
+	return &CacheControl{NoStore: noStore, MaxAge: AnyAge, MaxStale: AnyAge, Confirms: true, IsConfirmed: true}
 }
 
 // NoLimit stands for a limit that the client did not set.

@@ -44,9 +44,9 @@ type Checksum struct {
 // Matches reports whether the bytes written so far have the checksum.
 func (c *Checksum) Matches() bool { return base64.StdEncoding.EncodeToString(c.Sum(nil)) == c.Value }
 
-// Checksum returns a Checksum for all bytes of the object, or nil if the info has none that can be compared. A multipart
-// upload's checksum is that of its parts' checksums unless S3 says otherwise. A proxy that has compressed the bytes has
-// also made the ETag weak.
+// Checksum returns a Checksum for all bytes of the object, or nil if the info has none that can be compared. A
+// multipart upload's checksum is that of its parts' checksums unless S3 says otherwise. A proxy that has compressed the
+// bytes has also made the ETag weak.
 func (i *Info) Checksum() *Checksum {
 	for _, f := range i.Header {
 		if !strings.HasPrefix(f.Name, "X-Amz-Checksum-") {
