@@ -29,11 +29,13 @@ func releaseRows() []row {
 
 const releaseBuckets = `  - name: far
     path_prefix: /%[1]s/2k/far
+    auth: {enabled: false}
     s3:
       {bucket: %[1]s, prefix: 2k/far/, region: us-east-1, endpoint: %[2]q, ca_file: %[3]q, path_style: true,
        access_key: %[4]s, secret_key: %[5]s}
   - name: %[6]s
     anonymous_lists: true
+    auth: {enabled: false}
     s3: {bucket: %[6]s, region: us-east-1, endpoint: %[7]q, path_style: true, access_key: %[4]s, secret_key: %[5]s}
 `
 

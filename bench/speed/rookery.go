@@ -94,6 +94,7 @@ buckets:
     auth: {enabled: true, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
   - name: keyed
     path_prefix: /%[8]s/2k/keyed
+    auth: {enabled: false}
     s3:
       {bucket: %[8]s, prefix: 2k/keyed/, region: us-east-1, endpoint: "http://%[9]s", path_style: true,
        access_key: %[11]s, secret_key: %[12]s}

@@ -81,7 +81,7 @@ func (s *policedS3) add() (id string) {
 const writable = `
 node: {name: rook-0, data_dir: %[1]q}
 buckets:
-  - {name: read, s3: {bucket: there, endpoint: %[2]q, access_key: a, secret_key: b}}
+  - {name: read, s3: {bucket: there, endpoint: %[2]q, access_key: a, secret_key: b}, auth: {enabled: false}}
   - name: a
     writes: %[3]t
     s3: {bucket: there, prefix: app/, endpoint: %[2]q, access_key: a, secret_key: b}

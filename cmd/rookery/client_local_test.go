@@ -28,7 +28,7 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 	other, _ := tokenEcho(t, "other", httptest.NewServer)
 	secure, securePort := tokenEcho(t, "secure", httptest.NewTLSServer)
 	file := func(name, admin string) string {
-		return logFile(t, dir, name, "node: {name: n}\nadmin: {"+admin+"}\nbuckets: [{name: b, s3: {bucket: b}}]")
+		return logFile(t, dir, name, "node: {name: n}\nadmin: {"+admin+"}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]")
 	}
 	packaged := file("rookery.yaml", `address: 0.0.0.0, token: "${ADMIN_TOKEN}", port: `+port)
 	logFile(t, dir, "environment", "#ADMIN_TOKEN=old\r\nADMIN_TOKEN=\"filed\"\r\n")

@@ -185,6 +185,7 @@ node: {name: rook-0, data_dir: /tmp/rook}
 admin: {token: "${ADMIN_TOKEN}"}
 buckets:
   - name: products
+    auth: {enabled: false}
     s3: {bucket: acme, region: eu-central-1, access_key: AK, secret_key: "${SK}"}
 `
 

@@ -155,7 +155,8 @@ func (s *estimateSettings) setPrices(p *config.Prices) error {
 
 // configuration returns the configuration with the flags' settings.
 func (s *estimateSettings) configuration(p *process) (*config.Config, error) {
-	const defaults = "node: {name: estimate}\nadmin: {token: unused}\nbuckets: [{name: b, s3: {bucket: b}}]"
+	const defaults = "node: {name: estimate}\nadmin: {token: unused}\n" +
+		"buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
 	cfg, _, err := config.Parse("the default configuration", []byte(defaults), p.getenv)
 	if err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func TestEstimateSettings(t *testing.T) {
 admin: {token: x}
 prices: {get_per_1000: 1000, egress_per_gb: 10, currency: EUR}
 cache: {disk: 3GiB}
-buckets: [{name: shop, s3: {bucket: at-s3}, cache: {rules: [{match: "a/*", freshness: {default: 24h}}]}}]`)
+buckets: [{name: shop, s3: {bucket: at-s3}, auth: {enabled: false}, cache: {rules: [{match: "a/*", freshness: {default: 24h}}]}}]`)
 	// The object takes 16 GETs, and one more when it is stale.
 	for flags, want := range map[string][2]float64{
 		"":                                     {6 * 0.0000004, 17 * 0.0000004},
@@ -246,7 +246,7 @@ func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
 	dir := t.TempDir()
 	log := logFile(t, dir, "log", s3Log(0, "a/b/c")+s3Log(2, "a/b/c"))
 	withCache := func(name, cache string) string {
-		return logFile(t, dir, name, "admin: {token: x}\nbuckets: [{name: shop, s3: {bucket: at-s3}, cache: {"+cache+"}}]")
+		return logFile(t, dir, name, "admin: {token: x}\nbuckets: [{name: shop, s3: {bucket: at-s3}, auth: {enabled: false}, cache: {"+cache+"}}]")
 	}
 	for flags, want := range map[string]string{
 		"":         "a lifetime of 1h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 1h.",

@@ -18,9 +18,11 @@ func TestCheckNamesTheBucketsWithoutALifetime(t *testing.T) {
 	note := regexp.MustCompile(`note: S3 confirms each read of an S3 client in (.*); .* freshness: \{default: 1h\}`)
 	var many strings.Builder
 	for i := range 11 {
-		fmt.Fprintf(&many, "  - {name: n%d, s3: {bucket: n%[1]d}}\n", i)
+		fmt.Fprintf(&many, "  - {name: n%d, s3: {bucket: n%[1]d}, auth: {enabled: false}}\n", i)
 	}
-	withCache := func(keys string) string { return "  - {name: b, s3: {bucket: b}, cache: {" + keys + "}}\n" }
+	withCache := func(keys string) string {
+		return "  - {name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {" + keys + "}}\n"
+	}
 	for _, c := range []struct{ rest, want string }{
 		{withCache("prefetch: true"), "a, b"},
 		{withCache(`rules: [{match: "img/*", freshness: {default: 1h}}]`), "a, b"},
@@ -33,7 +35,7 @@ func TestCheckNamesTheBucketsWithoutALifetime(t *testing.T) {
 		{"cache: {freshness: {default: 1h}}\n", ""},
 		{many.String(), "a, n0, n1, n2, n3, n4, n5, n6, n7, n8 and 2 more"},
 	} {
-		file := logFile(t, t.TempDir(), "rookery.yaml", "admin: {token: x}\nbuckets:\n  - {name: a, s3: {bucket: a}}\n"+c.rest)
+		file := logFile(t, t.TempDir(), "rookery.yaml", "admin: {token: x}\nbuckets:\n  - {name: a, s3: {bucket: a}, auth: {enabled: false}}\n"+c.rest)
 		r, got := rookery(t, nil, "check", "--config", file), ""
 		if found := note.FindStringSubmatch(r.stderr); found != nil {
 			got = found[1]

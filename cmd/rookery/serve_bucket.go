@@ -183,10 +183,12 @@ log: {level: warn}
 reload: {watch: false}
 buckets:
   - name: "${BUCKET}"
+    auth: {enabled: false}
 `
 
 // localS3 has the bucket's keys for S3.
 const localS3 = `    anonymous_lists: true
+    anonymous_versions: true
     s3:
       bucket: "${BUCKET}"
       region: "${REGION}"

@@ -51,13 +51,13 @@ func TestStatusWorksWhileTheFileHasAFault(t *testing.T) {
 	address, err := url.Parse(env["ROOKERY_ADMIN"])
 	testkit.Must(t, err)
 	listener := fmt.Sprintf("admin:\n  port: %s\n\n# the token\n  token: %q\n", address.Port(), env["ROOKERY_TOKEN"])
-	const buckets = "buckets: [{name: b, s3: {bucket: b}}]\n"
+	const buckets = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]\n"
 	for _, c := range []struct {
 		text, want string
 		code       int
 	}{
-		{listener + "buckets: [{name: b, write: true, s3: {bucket: b}}]", "did you mean writes?", exitDone},
-		{listener + "buckets: [{name: \"${UNSET}\", s3: {bucket: b}}]", "UNSET", exitDone},
+		{listener + "buckets: [{name: b, write: true, s3: {bucket: b}, auth: {enabled: false}}]", "did you mean writes?", exitDone},
+		{listener + "buckets: [{name: \"${UNSET}\", s3: {bucket: b}, auth: {enabled: false}}]", "UNSET", exitDone},
 		{"node: {name: [n\n" + listener + buckets, "not YAML", exitDone},
 		{listener + "buckets:\n  - name: b\n   s3: {", "not YAML", exitDone},
 		{listener + "  colour: red\n" + buckets, "admin.colour: unknown key", exitDone},

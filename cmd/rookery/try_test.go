@@ -115,6 +115,7 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 	const text = `buckets:
   # a comment
   - name: b # another
+    auth: {enabled: false}
     s3: {bucket: b, region: eu-1, access_key: KEY, secret_key: SECRET}
 
     hooks:
@@ -140,7 +141,7 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 }
 
 func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
-	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, anonymous_lists: true, events: true, graphql: {enabled: true},
+	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}, anonymous_lists: true, events: true, graphql: {enabled: true},
   video: {enabled: true}, images: {enabled: true, allow: any}, compress: {enabled: true},
   transforms: {t: {url: "http://t.test"}}, hooks: {request: [{when: 'key == "denied"', deny: true}]}}]`
 	for _, target := range []string{
@@ -157,7 +158,7 @@ func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
 	}
 }
 
-const plainBucket = "buckets: [{name: b, s3: {bucket: b, region: eu-1}}]"
+const plainBucket = "buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}}]"
 
 func TestTryEscapesControlCharacters(t *testing.T) {
 	for _, format := range []string{"--json=false", "--json"} {

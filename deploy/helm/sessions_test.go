@@ -67,7 +67,7 @@ func TestChartGivesTokensOnlyToBucketsThatOptIn(t *testing.T) {
 		{`"enabled": true, "s3": {"enabled": true}`, false, false},
 		{`"enabled": false`, false, false},
 	}
-	buckets := `config.buckets=[{"name": "open", "s3": {"bucket": "open"}}`
+	buckets := `config.buckets=[{"name": "open", "s3": {"bucket": "open"}, "auth": {"enabled": false}}`
 	for i, c := range cases {
 		buckets += fmt.Sprintf(`, {"name": "b-%d", "s3": {"bucket": "b-%[1]d"}, "auth": {%s}}`, i, c.auth)
 	}

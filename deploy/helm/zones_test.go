@@ -146,7 +146,7 @@ dependencies:
 `,
 		"values.yaml": `
 global: {team: shop}
-images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b}}]},
+images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]},
   monitoring: {rules: true, dashboards: true}}
 tables: {enabled: true, existingSecret: s, config: *config, fullnameOverride: tables, zones: [a]}
 unused: {enabled: false}

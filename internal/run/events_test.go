@@ -56,8 +56,8 @@ buckets:
     s3: {bucket: data, endpoint: %[2]q, %[4]s}
     writes: true
     auth: {enabled: true, sigv4: {keys: [{access_key: CLIENT, secret_key: %[5]s, actions: [read, write, delete]}]}}
-  - {name: team, events: %[6]v, s3: {bucket: data, prefix: team/, endpoint: %[2]q, %[4]s}}
-  - {name: far, events: %[6]v, s3: {bucket: data, endpoint: %[3]q, %[4]s}}
+  - {name: team, events: %[6]v, s3: {bucket: data, prefix: team/, endpoint: %[2]q, %[4]s}, auth: {enabled: false}}
+  - {name: far, events: %[6]v, s3: {bucket: data, endpoint: %[3]q, %[4]s}, auth: {enabled: false}}
 `, dir, near.URL, far.URL, "region: us-east-1, access_key: NODE, secret_key: "+feedSecret, feedSecret, *on),
 			func(string) (string, bool) { return "", false })
 		if err == nil {

@@ -149,11 +149,13 @@ buckets:
     anonymous_lists: true
     events: true
     cache: {identity: demo-shop, prefetch: true}
+    auth: {enabled: false}
     s3: {bucket: %[15]s, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s}
     images: {enabled: true, allow: any}
     video: {enabled: true}
   - name: public
     path_prefix: /public
+    auth: {enabled: false}
     anonymous_lists: true
     cache: {identity: demo-public, prefetch: true} # the port of S3 may change between runs
     s3:
@@ -177,6 +179,7 @@ buckets:
     auth: {enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}
   - name: photos
     cache: {identity: demo-photos, prefetch: true}
+    auth: {enabled: false}
     s3: {bucket: %[14]s, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s}
     images:
       enabled: true

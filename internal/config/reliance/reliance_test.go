@@ -41,7 +41,7 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 		{cache: "profile: strict, freshness: {ignore_lifetimes: false}", relies: true}, // S3 may send max-age
 		{cache: "freshness: {no_store: true}", relies: true},                           // 404s are cached
 	} {
-		cfg := parse(t, "- {name: b, s3: {bucket: b}, cache: {"+c.cache+"}}")
+		cfg := parse(t, "- {name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {"+c.cache+"}}")
 		b := &cfg.Buckets[0]
 		if got, anyGot := OfName(b, c.name), OfAnyName(cfg, "b"); got != c.relies || anyGot != (c.relies || c.anyRelies) {
 			t.Errorf("%+v: got %t for the name, and %t for any name", c, got, anyGot)
@@ -50,13 +50,13 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 }
 
 func TestWritesNeedALeaseForEveryEntryThatShowsTheObjects(t *testing.T) {
-	const strict = "- {name: b, s3: {bucket: b, prefix: in/}, cache: {profile: strict}}\n"
+	const strict = "- {name: b, s3: {bucket: b, prefix: in/}, auth: {enabled: false}, cache: {profile: strict}}\n"
 	for other, want := range map[string]bool{
-		"{name: c, s3: {bucket: b}}":                           true,
-		"{name: c, s3: {bucket: b, prefix: in/deep/}}":         true,
-		"{name: c, s3: {bucket: b, prefix: out/}}":             false,
-		"{name: c, s3: {bucket: c}}":                           false,
-		"{name: c, s3: {bucket: b}, cache: {profile: strict}}": false,
+		"{name: c, s3: {bucket: b}, auth: {enabled: false}}":                           true,
+		"{name: c, s3: {bucket: b, prefix: in/deep/}, auth: {enabled: false}}":         true,
+		"{name: c, s3: {bucket: b, prefix: out/}, auth: {enabled: false}}":             false,
+		"{name: c, s3: {bucket: c}, auth: {enabled: false}}":                           false,
+		"{name: c, s3: {bucket: b}, auth: {enabled: false}, cache: {profile: strict}}": false,
 	} {
 		if OfAnyName(parse(t, strict+"- "+other), "b") != want {
 			t.Errorf("beside %s: got %t, want %t", other, !want, want)

@@ -71,7 +71,7 @@ func (s *scene) start(t *testing.T, program string) {
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s,
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, access_key: NODE, secret_key: secret, path_style: true}, %[3]s}
-`, bucket, s.s3.URL, s.keys),
+`, bucket, s.s3.URL, testkit.Stated(s.keys)),
 	})
 }
 

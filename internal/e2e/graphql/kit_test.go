@@ -26,6 +26,7 @@ const secret = inproc.Secret
 // open is a bucket that everybody may read and list.
 const open = `
   - name: photos
+    auth: {enabled: false}
     s3: {S3, bucket: photos}
     anonymous_lists: true
     graphql: {enabled: true}`

@@ -65,7 +65,7 @@ func TestNewerVersionOfTheHeadReplacesThatOfTheList(t *testing.T) {
 func TestHTTP(t *testing.T) {
 	w := start(t, open+`
     cors: [{allowed_origins: "https://app.test", allowed_methods: GET, allowed_headers: Content-Type}]
-  - {name: plain, anonymous_lists: true, s3: {S3, bucket: photos}}
+  - {name: plain, anonymous_lists: true, s3: {S3, bucket: photos}, auth: {enabled: false}}
   - {name: judged, s3: {S3, bucket: judged}, auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}, graphql: {enabled: true}}`)
 	w.putPicture("a")
 	body, strict, app := bodyOf("{__typename}"), web.Header("Accept", "application/graphql-response+json"),
@@ -93,7 +93,7 @@ func TestHTTP(t *testing.T) {
 
 func TestFieldsOfAWebsiteAreNoPages(t *testing.T) {
 	w := start(t, `
-  - {name: photos, s3: {S3, bucket: photos}, index_document: index.html, error_document: index.html, graphql: {enabled: true}}`)
+  - {name: photos, s3: {S3, bucket: photos}, auth: {enabled: false}, index_document: index.html, error_document: index.html, graphql: {enabled: true}}`)
 	for _, key := range []string{"index.html", "docs/index.html", "folder/", "folder/index.html"} {
 		w.putPicture(key)
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // Every hidden name has "HID" in it, and no other name has.
@@ -41,7 +43,7 @@ buckets:
      hooks: {request: [
        {match: "sHID/*", deny: true, hide: true}, {match: "*.bak", deny: true, hide: true},
        {match: "c +&HID", deny: true, hide: true}, {match: "tHID/*", transform: redact, hide: true}]}}`,
-		settings, view, s.url)), s
+		testkit.Stated(settings), view, s.url)), s
 }
 
 // listPage has the children of a list's root.

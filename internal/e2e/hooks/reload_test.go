@@ -13,6 +13,7 @@ func hooked(version, hooks string) string {
 	return fmt.Sprintf(`
 buckets:
   - name: b
+    auth: {enabled: false}
     s3: {bucket: acme, region: eu-central-1}
     transforms: {redact: {url: "http://redact:8000/", version: %q}}
     hooks: {%s}`, version, hooks)

@@ -149,7 +149,7 @@ func TestARedirectToAnotherRepositoryGoesToTheClient(t *testing.T) {
 
 func TestRedirectsOfTheHubAreChecked(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: "models/acme/*", retry: {max_attempts: 1},
-		circuit_breaker: {failure_threshold: 100}}}`)
+		circuit_breaker: {failure_threshold: 100}}, auth: {enabled: false}}`)
 	isFirst := func(r hubtest.Request) bool { return strings.HasPrefix(r.Target, "/acme/") }
 	port := w.hub.CDN[strings.LastIndexByte(w.hub.CDN, ':'):]
 	for _, to := range []string{"http://0.0.0.0" + port + "/f", "ftp://127.0.0.1/f", "", strings.Replace(w.hub.CDN, "//", "//ann:x@", 1)} {

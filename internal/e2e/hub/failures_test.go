@@ -173,7 +173,7 @@ func TestARestartWithoutTheHub(t *testing.T) {
 }
 
 func TestAWrongTokenIsTheNodesFault(t *testing.T) {
-	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}}`)
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}, auth: {enabled: false}}`)
 	testkit.Until(t, "the check at the start", func() bool { return strings.Contains(w.Log.String(), "the check of the bucket failed") })
 	w.Get(api).RequireStatus(502)
 	if log := w.Log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {

@@ -29,7 +29,7 @@ const (
 
 	open      = `{name: hf, huggingface: {endpoint: HUB, refresh: 1h}}`
 	hasty     = `{name: hf, huggingface: {endpoint: HUB, refresh: 1s}}`
-	withToken = `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: ["models/acme/*"]}}`
+	withToken = `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: ["models/acme/*"]}, auth: {enabled: false}}`
 )
 
 // tiny are the files of models/acme/tiny.

@@ -129,7 +129,7 @@ func TestThePredictionWarnsWhileThereIsAMirror(t *testing.T) {
 	if !warns() {
 		t.Error("no warning with a mirror")
 	}
-	w.reload(`{name: b, s3: {bucket: b, region: us-east-1, endpoint: HUB, access_key: a, secret_key: b}}`)
+	w.reload(`{name: b, s3: {bucket: b, region: us-east-1, endpoint: HUB, access_key: a, secret_key: b}, auth: {enabled: false}}`)
 	if warns() {
 		t.Error("a warning without a mirror")
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
 )
@@ -61,7 +62,11 @@ func TestAProtectionFollowsTheKeyAtS3(t *testing.T) {
 			}, map[string]int{"same-rules/paid/a": 403, "same-rules/free/a": 200, "copy/site/paid/a": 200}},
 		} {
 			t.Run(kind+"/"+c.name, func(t *testing.T) {
-				w := start(t, " [{"+strings.Join(c.buckets, "}, {")+"}]")
+				buckets := ""
+				for _, keys := range c.buckets {
+					buckets += "\n  - {" + testkit.Stated(keys) + "}"
+				}
+				w := start(t, buckets)
 				for _, key := range []string{"site/paid/a", "site/paid/b", "./site/paid/a", "site/free/a"} {
 					w.put("stock/"+key, "image/png", photo)
 					w.put("copy/"+key, "image/png", photo)
@@ -94,6 +99,7 @@ func TestEveryWayToAProtectedKeyIsRefused(t *testing.T) {
   - {name: marks, s3: {S3, bucket: stock, prefix: paid/}, `+onlyKeys+`, `+marksFor("")+`}
   - {name: enforces, s3: {S3, bucket: stock, prefix: secret/}, `+onlyKeys+`, `+enforces("")+`}
   - name: second
+    auth: {enabled: false}
     s3: {S3, bucket: stock}
     writes: true
     index_document: a

@@ -221,14 +221,14 @@ func TestPassedOnRequestsForMarkedObjectsAreRefused(t *testing.T) {
 
 func TestRulesOfEveryBucket(t *testing.T) {
 	marks := `images: {enabled: true, watermarks: [{match: "*.png", marks: [` + fmt.Sprintf(text, "{{bucket}}") + `]}]}`
-	w := start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, "+marks+"}")
+	w := start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, auth: {enabled: false}, "+marks+"}")
 	w.put("one/a.png", "image/png", photo)
 	w.put("two/a.png", "image/png", photo)
 	if bytes.Equal(wantMarked(w.Get("/one/a.png"), true).Body, wantMarked(w.Get("/two/a.png"), true).Body) {
 		t.Error("both have the same text")
 	}
 
-	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}}\n  - {name: shop, s3: {S3, bucket: stock}, "+marks+"}")
+	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, auth: {enabled: false}}\n  - {name: shop, s3: {S3, bucket: stock}, auth: {enabled: false}, "+marks+"}")
 	w.put("stock/a.png", "image/png", photo)
 	wantMarked(w.Get("/shop/a.png"), true)
 	w.Get("/stock/a.png").RequireStatus(404).RequireInBody("NoSuchBucket")

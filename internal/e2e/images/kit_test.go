@@ -46,7 +46,7 @@ func start(t *testing.T, count int, keys, sections string) *cluster {
 
 func (c *cluster) buckets(keys string) string {
 	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}\n",
-		bucket, c.s3.URL, keys)
+		bucket, c.s3.URL, testkit.Stated(keys))
 }
 
 // put stores a file at S3, and returns its ETag. header has names and values.

@@ -39,7 +39,7 @@ func newUnchosen(t *testing.T, nodes int, keys string) *testCluster {
 node: {name: n}
 buckets:
   - {name: b, s3: {bucket: b, region: eu-1, endpoint: %q, access_key: AKNODE, secret_key: SECRET}, %s}
-`, cfg.Buckets[0].S3.Endpoint, keys)).Buckets
+`, cfg.Buckets[0].S3.Endpoint, testkit.Stated(keys))).Buckets
 		if longLeases(cfg, o); nodes == 1 {
 			alone(cfg, o)
 		}

@@ -31,7 +31,7 @@ const urlSecret = "32 or more characters that nobody guesses"
 const matrixFile = `
 jwt: {enabled: true, algorithm: HS256, secret: ` + tokenSecret + `, issuer: "https://issuer.test", audience: rookery}
 buckets:
-  - {name: open, anonymous_lists: true, s3: {bucket: open}}
+  - {name: open, anonymous_lists: true, s3: {bucket: open}, auth: {enabled: false}}
   - {name: tokens, s3: {bucket: tokens}, auth: {enabled: true, jwt: {enabled: true}}}
   - {name: signed, s3: {bucket: signed}, auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: ` +
 	signingSecret + `}]}}}

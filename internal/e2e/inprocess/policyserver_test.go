@@ -196,7 +196,7 @@ func TestReadsWithoutADecision(t *testing.T) {
 	policy := httptest.NewServer(http.NotFoundHandler())
 	policy.Close()
 	for mode, want := range map[string]int{"closed": http.StatusForbidden, "open": http.StatusOK} {
-		text := "buckets: [{name: b, s3: {bucket: o}, authorization: {type: opa, opa_url: \"" + policy.URL +
+		text := "buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, authorization: {type: opa, opa_url: \"" + policy.URL +
 			"\", opa_policy_path: a, opa_fail_mode: " + mode + "}}]"
 		file, warnings, err := config.Parse("test", []byte(text), inproc.NoEnv)
 		if err != nil || len(warnings) > 0 != (mode == "open") {

@@ -32,12 +32,12 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 		"not YAML":       {parse("buckets: [{"), []string{"rookery.yaml:1:"}},
 		"an unknown key": {parse("node: {name: n}\nbukets: []"), []string{"rookery.yaml:2:1: bukets: unknown key", "buckets"}},
 		"an unset variable": {
-			parse("node: {name: n}\nadmin: {token: \"${ROOKERY_NOT_SET}\"}\nbuckets: [{name: b, s3: {bucket: b}}]"),
+			parse("node: {name: n}\nadmin: {token: \"${ROOKERY_NOT_SET}\"}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"),
 			[]string{"rookery.yaml:2:16:", "ROOKERY_NOT_SET"},
 		},
 		"two faults": {parse("server: {port: 0}\nbuckets: []"), []string{"rookery.yaml:1:16:", "rookery.yaml:2:1:"}},
 		"two buckets, one path": {
-			parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}}, {name: c, path_prefix: /b, s3: {bucket: c}}]"), []string{
+			parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}, {name: c, path_prefix: /b, s3: {bucket: c}, auth: {enabled: false}}]"), []string{
 				"rookery.yaml:2:", "exactly one bucket",
 			},
 		},

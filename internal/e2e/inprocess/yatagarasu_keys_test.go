@@ -31,6 +31,9 @@ type old struct{ server, s3, bucket, cache, rest string }
 func startOldFile(t *testing.T, o old) *testCluster {
 	t.Helper()
 	c := newStoppedCluster(t, 1, nil)
+	if !strings.Contains(o.bucket, "auth:") {
+		o.bucket += "\n    auth: {enabled: false}"
+	}
 	text := fmt.Sprintf(`
 server: {address: 127.0.0.1, port: 8080, %s}
 buckets:

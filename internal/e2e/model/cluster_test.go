@@ -45,8 +45,8 @@ func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys str
 		} else if b.unstored {
 			cache += " freshness: {max_size: 1MiB}"
 		}
-		options.Buckets += fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, access_key: a, secret_key: b}, %s cache: {%s}}\n",
-			b.name, s3.URL, bucketKeys, cache)
+		options.Buckets += fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, access_key: a, secret_key: b}, %s}\n",
+			b.name, s3.URL, testkit.Stated(bucketKeys+" anonymous_versions: true, cache: {"+cache+"}"))
 	}
 	return nodes.Run(t, options)
 }

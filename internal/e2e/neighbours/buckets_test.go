@@ -33,8 +33,8 @@ func newPair(t *testing.T, bucket string, features ...feature) *pair {
 		p.name += " and " + features[1].name
 	}
 	entry := func(name string) any {
-		return parse(t, fmt.Sprintf(`name: %s, s3: {bucket: %s, region: %s, endpoint: STORE, access_key: NODE, secret_key: %s}`,
-			name, bucket, region, secret))
+		return parse(t, fmt.Sprintf(`name: %s, s3: {bucket: %s, region: %s, endpoint: STORE, access_key: NODE, secret_key: %s},
+			auth: {enabled: false}, anonymous_versions: true`, name, bucket, region, secret))
 	}
 	p.entries = []any{merge(entry(bucket), parse(t, "anonymous_lists: true"))}
 	folders := []string{"open", "ann"}

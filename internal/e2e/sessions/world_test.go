@@ -74,7 +74,7 @@ audit_log: {enabled: true, file: {path: %q}}
 jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}
 buckets:
   - {name: ml, s3: {bucket: ml, region: us-east-1, endpoint: %q, access_key: NODE, secret_key: node}, %s}
-%s`, filepath.Join(n.Dir, "data"), s.server, filepath.Join(n.Dir, "audit"), authtest.Secret, n.S3.URL, s.bucket, s.more)
+%s`, filepath.Join(n.Dir, "data"), s.server, filepath.Join(n.Dir, "audit"), authtest.Secret, n.S3.URL, testkit.Stated(s.bucket), s.more)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return nil, nil, err
 	}

@@ -37,6 +37,7 @@ func newConfig(lifetime time.Duration) (*config.Config, error) {
 		text += fmt.Sprintf(`  - name: %[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: "http://s3.test", access_key: AKNODE, secret_key: secret}
     writes: true
+    anonymous_versions: true
     cache: {%[2]s}
     auth:
       enabled: true

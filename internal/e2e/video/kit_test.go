@@ -50,7 +50,7 @@ func start(t *testing.T, keys string) *cluster {
 	s3 := web.Serve(t, http.HandlerFunc(c.serveS3))
 	options.Buckets = fmt.Sprintf(`  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}
 derive: {timeout: 5m, workers: 4, memory: 4GiB}
-`, bucket, s3.URL, keys)
+`, bucket, s3.URL, testkit.Stated(keys))
 	c.nodes = nodes.Run(t, options)
 	t.Cleanup(c.client.CloseIdleConnections)
 	return c

@@ -47,7 +47,7 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 		{"profile: lakehouse", nil, []string{"confirmed cache.profile *.lock"}},
 		{"profile: immutable", []string{"Cache-Control: no-cache"}, nil},
 	} {
-		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, cache: {" + c.cache + "}}]"
+		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, cache: {" + c.cache + "}}]"
 		cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		testkit.Must(t, err)
 		info := &object.Info{Size: size, Validated: time.Now()}
@@ -71,7 +71,7 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 
 func TestPolicySaysWhereS3ConfirmsTheReadsOfS3Clients(t *testing.T) {
 	const text = `node: {name: n}
-buckets: [{name: b, s3: {bucket: o}, cache: {rules: [{match: "img/*", freshness: {default: 1h}}]}}]`
+buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, cache: {rules: [{match: "img/*", freshness: {default: 1h}}]}}]`
 	cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 	testkit.Must(t, err)
 	saysSo := func(r admin.CacheReason) bool { return strings.Contains(r.Text, "each read of an S3 client") }

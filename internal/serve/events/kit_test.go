@@ -129,7 +129,8 @@ func (s *site) listen(o setup) {
 
 func (s *site) policy(bucket string, more []string) gateway.Policy {
 	s.t.Helper()
-	text := "buckets: [{name: photos, s3: {bucket: photos, region: us-east-1, endpoint: 'http://127.0.0.1:1'}, " + bucket + "}]\n"
+	text := "buckets: [{name: photos, s3: {bucket: photos, region: us-east-1, endpoint: 'http://127.0.0.1:1'}, " +
+		testkit.Stated(bucket) + "}]\n"
 	cfg, _, err := config.Parse("test.yaml", []byte(text+strings.Join(more, "\n")), func(string) (string, bool) { return "", false })
 	testkit.Must(s.t, err)
 	guards, err := access.New(s.t.Context(), cfg, access.Options{Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet()})
