@@ -82,8 +82,8 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 	if status, p := c.progress(left, "kept"); status != http.StatusAccepted || p.Complete {
 		t.Errorf("after a restart: %d, %+v", status, p)
 	}
-	if v, _ := c.council(left); v.WaitingPurges != 1 {
-		t.Errorf("%d purges wait", v.WaitingPurges)
+	if v, _ := c.council(left); v.WaitingPurges != 2 {
+		t.Errorf("%d purges wait, want one for each of the two entries", v.WaitingPurges)
 	}
 	for _, i := range others {
 		c.start(i, c.Gossip[i])

@@ -35,8 +35,8 @@ func (c *testCluster) at(i int, route, key string) *url.URL {
 	return web.URL(c.T, strings.Replace(u.String(), "/"+bucket+"/", "/"+route+"/", 1))
 }
 
-// purgeWays are the ways to purge one object. Each purges a name in b; S3's event also purges
-// it under the other routes to the S3 bucket.
+// purgeWays are the ways to purge one object. Each purges a name in b, and under the other routes to the S3
+// bucket.
 var purgeWays = map[string]func(c *testCluster, i int, key string){
 	"JSON": func(c *testCluster, i int, key string) {
 		text, err := json.Marshal(key)
@@ -61,8 +61,8 @@ var purgeWays = map[string]func(c *testCluster, i int, key string){
 }
 
 // TestPurgeAffectsOnlyTheExactName purges one name in every way. No similar name is fetched
-// again. An event of S3 purges the name under every route to the S3 bucket, and their cached
-// lists too. It also purges the other readings of its key.
+// again. Each way purges the name under every route to the S3 bucket, and their cached lists
+// too. An event of S3 also purges the other readings of its key.
 func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -79,13 +79,9 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 	for i := range c.Nodes {
 		c.show(i, shown)
 	}
-	n := 1
+	n, routes := 1, []string{bucket, twin}
 	for way, purge := range purgeWays {
 		for i, key := range similarNames {
-			routes := []string{bucket}
-			if way == "event" {
-				routes = append(routes, twin)
-			}
 			for _, route := range routes {
 				c.cacheWithList(i%3, route, key, shown[bucket][key])
 			}
@@ -94,11 +90,6 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 			purge(c, i%3, key)
 			for _, route := range routes {
 				shown[route][key] = n
-			}
-			for _, reading := range []string{url.QueryEscape(key), strings.ReplaceAll(key, " ", "+")} {
-				if newest, ok := shown[bucket][reading]; ok && way == "event" {
-					shown[twin][reading] = newest
-				}
 			}
 			c.show((i+2)%3, shown) // before the lists, which would also invalidate the old version
 			for _, route := range routes {
