@@ -60,6 +60,19 @@ func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
 	k.answer, k.isUnsure = answer, k.isUnsure || isUnsure
 }
 
+// asks records that the node sends S3 a request about a key, which may repeat one that has just shown a change.
+func (f *findings) asks(key object.Key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	k := f.of(withoutOriginID(key))
+	if !k.answered.Equal(time.Now()) {
+		return
+	}
+	for _, c := range k.changes {
+		c.AskedAgain = true
+	}
+}
+
 // receivedAbsence records a 404 from another node.
 func (f *findings) receivedAbsence(key object.Key) {
 	f.mu.Lock()

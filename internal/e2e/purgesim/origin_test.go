@@ -170,6 +170,9 @@ func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*vers
 	if i != nil {
 		sent = i.state.Note()
 	}
+	if i != nil && !isPinned {
+		i.found.asks(key)
+	}
 	v, err := o.lookUp(ctx, key)
 	switch {
 	case i == nil || i != o.host.running() || isPinned:

@@ -20,6 +20,9 @@ type Change struct {
 	At       Moment
 	// Order is the purge that the node ordered at once, or was already waiting for; nil if there was none.
 	Order *Order
+	// AskedAgain means that the node sent another request at once, as it does if a HEAD disagrees with the cache. That
+	// request's response decides about the purge.
+	AskedAgain bool
 }
 
 // Order is a purge that a node ordered because it found a version replaced.
@@ -44,7 +47,7 @@ type Changes struct {
 	// Checked changes bind all reads after the first answer with the new version. Excused changes do not, because
 	// their purge failed or took too long. Unanswered changes reached no client.
 	Checked, Excused, Unanswered int
-	// Unpurged are the changes, of any of these kinds, for which the node ordered no purge.
+	// Unpurged are the changes, of any of these kinds, for which the node neither ordered a purge nor asked again.
 	Unpurged int
 	// Orders counts the purges. Repeated counts those that followed another purge without a change in S3 in
 	// between.
@@ -57,7 +60,7 @@ func (c Changes) String() string {
 		c.Checked, c.Excused, c.Unanswered, c.Unpurged, c.Orders, c.Repeated)
 }
 
-// Change records a change. Its Order may be set until Check is called.
+// Change records a change. Its Order and AskedAgain may be set until Check is called.
 func (r *Recorder) Change(c *Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -143,7 +146,7 @@ func (r *Recorder) checkChanges(v *Summary) (binding []*Purge) {
 		if o == nil {
 			o = r.orderBefore(g, c)
 		}
-		if o == nil {
+		if o == nil && !c.AskedAgain {
 			v.Changes.Unpurged++
 		}
 		switch {
