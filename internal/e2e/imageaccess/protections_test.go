@@ -99,7 +99,6 @@ func TestEveryWayToAProtectedKeyIsRefused(t *testing.T) {
   - {name: marks, s3: {S3, bucket: stock, prefix: paid/}, `+onlyKeys+`, `+marksFor("")+`}
   - {name: enforces, s3: {S3, bucket: stock, prefix: secret/}, `+onlyKeys+`, `+enforces("")+`}
   - name: second
-    auth: {enabled: false}
     s3: {S3, bucket: stock}
     writes: true
     index_document: a
