@@ -158,14 +158,8 @@ buckets:
     auth: {enabled: false}
     anonymous_lists: true
     cache: {identity: demo-public, prefetch: true} # the port of S3 may change between runs
-    s3:
-      bucket: %[8]s
-      region: us-east-1
-      endpoint: http://127.0.0.1:%[9]d
-      access_key: %[10]s
-      secret_key: %[11]s
-      path_style: true
-      literal_names: true # so that samples such as double//slash.bin are cached
+    s3: {bucket: %[8]s, region: us-east-1, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s,
+      path_style: true, literal_names: true} # so that samples such as double//slash.bin are cached
   - name: private
     path_prefix: /private
     cache: {identity: demo-private, prefetch: true}
