@@ -41,6 +41,7 @@ type testCluster struct {
 	adjust func(*store.Options)
 	// hasRealFiles replaces disk by the operating system's files, which do not outlast a restart.
 	hasVariants  bool
+	writes       object.WritePolicy
 	hasRealFiles bool
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
@@ -162,6 +163,7 @@ func (c *testCluster) start(name string) {
 		Name: name, Store: s, Ring: c.ring, Purges: node.Leased(), Peers: peers, FlightBytes: 64 << 20, FinishBytes: 0, Now: now,
 		Buckets: map[string]node.Bucket{bucket: {
 			Origin: client, Freshness: c.fresh, Rules: c.rules, Retry: c.retry, HasVariants: c.hasVariants,
+			Writes: c.writes,
 		}},
 	}
 	options.Transitions = checkedTransitions(c.t)

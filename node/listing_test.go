@@ -178,6 +178,23 @@ func TestListCoversACopyOnItsWay(t *testing.T) {
 	})
 }
 
+func TestListsRenewOnlyInAnExclusiveBucket(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		for _, isExclusive := range []bool{false, true} {
+			c := newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate, c.writes.IsExclusive = 0, isExclusive })
+			o := c.put("k", "1", 1000, s3test.Meta{})
+			c.copyEverywhere(t, get("k"), o)
+			c.clock.pass(50 * time.Minute)
+			c.list(entryOf(o))
+			c.clock.pass(30 * time.Minute)
+			c.nodes[three[0]].read(t, get("k"), o)
+			if got := c.s3.Requests(); len(got) == 0 != isExclusive {
+				t.Errorf("exclusive %t: got the requests %v, want a revalidation only in another bucket", isExclusive, got)
+			}
+		}
+	})
+}
+
 func TestWhichListsRenew(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		header := func(name, value string) s3test.Meta { return s3test.Meta{Header: http.Header{name: {value}}} }
@@ -208,7 +225,7 @@ func TestWhichListsRenew(t *testing.T) {
 			"soft purge":      {s3test.Meta{}, func(l *object.Listing) { c.soft(objectScope(entry(l).Name)) }, false},
 			"hard purge":      {s3test.Meta{}, func(l *object.Listing) { c.purge(objectScope(entry(l).Name)) }, false},
 		}
-		c = newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate = 0 })
+		c = newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate, c.writes.IsExclusive = 0, true })
 		for name, s := range cases {
 			o := c.put(name, "1", 1000, s.meta)
 			c.copyEverywhere(t, get(name), o)

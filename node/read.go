@@ -123,9 +123,9 @@ func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
 // ApplyListing compares a list with the objects that this node has cached or is fetching, partly in the background.
 // After ApplyListing returns, no new read gets an object that is older than the list, because the node first
-// revalidates any object that differs from its list entry. If a client has requested the list, ApplyListing also
-// extends the freshness of each cached info that matches its list entry. The caller must not change the list's entries
-// afterwards. Safe for concurrent use.
+// revalidates any object that differs from its list entry. If a client has requested a list of an exclusive bucket,
+// ApplyListing also extends the freshness of each cached info that matches its list entry. The caller must not change
+// the list's entries afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
 // Keeps reports whether this node should store a chunk of an object that has the given size. It returns true if this

@@ -13,13 +13,19 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
+// exclusiveWithLongLeases makes the bucket one in which lists can renew objects.
+func exclusiveWithLongLeases(cfg *config.Config, o *run.Options) {
+	longLeases(cfg, o)
+	cfg.Buckets[0].Profile = "exclusive"
+}
+
 // S3 denies some cached objects after their lifetime, and then the first node lists them. They have various owners.
 func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	const denied = 12
 	c := newCluster(t, 3, func(cfg *config.Config, o *run.Options) {
-		longLeases(cfg, o)
+		exclusiveWithLongLeases(cfg, o)
 		cfg.Buckets[0].Prefetch, cfg.Buckets[0].Lists = true, time.Minute
 	})
 	lists := map[string]func(folder string){
@@ -69,7 +75,7 @@ func TestOwnListsDoNotRenewDeniedObjects(t *testing.T) {
 func TestAClientsListRenewsOnAllNodes(t *testing.T) {
 	t.Parallel()
 	const count = 30
-	c := newCluster(t, 3, longLeases)
+	c := newCluster(t, 3, exclusiveWithLongLeases)
 	for i := range count {
 		c.read(i%3, c.put(fmt.Sprint("k", i), 10, s3test.Meta{}))
 	}

@@ -11,6 +11,7 @@ import (
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/entries"
 	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
@@ -131,8 +132,8 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 }
 
 // compareStored compares an object's stored info with its list entry. If they differ, it marks the info as suspect,
-// which forces a revalidation. If they match and a client requested the list, the match counts as a revalidation and
-// extends the info's freshness.
+// which forces a revalidation. If they match and mayRenew allows it, the match counts as a revalidation and extends the
+// info's freshness.
 func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
 	if l.Store.LacksInfo(key) { // true for most names in a list
 		l.endNotFound(key)
@@ -151,7 +152,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.o.Entries.MarkSuspect(key, info.Version)
 		l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
 		l.reportChange(key, &info, e, list)
-	case mayRenew(list, &info) && isRenewable(&info, e, list.Sent) &&
+	case mayRenew(l.o.Validity.Bucket(key), list, &info) && isRenewable(&info, e, list.Sent) &&
 		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
 		if l.Store.Extend(key, info.Version, list.Sent) == nil {
 			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
@@ -194,9 +195,13 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// mayRenew reports whether a list may extend the freshness of an info. A client must have requested the list, the list
-// must come from the bucket's first replica, and the list must be at least timing.MinRenewal newer than the info.
-func mayRenew(list *object.Listing, info *object.Info) bool {
+// mayRenew reports whether a list may extend the freshness of an info. A list also shows the objects that S3 now
+// denies, so the bucket must be exclusive. A client must have requested the list, the list must come from the bucket's
+// first replica, and the list must be at least timing.MinRenewal newer than the info.
+func mayRenew(b *buckets.Bucket, list *object.Listing, info *object.Info) bool {
+	if !b.Writes.IsExclusive {
+		return false
+	}
 	return !list.IsOwn && !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal
 }
 
