@@ -43,7 +43,7 @@ func TestCheckSaysWhetherTheStoreIsTrusted(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"MinIO", safe, "", exitDone, "ok: the store is trusted, because it is a MinIO"},
+		{"MinIO", safe, "", exitDone, "warning: the store is a MinIO that checks rights first, but it is not trusted"},
 		{"MinIO", safe, "false", exitDone, "ok: the store is not trusted"},
 		{"MinIO", unsafe, "", exitDone, "warning: the store answers 304 before it checks rights. It is not trusted"},
 		{"MinIO", unsafe, "true", exitFailed, "failed: the store answers 304 before it checks rights"},

@@ -17,7 +17,7 @@ type S3Access struct {
 	Addressing   Addressing
 	Remember     time.Duration // how long S3's permission counts for the identical request
 	OtherBuckets bool          // requests for buckets that the node cannot list pass through
-	Trust304     *bool         // whether S3's 304 proves a client's right; nil if the node finds that out
+	Trust304     *bool         // whether S3's 304 proves a client's right; nil if the file does not say
 }
 
 // Addressing says where S3 reads the bucket of a request for one of S3Access.Hosts.
@@ -44,7 +44,7 @@ func (a *S3Access) keys() keys {
 				"in the `path`, or in `both` the path and the host name. With `auto` the node probes S3"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
 			"TTL of S3's permission for an identical request"),
-		key("trust_304", optionalBoolean(&a.Trust304).as("", "true at AWS, and at a MinIO that passes a probe"),
+		key("trust_304", optionalBoolean(&a.Trust304).as("", "true at AWS, otherwise false"),
 			"false", "Take the store's 304 for a client's right. **Set `true` only for "+
 				"[a safe store](../features/s3-credentials.md#which-stores-are-trusted)**"),
 		key("other_buckets", boolean(&a.OtherBuckets, false), "true",
@@ -75,9 +75,21 @@ var hostName = form{"host name", func(text string) (string, string) {
 	return strings.ToLower(text), ""
 }}
 
+// CostOfDistrust says what a bucket with auth.s3 loses if its store's 304 is not trusted.
+const CostOfDistrust = "signed ranges and parts come from the store even if they are cached"
+
+// warnUntrusted warns if the store is not AWS, and the file does not say whether to trust its 304.
+func (b *Bucket) warnUntrusted(s *section) {
+	if b.Auth.S3.Trust304 == nil && object.StoreOf(b.S3.Endpoint) != object.AWS {
+		s.doc.warn(s.keyAt("auth"), "%s: without auth.s3.trust_304: true, %s. rookery check --connect says whether "+
+			"that line is safe at your store. If it is not, say false", s.name(), CostOfDistrust)
+	}
+}
+
 // checkS3Access refuses what cannot work if clients sign for S3: S3 must know the bucket and its objects by the same
 // names. It also sets the default of hosts.
 func (b *Bucket) checkS3Access(s *section) {
+	b.warnUntrusted(s)
 	if b.Name != object.Every && b.S3.Bucket != b.Name {
 		s.fail("name", "clients sign S3's name of the bucket: say %s", b.S3.Bucket)
 	}

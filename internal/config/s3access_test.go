@@ -78,3 +78,22 @@ func TestTrust304HasThreeStates(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoreWithoutTrust304GetsAWarning(t *testing.T) {
+	for _, c := range []struct {
+		endpoint, key string
+		isWarned      bool
+	}{
+		{"https://s3.eu-west-1.amazonaws.com", "", false},
+		{"https://minio.example.test", "", true},
+		{"https://minio.example.test", "trust_304: false", false},
+		{"https://minio.example.test", "trust_304: true", false},
+	} {
+		text := "buckets: [{name: bkt, s3: {bucket: bkt, region: eu-west-1, endpoint: '" + c.endpoint +
+			"'}, auth: {enabled: true, s3: {enabled: true, " + c.key + "}}}]"
+		_, warnings, err := Parse("rookery.yaml", []byte(text), environment())
+		if err != nil || strings.Contains(fmt.Sprint(warnings), "auth.s3.trust_304: true, "+CostOfDistrust) != c.isWarned {
+			t.Errorf("got the warnings %v and the error %v, want %+v", warnings, err, c)
+		}
+	}
+}

@@ -43,7 +43,6 @@ type Origin struct {
 	router    *router
 	cdn       *cdn // nil unless Protection.IsForCDN is set
 	addresses *addresses
-	trust     *trust
 
 	probing    context.Context // the context of the probes; Close cancels it
 	cancel     context.CancelFunc
@@ -70,7 +69,6 @@ func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, e
 	o.router = newRouter(protection.Routing, o.replicas, o.replicas[0].now)
 	o.probing, o.cancel = context.WithCancel(context.Background())
 	o.addresses = newAddresses(o.probing, o.replicas[0], by[0].Log)
-	o.trust = newTrust(o.probing, o.replicas[0], by[0])
 	o.probeEvery = cmp.Or(protection.probeEvery, probeEvery)
 	for _, m := range o.replicas {
 		o.probers.Go(func() { o.probe(o.probing, m, o.probeEvery) })
@@ -142,7 +140,6 @@ func (o *Origin) Close() {
 	o.cancel()
 	o.probers.Wait()
 	o.addresses.wait()
-	o.trust.wait()
 	for _, m := range o.protected() {
 		if m.hedge != nil {
 			m.hedge.Close()

@@ -1,38 +1,64 @@
 package run
 
 import (
+	"context"
+
+	"rookery/internal/config"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/run/status"
 )
 
-// trustFinding says whether a node would take the store's 304 for a client's right, and what that costs.
-func trustFinding(bucket string, c origin.CheckedTrust, isSet bool) Finding {
-	const (
-		unsafe = "the store answers 304 before it checks rights"
-		cost   = "cached ranges and parts come from the store"
-	)
-	f := Finding{Subject: "bucket " + bucket + ", trust in 304s", IsRemark: true}
+// checkTrust says whether a node takes the store's 304 for a client's right, and whether auth.s3.trust_304 is safe.
+func checkTrust(ctx context.Context, b *config.Bucket, at *origin.Origin) Finding {
+	f, setting := Finding{Subject: "bucket " + b.Name + ", trust in 304s"}, b.Auth.S3.Trust304
 	switch {
-	case c.IsUnsafe && c.IsTrusted:
-		f.Failed = true
-		f.Text = status.WithCure(unsafe+", so its users could read any cached object", "remove auth.s3.trust_304: true")
-	case c.IsUnsafe:
-		f.Text = status.WithCure(unsafe+". It is not trusted, so "+cost,
-			"upgrade the store, and set auth.s3.trust_304: false until then")
-	case c.IsUntested:
-		f.Text = status.WithCure("the check cannot tell whether the store checks rights first, because it could not "+
-			"test a private object among the first listed ones. Without auth.s3.trust_304, nodes trust only a "+
-			"MinIO that passes that test", "read a private object twice through a node, and see its log")
-	case c.IsTrusted:
-		f.IsRemark, f.Result = false, "the store is trusted, because "+c.Reason
-	case isSet:
-		f.IsRemark, f.Result = false, "the store is not trusted, because "+c.Reason+", so "+cost
+	case setting == nil && at.Trusts304(nil):
+		f.Result = "the store is trusted, because it is AWS (auth.s3.trust_304 is not set)"
+	case setting == nil:
+		f.IsRemark, f.Text = true, trustAdvice(at.CheckOrder(ctx))
+	case !*setting:
+		f.Result = "the store is not trusted, because auth.s3.trust_304 is false, so " + config.CostOfDistrust
 	default:
-		f.Text = status.WithCure("the store is not trusted, because "+c.Reason+", so "+cost,
-			"set auth.s3.trust_304: true only if the manual lists your store as safe")
+		return checkStatedTrust(f, at.CheckOrder(ctx))
 	}
-	if f.Result != "" && !isSet {
-		f.Result += " (auth.s3.trust_304 is not set)"
+	return f
+}
+
+const (
+	unsafeOrder   = "the store answers 304 before it checks rights"
+	untestedOrder = "the check cannot tell whether the store checks rights first, because it could not test a " +
+		"private object among the first listed ones"
+	onlyIfListed = "set auth.s3.trust_304: true only if the manual lists your store as safe"
+)
+
+// trustAdvice says which value of auth.s3.trust_304 suits a store that is not trusted yet.
+func trustAdvice(order s3client.Order) string {
+	const untrusted = "is not trusted, so " + config.CostOfDistrust
+	switch order {
+	case s3client.RightsFirstAtMinIO:
+		return status.WithCure("the store is a MinIO that checks rights first, but it "+untrusted,
+			"set auth.s3.trust_304: true, which is safe at this store")
+	case s3client.UnsignedGets304:
+		return status.WithCure(unsafeOrder+". It "+untrusted,
+			"upgrade the store, and set auth.s3.trust_304: false until then")
+	case s3client.OrderUntested:
+		return status.WithCure(untestedOrder+". The store "+untrusted, onlyIfListed)
+	}
+	return status.WithCure("the store "+untrusted, onlyIfListed)
+}
+
+// checkStatedTrust completes the finding for a bucket with auth.s3.trust_304: true.
+func checkStatedTrust(f Finding, order s3client.Order) Finding {
+	switch order {
+	case s3client.UnsignedGets304:
+		f.IsRemark, f.Failed = true, true
+		f.Text = status.WithCure(unsafeOrder+", so its users could read any cached object",
+			"remove auth.s3.trust_304: true")
+	case s3client.OrderUntested:
+		f.IsRemark, f.Text = true, status.WithCure(untestedOrder, onlyIfListed)
+	default:
+		f.Result = "the store is trusted, because auth.s3.trust_304 is true"
 	}
 	return f
 }

@@ -73,8 +73,7 @@ func (o *origins) checkBucket(ctx context.Context, cfg *config.Config, b *config
 	}
 	if b.Auth.S3.Enabled && replicas[0].Fault == nil {
 		all = append(all, checkAddresses(ctx, cfg, b, at)...)
-		setting := b.Auth.S3.Trust304
-		all = append(all, trustFinding(b.Name, at.CheckTrust(ctx, setting), setting != nil))
+		all = append(all, checkTrust(ctx, b, at))
 	}
 	return all, nil
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -191,10 +190,6 @@ func (o *origins) useS3(d *draft) {
 		renewCredentials(d.next.origins[b.Name], &b.S3)
 		if len(changed) > 0 {
 			d.next.origins[b.Name].ForgetAddresses()
-		}
-		isOfEntry := func(key string) bool { return strings.HasPrefix(key, "buckets."+b.Name+".") }
-		if slices.ContainsFunc(changed, isOfEntry) {
-			d.next.origins[b.Name].ForgetTrust()
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/object"
-	"rookery/internal/origin/s3client"
 	"rookery/internal/run/access"
 )
 
@@ -28,10 +27,10 @@ func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object
 }
 
 // trusts304 implements gateway.S3Access.Trusts304. It follows reloads, as permittedByS3 does.
-func (c *current) trusts304(key object.Key, etag string) bool {
+func (c *current) trusts304(bucket string) bool {
 	g := c.get()
-	b, at := g.cfg.Bucket(key.Bucket), g.origin(key.Bucket)
-	return b != nil && at != nil && at.Trusts304(b.Auth.S3.Trust304, s3client.Sample{Key: key, ETag: etag})
+	b, at := g.cfg.Bucket(bucket), g.origin(bucket)
+	return b != nil && at != nil && at.Trusts304(b.Auth.S3.Trust304)
 }
 
 // addressCheck returns gateway.S3Access.CheckAddress for a setting.

@@ -57,9 +57,9 @@ type S3Access struct {
 	Certificate auth.Rule
 	// Permit sends a client's own GET or HEAD to S3, which verifies it. Errors are those of Reader.
 	Permit func(ctx context.Context, w *object.Write) (*object.Permission, error)
-	// Trusts304 reports whether S3 is known to check all of a client's rights before it answers 304. It gets a cached
-	// object, with which it may find that out for later calls, and must not wait. nil trusts no store.
-	Trusts304 func(key object.Key, etag string) bool
+	// Trusts304 reports whether S3 is known to check all of a client's rights before it answers 304. nil trusts no
+	// store.
+	Trusts304 func(bucket string) bool
 	// HasPersonalHeader reports whether a write through the cluster has given an object tags or a lock. It may be nil.
 	HasPersonalHeader func(key object.Key) bool
 	// Views are those of all buckets. They translate the sources of copies, which clients name as S3 does.

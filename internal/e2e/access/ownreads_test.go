@@ -23,7 +23,8 @@ func TestRealOwnReads(t *testing.T) {
 			store := startStore(t, program, "bkt")
 			all := startNodes(t, nodes.Options{
 				Program: os.Getenv("ROOKERY_ACCESS"), Nodes: 2, Buckets: fmt.Sprintf(
-					"  - {name: bkt, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s}}}\n", s3Section(store, "bkt"), s3Name),
+					"  - {name: bkt, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s, trust_304: %t}}}\n",
+					s3Section(store, "bkt"), s3Name, program == stores.MinIO),
 			})
 			for _, object := range []string{"small", "large", "tagged", "parts"} {
 				for _, read := range []string{"whole", "presigned", "range", "part"} {

@@ -27,7 +27,7 @@ type Sample struct {
 // IsAWS reports whether the endpoint is one of AWS's S3.
 func (c *Client) IsAWS() bool { return c.view.isAWS }
 
-// ProbeOrder sends up to three GETs with If-None-Match for an object. The store must answer 304 to the node's
+// ProbeOrder sends three GETs with If-None-Match for an object. The store must answer 304 to the node's
 // signature, 403 without a signature, and then 304 again with the same date. The signed requests are needed because an
 // unsafe MinIO also answers 403 while the object is changed or gone.
 //
@@ -45,7 +45,7 @@ func (c *Client) ProbeOrder(ctx context.Context, s Sample) Order {
 	if unsigned.status() == http.StatusNotModified {
 		return UnsignedGets304
 	}
-	if unsigned.status() != http.StatusForbidden || unsigned.header.Get("Server") != "MinIO" {
+	if unsigned.status() != http.StatusForbidden || !c.isMinIO(ctx, s, unsigned) {
 		return unsigned.inconclusive()
 	}
 	after, modified := c.getSample(ctx, s, true), lastModified(before.header)
@@ -53,6 +53,13 @@ func (c *Client) ProbeOrder(ctx context.Context, s Sample) Order {
 		return after.inconclusive()
 	}
 	return RightsFirstAtMinIO
+}
+
+// isMinIO reports whether MinIO has sent the refusal of an unsigned GET. A proxy may replace Server, so isMinIO then
+// looks for the header in which MinIO explains the refusal of a HEAD.
+func (c *Client) isMinIO(ctx context.Context, s Sample, refusal checkAnswer) bool {
+	return refusal.header.Get("Server") == "MinIO" ||
+		c.sendSample(ctx, http.MethodHead, Sample{Key: s.Key}, false).header.Get("X-Minio-Error-Code") != ""
 }
 
 // PrivateSample returns a listed object that the node may read, and for which an unsigned GET gets 403. It looks at the
@@ -78,12 +85,16 @@ func (c *Client) PrivateSample(ctx context.Context) (_ Sample, ok bool) {
 // getSample sends a GET for an object, with If-None-Match unless s.ETag is empty. It does not read the object's bytes.
 // The result is zero if no response arrives.
 func (c *Client) getSample(ctx context.Context, s Sample, isSigned bool) checkAnswer {
+	return c.sendSample(ctx, http.MethodGet, s, isSigned)
+}
+
+func (c *Client) sendSample(ctx context.Context, method string, s Sample, isSigned bool) checkAnswer {
 	d, isDirect := c.objects.(*direct)
 	key, err := c.view.keyOf(s.Key)
 	if !isDirect || err != nil {
 		return checkAnswer{}
 	}
-	r := &request{http.MethodGet, object.Fetch{Key: key, IfNoneMatch: s.ETag}}
+	r := &request{method, object.Fetch{Key: key, IfNoneMatch: s.ETag}}
 	answer, _ := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
 		at := d.at.Load()
 		q := at.request.WithContext(ctx)

@@ -20,7 +20,7 @@ const tomorrow = "Fri, 01 Jan 2100 00:00:00 GMT"
 func startCareless(t *testing.T, isTrusted bool) (*gatewaytest.Gateway, func() []string) {
 	conditions := make(chan string, 100)
 	f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
-		b.S3Access.Trusts304 = func(object.Key, string) bool { return isTrusted }
+		b.S3Access.Trusts304 = func(string) bool { return isTrusted }
 		b.S3Access.Permit = func(_ context.Context, w *object.Write) (*object.Permission, error) {
 			h := gatewaytest.HeaderOf(w)
 			conditions <- h.Get("If-None-Match")

@@ -90,7 +90,7 @@ func (p *permit) mayCompare(stored *object.Info) bool {
 		return false
 	}
 	hasOwnCondition := q.signs("If-None-Match") || q.signs("If-Modified-Since")
-	return !hasOwnCondition && p.s3.Trusts304 != nil && p.s3.Trusts304(p.exchange.Key(), stored.ETag)
+	return !hasOwnCondition && p.s3.Trusts304 != nil && p.s3.Trusts304(p.exchange.Key().Bucket)
 }
 
 // confirmsHeader reports whether a 304 shows that the cached header is current. If not, later GETs ask for their own.

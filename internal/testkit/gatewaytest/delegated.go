@@ -49,7 +49,7 @@ func StartDelegated(
 			Bucket: "acme", Writes: true, Guard: auth.NewGuard(false, nil, nil),
 			S3Access: &gateway.S3Access{
 				Hosts: []string{"s3.test"}, Remember: 10 * time.Second, Permit: j.Permit,
-				Trusts304: func(object.Key, string) bool { return true },
+				Trusts304: func(string) bool { return true },
 			},
 		}
 		if change != nil {
