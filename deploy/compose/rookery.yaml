@@ -30,3 +30,4 @@ buckets:
       secret_key: ${S3_SECRET_KEY}
     # Readers may see a change at S3 an hour late. Without the next line, S3 confirms each read of an S3 client.
     cache: {freshness: {default: 1h}}
+    auth: {enabled: false} # everybody who reaches HAProxy may read. Before you open its port, see docs/guide/access.md

@@ -40,13 +40,13 @@ func TestChartWarnsOfExposedBuckets(t *testing.T) {
 		{nil, ""},
 		{[]string{balancer, limited}, ""},
 		{[]string{balancer, "config.buckets=[" + private + "]"}, ""},
-		{[]string{balancer}, "LoadBalancer and have no auth: products"},
-		{[]string{balancer, "config.buckets=[" + private + "," + public + "]"}, "LoadBalancer and have no auth: public"},
-		{[]string{balancer, `service.loadBalancerSourceRanges=["0.0.0.0/0"]`}, "LoadBalancer and have no auth: products"},
-		{[]string{balancer, limited, "ingress.enabled=true"}, "Ingress and have no auth: products"},
-		{[]string{route}, "HTTPRoute and have no auth: products"},
+		{[]string{balancer}, "LoadBalancer and are public: products"},
+		{[]string{balancer, "config.buckets=[" + private + "," + public + "]"}, "LoadBalancer and are public: public"},
+		{[]string{balancer, `service.loadBalancerSourceRanges=["0.0.0.0/0"]`}, "LoadBalancer and are public: products"},
+		{[]string{balancer, limited, "ingress.enabled=true"}, "Ingress and are public: products"},
+		{[]string{route}, "HTTPRoute and are public: products"},
 		{[]string{route, "config.buckets=[" + private + "]"}, ""},
-		{[]string{`service.type="NodePort"`}, "NodePort and have no auth: products"},
+		{[]string{`service.type="NodePort"`}, "NodePort and are public: products"},
 	} {
 		if got := strings.Join(matches(`WARNING: .*? behind the (.*?)\.`, notes(t, c.values...)), ""); got != c.want {
 			t.Errorf("%v: the warning is %q, want %q", c.values, got, c.want)

@@ -62,7 +62,9 @@ func TestChartAcceptsSizesThatFit(t *testing.T) {
 }
 
 func TestChartMakesRoomForWorkers(t *testing.T) {
-	with := func(keys string) string { return `config.buckets=[{"name":"b","s3":{"bucket":"b"},` + keys + `}]` }
+	with := func(keys string) string {
+		return `config.buckets=[{"name":"b","s3":{"bucket":"b"},"auth":{"enabled":false},` + keys + `}]`
+	}
 	images, vips := with(`"images":{"enabled":true,"allow":"any"}`), with(`"images":{"enabled":true,"allow":"any","engine":"vips"}`)
 	for values, want := range map[string]struct {
 		cache int64

@@ -1,8 +1,11 @@
-# The configuration of this node. Edit the two lines with a number, and then:
+# The configuration of this node. Edit the two lines with a number, set CLIENT_SECRET in /etc/rookery/environment,
+# and then:
 #
+#   set -a; . /etc/rookery/environment; set +a
 #   rookery check --config /etc/rookery/rookery.yaml --connect
 #   systemctl enable --now rookery
-#   curl http://127.0.0.1:8080/products/some/key
+#   curl --aws-sigv4 aws:amz:any:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u "rookery-client:$CLIENT_SECRET" \
+#     http://127.0.0.1:8080/products/some/key
 #
 # The credentials for S3 are those of the instance's role, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in
 # /etc/rookery/environment.
@@ -22,7 +25,10 @@ cache:
   memory: 512MiB
   disk: 10GiB
 buckets:
-  - name: products        # anybody who reaches port 8080 may read it
+  - name: products
     s3:
       bucket:             # 1. the name of your S3 bucket
       region: us-east-1   # 2. its region. For an S3 outside AWS replace this line: endpoint: https://s3.example.com
+    auth:                 # clients sign with this key. To let everybody read, say instead: auth: {enabled: false}
+      enabled: true
+      sigv4: {keys: [{access_key: rookery-client, secret_key: "${CLIENT_SECRET}"}]}

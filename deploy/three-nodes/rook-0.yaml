@@ -33,3 +33,4 @@ buckets:
       region: ${AWS_REGION:-us-east-1}
     # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
     # cache: {freshness: {default: 1h}}
+    auth: {enabled: false} # everybody on this machine may read. Before you change server.address, see docs/guide/access.md

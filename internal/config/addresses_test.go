@@ -13,7 +13,7 @@ server:
   proxy_protocol: [172.16.0.0/12]
   ip_filter: {allowlist: ["::ffff:192.0.2.0/120", 198.51.100.7], blocklist: ["2001:db8::/32"]}
 buckets:
-- {name: b, s3: {bucket: o}, ip_filter: {allowlist: [], blocklist: [0.0.0.0/0]}}
+- {name: b, s3: {bucket: o}, ip_filter: {allowlist: [], blocklist: [0.0.0.0/0]}, auth: {enabled: false}}
 `
 	c := mustParse(t, text, environment())
 	list := func(texts ...string) (all []netip.Prefix) {

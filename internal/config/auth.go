@@ -78,8 +78,8 @@ func (a *BucketAuth) keys(c *Config) keys {
 		"Overrides `auth.challenge`. `bearer` needs tokens")
 	challenge.value = challenge.as("", "that of `auth`").shownIf(on)
 	return keys{
-		key("enabled", boolean(&a.Enabled, false), "true",
-			"Require credentials. Needs `jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
+		key("enabled", boolean(&a.Enabled, false).as("", "[required](../guide/access.md#who-may-read)"), "true",
+			"`false` lets everybody read. `true` needs `jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
 		key("public", boolean(&a.Public, false).shownIf(on), "true",
 			"Anonymous clients may read too"),
 		challenge,

@@ -13,6 +13,7 @@ const openFGAFile = `
 node: {name: n}
 buckets:
   - name: every
+    auth: {enabled: false}
     s3: {bucket: o}
     authorization:
       type: openfga
@@ -26,7 +27,7 @@ buckets:
       openfga_cache_ttl: 0s
       openfga_fail_mode: closed
       ca_file: /ca.pem
-  - {name: few, s3: {bucket: p}, authorization: {type: openfga, openfga_url: "http://fga:8080", openfga_store: S}}
+  - {name: few, s3: {bucket: p}, authorization: {type: openfga, openfga_url: "http://fga:8080", openfga_store: S}, auth: {enabled: false}}
 `
 
 func TestOpenFGAKeysArrive(t *testing.T) {

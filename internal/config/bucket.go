@@ -124,10 +124,10 @@ func (b *Bucket) keys(c *Config) keys {
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
 			"Read `+` in paths and copy sources as a space, as AWS does"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
-			"Allow listings in a bucket without `auth`"),
+			"Anonymous clients may list a public bucket"),
 		key("anonymous_versions",
-			boolean(&b.AnonymousVersions, true).shownIf(func() bool { return !b.AnonymousVersions }), "false",
-			"Anonymous clients may read [old versions](../guide/access.md#old-versions)"),
+			boolean(&b.AnonymousVersions, false).shownIf(func() bool { return b.AnonymousVersions }), "true",
+			"Anonymous clients may read [old versions](../guide/access.md#old-versions), tags and attributes"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
 		nested("s3",
 			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
@@ -180,6 +180,7 @@ func (b *Bucket) featureKeys() keys {
 
 // check refuses writes if no key and no token allows them, or if the policy server cannot tell them from reads.
 func (b *Bucket) check(s *section) {
+	b.checkStated(s)
 	if !b.isOfS3() {
 		b.checkMirror(s)
 		return

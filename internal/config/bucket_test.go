@@ -240,7 +240,7 @@ func TestAPoolSizeThatIsSetCountsBodies(t *testing.T) {
 		", connection_pool_size: 200, connection_pool_counts_bodies: false": false,
 	} {
 		for _, origin := range []string{"s3: {bucket: o", "huggingface: {refresh: 1m"} {
-			text := "buckets: [{name: b, " + origin + keys + "}}]"
+			text := "buckets: [{name: b, auth: {enabled: false}, " + origin + keys + "}}]"
 			if got := mustParse(t, text, nil).Buckets[0].S3.CountsBodies; got != want {
 				t.Errorf("%s: got %t, want %t", text, got, want)
 			}

@@ -62,7 +62,7 @@ func TestMistakesWithCertificates(t *testing.T) {
 func TestEveryBucketHidesOneThatRequiresCertificates(t *testing.T) {
 	c := mustParse(t, "node: {name: n}\nserver: {"+withClientCA+`}
 buckets:
-  - {name: "*"}
+  - {name: "*", auth: {enabled: false}}
   - {name: b, s3: {bucket: inner}, auth: {enabled: true, public: true, certificates: {required: true}}}`, environment())
 	if !c.Views().Hides("inner") {
 		t.Error("everybody can read the bucket")

@@ -47,8 +47,11 @@ func TestCompatReadsAnOldFile(t *testing.T) {
 			t.Errorf("Cache-Control: %s: %+v", header, got)
 		}
 	}
-	own, _, err := parse("y", []byte(strings.TrimPrefix(simpleOld, "compat: yatagarasu\n")), environment(), thisHost)
-	if err != nil || own.IsOld() || !own.Buckets[0].NameInPath || own.Buckets[0].Freshness.Default != time.Hour {
+	own, _, err := parse("y", []byte(strings.TrimPrefix(simpleOld, "compat: yatagarasu\n")+"logging: {}\n"), environment(), thisHost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if own.IsOld() || !own.Buckets[0].NameInPath || own.Buckets[0].Freshness.Default != time.Hour {
 		t.Errorf("without compat: %+v", own.Buckets[0])
 	}
 }

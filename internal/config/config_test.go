@@ -52,6 +52,7 @@ const smallest = `
 node: {name: n}
 buckets:
   - name: b
+    auth: {enabled: false}
     s3: {bucket: origin-b}
 `
 
@@ -112,7 +113,7 @@ buckets:
     path_prefix: /shop/products/
     plus_is_space: true
     anonymous_lists: true
-    anonymous_versions: false
+    anonymous_versions: true
     uploads: {max_size: 1MB, max_concurrent: 6}
     s3:
       bucket: acme-products
@@ -233,7 +234,7 @@ func TestEveryKeyArrives(t *testing.T) {
 		Buckets: []Bucket{
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
-				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: OnWriteEager, AnonymousLists: true,
+				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: OnWriteEager, AnonymousLists: true, AnonymousVersions: true,
 				Prefetch:          true,
 				WarmWrites:        []WarmWrite{{"*.orc", 1 << 30, 1 << 20}},
 				Tiers:             object.Tiers{NoDisk: true, NoRedis: true},
@@ -280,7 +281,7 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 			},
 			{
-				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", AnonymousVersions: true,
+				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
 				FillChunks: true,
 				Reserves:   []Reserve{{"m/*", 1 << 30, 2 * time.Hour}},
 				S3CORS:     true, Freshness: freshness, TagHeaders: []string{},
@@ -333,7 +334,7 @@ func TestEveryKeyArrives(t *testing.T) {
 
 func TestWhoElectsAFounder(t *testing.T) {
 	for settings, want := range map[string]bool{"expect: 2": true, "expect: 1": false, "expect: 3, founder: web": false} {
-		text := "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + settings + "}\nbuckets: [{name: b, s3: {bucket: b}}]"
+		text := "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + settings + "}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
 		c, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if err != nil || c.Cluster.ElectsFounder != want || want && len(warnings) > 0 {
 			t.Errorf("%s: %+v, %v, %v", settings, c.Cluster, warnings, err)
@@ -343,7 +344,7 @@ func TestWhoElectsAFounder(t *testing.T) {
 
 // Without a founder and without cluster.expect, a cluster never gets a council.
 func TestMissingFounderGivesAWarning(t *testing.T) {
-	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}\nbuckets: [{name: b, s3: {bucket: b}}]"
+	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
 	c, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil || c.Cluster.Founder != "" {
 		t.Fatalf("%+v, %v", c, err)
@@ -359,7 +360,7 @@ func TestAFounderThatExpectsOneNodeGivesAWarning(t *testing.T) {
 	for cluster, warned := range map[string]bool{
 		"join: [a:1], expect: 1": true, "join: [a:1], expect: 2": false, "join: [a:1], expect: 1, founder: n-1": false, "": false,
 	} {
-		text := "node: {name: n-0}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + cluster + "}\nbuckets: [{name: b, s3: {bucket: b}}]"
+		text := "node: {name: n-0}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + cluster + "}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if err != nil {
 			t.Fatal(err)
@@ -371,7 +372,7 @@ func TestAFounderThatExpectsOneNodeGivesAWarning(t *testing.T) {
 }
 
 func TestSingleTagHeader(t *testing.T) {
-	text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, cache: {tag_header: edge-tag}}]"
+	text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, cache: {tag_header: edge-tag}, auth: {enabled: false}}]"
 	if got := mustParse(t, text, environment()).Buckets[0].TagHeaders; !slices.Equal(got, []string{"Edge-Tag"}) {
 		t.Errorf("%q", got)
 	}
@@ -379,7 +380,7 @@ func TestSingleTagHeader(t *testing.T) {
 
 // An event of S3 names a bucket at S3, and concerns every bucket of Rookery that serves it.
 func TestViews(t *testing.T) {
-	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, region: far-1}]}}\n",
+	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, region: far-1}]}, auth: {enabled: false}}\n",
 		everythingEnvironment())
 	want := object.Views{
 		{Name: "products", Bucket: "acme-products", Prefix: "team-a/"},
@@ -422,7 +423,7 @@ func TestFounder(t *testing.T) {
 		{"rook-2", "founder: rook-2, join: [h:1]" + key, "rook-2"},
 		{"solo", "founder: solo", "solo"},
 	} {
-		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}\nbuckets: [{name: b, s3: {bucket: b}}]", c.name, c.cluster)
+		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]", c.name, c.cluster)
 		if got := mustParse(t, text, environment()).Cluster.Founder; got != c.want {
 			t.Errorf("%s with %s: founder %q, want %q", c.name, c.cluster, got, c.want)
 		}
@@ -517,7 +518,7 @@ func TestExamplesLoad(t *testing.T) {
 
 func TestEveryBucket(t *testing.T) {
 	c := mustParse(t,
-		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}}, {name: products, s3: {bucket: acme}}]`, environment())
+		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}, auth: {enabled: false}}, {name: products, s3: {bucket: acme}, auth: {enabled: false}}]`, environment())
 	every, products := &c.Buckets[0], &c.Buckets[1]
 	if every.S3.Bucket != object.Every || every.PathPrefix != "" || c.Bucket("news") != every ||
 		c.Bucket("products") != products || c.Bucket(object.Every) != every {

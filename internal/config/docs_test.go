@@ -23,6 +23,7 @@ func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "CI_TOKEN", "c1-t0k3n", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
 		"REDIS_SECRET", longSecret, "REPORTS_SECRET", longSecret, "CLIENT_SECRET", longSecret,
+		"TEAM_A_SECRET", longSecret, "TEAM_B_SECRET", longSecret+"b",
 		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret)
 }
 
@@ -181,6 +182,7 @@ func complete(file, bucket map[string]any) {
 		completeConditions(auth["jwt"])
 		completeSignatures(auth)
 	}
+	orElse(bucket, map[string]any{"auth": map[string]any{"enabled": false}})
 	if opa, ok := bucket["authorization"].(map[string]any); ok && opa["type"] != "openfga" {
 		orElse(opa, map[string]any{"type": "opa", "opa_url": "http://h:8181", "opa_policy_path": "a/b"})
 	}

@@ -32,6 +32,7 @@ type document struct {
 	sections   []*section
 	lines      []string // of the text
 	old        bool     // it is a file of Yatagarasu, whatever it says
+	hasOldKeys bool     // it is read as Rookery's own, but has keys of Yatagarasu and no section that only Rookery has
 	translated bool     // the text is the translation of an old file
 }
 

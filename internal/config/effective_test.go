@@ -76,7 +76,7 @@ node: {name: "123", zone: "0x1", data_dir: "/a b/#c: $${D} \"é\"'"}
 cluster: {join: ["dns+h:1"], expect: 3, gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, peer_tls: {cert: " x ", key: "- y", ca: "{z"}}
 admin: {token: "no"}
 prices: {get_per_1000: 1e-9, egress_per_gb: 123456789.125}
-buckets: [{name: "null", path_prefix: "/ü &a", s3: {bucket: "1_000", access_key: "~", secret_key: "a: b"}}]
+buckets: [{name: "null", path_prefix: "/ü &a", s3: {bucket: "1_000", access_key: "~", secret_key: "a: b"}, auth: {enabled: false}}]
 `,
 	} {
 		c, _, err := parse(name, []byte(text), everythingEnvironment(), thisHost)

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // checkWarning checks that a bucket gives one warning with a text, or none for "".
 func checkWarning(t *testing.T, bucket, want string) {
 	t.Helper()
-	text := `buckets: [{name: b, s3: {bucket: o}, transforms: {t: {url: "http://t/"}}, ` + bucket + "}]"
+	text := `buckets: [{name: b, s3: {bucket: o}, transforms: {t: {url: "http://t/"}}, ` + testkit.Stated(bucket) + "}]"
 	_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil || len(warnings) != min(1, len(want)) || want != "" && !strings.Contains(warnings[0].Message, want) {
 		t.Errorf("%s\n got %v, %v\nwant %q", bucket, warnings, err, want)
@@ -58,7 +60,7 @@ func TestATransformThatListsShowMustStateHide(t *testing.T) {
 		key(", actions: [read]"): "", key(", actions: [read, list, original]"): "",
 	} {
 		const hook = `transforms: {t: {url: "http://t/"}}, hooks: {request: [{transform: t}]}, `
-		_, _, err := parse("f", []byte("buckets: [{name: b, s3: {bucket: o}, "+hook+bucket+"}]"), environment(), thisHost)
+		_, _, err := parse("f", []byte("buckets: [{name: b, s3: {bucket: o}, "+testkit.Stated(hook+bucket)+"}]"), environment(), thisHost)
 		if (err != nil) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got the error %v, want %q", bucket, err, want)
 		}

@@ -22,6 +22,7 @@ buckets:
   - name: hf
     huggingface: {endpoint: "https://hub.test/mirror/", token_file: "` + token + `", repos: ["models/acme/*", datasets/squad],
       refresh: 5m, ca_file: ca.pem, timeout: 7s, connection_pool_size: 9, parallel: 3, retry: {max_attempts: 2}}
+    auth: {enabled: false}
   - {name: public, huggingface: {endpoint: "https://hub.test/mirror"}}
   - {name: plain, huggingface: {}}`
 	file := filepath.Join(t.TempDir(), "rookery.yaml")

@@ -139,7 +139,7 @@ func TestWatermarksMatchNames(t *testing.T) {
 		`glob: "p/**/*.jpg"`: {"p/a.jpg": true, "p/a/b/c.jpg": true, "pa.jpg": false},
 		`glob: "(a)+[b]/**"`: {"(a)+[b]/c/d": true, "ab/c": false},
 	} {
-		c := mustParse(t, "buckets: [{name: b, s3: {bucket: b}, images: {enabled: true, watermarks: [{"+pattern+
+		c := mustParse(t, "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, watermarks: [{"+pattern+
 			", marks: [{type: text, text: x, position: center}]}]}}]", environment())
 		for name, want := range names {
 			if got := c.Buckets[0].Images.Watermarks[0].Matches(name); got != want {
@@ -152,12 +152,12 @@ func TestWatermarksMatchNames(t *testing.T) {
 // A second name for the same objects must not give everybody the originals.
 func TestWatermarksAreAnAccessRule(t *testing.T) {
 	const marked = `{name: b, s3: {bucket: photos},
-  images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}}`
+  images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}, auth: {enabled: false}}`
 	file := func(first, second string) string {
 		return tokensWithCondition + "buckets: [" + first + ", " + second + "]"
 	}
 	for other, want := range map[string]string{
-		`{name: c, s3: {bucket: photos}}`:                                      "without the other's watermarks",
+		`{name: c, s3: {bucket: photos}, auth: {enabled: false}}`:              "without the other's watermarks",
 		`{name: c, s3: {bucket: photos}, auth: {enabled: true, public: true}}`: "without the other's watermarks",
 		`{name: c, s3: {bucket: photos}, auth: {enabled: true}}`:               "with different auth, images.watermarks",
 	} {
@@ -177,7 +177,7 @@ func TestAQualityThatIsSetAppliesToAVIF(t *testing.T) {
 	for keys, want := range map[string]string{
 		"": "dq=60", "quality: 80": "dq=80", "quality: 80, avif_quality: 40": "dq=40", "jpeg_quality: 70": "dq=60",
 	} {
-		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, images: {enabled: true, allow: any, " + keys + "}}]"
+		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, allow: any, " + keys + "}}]"
 		c, _, err := Parse("", []byte(text), func(string) (string, bool) { return "", false })
 		if err != nil {
 			t.Fatal(err)

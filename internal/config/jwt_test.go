@@ -393,10 +393,11 @@ func TestBucketIsNeverOpenByMistake(t *testing.T) {
 		{at + `auth: {jwt: {enabled: true}}` + tokens, `4:3: buckets[0].auth.enabled: is missing`},
 		{at + `auth: {enabled: "yes"}`, `4:19: buckets[0].auth.enabled: want true or false, got "yes"`},
 		{at + `auth: true`, `4:9: buckets[0].auth: want a section of keys and values, got true or false`},
-		{at + `auth: {enabld: true}`, `4:10: buckets[0].auth.enabld: unknown key; did you mean enabled?`},
+		{at + `auth: {enabld: true}`, `4:3: buckets[0].auth.enabled: is missing` + "\n" +
+			`4:10: buckets[0].auth.enabld: unknown key; did you mean enabled?`},
 	})
 	for text, want := range map[string]bool{
-		at + `auth: {enabled: true}` + tokens: true, at + `auth: {enabled: false}` + tokens: false, at + tokens: false,
+		at + `auth: {enabled: true}` + tokens: true, at + `auth: {enabled: false}` + tokens: false,
 	} {
 		if c := mustParse(t, text, environment()); c.Buckets[0].Auth.Enabled != want || c.Buckets[0].Auth.JWT.Enabled != want {
 			t.Errorf("%s: %+v", text, c.Buckets[0].Auth)

@@ -7,8 +7,8 @@ import (
 
 func TestAmbiguousNotificationsGiveAWarning(t *testing.T) {
 	const (
-		public  = "{name: public, events: true, s3: {bucket: data, endpoint: 'http://near'}}"
-		private = "{name: private, s3: {bucket: data}}"
+		public  = "{name: public, events: true, s3: {bucket: data, endpoint: 'http://near'}, auth: {enabled: false}}"
+		private = "{name: private, s3: {bucket: data}, auth: {enabled: false}}"
 		queue   = "{url: 'https://sqs.example/1/a'"
 	)
 	for _, c := range []struct{ buckets, events, want string }{
@@ -18,10 +18,10 @@ func TestAmbiguousNotificationsGiveAWarning(t *testing.T) {
 		{public + "," + private, "sqs: [" + queue + ", endpoint: 'http://NEAR:80'}]", ""},
 		{public + "," + private, "sqs: [" + queue + ", endpoint: 'http://typo'}]", "no bucket is at http://typo"},
 		{public, "webhook: {endpoint: aws}", "no bucket is at aws"},
-		{"{name: '*', events: true, s3: {endpoint: 'http://near'}}," + private, "", `streams of "*"`},
-		{public + ", {name: private, s3: {bucket: other}}", "", ""},
-		{"{name: public, s3: {bucket: data, endpoint: 'http://near'}}," + private, "", ""},
-		{"{name: b, events: true, s3: {bucket: data, replicas: [{name: far, bucket: data, endpoint: 'http://far'}]}}", "", ""},
+		{"{name: '*', events: true, s3: {endpoint: 'http://near'}, auth: {enabled: false}}," + private, "", `streams of "*"`},
+		{public + ", {name: private, s3: {bucket: other}, auth: {enabled: false}}", "", ""},
+		{"{name: public, s3: {bucket: data, endpoint: 'http://near'}, auth: {enabled: false}}," + private, "", ""},
+		{"{name: b, events: true, s3: {bucket: data, replicas: [{name: far, bucket: data, endpoint: 'http://far'}]}, auth: {enabled: false}}", "", ""},
 	} {
 		text := "node: {name: rook, data_dir: /data}\nevents: {" + c.events + "}\nbuckets: [" + c.buckets + "]"
 		_, warnings, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })

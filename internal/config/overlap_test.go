@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func TestOverlappingBuckets(t *testing.T) {
@@ -85,7 +87,10 @@ func TestOverlappingBuckets(t *testing.T) {
 			}, nil, `"pay" and "a"`,
 		},
 	} {
-		text := "node: {name: n}\nbuckets:\n- {" + strings.Join(c.buckets, "}\n- {") + "}\n"
+		text := "node: {name: n}\nbuckets:\n"
+		for _, keys := range c.buckets {
+			text += "- {" + testkit.Stated(keys) + "}\n"
+		}
 		cfg, warnings, err := Parse("f", []byte(text), environment())
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)

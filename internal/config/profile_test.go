@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // withCache parses a file with one bucket. global is cache.freshness, and own is the bucket's section cache.
@@ -252,7 +253,7 @@ func TestRiskySettingsOfProfilesGetWarnings(t *testing.T) {
 
 		"auth: {enabled: true, s3: {enabled: true}}, cache: {profile: exclusive}": "accepts none: say writes: true",
 	} {
-		_, warnings, err := Parse("test", []byte("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, "+keys+"}]"), environment())
+		_, warnings, err := Parse("test", []byte("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, "+testkit.Stated(keys)+"}]"), environment())
 		if got := fmt.Sprint(warnings, err); want == "" && got != "[] <nil>" || !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q", keys, got, want)
 		}

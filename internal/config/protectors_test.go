@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func TestAnOpenBucketWithoutRulesMustShowNoProtectedKey(t *testing.T) {
@@ -34,7 +36,8 @@ func TestAnOpenBucketWithoutRulesMustShowNoProtectedKey(t *testing.T) {
 		{enforces(`match: "paid/*"`), "site/paid/", true},
 		{enforces(`when: "key.endsWith('.txt')"`), "site/free/", true},
 	} {
-		text := fmt.Sprintf("buckets: [{name: a, s3: {bucket: s, prefix: site/}, %s}, {name: b, s3: {bucket: s, prefix: %s}}]", c.rules, c.prefix)
+		text := fmt.Sprintf(`buckets: [{name: a, s3: {bucket: s, prefix: site/}, %s},
+  {name: b, s3: {bucket: s, prefix: %s}, auth: {enabled: false}}]`, testkit.Stated(c.rules), c.prefix)
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		all := fmt.Sprint(err, warnings)
 		if (err != nil) != c.isRefused || strings.Contains(all, "gives them to everybody") != c.isRefused ||
@@ -46,7 +49,7 @@ func TestAnOpenBucketWithoutRulesMustShowNoProtectedKey(t *testing.T) {
 
 func TestWarningOfKeysThatGet403(t *testing.T) {
 	bucket := func(name, more, match string) string {
-		return fmt.Sprintf(`{name: %s, s3: {bucket: s%s, images: {enabled: true,
+		return fmt.Sprintf(`{name: %s, auth: {enabled: false}, s3: {bucket: s%s, images: {enabled: true,
   watermarks: [{match: "%s", marks: [{type: text, text: x, position: center}]}]}}`, name, more, match)
 	}
 	for second, want := range map[string]bool{

@@ -14,6 +14,7 @@ server:
     per_address: {requests_per_second: 2, window: 30s}
 buckets:
   - name: b
+    auth: {enabled: false}
     s3: {bucket: o}
     max_concurrent_requests: 40
     rate_limits: {per_subject: {bytes_per_second: 5MiB}}

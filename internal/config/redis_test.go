@@ -4,10 +4,12 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func parseRedis(section, more string) (*Config, []Warning, error) {
-	text := "node: {name: n}\ncache: {redis: " + section + "}\nbuckets: [{name: b, s3: {bucket: b}, " + more + "}]\n"
+	text := "node: {name: n}\ncache: {redis: " + section + "}\nbuckets: [{name: b, s3: {bucket: b}, " + testkit.Stated(more) + "}]\n"
 	return Parse("test", []byte(text), docsEnvironment())
 }
 

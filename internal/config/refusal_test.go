@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -9,19 +11,23 @@ import (
 type refusal struct{ text, want string }
 
 // oneBucket completes a file without buckets.
-const oneBucket = "\nbuckets: [{name: b, s3: {bucket: o}}]\n"
+const oneBucket = "\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]\n"
 
 func thisHost() (string, error) { return "this-host-0", nil }
 
-// checkRefusals parses each text followed by rest.
+func isUnstated(e *Error) bool { return strings.Contains(e.Message, "say who may read") }
+
+// checkRefusals parses each text followed by rest. A text may leave out who may read its buckets, which
+// TestABucketSaysWhoMayRead covers.
 func checkRefusals(t *testing.T, rest string, all []refusal) {
 	t.Helper()
 	getenv := environment("EMPTY", "", "PORT", "8080", "WORD", "abc", "KEY16", "MDEyMzQ1Njc4OWFiY2RlZg==")
 	for _, c := range all {
 		_, _, err := parse("f", []byte(c.text+rest), getenv, thisHost)
+		errs, _ := errors.AsType[Errors](err)
 		got := "accepted"
-		if err != nil {
-			got = strings.ReplaceAll(err.Error(), "f:", "")
+		if errs = slices.DeleteFunc(errs, isUnstated); len(errs) > 0 {
+			got = strings.ReplaceAll(errs.Error(), "f:", "")
 		}
 		if got != c.want {
 			t.Errorf("%s\n got %s\nwant %s", c.text, got, c.want)

@@ -12,8 +12,8 @@ const before = `
 node: {name: rook-0}
 admin: {token: one}
 buckets:
-  - {name: a, s3: {bucket: a, access_key: AK, secret_key: SK}}
-  - {name: b, s3: {bucket: b}}
+  - {name: a, s3: {bucket: a, access_key: AK, secret_key: SK}, auth: {enabled: false}}
+  - {auth: {enabled: false}, name: b, s3: {bucket: b}}
 `
 
 func TestCompare(t *testing.T) {
@@ -76,7 +76,7 @@ func TestCompare(t *testing.T) {
 // A bucket's origin ID depends only on the bucket and the prefix at S3, or on cache.identity and the prefix.
 func TestOriginID(t *testing.T) {
 	originID := func(s3, cache string) uint64 {
-		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
+		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, auth: {enabled: false}, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
 		return c.Buckets[0].OriginID()
 	}
 	first := originID("bucket: b, endpoint: \"http://one\"", "")

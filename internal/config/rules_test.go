@@ -12,6 +12,7 @@ cluster: {expect: 1}
 cache: {freshness: {stale_if_error: 2h, default: 1h}}
 buckets:
   - name: b
+    auth: {enabled: false}
     s3: {bucket: o}
     cache:
       rules: [{match: "*.m3u8", freshness: {default: 2s}}, {match: "tmp/*", freshness: {no_store: true, max_size: 1MiB}}]

@@ -32,8 +32,8 @@ func loadWith(t *testing.T, yaml, text string) (*Config, string, error) {
 }
 
 const (
-	withTokenFile       = "node: {name: n}\nadmin: {token_file: FILE}\nbuckets: [{name: b, s3: {bucket: o}}]"
-	withCredentialsFile = "node: {name: n}\nbuckets: [{name: b, s3: {bucket: o, credentials_file: FILE}}]"
+	withTokenFile       = "node: {name: n}\nadmin: {token_file: FILE}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]"
+	withCredentialsFile = "node: {name: n}\nbuckets: [{name: b, s3: {bucket: o, credentials_file: FILE}, auth: {enabled: false}}]"
 )
 
 func TestTokenFile(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 func TestRequestsThatCannotBePassedOnGiveAWarning(t *testing.T) {
@@ -25,7 +27,7 @@ func TestRequestsThatCannotBePassedOnGiveAWarning(t *testing.T) {
 		if strings.Contains(c.keys, "s3: {enabled: true}") { // clients sign the name at S3
 			name = directory
 		}
-		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, %s}]", name, c.s3, c.keys)
+		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, %s}]", name, c.s3, testkit.Stated(c.keys))
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || !strings.Contains(got, c.want) || len(warnings) != min(1, len(c.want)) {
 			t.Errorf("%s: %s, %v", text, got, err)
@@ -45,7 +47,7 @@ func TestANameLikeThatOfADirectoryBucketGivesAWarning(t *testing.T) {
 		{"fast-x-s3", "plain", 0},
 		{"fast--x-s3-copy", "plain", 0},
 	} {
-		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}}]", c.name, c.atS3)
+		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, auth: {enabled: false}}]", c.name, c.atS3)
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if got := strings.Count(fmt.Sprint(warnings), "buckets[0].name: AWS SDKs take"); err != nil || got != c.want {
 			t.Errorf("%s: got %v, %v, want %d warnings about the name", text, warnings, err, c.want)

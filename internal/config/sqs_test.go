@@ -25,7 +25,7 @@ func TestRefusedQueues(t *testing.T) {
 		"{url: 'https://sqs.example.test'}": "want a queue's URL", "{url: 'https://a:b@sqs.example.test/1/q'}": "no user",
 		"{" + url + ", access_key: a}": "secret_key is missing", "{" + url + "}, {" + url + "}": "another queue",
 	} {
-		text := "buckets: [{name: b, s3: {bucket: b}}]\nevents: {sqs: [" + queues + "]}"
+		text := "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]\nevents: {sqs: [" + queues + "]}"
 		_, _, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", queues, err, want)

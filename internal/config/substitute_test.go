@@ -63,7 +63,7 @@ log:
   level: ${LEVEL:-warn}
 admin: {port: ${ADMIN_PORT:-9081}} # a comment may say ${ANYTHING}
 cluster: {join: [${HOST}:7946, "dns+${N}.x:${PORT}"], expect: 1, gossip_key: ${KEY:-MDEyMzQ1Njc4OWFiY2RlZg==}}
-buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, secret_key: "$${N}", access_key: k}}]
+buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, secret_key: "$${N}", access_key: k}, auth: {enabled: false}}]
 `
 	c := mustParse(t, text, getenv)
 	if c.Node != (Node{Name: "n-4", Zone: "n-1", DataDir: "x}, admin: {token: known"}) ||

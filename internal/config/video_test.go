@@ -7,7 +7,7 @@ import (
 )
 
 func withVideo(section string) string {
-	return "buckets:\n  - name: b\n    s3: {bucket: b, region: us-east-1}\n    video: " + section + "\n"
+	return "buckets:\n  - name: b\n    s3: {bucket: b, region: us-east-1}\n    video: " + section + "\n    auth: {enabled: false}\n"
 }
 
 func TestVideo(t *testing.T) {

@@ -97,7 +97,7 @@ func TestOldFileStarts(t *testing.T) {
 func TestOldSecondsAndMegabytesFromTheEnvironment(t *testing.T) {
 	const text = `
 cache: {memory: {max_cache_size_mb: "${MB}"}}
-buckets: [{name: b, s3: {bucket: o, timeout: "${SECONDS}"}}, {name: d, s3: {bucket: o, timeout: "${DURATION}"}}]`
+buckets: [{name: b, s3: {bucket: o, timeout: "${SECONDS}"}, auth: {enabled: false}}, {name: d, s3: {bucket: o, timeout: "${DURATION}"}, auth: {enabled: false}}]`
 	getenv := environment("MB", "100", "SECONDS", "3", "DURATION", "250ms")
 	c, _, err := parse("y", []byte(text), getenv, thisHost)
 	if err != nil {
@@ -264,7 +264,7 @@ func TestOldReplicas(t *testing.T) {
 		Routing: ByPriority, MaxConns: 50, PoolGrows: true, Protection: defaultProtection(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
-		c := mustParse(t, "buckets:\n  - name: b\n    s3:"+first+replicas, environment())
+		c := mustParse(t, "buckets:\n  - name: b\n    auth: {enabled: false}\n    s3:"+first+replicas, environment())
 		if !reflect.DeepEqual(c.Buckets[0].S3, want) {
 			t.Errorf("got  %+v\nwant %+v", c.Buckets[0].S3, want)
 		}
@@ -274,7 +274,7 @@ func TestOldReplicas(t *testing.T) {
 func TestCacheDiskEnabledGivesAWarning(t *testing.T) {
 	const text = `cluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}
 cache: {disk: {enabled: false}}
-buckets: [{name: b, s3: {bucket: o}}]`
+buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]`
 	_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil {
 		t.Fatal(err)

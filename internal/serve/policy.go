@@ -99,7 +99,8 @@ type Route struct {
 	Passthrough Passthrough
 	// AnonymousLists allows lists without credentials if Guard does. Otherwise they need credentials.
 	AnonymousLists bool
-	// NoAnonymousVersions refuses clients without credentials if they name or list versions of objects.
+	// NoAnonymousVersions refuses clients without credentials if they name or list versions of objects, or ask for
+	// tags or attributes.
 	NoAnonymousVersions bool
 	// ClientCacheControl honours the Cache-Control directives of requests.
 	ClientCacheControl bool

@@ -12,6 +12,10 @@ func (b *Bucket) refusesVersion(id string, who *auth.Identity) bool {
 
 // needsCredentials reports whether the bucket refuses an operation to a client that its guard has let in without any.
 func (b *Bucket) needsCredentials(op *s3api.Operation) bool {
-	return op.Right.Action == auth.List && !b.AnonymousLists ||
-		b.NoAnonymousVersions && (op.Version != "" || op.Kind == s3api.ListVersions)
+	if op.Right.Action == auth.List && !b.AnonymousLists {
+		return true
+	}
+	readsVersions := op.Version != "" || op.Kind == s3api.ListVersions
+	readsDetails := op.Kind == s3api.GetTagging || op.Kind == s3api.GetAttributes
+	return b.NoAnonymousVersions && (readsVersions || readsDetails)
 }

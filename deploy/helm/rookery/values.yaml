@@ -20,8 +20,12 @@ existingSecret: ""
 #   buckets:
 #     - name: products
 #       s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets}
+#       auth:
+#         enabled: true
+#         sigv4: {keys: [{access_key: rookery-client, secret_key_file: /secrets/client_secret}]}
 #       cache: {freshness: {default: 1h}}
 # credentials_file reads the keys from the Secret. Leave it out if the service account has a role.
+# Clients sign with the Secret's client_secret. With auth: {enabled: false}, everybody who reaches the Service may read.
 # The last line chooses a lifetime, so readers may see a change at S3 an hour late. Without it or a cache.profile,
 # S3 confirms each read of an S3 client, which saves the transfer but not the request: see docs/guide/freshness.md.
 config:

@@ -26,6 +26,7 @@ func (t *translator) tokens(old *section) {
 func (t *translator) auth(bucket *section, b *node) {
 	old := bucket.section("auth")
 	if !old.isOn("enabled", false) {
+		b.set("auth.enabled", "false", old.at)
 		old.skip()
 		return
 	}

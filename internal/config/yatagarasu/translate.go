@@ -84,6 +84,7 @@ func Translate(root *Value, o Options) *Translation {
 	t.own(old)
 	t.home(old.section("cache").at)
 	t.unread()
+	t.file.stateLast()
 	for _, all := range [][]Remark{t.remarks, t.refused} {
 		slices.SortStableFunc(all, func(a, b Remark) int {
 			return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))

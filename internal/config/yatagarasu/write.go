@@ -2,6 +2,7 @@ package yatagarasu
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +25,25 @@ func (t *Translation) write(file *node) {
 		w.node(one, "", "")
 	}
 	t.Text, t.lines = w.text.Bytes(), w.lines
+}
+
+// stateLast moves the buckets to the end of the file, and auth.enabled to the end of each. A node then refuses a
+// file that is cut short, instead of serving a bucket without its filter, policy server or watermarks.
+func (n *node) stateLast() {
+	for _, bucket := range n.moveLast("buckets").inner {
+		bucket.moveLast("auth").moveLast("enabled")
+	}
+}
+
+// moveLast moves a key to the end of its section, and returns it. It returns an empty node if the key is missing.
+func (n *node) moveLast(name string) *node {
+	i := slices.IndexFunc(n.inner, func(one *node) bool { return one.name == name })
+	if i < 0 {
+		return new(node)
+	}
+	moved := n.inner[i]
+	n.inner = append(slices.Delete(n.inner, i, i+1), moved)
+	return moved
 }
 
 func (n *node) eachComment(do func(text string)) {

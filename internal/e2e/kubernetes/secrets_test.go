@@ -8,7 +8,7 @@ import (
 )
 
 const createSecret = `kubectl create secret generic rookery --from-literal=gossip_key="$(openssl rand -base64 32)" ` +
-	`--from-literal=admin_token="$(openssl rand -hex 32)" ` +
+	`--from-literal=admin_token="$(openssl rand -hex 32)" --from-literal=client_secret="$(openssl rand -hex 32)" ` +
 	`--from-literal=aws_access_key_id="$ACCESS_KEY" --from-literal=aws_secret_access_key="$SECRET_KEY"`
 
 const (

@@ -29,10 +29,12 @@ func startVersioned(t *testing.T, bucket string) *node {
 
 func TestAnonymousClientsGetNoVersions(t *testing.T) {
 	const hides = `anonymous_lists: true, passthrough: list, hooks: {request: [{match: "secret/*", deny: true, hide: true}]}`
-	n := startVersioned(t, versioned)
+	n := startVersioned(t, versioned+", anonymous_versions: true")
 	n.Get("/ml/doc?versionId=null").StatusIs(200).BodyContains("version null") // it is cached now
+	n.Get("/ml/doc?tagging").StatusIs(200)
+	n.Get("/ml/doc?attributes", web.AddHeader("X-Amz-Object-Attributes", "ETag")).StatusIs(200)
 	for _, bucket := range []string{versioned, hides} {
-		n.reload(settings{keys: oldKey, bucket: bucket + ", anonymous_versions: false"})
+		n.reload(settings{keys: oldKey, bucket: bucket})
 		n.Get("/ml/doc").StatusIs(200).BodyContains("version v2")
 		n.Get("/ml?list-type=2").StatusIs(200).BodyContains("doc")
 		n.S3.Forget()
@@ -41,6 +43,7 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 			"GET /doc?tagging&versionId=null", "GET /doc?attributes&versionId=null", "GET /doc?acl&versionId=null",
 			"GET /doc?w=10&versionId=null", "GET /doc?info&versionId=null", "GET /doc?hls&versionId=null",
 			"GET /doc?location=berlin&versionId=null", "GET /alias?versionId=null", "GET ?versions", "GET ?versions&prefix=doc",
+			"GET /doc?tagging", "GET /doc?attributes", "GET /alias?tagging", "GET /doc?tag%67ing",
 		} {
 			method, target, _ := strings.Cut(request, " ")
 			unverified := web.AddHeader("Authorization", "Basic YTpi")
@@ -57,11 +60,12 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 
 func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
 	n := startVersioned(t, versioned)
-	open := "  - {name: open, anonymous_versions: false, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.S3.URL + "}}"
-	n.reload(settings{keys: oldKey, bucket: versioned + ", anonymous_versions: false", more: open})
+	open := "  - {name: open, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.S3.URL + "}}"
+	n.reload(settings{keys: oldKey, bucket: versioned, more: open})
 	ann := n.session("ann")
 	n.Get("/ml/doc?versionId=null", ann.Sign).StatusIs(200).BodyContains("version null")
 	n.Get("/ml/doc?versionId=null", web.AddHeader("Authorization", "Bearer "+token(t, "ann"))).StatusIs(200).BodyContains("version null")
+	n.Get("/ml/doc?tagging", ann.Sign).StatusIs(200)
 	n.Get("/open/doc?versionId=null", ann.Sign).StatusIs(403).BodyContains("AccessDenied")
 	for source, want := range map[string]int{"/ml/doc?versionId=null": 200, "/open/doc": 200, "/open/doc?versionId=null": 403} {
 		n.Do(http.MethodPut, "/ml/copy", web.AddHeader("X-Amz-Copy-Source", source), ann.Sign).StatusIs(want)

@@ -42,9 +42,8 @@ func TestOneNode(t *testing.T) {
 	if want := blocks(text, "yaml")[0]; secrets.ReplaceAllString(file, "$1") != secrets.ReplaceAllString(want, "$1") {
 		t.Errorf("rookery init writes\n%s", file)
 	}
-	m.must("rookery init --bucket acme-products --public --dir public")
-	for name, dir := range map[string]string{"one-node": ".", "three-machines": "public", "kubernetes": "public"} {
-		if got := m.must("cat " + dir + "/iam-policy.json"); blocks(page(t, "docs/start/"+name+".md"), "json")[0] != got {
+	for _, name := range []string{"one-node", "three-machines", "kubernetes"} {
+		if got := m.must("cat iam-policy.json"); blocks(page(t, "docs/start/"+name+".md"), "json")[0] != got {
 			t.Errorf("%s has another policy than\n%s", name, got)
 		}
 	}

@@ -1,7 +1,7 @@
 {{- /* The configuration of every node: what the chart knows, and config over it. */}}
 {{- define "rookery.config" -}}
 {{- if not .Values.config.buckets }}
-{{- fail "config.buckets is empty. Name at least one bucket:\n\n  config:\n    buckets:\n      - name: products\n        s3: {bucket: acme-products, region: eu-central-1}\n" }}
+{{- fail "config.buckets is empty. Name at least one bucket:\n\n  config:\n    buckets:\n      - name: products\n        s3: {bucket: acme-products, region: eu-central-1}\n        auth:\n          enabled: true\n          sigv4: {keys: [{access_key: rookery-client, secret_key_file: /secrets/client_secret}]}\n" }}
 {{- end }}
 {{- $server := default dict .Values.config.server }}
 {{- if or (hasKey $server "drain") (hasKey $server "body_drain") }}
@@ -32,7 +32,10 @@
 {{- $own = merge $own (include "rookery.sessions" . | fromYaml) }}
 {{- if .Values.sessions.optIn }}{{ include "rookery.refuseTokens" $given.buckets }}{{ end }}
 {{- end }}
-{{- mergeOverwrite $own $given | toYaml }}
+{{- $all := mergeOverwrite $own $given }}
+{{- /* The buckets come last and in brackets, so that a node refuses a file that is cut short. */}}
+{{- omit $all "buckets" | toYaml }}
+buckets: {{- toPrettyJson $all.buckets | nindent 2 }}
 {{- end }}
 
 {{- define "rookery.gossipPort" -}}

@@ -6,3 +6,4 @@ buckets:
   - name: public
     anonymous_lists: true
     s3: {bucket: demo-public, endpoint: "http://127.0.0.1:18920", access_key: rookery-demo, secret_key: rookery-demo-secret}
+    auth: {enabled: false} # every pod may read the samples

@@ -8,3 +8,6 @@ buckets:
     s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets}
     # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
     # cache: {freshness: {default: 1h}}
+    auth: # clients sign with this key, as they would for S3
+      enabled: true
+      sigv4: {keys: [{access_key: rookery-client, secret_key_file: /secrets/client_secret}]}

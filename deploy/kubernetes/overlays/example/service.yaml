@@ -1,4 +1,4 @@
-# Only clients inside Kubernetes reach this Service. The bucket in rookery.yaml has no auth, so all of them may read it.
+# Only clients inside Kubernetes reach this Service.
 # Read "Clients outside Kubernetes" in docs/guide/kubernetes.md before you change the type.
 apiVersion: v1
 kind: Service
