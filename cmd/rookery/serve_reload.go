@@ -23,11 +23,7 @@ type reloads struct {
 // is "". was is the state of the file when it was read at the start.
 func (r *reloads) begin(ctx context.Context, n *run.Node, file string, was state, log *slog.Logger) {
 	if file != "" {
-		r.all.Go(func() {
-			if err := watch(ctx, file, was, log, r.changed); err != nil {
-				log.Warn("watch the configuration file failed: send SIGHUP after a change", "err", err)
-			}
-		})
+		r.all.Go(func() { watch(ctx, file, was, log, r.changed) })
 	}
 	r.all.Go(func() { r.loop(ctx, n, file, log) })
 }

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -17,15 +17,15 @@ import (
 const settleTime = 250 * time.Millisecond
 
 // pollTime is the time between checks for the changes that cause no event in the file's directory: writes to the
-// target of a symbolic link, or through a bind mount.
+// target of a symbolic link, or through a bind mount. Without events, these checks find every change.
 const pollTime = 2 * time.Second
 
 // watch sends on changed when the file has changed, until ctx ends. If the reader is late, several
 // changes are one value. watch watches the file's directory, because editors replace the file instead of
 // writing to it, and Kubernetes replaces a symbolic link in its path.
-func watch(ctx context.Context, path string, was state, log *slog.Logger, changed chan<- struct{}) error {
+func watch(ctx context.Context, path string, was state, log *slog.Logger, changed chan<- struct{}) {
 	w := watcher{path: path, log: log, changed: changed, settles: settleTime, look: stateOf, poll: time.Tick(pollTime)}
-	return w.run(ctx, was)
+	w.run(ctx, was)
 }
 
 // watcher has the parameters of watch.
@@ -38,30 +38,42 @@ type watcher struct {
 	poll    <-chan time.Time
 }
 
-func (f watcher) run(ctx context.Context, was state) error {
-	path, settles := f.path, f.settles
+// watchDirectory asks the kernel for the events of a directory.
+func watchDirectory(dir string) (*fsnotify.Watcher, error) {
 	w, err := fsnotify.NewWatcher()
 	if err != nil {
-		return fmt.Errorf("watch %s: %w", path, err)
+		return nil, err
 	}
-	defer w.Close()
-	if err := w.Add(filepath.Dir(path)); err != nil {
-		return fmt.Errorf("watch the directory of %s: %w", path, err)
+	if err := w.Add(dir); err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return w, nil
+}
+
+func (f watcher) run(ctx context.Context, was state) {
+	path, settles := f.path, f.settles
+	var events <-chan fsnotify.Event
+	var failures <-chan error
+	if w, err := watchDirectory(filepath.Dir(path)); err != nil {
+		f.log.Info("watching the configuration's directory failed, so the node only polls the file", "err", err)
+	} else {
+		defer w.Close()
+		events, failures = w.Events, w.Errors
 	}
 	names := leadsTo(path)
 	quiet := time.NewTimer(settles) // fires once without an event, for a change before the watch began
 	defer quiet.Stop()
 	for {
 		select {
-		case event, ok := <-w.Events:
+		case event, ok := <-events:
 			if !ok {
-				return nil
+				events, failures = nil, nil
 			}
 			if names[filepath.Base(event.Name)] { // there may be other files, such as a growing log
 				quiet.Reset(settles)
 			}
-		case err := <-w.Errors:
-			f.log.Warn("watch the configuration's directory failed: a change may be missed", "err", err)
+		case err := <-failures:
+			f.log.Warn("watching the configuration's directory failed, so a change may be noticed later", "err", err)
 			quiet.Reset(settles)
 		case <-f.poll:
 			if f.look(path) != was {
@@ -79,7 +91,7 @@ func (f watcher) run(ctx context.Context, was state) error {
 			default:
 			}
 		case <-ctx.Done():
-			return nil
+			return
 		}
 	}
 }

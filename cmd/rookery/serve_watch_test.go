@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,17 +24,15 @@ type watched struct {
 func watching(t *testing.T, dir, name string) *watched {
 	t.Helper()
 	w := &watched{t: t, dir: dir, path: filepath.Join(dir, name), changed: make(chan struct{}, 1)}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	was := stateOf(w.path)
-	go func() { ended <- watch(ctx, w.path, was, slog.New(slog.DiscardHandler), w.changed) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
+	w.begin(stateOf(w.path))
 	return w
+}
+
+// begin watches the file until the test ends.
+func (w *watched) begin(was state) {
+	var running sync.WaitGroup
+	running.Go(func() { watch(w.t.Context(), w.path, was, slog.New(slog.DiscardHandler), w.changed) })
+	w.t.Cleanup(running.Wait)
 }
 
 // notices waits until watch reports a change.
@@ -117,16 +116,30 @@ func TestWatchNoticesAnEarlierChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := &watched{t: t, path: filepath.Join(dir, "c.yaml"), changed: make(chan struct{}, 1)}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() { ended <- watch(ctx, w.path, state{}, slog.New(slog.DiscardHandler), w.changed) }()
+	w.begin(state{})
 	w.notices("changed before the watch")
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
+}
+
+// The kernel gives no events for a directory that is missing when the watch begins, as it gives none to a user without
+// a free instance of inotify.
+func TestWatchPollsWithoutEvents(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "late")
+	w := &watched{t: t, dir: dir, path: filepath.Join(dir, "c.yaml"), changed: make(chan struct{}, 1)}
+	looked := make(chan struct{})
+	first := sync.OnceFunc(func() { close(looked) })
+	polling := watcher{
+		path: w.path, log: slog.New(slog.DiscardHandler), changed: w.changed, poll: time.Tick(10 * time.Millisecond),
+		look: func(path string) state { first(); return stateOf(path) },
 	}
-	if err := watch(t.Context(), filepath.Join(dir, "no", "c.yaml"), state{}, slog.New(slog.DiscardHandler), w.changed); err == nil {
-		t.Error("watch of a missing directory succeeded")
+	var running sync.WaitGroup
+	running.Go(func() { defer first(); polling.run(t.Context(), state{}) })
+	t.Cleanup(running.Wait)
+	<-looked
+	testkit.Must(t, os.Mkdir(dir, 0o700))
+	for _, text := range []string{"one", "a second", "and a third"} {
+		w.write("next", text)
+		testkit.Must(t, os.Rename(filepath.Join(dir, "next"), w.path))
+		w.notices(text)
 	}
 }
 
@@ -153,8 +166,8 @@ func TestWatchIgnoresOtherFiles(t *testing.T) {
 		return is
 	}}
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() { ended <- w.run(ctx, stateOf(path)) }()
+	var running sync.WaitGroup
+	running.Go(func() { w.run(ctx, stateOf(path)) })
 	<-looks // the check at the start of a watch
 	log, err := os.Create(filepath.Join(dir, "rookery.log"))
 	must(err)
@@ -171,7 +184,7 @@ func TestWatchIgnoresOtherFiles(t *testing.T) {
 		t.Errorf("a check without a change: %+v", is)
 	}
 	cancel()
-	must(<-ended)
+	running.Wait()
 	if len(looks) != 0 {
 		t.Errorf("%d more checks", len(looks))
 	}
