@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"syscall"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	// process may still run for a while after the new process has started with the same directory.
 	lockWait  = 30 * time.Second
 	lockEvery = 100 * time.Millisecond
+	// ownerOnly is the mode of the store's directories. The files in them follow the umask.
+	ownerOnly fs.FileMode = 0o700
 )
 
 // errLocked means that another process still has the store open.
@@ -34,13 +37,19 @@ func openDirectory(opt *Options) (*directory, error) {
 	d := &directory{fs: opt.FS, path: opt.Dir}
 	parents := d.parents()
 	for _, dir := range []string{d.path, d.segmentDir()} {
-		if err := d.fs.MkdirAll(dir, 0o755); err != nil {
+		if err := d.fs.MkdirAll(dir, ownerOnly); err != nil {
 			return nil, fmt.Errorf("store: %w", err)
 		}
 	}
 	var err error
 	if d.lock, err = lockDir(opt); err != nil {
 		return nil, err
+	}
+	// These two hold all objects and names. The directories above them may hold the files of other programs.
+	for _, dir := range []string{d.segmentDir(), d.indexDir()} {
+		if err := d.closeToOthers(dir); err != nil {
+			opt.Log.Warn("closing a directory to other users failed", "dir", dir, "err", err)
+		}
 	}
 	for _, dir := range parents {
 		if err := d.sync(dir); err != nil {
@@ -49,6 +58,27 @@ func openDirectory(opt *Options) (*directory, error) {
 		}
 	}
 	return d, nil
+}
+
+// closeToOthers takes all rights to an existing directory from its group and from other users. If the directory belongs
+// to another user, the process may depend on these rights, as with a volume's fsGroup, so they stay.
+func (d *directory) closeToOthers(path string) error {
+	info, err := d.fs.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	stat, isOnDisk := info.Sys().(*syscall.Stat_t)
+	if !isOnDisk || int(stat.Uid) != os.Geteuid() || info.Mode().Perm() == ownerOnly {
+		return nil
+	}
+	chmod := func() error { return os.Chmod(path, info.Mode()&fs.ModeSetgid|ownerOnly) }
+	if extra, ok := d.fs.(guardedFS); ok {
+		return extra.guard.do(chmod)
+	}
+	return chmod()
 }
 
 // lockDir locks the store's directory. It waits while another process holds the lock.

@@ -212,6 +212,7 @@ func (f *failStopFS) Link(string, string) error { return vfs.ErrUnsupported }
 func (f *failStopFS) RemoveAll(string) error { return vfs.ErrUnsupported }
 
 func (f *failStopFS) MkdirAll(dir string, perm os.FileMode) error {
+	perm &= ownerOnly // Pebble asks for 0755
 	return f.change(func() error { return f.FS.MkdirAll(dir, perm) }, func() {})
 }
 
