@@ -44,7 +44,10 @@ func feedBuckets(cfg *config.Config) events.Buckets {
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		if all[b.Name] = (events.Bucket{}); b.Events {
-			all[b.Name] = events.Bucket{Origin: b.OriginID(), IsAmbiguous: places.IsAmbiguous(b.Name)}
+			all[b.Name] = events.Bucket{
+				Origin: b.OriginID(), IsAmbiguous: places.IsAmbiguous(b.Name),
+				IsPublic: b.AnonymousLists && (!b.Auth.Enabled || b.Auth.Public),
+			}
 		}
 	}
 	return all

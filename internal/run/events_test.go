@@ -158,3 +158,22 @@ func TestFeedOfANode(t *testing.T) {
 		t.Errorf("after a reload without events: %v, %v", reloaded, err)
 	}
 }
+
+func TestEventsArePublicIfStrangersMayList(t *testing.T) {
+	for _, c := range []struct {
+		auth        config.BucketAuth
+		lists, want bool
+	}{
+		{config.BucketAuth{}, true, true},
+		{config.BucketAuth{}, false, false},
+		{config.BucketAuth{Enabled: true}, true, false},
+		{config.BucketAuth{Enabled: true, Public: true}, true, true},
+		{config.BucketAuth{Enabled: true, Public: true}, false, false},
+	} {
+		cfg := &config.Config{Buckets: []config.Bucket{{Name: "b", Events: true, Auth: c.auth, AnonymousLists: c.lists}}}
+		if got := feedBuckets(cfg)["b"].IsPublic; got != c.want {
+			t.Errorf("enabled %v, public %v, anonymous_lists %v: got %v, want %v",
+				c.auth.Enabled, c.auth.Public, c.lists, got, c.want)
+		}
+	}
+}

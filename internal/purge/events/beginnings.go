@@ -3,6 +3,7 @@ package events
 import (
 	"encoding/binary"
 	"maps"
+	"strings"
 
 	"rookery/internal/lib/wire"
 	"rookery/internal/object"
@@ -12,7 +13,13 @@ import (
 type beginning struct {
 	origin uint64 // as in Bucket
 	at     position
+	// isPrivate says that the events have needed credentials, so the bucket begins anew if it becomes public.
+	isPrivate bool
 }
+
+// privateMark precedes a name in a second stored entry if its beginning is private. Releases before 0.10.0 take that
+// entry for a bucket that has left the configuration.
+const privateMark = "\x00"
 
 // pending is the position of a beginning on a node without a lease. Such a node may be behind, and the entries that
 // it lacks may be from before the change. No cursor is later.
@@ -55,21 +62,23 @@ func (all *beginnings) of(bucket string) beginning { return entryOf(all.byName, 
 // left the configuration keeps an entry if it has passed to object.Every, whose own beginning is too early for it.
 func (all *beginnings) renewed(buckets Buckets, applied uint64, isLeased bool) *beginnings {
 	next := func(name string) beginning {
-		old, origin := all.of(name), entryOf(buckets, name).Origin
+		old, b := all.of(name), entryOf(buckets, name)
+		origin, isPrivate := b.Origin, !b.IsPublic
+		isOpened := old.isPrivate && b.IsPublic
 		switch {
-		case origin == old.origin:
-			return old
 		case origin == 0:
 			return beginning{}
+		case origin == old.origin && !isOpened:
+			return beginning{origin, old.at, isPrivate}
 		case !isLeased:
-			return beginning{origin, pending}
+			return beginning{origin, pending, isPrivate}
 		}
 		// The position is after every cursor so far. That includes those of a beginning at the same index.
 		at := position{index: applied + 1}
 		if old.at.index > applied {
 			at.index++
 		}
-		return beginning{origin, at}
+		return beginning{origin, at, isPrivate}
 	}
 	byName, every := map[string]beginning{}, next(object.Every)
 	for name := range all.byName {
@@ -88,7 +97,7 @@ func (all *beginnings) settled(index uint64) *beginnings {
 	byName := maps.Clone(all.byName)
 	for name, b := range byName {
 		if b.at == pending {
-			byName[name] = beginning{b.origin, endOf(index)}
+			byName[name] = beginning{b.origin, endOf(index), b.isPrivate}
 		}
 	}
 	return newBeginnings(byName)
@@ -96,9 +105,15 @@ func (all *beginnings) settled(index uint64) *beginnings {
 
 func (all *beginnings) encode() (out []byte) {
 	out = []byte{format}
-	for name, b := range all.byName {
+	add := func(name string, b beginning) {
 		out = binary.AppendUvarint(wire.AppendText(out, name), b.origin)
 		out = binary.AppendUvarint(binary.AppendUvarint(out, b.at.index), uint64(b.at.offset))
+	}
+	for name, b := range all.byName {
+		add(name, b)
+		if b.isPrivate {
+			add(privateMark+name, beginning{})
+		}
 	}
 	return out
 }
@@ -111,7 +126,13 @@ func decodeBeginnings(b []byte) *beginnings {
 	byName := map[string]beginning{}
 	for r := wire.NewReader(b[1:]); !r.Done(); {
 		name, origin := r.Text(), r.Uvarint()
-		byName[name] = beginning{origin, position{r.UpTo(lastIndex), uint32(r.UpTo(lastOffset))}}
+		b := beginning{origin: origin, at: position{r.UpTo(lastIndex), uint32(r.UpTo(lastOffset))}}
+		name, isMark := strings.CutPrefix(name, privateMark)
+		if isMark {
+			b = byName[name]
+			b.isPrivate = true
+		}
+		byName[name] = b
 		if r.Failed() {
 			return new(beginnings)
 		}

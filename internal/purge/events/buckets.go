@@ -13,6 +13,8 @@ type Bucket struct {
 	Origin uint64
 	// IsAmbiguous says that purges for the objects of another store reach the bucket too.
 	IsAmbiguous bool
+	// IsPublic says that clients without credentials may read the events.
+	IsPublic bool
 }
 
 // Buckets are a node's buckets, by the names that clients use. The entry of object.Every stands for all other names.
@@ -42,8 +44,9 @@ func (b Bucket) mayName(o *purge.Order, d *Details) bool {
 	return true
 }
 
-// Show sets the buckets, before or after Start. A bucket whose events are turned on, or which shows other objects than
-// before, begins anew: its readers get a Reset, and none of its earlier events. The feed keeps the map.
+// Show sets the buckets, before or after Start. A bucket whose events are turned on, which shows other objects than
+// before, or which becomes public, begins anew: its readers get a Reset, and none of its earlier events. The feed keeps
+// the map.
 func (f *Feed) Show(buckets Buckets) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -62,7 +65,8 @@ func (f *Feed) renewBeginnings() {
 	now := before.renewed(*f.buckets.Load(), f.o.State.Note().Applied, f.o.State.Leased(f.o.Now()))
 	j.beginnings.Store(now)
 	for r := range f.readers {
-		if b := now.of(r.filter.Bucket); b.origin != 0 && b != before.of(r.filter.Bucket) {
+		b, old := now.of(r.filter.Bucket), before.of(r.filter.Bucket)
+		if isSame := b.origin == old.origin && b.at == old.at; b.origin != 0 && !isSame {
 			r.needsReset, r.idle = true, false
 			signal(r.ready)
 		}

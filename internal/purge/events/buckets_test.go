@@ -34,7 +34,7 @@ func TestNameOfAnotherStoreBecomesAReset(t *testing.T) {
 		t.Run(why, func(t *testing.T) {
 			bubble(t, func(_ *testing.T, w *world) {
 				for isAmbiguous, want := range map[bool]string{false: c.clear, true: c.ifAmbiguous} {
-					w.Show(Buckets{"b": {1, isAmbiguous}})
+					w.Show(Buckets{"b": {Origin: 1, IsAmbiguous: isAmbiguous}})
 					r := w.open("")
 					w.apply(sent(c.id, c.details, "secret"))
 					w.expect(r, want)
@@ -65,6 +65,8 @@ var changes = map[string][2]Buckets{
 	"events are turned on":      {{"b": {}}, {"b": {Origin: 1}}},
 	"the bucket is new":         {{}, {"b": {Origin: 1}}},
 	"it shows other objects":    {{"b": {Origin: 2}}, {"b": {Origin: 1}}},
+	"it becomes public":         {{"b": {Origin: 1}}, {"b": {Origin: 1, IsPublic: true}}},
+	"every bucket is opened":    {{"*": {Origin: 1}}, {"*": {Origin: 1, IsPublic: true}}},
 	"it passes to every bucket": {{"b": {}, "*": {Origin: 1}}, {"*": {Origin: 1}}},
 	"it leaves every bucket":    {{"*": {Origin: 2}}, {"b": {Origin: 1}, "*": {Origin: 2}}},
 	"every bucket has moved":    {{"*": {Origin: 2}}, {"*": {Origin: 1}}},
@@ -225,5 +227,15 @@ func TestJournalOf030BelongsToTheBucketsOfTheFirstStart(t *testing.T) {
 		w.restart()
 		w.lease()
 		w.expect(w.open(start), reset)
+	})
+}
+
+func TestClosingABucketKeepsItsHistory(t *testing.T) {
+	bubble(t, func(_ *testing.T, w *world) {
+		w.Show(Buckets{"b": {Origin: 1, IsPublic: true}})
+		r := w.open("")
+		w.apply(objects("public"))
+		w.Show(Buckets{"b": {Origin: 1}})
+		w.expect(r, "changed public")
 	})
 }

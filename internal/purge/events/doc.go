@@ -28,7 +28,7 @@
 //
 // For each bucket with events, the journal stores the origin ID, and the position since which the bucket has had events
 // with that ID. A cursor from before this beginning gives a reset. Each node has its own beginnings, because each
-// changes its configuration at its own time.
+// changes its configuration at its own time. A bucket also begins anew when strangers get the right to read its events.
 //
 // A node with a lease puts a new beginning before the next entry's first event. A node without a lease may still be
 // applying entries from before the change, so the beginning waits for its next lease. So do the beginnings of a new
