@@ -21,9 +21,9 @@ type TokenFileState uint8
 const (
 	// TokenFileGood means that the file has the token, or that there is no token_file.
 	TokenFileGood TokenFileState = iota
-	// TokenFileMissing means that the file does not exist, which revokes the token.
+	// TokenFileMissing means that the file does not exist or is empty, which revokes the token.
 	TokenFileMissing
-	// TokenFileUnusable means that the file is empty, cannot be read, or has no valid token. See Admin.KeepTokens.
+	// TokenFileUnusable means that the file cannot be read, or has no valid token. See Admin.KeepTokens.
 	TokenFileUnusable
 )
 
@@ -51,6 +51,9 @@ func (t *AdminToken) readFile(s *section, key, path string, fill func(secretFile
 		t.File = TokenFileMissing
 		s.doc.warn(s.where(key), "%s: %s is missing, so the token matches nothing until the file is there",
 			s.key(key), path)
+	case problem == emptySecret:
+		t.File = TokenFileMissing
+		s.doc.warn(s.where(key), "%s: %s is empty, so the token matches nothing", s.key(key), path)
 	default:
 		t.Token, t.File = "", TokenFileUnusable
 		s.doc.warn(s.where(key), "%s: %s: %s. A running node keeps the former token; otherwise it matches nothing",

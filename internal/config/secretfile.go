@@ -16,6 +16,9 @@ import (
 // maxSecretBytes bounds a file with a secret.
 const maxSecretBytes = 64 << 10
 
+// emptySecret is the problem of a file that has nothing but blanks.
+const emptySecret = "is empty"
+
 // secretFile is the content of a file with secrets, or the reason why it cannot be read.
 type secretFile struct {
 	text, problem string
@@ -82,7 +85,7 @@ func (s *section) fillSecret(path string, fill func(secretFile) (problem string)
 	case file.problem != "":
 		return file.problem
 	case file.text == "" && !file.isDirectory:
-		return "is empty"
+		return emptySecret
 	}
 	return fill(file)
 }

@@ -74,14 +74,16 @@ func TestATokenWithoutItsFileMatchesNothing(t *testing.T) {
 	c.awaitTeamToken(t, http.StatusOK, "")
 	testkit.Must(t, os.Remove(file))
 	c.awaitTeamToken(t, http.StatusUnauthorized, "missing")
-	writeFile(t, file, nil)
-	c.awaitTeamToken(t, http.StatusUnauthorized, "empty")
+	for _, blank := range []string{"", "\r\n"} {
+		writeFile(t, file, []byte("secret\n"))
+		c.awaitTeamToken(t, http.StatusOK, "")
+		writeFile(t, file, []byte(blank))
+		c.awaitTeamToken(t, http.StatusUnauthorized, "missing or empty")
+	}
 }
 
 func TestAnUnusableTokenFileStopsNoNodeAndKeepsTheFormerToken(t *testing.T) {
 	for name, spoil := range map[string]func(path string) error{
-		"empty":           func(path string) error { return os.WriteFile(path, nil, 0o600) },
-		"a line end":      func(path string) error { return os.WriteFile(path, []byte("\r\n"), 0o600) },
 		"two words":       func(path string) error { return os.WriteFile(path, []byte("no secret"), 0o600) },
 		"not a file":      func(path string) error { return os.Symlink(os.DevNull, path) },
 		"a loop of links": func(path string) error { return os.Symlink("ci-token", path) },
@@ -91,11 +93,11 @@ func TestAnUnusableTokenFileStopsNoNodeAndKeepsTheFormerToken(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "ci-token")
 			testkit.Must(t, spoil(file+".new"), os.Rename(file+".new", file))
 			c := startWithTokenFile(t, file)
-			c.awaitTeamToken(t, http.StatusUnauthorized, "empty")
+			c.awaitTeamToken(t, http.StatusUnauthorized, "unreadable")
 			testkit.Must(t, os.WriteFile(file+".new", []byte("secret"), 0o600), os.Rename(file+".new", file))
 			c.awaitTeamToken(t, http.StatusOK, "")
 			testkit.Must(t, spoil(file+".new"), os.Rename(file+".new", file))
-			c.awaitTeamToken(t, http.StatusOK, "empty")
+			c.awaitTeamToken(t, http.StatusOK, "unreadable")
 		})
 	}
 }

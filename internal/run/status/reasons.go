@@ -103,11 +103,11 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"correct or restore the file that the log names; the node reads it again by itself",
 	},
 	tokenMissing: {
-		"the file of a limited token is missing, so it matches nothing: %s",
+		"the file of a limited token is missing or empty, so it matches nothing: %s",
 		"restore its token_file, or remove the entry from admin.tokens",
 	},
 	tokenUnusable: {
-		"the file of a limited token is empty, unreadable or invalid, so at most its former token matches: %s",
+		"the file of a limited token is unreadable or invalid, so at most its former token matches: %s",
 		"correct its token_file; to revoke the token, delete the file or remove the entry from admin.tokens",
 	},
 	certificateExpires: {"the certificate for other nodes (cluster.peer_tls) expires at %s", renewCertificate},
