@@ -47,6 +47,7 @@ type source struct {
 	secrets SecretFiles
 	zone    *secretFile // node.zone_file as it was first read: new secrets do not change the zone
 	old     bool        // see LoadOld
+	waiting *source     // see Config.RevokedBy; nil for none
 }
 
 // load parses the text. It reads the files with secrets that are not in s.secrets, and the
@@ -84,8 +85,17 @@ func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 	case err != nil:
 		return nil, warnings, err
 	}
-	c.source = &source{s.name, s.text, s.getenv, used, s.zone, s.old}
-	return c, warnings, nil
+	c.source = &source{name: s.name, text: s.text, getenv: s.getenv, secrets: used, zone: s.zone, old: s.old}
+	if s.waiting == nil {
+		return c, warnings, nil
+	}
+	again := *s.waiting
+	again.secrets = s.secrets
+	waiting, _, err := again.load(false)
+	if err != nil {
+		return nil, warnings, err
+	}
+	return c.RevokedBy(waiting), warnings, nil
 }
 
 // unusableFiles are the errors of a configuration, some of which are about files with secrets.

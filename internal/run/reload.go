@@ -142,7 +142,7 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	cfg.Admin.KeepTokens(&r.live.config().Admin)
 	changed, fixed := config.Compare(r.live.config(), cfg)
 	if len(fixed) > 0 {
-		return nil, restartError(fixed)
+		return nil, errors.Join(r.revoke(ctx, cfg, noted), restartError(fixed))
 	}
 	next, err := r.generations.prepare(ctx, cfg, noted)
 	if err != nil {
@@ -151,6 +151,23 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	LogWarnings(r.log, warnings)
 	r.generations.use(next)
 	return changed, nil
+}
+
+// revoke ends the credentials that are gone from a configuration that needs a restart. The caller holds the permit.
+func (r *reloader) revoke(ctx context.Context, waiting *config.Config, noted wholefile.Versions) error {
+	running := r.live.config()
+	cfg := running.RevokedBy(waiting)
+	changed, _ := config.Compare(running, cfg)
+	if len(changed) == 0 {
+		return nil
+	}
+	next, err := r.generations.prepare(ctx, cfg, noted)
+	if err != nil {
+		return fmt.Errorf("revoke the removed credentials: %w", err)
+	}
+	r.generations.use(next)
+	r.log.Info("removed credentials are revoked before the restart", "changed", changed)
+	return nil
 }
 
 // recordRefusal reports a refused configuration in the log and in /health.

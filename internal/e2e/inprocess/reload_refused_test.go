@@ -47,6 +47,7 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 		}, []string{"absent.yaml"}},
 		"a key that needs a restart": {func(c *config.Config) error {
 			c.Server.Port, c.Cache.MemoryBytes, c.Node.Zone = 8081, 1<<30, "eu"
+			c.Admin.Token = token // such a file would revoke it
 			return nil
 		}, []string{"node.zone", "server.port", "cache.memory", "restart"}},
 		"two routes, one path": {func(c *config.Config) error {
@@ -193,4 +194,28 @@ func TestReloadUpdatesGauges(t *testing.T) {
 	shows("refused", used+"7\n", true)
 	c.reload(0, func(cfg *config.Config) error { cfg.Buckets[0].Name = "c"; return nil })
 	shows("gone", used, false)
+}
+
+func TestAFileThatNeedsARestartRevokesButGrantsNothing(t *testing.T) {
+	withTokens := func(port int, names ...string) file {
+		return func(cfg *config.Config) error {
+			cfg.Server.Port, cfg.Admin.Tokens = port, nil
+			for _, name := range names {
+				cfg.Admin.Tokens = append(cfg.Admin.Tokens,
+					config.AdminToken{Name: name, Token: config.Secret(name), Actions: []string{"view"}})
+			}
+			return nil
+		}
+	}
+	c := newReloading(t, 1, nil)
+	c.reload(0, withTokens(0, "stays", "leaves"))
+	c.write(0, withTokens(8081, "stays", "comes"))
+	if status, _, text := c.post(0); status != http.StatusUnprocessableEntity || !strings.Contains(text, "server.port") {
+		t.Errorf("got %d %s, want a refusal of server.port", status, text)
+	}
+	for name, want := range map[string]int{"stays": 200, "leaves": 401, "comes": 401} {
+		if got := c.withToken(name, http.MethodGet, "/admin/token", "").Status; got != want {
+			t.Errorf("the token %q gets %d, want %d", name, got, want)
+		}
+	}
 }
