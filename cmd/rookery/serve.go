@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"runtime/debug"
 	"time"
 
@@ -21,6 +22,8 @@ type serveCmd struct {
 
 	load    loadConfig                       // nil: config.Load
 	started func(context.Context, *run.Node) // called once the node listens; may be nil
+
+	wrapListener func(net.Listener) net.Listener // run.Options.WrapListener
 }
 
 // Validate refuses a command with both a file and a bucket, or with neither, as a usage error.
@@ -32,7 +35,7 @@ func (c *serveCmd) Validate() error {
 		return c.check()
 	case c.bucketFlags != bucketFlags{}:
 		return errors.New("--config goes without a bucket, --endpoint, --region, --profile, --anonymous, --port, " +
-			"--ttl and --cache-profile: the file has these settings")
+			"--all-users, --ttl and --cache-profile: the file has these settings")
 	}
 	return nil
 }
@@ -50,6 +53,7 @@ func (serveCmd) Help() string {
 		"hf://OWNER or hf://OWNER/NAME limits it to those\nrepositories, which it then reads with $HF_TOKEN.\n\n" +
 		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: " +
 		"entirely, or not at all.\n" +
+		"A file that needs a restart only revokes the keys and tokens that it no longer has.\n" +
 		"SIGINT, SIGTERM and SIGQUIT end it: " +
 		"it leaves the ring, serves on for server.drain so that balancers notice,\n" +
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
@@ -126,7 +130,7 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 	defer drain()
 	n, err := run.Start(ctx, cfg, run.Options{
 		Version: readBuild().Version, Stderr: p.stderr, Metrics: set,
-		Level: level, Load: load, Drain: drain, Log: log, CheckBuckets: true,
+		Level: level, Load: load, Drain: drain, Log: log, CheckBuckets: true, WrapListener: c.wrapListener,
 		AccessLog: accesslog.New(accesslog.Options{To: out, JSON: cfg.Log.JSON, Level: level, Node: cfg.Node.Name}),
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rookery/internal/config"
+	"rookery/internal/lib/sockets"
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/run"
@@ -23,6 +24,7 @@ type bucketFlags struct {
 	Profile   string     `help:"With a bucket: the profile in ~/.aws. Also $$AWS_PROFILE." placeholder:"NAME"`
 	Anonymous bool       `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
 	Port      *int       `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
+	AllUsers  bool       `help:"With a bucket: let every user of this machine read it with your credentials. On Linux, only you and root may otherwise."`
 
 	TTL          string `help:"With s3://: how long objects are served without asking S3, such as 1h. Without it or --cache-profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
 	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: immutable, lakehouse or strict." placeholder:"NAME"`
@@ -142,6 +144,7 @@ func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
 	if err := l.checkBucket(ctx, cfg); err != nil {
 		return err
 	}
+	c.wrapListener = l.chooseAudience(c.AllUsers, sockets.UserOf)
 	c.load = func(string, config.Getenv) (*config.Config, []config.Warning, error) { return cfg, nil, nil }
 	c.started = func(ctx context.Context, n *run.Node) {
 		select {
@@ -163,6 +166,7 @@ type localNode struct {
 	anonymous        bool
 	lacksCredentials bool // anonymous without the flag
 	hubToken         string
+	audience         string // who may connect, for the hints
 
 	ttl, cacheProfile string // at most one is set
 

@@ -70,7 +70,7 @@ func (l *localNode) printLifetime(w io.Writer, purge string) {
 }
 
 func (l *localNode) printAudience(w io.Writer) {
-	terminal.Fprintf(w, "  to     every program and user of this machine, for reading only\n")
+	terminal.Fprintf(w, "  to     %s\n", l.audience)
 	terminal.Fprintf(w, "  cache  up to %s in %s\n\n", size(l.diskBytes), l.dir)
 }
 

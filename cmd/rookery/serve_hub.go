@@ -37,8 +37,8 @@ func (u *bucketURL) parseHub(text string) error {
 	return nil
 }
 
-// useHubVariables applies the variables of Hugging Face's tools. The token is only for named repositories, because all
-// users of the machine can read what it can.
+// useHubVariables applies the variables of Hugging Face's tools. The token is only for named repositories, because
+// every client of the node can read what it can.
 func (l *localNode) useHubVariables(getenv config.Getenv) {
 	if endpoint, _ := getenv("HF_ENDPOINT"); l.endpoint == "" && !isLocalMirror(endpoint) {
 		l.endpoint = endpoint

@@ -60,6 +60,9 @@ func listen(ctx context.Context, e env) (p ports, err error) {
 	if tcp, ok := p.operators.(*net.TCPListener); ok {
 		p.operators = persistentListener{tcp}
 	}
+	if wrap := e.options.WrapListener; wrap != nil {
+		p.public, p.operators = wrap(p.public), wrap(p.operators)
+	}
 	return p, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,8 @@ type Options struct {
 	// CheckBuckets makes the node ask S3 about each bucket in the background, after the start and after a reload that
 	// changes the bucket's S3. /health and the log report what is wrong.
 	CheckBuckets bool
+	// WrapListener wraps the listeners for clients and for operators, to refuse connections; it may be nil.
+	WrapListener func(net.Listener) net.Listener
 
 	// Fingerprint replaces that of the ring's scheme, as if the node were of another release. For tests.
 	Fingerprint string
