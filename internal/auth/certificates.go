@@ -76,11 +76,9 @@ func (c *Certificates) holder(r *Request) (*Identity, error) {
 // identify returns the identity of a request for which the other schemes have found who. c may be nil.
 func (c *Certificates) identify(r *Request, who *Identity) (*Identity, error) {
 	switch {
-	case c == nil:
-		return who, nil
 	case isBound(who):
 		return who, c.checkBinding(r, who)
-	case !c.Identifies || !who.Anonymous():
+	case c == nil || !c.Identifies || !who.Anonymous():
 		return who, nil
 	}
 	holder, err := c.holder(r)
@@ -107,8 +105,13 @@ func Unbound() Condition {
 	return &claim{bindingClaim, func(value any) truth { return truthOf(value == nil) }}
 }
 
-// checkBinding refuses a bound token unless the request has that certificate, and the certificate is valid.
+// checkBinding refuses a bound token unless the request has that certificate, and the certificate is valid. c may
+// be nil: a guard that sees no certificates refuses every bound token.
 func (c *Certificates) checkBinding(r *Request, token *Identity) error {
+	denied := &Denied{Reason: OtherCertificate, Told: InvalidToken, Who: token}
+	if c == nil {
+		return denied
+	}
 	holder, _, err := c.Verifier.Verify(r)
 	if err != nil {
 		return err
@@ -116,7 +119,7 @@ func (c *Certificates) checkBinding(r *Request, token *Identity) error {
 	text, _ := authn.FindClaim(token.Claims, bindingClaim).(string)
 	hash, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || holder == nil || holder.Claims[authn.CertificateHash] != hex.EncodeToString(hash) {
-		return &Denied{Reason: OtherCertificate, Told: InvalidToken, Who: token}
+		return denied
 	}
 	return nil
 }

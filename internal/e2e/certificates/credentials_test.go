@@ -112,6 +112,23 @@ func TestBoundTokens(t *testing.T) {
 	}
 }
 
+func TestBoundTokensAreRefusedWithoutClientCA(t *testing.T) {
+	w := start(t, "tls: {cert: DIR/server.crt, key: DIR/server.key}", inproc.Bucket("b", "auth: {enabled: true}")+
+		inproc.Bucket("own", "auth: {enabled: true, "+tokens+"}")+
+		"\njwt: {enabled: true, algorithm: HS256, secret: "+secret+", admin_claims: [{claim: sub, operator: equals, value: tom}]}")
+	for _, name := range []string{"b/o", "own/o"} {
+		w.put(name, "secret")
+		w.as(nil).Get("/"+name, token(nil)).StatusIs(200)
+		w.as(nil).Get("/"+name, boundTo(w.ann)).StatusIs(403)
+		w.as(w.ann).Get("/"+name, boundTo(w.ann)).StatusIs(403)
+	}
+	operator := web.Client{T: t, Via: (&http.Transport{DisableKeepAlives: true}).RoundTrip, URL: w.AdminURL}
+	operator.Get("/admin/cache/stats", token(nil)).StatusIs(200)
+	if r := operator.Get("/admin/cache/stats", boundTo(w.ann)); r.Status != 401 && r.Status != 403 {
+		t.Errorf("a bound token of an operator: got %d, want 401 or 403", r.Status)
+	}
+}
+
 func TestWrites(t *testing.T) {
 	const own = `[{path: "/${cn}/**"}]`
 	w := start(t, withTLS,

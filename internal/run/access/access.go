@@ -53,7 +53,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Guards, error) {
 	if err != nil {
 		return nil, fmt.Errorf("jwt.admin_claims: %w", err)
 	}
-	if o.Certificates != nil && len(claims) > 0 {
+	if len(claims) > 0 {
 		claims = append(claims, auth.Unbound()) // the admin listener does not see the certificates of clients
 	}
 	bl := &builder{cfg: cfg, verifiers: tokens, certificates: o.Certificates, log: o.Log, metrics: o.Metrics}
