@@ -30,7 +30,7 @@
 {{- $given := deepCopy .Values.config }}
 {{- if (.Values.sessions).enabled }}
 {{- $own = merge $own (include "rookery.sessions" . | fromYaml) }}
-{{- if .Values.sessions.optIn }}{{ include "rookery.refuseTokens" $given.buckets }}{{ end }}
+{{- include "rookery.stateTokens" (dict "buckets" $given.buckets "optIn" .Values.sessions.optIn) }}
 {{- end }}
 {{- $all := mergeOverwrite $own $given }}
 {{- /* The buckets come last and in brackets, so that a node refuses a file that is cut short. */}}

@@ -23,11 +23,16 @@ jwt:
   {{- end }}
 {{- end }}
 
-{{- /* Turns tokens off in each bucket of the list that asks neither for sessions nor for tokens. It prints nothing. */}}
-{{- define "rookery.refuseTokens" -}}
-{{- range $bucket := . }}
+{{- /*
+Writes auth.jwt.enabled in each of the "buckets" that needs credentials and says nothing of tokens. With "optIn", only
+buckets with sessions accept them. It prints nothing.
+*/}}
+{{- define "rookery.stateTokens" -}}
+{{- range $bucket := .buckets }}
 {{- with $bucket.auth }}
-{{- if and .enabled (not .jwt) (ne (toString .sessions) "true") }}{{ $_ := set . "jwt" (dict "enabled" false) }}{{ end }}
+{{- if and .enabled (not .jwt) (ne (toString (.s3).enabled) "true") }}
+{{- $_ := set . "jwt" (dict "enabled" (or (not $.optIn) (eq (toString .sessions) "true"))) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
