@@ -25,7 +25,7 @@ const sessionConfig = `  - name: sessions
       sigv4: {keys: [{access_key: %[3]s, secret_key: %[4]s}]}
       jwt: {claims: [{claim: sub, operator: equals, value: "%[5]s"}]}
 jwt: {enabled: true, algorithm: HS256, secret: %[4]s, audience: rookery}
-sessions: {keys: [{id: k1, secret: %[4]s}]}
+sessions: {keys: [{id: k1, secret: sessions-%[4]s}]}
 `
 
 const serviceAccount = "system:serviceaccount:ml:trainer"

@@ -19,7 +19,7 @@ import (
 
 const (
 	waitsForWriter = "not used until their writer closes them"
-	bucketsAuth    = "    auth: {enabled: true, sigv4: {keys: [{access_key: KEY, secret_key: 0123456789abcdef0123456789abcdef}]}}\n"
+	bucketsAuth    = "    auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: KEY, secret_key: 0123456789abcdef0123456789abcdef}]}}\n"
 )
 
 // servingClosed starts a node whose bucket a is closed by the file's last line.
@@ -139,8 +139,8 @@ func TestReloadWaitsForNamedFiles(t *testing.T) {
 			s := servingClosed(t, strings.ReplaceAll(`jwt:
   enabled: true
   issuers:
-    - {issuer: a, keys: [{id: a, algorithm: EdDSA, path: DIR/key}]}
-    - {issuer: b, keys: [{id: b, algorithm: HS256, secret_file: DIR/secret}]}
+    - {issuer: a, audience: [], keys: [{id: a, algorithm: EdDSA, path: DIR/key}]}
+    - {issuer: b, audience: [], keys: [{id: b, algorithm: HS256, secret_file: DIR/secret}]}
 `, "DIR", dir))
 			next := map[string]string{"key": public, "secret": strings.Repeat("n", 64)}[written]
 			file := beginWriting(t, filepath.Join(dir, written), next[:40])

@@ -42,11 +42,13 @@ func TestTryPrintsWhatTheManualShows(t *testing.T) {
 
 // everyServer names a server in each place that can have one. All their secrets begin with "hidden".
 const everyServer = `
-jwt: {enabled: true, issuer: login, algorithm: RS256, jwks_url: "https://SERVER/keys", token_sources: [{type: query, name: t}]}
+server: {trusted_proxies: []}
+jwt: {enabled: true, issuer: login, audience: [], algorithm: RS256, jwks_url: "https://SERVER/keys",
+  token_sources: [{type: query, name: t}]}
 buckets:
   - name: shop
     s3: {bucket: shop, region: eu-1, endpoint: "http://SERVER", access_key: NODE, secret_key: "${JWT_SECRET}"}
-    auth: {enabled: true, public: true, sigv4: {keys: [{access_key: KEY, secret_key: "${JWT_SECRET}"}]}}
+    auth: {enabled: true, public: true, jwt: {enabled: true}, sigv4: {keys: [{access_key: KEY, secret_key: "${JWT_SECRET}"}]}}
     ip_filter: {blocklist: [198.51.100.0/24]}
     authorization: {type: opa, opa_url: "http://SERVER", opa_policy_path: shop/allow}
     transforms:
@@ -74,7 +76,7 @@ func TestTryNeedsNoNetworkAndPrintsNoSecrets(t *testing.T) {
 	text := strings.ReplaceAll(everyServer, "SERVER", server.Listener.Addr().String())
 	for args, rows := range map[string][]string{
 		"/shop/a -H X-Beta:hidden --object X-Amz-Meta-A:hidden": {
-			"hooks.response[0], line 22: remove x-amz-meta-*; set X-Beta", "header X-Beta: on", "vary X-Beta", "private yes",
+			"hooks.response[0], line 24: remove x-amz-meta-*; set X-Beta", "header X-Beta: on", "vary X-Beta", "private yes",
 			"rules: ip_filter, auth.public, auth.jwt, auth.sigv4, authorization; authorization is assumed to allow it",
 		},
 		"/shop/a --address 198.51.100.1":                    {"access denied (", "status 403 AccessDenied"},
@@ -82,7 +84,7 @@ func TestTryNeedsNoNetworkAndPrintsNoSecrets(t *testing.T) {
 		"/shop/a --access-key KEY":                          {"access allowed for sigv4", "status 200"},
 		"/shop/a --status 404":                              {"status 404 NoSuchKey"},
 		"/shop/?list-type=2 --access-key KEY":               {"request list", "status 200"},
-		"/shop/records/a":                                   {"line 19: transform with redact", "transform redact", "variant "},
+		"/shop/records/a":                                   {"line 21: transform with redact", "transform redact", "variant "},
 		"/shop/paid/a.png":                                  {"images.watermarks[0], marked: yes", `"https://127.0.0.1:`},
 		`/shop/paid/a.png --claims {"plan":"paid"}`:         {"images.watermarks[0], marked: no", "status 200"},
 		"/shop/a --method OPTIONS -H Origin:https://a.test": {"bucket shop", "access undecided", "status 403"},

@@ -2,7 +2,10 @@ package config
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
+
+	"rookery/internal/config/yatagarasu"
 )
 
 // IPFilter bounds the addresses of clients. Blocked addresses are refused. If Allow is not empty,
@@ -16,6 +19,24 @@ func (f *IPFilter) keys() keys {
 		key("blocklist", networks(&f.Block), "[192.0.2.66]",
 			"Refused addresses. Overrides `allowlist`"),
 	}
+}
+
+func (f *IPFilter) isSet() bool { return len(f.Allow)+len(f.Block) > 0 }
+
+// checkProxies requires server.trusted_proxies in a file that filters addresses. The error is at the first filter.
+func checkProxies(server *section, buckets []*section, c *Config) {
+	if server.isList("trusted_proxies") {
+		return
+	}
+	s := server
+	if !c.Server.IPFilter.isSet() {
+		i := slices.IndexFunc(c.Buckets, func(b Bucket) bool { return b.IPFilter.isSet() })
+		if i < 0 {
+			return
+		}
+		s = buckets[i]
+	}
+	s.doc.fail(s.keyAt("ip_filter"), "%s: %s", s.key("ip_filter"), yatagarasu.StateProxies)
 }
 
 // parseNetwork reads a network or an address. It returns IPv4 addresses in IPv6 form as IPv4.

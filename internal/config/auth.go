@@ -96,7 +96,7 @@ func (a *BucketAuth) keys(c *Config) keys {
 // operators.
 func (t *BucketJWT) section(a *BucketAuth, c *Config) value {
 	enabled := key("enabled", boolean(&t.Enabled, false).as("", "that of `jwt`, or `true` with issuers here"), "true",
-		"Accept tokens")
+		"Accept tokens. Beside a top-level `jwt`, a bucket with other credentials must have this section")
 	own := append(t.keys().describedIn("jwt"),
 		key("claims", conditions(&t.Claims, 0), "[{claim: role, operator: equals, value: admin}]",
 			"[Conditions](#conditions) on tokens, besides `jwt.claims`"),

@@ -90,6 +90,23 @@ func (all keys) neededFor(kind string) keys {
 	return all
 }
 
+// checkOpenFGAUsers refuses the default of openfga_user in a bucket with several issuers, because two of them may give
+// the same sub to different users.
+func checkOpenFGAUsers(buckets []*section, c *Config) {
+	for i := range c.Buckets {
+		b := &c.Buckets[i]
+		issuers := b.Auth.JWT.Issuers
+		if len(issuers) == 0 {
+			issuers = c.JWT.Issuers
+		}
+		s := buckets[i].section("authorization")
+		if b.OpenFGA != nil && b.Auth.JWT.Enabled && len(issuers) > 1 && !s.has("openfga_user") {
+			s.fail("openfga_user", "is missing, and the default confuses the users of several issuers: "+
+				`add openfga_user: "user:${iss}/${sub}", or "user:${sub}" if no two issuers use the same sub`)
+		}
+	}
+}
+
 // knowsActions reports whether the policy server is told what a client wants to do.
 func (a *Authorization) knowsActions() bool {
 	return a.OpenFGA == nil ||
@@ -152,7 +169,8 @@ func (f *OpenFGA) ownKeys() keys {
 		key("openfga_model", text(&f.Model, openFGAID, "").as("", "the latest"), "01GXSA8YR785C4FYS3C0RTG7B1",
 			"The authorization model's id"),
 		key("openfga_user", template(&f.User, "user:${sub}", checkOpenFGAName), `"user:${email}"`,
-			"The tuple's user. `${…}` is a required claim, not an environment variable"),
+			"The tuple's user. `${…}` is a required claim, not an environment variable. "+
+				"Required with several issuers"),
 		key("openfga_relation", template(&f.Relation, "viewer", checkRelation, "action"), `"can_${action}"`,
 			"The tuple's relation. With `writes` it needs `${action}`: `read`, `list`, `write`, `delete`, or "+
 				"`buckets` for the bucket itself"),

@@ -157,6 +157,9 @@ func complete(file, bucket map[string]any) {
 	if s3, ok := bucket["s3"].(map[string]any); ok {
 		completeRouting(file, s3)
 	}
+	if server, _ := file["server"].(map[string]any); server["ip_filter"] != nil || bucket["ip_filter"] != nil {
+		orElse(inner(file, "server"), map[string]any{"trusted_proxies": []any{}})
+	}
 	completeRedis(file)
 	completeDerived(bucket)
 	completeHooks(bucket)
@@ -178,6 +181,8 @@ func complete(file, bucket map[string]any) {
 		}
 		if auth["s3"] != nil {
 			inner(bucket, "s3")["bucket"] = bucket["name"]
+		} else if auth["enabled"] == true {
+			orElse(inner(auth, "jwt"), map[string]any{"enabled": true})
 		}
 		completeConditions(auth["jwt"])
 		completeSignatures(auth)
@@ -340,6 +345,7 @@ func orElse(section, needs map[string]any) {
 
 // completeIssuer adds a key, and an algorithm that fits the keys.
 func completeIssuer(issuer map[string]any) {
+	orElse(issuer, map[string]any{"audience": []any{}})
 	if keys, ok := issuer["keys"].([]any); ok {
 		key := keys[0].(map[string]any)
 		if _, ok := key["path"]; ok {

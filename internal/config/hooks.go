@@ -78,9 +78,10 @@ func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 			"The fallback for a missing object"),
 		key("transform", text(&h.Transform, named, ""), "redact",
 			"The entry of `transforms` to enforce"),
-		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Hide || h.Transform != "" }), "true",
+		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Deny || h.Transform != "" }), "true",
 			"[Hide the names](../features/hooks.md#hidden-names) that a `deny` or `transform` matches. "+
-				"Required for a `transform` if S3 clients may list the bucket"),
+				"Required for a `transform` if S3 clients may list the bucket, "+
+				"and for a `deny` that another hook may bypass"),
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"rookery/internal/serve/hooks/expr"
 )
 
-// warnHooks warns of hooks that do less, or more, than they seem to, and refuses those that would damage files. s is
-// the section hooks.
+// warnHooks warns of hooks that do less, or more, than they seem to, and refuses those that would damage files or
+// leave a denied object readable. s is the section hooks.
 func (b *Bucket) warnHooks(s *section) {
 	if s.off {
 		return
@@ -23,9 +23,10 @@ func (b *Bucket) warnHooks(s *section) {
 		switch h := &b.Hooks.Request[i]; {
 		case h.Hide:
 		case h.Deny:
-			if opener := b.openerOf(i); opener >= 0 {
-				s.doc.warn(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
-					"applies, and the result of a rewrite is not checked. %s", hook.name(), opener, hideAdvice(h))
+			if opener := b.openerOf(i); opener >= 0 && !hook.has("hide") {
+				s.doc.fail(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
+					"applies, and the result of a rewrite is not checked. %s, or accept that with hide: false",
+					hook.name(), opener, hideAdvice(h))
 			}
 		case h.Transform != "" && !hook.has("hide") && b.listsForS3Clients():
 			hook.fail("transform", "lists have the size of the original, so S3 clients such as mc mirror may save cut "+

@@ -18,7 +18,7 @@ func checkWarning(t *testing.T, bucket, want string) {
 	}
 }
 
-func TestADenyThatANeighbourMayOpenGivesAWarning(t *testing.T) {
+func TestADenyThatANeighbourMayOpenMustStateHide(t *testing.T) {
 	const deny = `{match: "private/*", deny: true}`
 	const byEarlier, byLater = "buckets[0].hooks.request[1]: request[0] may get", "buckets[0].hooks.request[0]: request[1] may get"
 	for hooks, want := range map[string]string{
@@ -46,7 +46,10 @@ func TestADenyThatANeighbourMayOpenGivesAWarning(t *testing.T) {
 		`{rewrite: key},{when: "!(content_type in ['image/png'])", deny: true}`:   "",
 		`{rewrite: key},{match: "private/*", deny: true, hide: true}`:             "",
 	} {
-		checkWarning(t, "index_document: index.html, hooks: {request: ["+hooks+"]}", want)
+		text := `buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, transforms: {t: {url: "http://t/"}}, ` +
+			"index_document: index.html, hooks: {request: [" + hooks + "]}}]"
+		checkVerdict(t, text, want)
+		checkVerdict(t, strings.ReplaceAll(text, "deny: true}", "deny: true, hide: false}"), "")
 	}
 }
 

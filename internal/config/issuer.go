@@ -62,8 +62,8 @@ func (i *Issuer) keys() keys {
 			}), "HS256",
 			"Accepted algorithms, among "+strings.Join(tokenAlgorithms, ", ")+
 				". An issuer has either HS… or others"),
-		key("audience", oneOrMore(&i.Audience, plainText).as("text or list", "any"), "[shop, app]",
-			"A token must be for one of them"),
+		key("audience", mayBeEmpty(&i.Audience, oneOrMore(&i.Audience, plainText)).as("text or list", "any"),
+			"[shop, app]", "A token must be for one of them. `[]` accepts any. Required with `issuer` or public keys"),
 		key("require_expiry", boolean(&i.RequireExpiry, true), "false", "Refuse tokens without `exp`"),
 		key("leeway", duration(&i.Leeway, 30*time.Second, 0, 10*time.Minute), "0s",
 			"How far clocks may differ for `exp`, `nbf` and `iat`"),
@@ -242,6 +242,18 @@ func (i *Issuer) check(s *section) {
 			"%s: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url", s.name())
 	}
 	i.checkFamilies(s)
+	i.checkAudience(s)
+}
+
+// checkAudience requires a statement on the audience from an issuer that may also sign for other applications. Only a
+// bare shared secret is exempt.
+func (i *Issuer) checkAudience(s *section) {
+	hasPublicKeys := i.JWKS != nil || slices.ContainsFunc(i.Keys, func(k TokenKey) bool { return k.Path != "" })
+	isStated := s.isList("audience") || !s.isEmpty("audience")
+	if (i.Name != "" || hasPublicKeys) && !isStated && !s.off {
+		s.fail("audience", "is missing, so the issuer's tokens for other applications would be accepted: "+
+			"add audience: NAME with the aud of your tokens, or audience: [] to accept them all")
+	}
 }
 
 // checkFamilies refuses secrets and public keys in one issuer, so that a public key is never used

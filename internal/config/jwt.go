@@ -39,8 +39,21 @@ func (j *JWT) section() value {
 	return v
 }
 
-// warnInheritedIssuers gives a warning for each bucket that accepts every token of the jwt section. Such a bucket may
-// be older than that section, which then has opened it. A policy server counts as a condition.
+// checkTokenUse refuses a bucket that has other credentials, and would accept tokens only because the file has a jwt
+// section.
+func checkTokenUse(buckets []*section, c *Config) {
+	for i := range c.Buckets {
+		a, s := &c.Buckets[i].Auth, buckets[i].section("auth")
+		hasOthers := len(a.SigV4)+len(a.SignedURLs.Keys) > 0 || a.Certificates != nil || a.Sessions
+		if a.JWT.Enabled && hasOthers && len(s.section("jwt").order) == 0 {
+			s.fail("jwt", "is missing, so tokens of the jwt section would open the bucket %q too: "+
+				"add jwt: {enabled: false} to its auth, or jwt: {enabled: true} to accept them", c.Buckets[i].Name)
+		}
+	}
+}
+
+// warnInheritedIssuers gives a warning for each bucket that accepts every token of the jwt section. A policy server
+// counts as a condition.
 func warnInheritedIssuers(sections []*section, c *Config) {
 	for i := range c.Buckets {
 		b := &c.Buckets[i]

@@ -22,7 +22,7 @@ jwt:
       jwks_refresh_interval_secs: 60
       jwks_keep: 2h
       jwks_ca_path: /ca.pem
-    - {issuer: two, algorithm: HS512, require_expiry: false, secret: ` + longSecret + `, keys: [{id: x, secret: ` + longSecret + `x}]}
+    - {issuer: two, audience: [], algorithm: HS512, require_expiry: false, secret: ` + longSecret + `, keys: [{id: x, secret: ` + longSecret + `x}]}
   claims:
     - {claim: a.b, operator: equals, value: "7"}
     - {claim: [a.b, c], operator: equals, value: 7}
@@ -50,7 +50,7 @@ func TestJWTKeysArrive(t *testing.T) {
 		Keys: []TokenKey{{ID: "k", Algorithm: "EdDSA", Path: "/k.pem"}},
 		JWKS: &JWKS{URL: "https://one.test/keys", Refresh: time.Minute, Keep: 2 * time.Hour, CA: "/ca.pem"},
 	}
-	two := Issuer{Name: "two", Algorithms: []string{"HS512"}, Leeway: 30 * time.Second, Keys: []TokenKey{
+	two := Issuer{Name: "two", Audience: []string{}, Algorithms: []string{"HS512"}, Leeway: 30 * time.Second, Keys: []TokenKey{
 		{Algorithm: "HS512", Secret: longSecret}, {ID: "x", Algorithm: "HS512", Secret: longSecret + "x"},
 	}}
 	if want := []Issuer{one, two}; !reflect.DeepEqual(c.JWT.Issuers, want) {
@@ -139,7 +139,7 @@ func TestBucketIssuersArrive(t *testing.T) {
 			`6:5: buckets[0].auth.jwt: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url`,
 		},
 		{
-			at + `{secret: s, issuers: [{algorithm: RS256, jwks_url: https://i.test/k}]}`,
+			at + `{secret: s, issuers: [{algorithm: RS256, jwks_url: https://i.test/k, audience: a}]}`,
 			`6:11: buckets[0].auth.jwt.secret: each of buckets[0].auth.jwt.issuers has its own: move it there`,
 		},
 		{at + `{admin_claims: [], ` + key + `}`, `6:11: buckets[0].auth.jwt.admin_claims: unknown key`},
@@ -199,8 +199,8 @@ func TestOldJWTKeysArrive(t *testing.T) {
 			Algorithms: []string{"RS256"}, JWKS: &JWKS{URL: "https://i.test/k", Refresh: time.Minute, Keep: 24 * time.Hour},
 		},
 	} {
-		c := mustParse(t, "jwt: {enabled: true, "+text+", "+sources+oneBucket, environment())
-		want.RequireExpiry, want.Leeway = old.RequireExpiry, old.Leeway
+		c := mustParse(t, "jwt: {enabled: true, audience: a, "+text+", "+sources+oneBucket, environment())
+		want.RequireExpiry, want.Leeway, want.Audience = old.RequireExpiry, old.Leeway, []string{"a"}
 		if !reflect.DeepEqual(c.JWT.Issuers, []Issuer{want}) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", text, c.JWT.Issuers, want)
 		}
@@ -220,7 +220,7 @@ func TestBadTokenSettingsAreRefused(t *testing.T) {
 		{`jwt: {enabled: false, algoritm: RS256}`, `1:23: jwt.algoritm: unknown key; did you mean algorithm?`},
 		{on + `}`, `1:1: jwt: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url`},
 		{
-			on + `algorithm: none, jwks_url: https://i.test/k}`,
+			on + `algorithm: none, jwks_url: https://i.test/k, audience: a}`,
 			`1:33: jwt.algorithm: want one of HS256, HS384, HS512, RS256, RS384, ` +
 				`RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA, got "none"`,
 		},
@@ -238,7 +238,7 @@ func TestBadTokenSettingsAreRefused(t *testing.T) {
 		},
 		{on + `secret: ` + longSecret + `}`, `1:30: jwt.secret: want an algorithm beside it, one of those that begin with HS`},
 		{
-			on + `algorithm: ES256, rsa_public_key_path: /r}`,
+			on + `algorithm: ES256, rsa_public_key_path: /r, audience: a}`,
 			`1:61: jwt.rsa_public_key_path: want an algorithm beside it, one of those that begin with RS or PS`,
 		},
 		{
@@ -246,49 +246,49 @@ func TestBadTokenSettingsAreRefused(t *testing.T) {
 			`1:33: jwt.algorithm: secrets (HS…) and public keys are not for one issuer: give each an entry of jwt.issuers`,
 		},
 		{
-			on + ok + `keys: [{algorithm: RS256, path: /r}]}`,
+			on + ok + `keys: [{algorithm: RS256, path: /r}], audience: a}`,
 			`1:33: jwt.algorithm: secrets (HS…) and public keys are not for one issuer: give each an entry of jwt.issuers`,
 		},
 		{
-			on + ok + `jwks_url: https://i.test/k}`,
+			on + ok + `jwks_url: https://i.test/k, audience: a}`,
 			`1:124: jwt.jwks_url: secrets (HS…) are not published: give the public keys an entry of jwt.issuers`,
 		},
 		{on + `keys: [{algorithm: RS256}]}`, `1:29: jwt.keys[0]: has no key: give secret or path`},
 		{on + `keys: [{algorithm: RS256, secret: s}]}`, `1:56: jwt.keys[0].secret: RS256 wants the path of a public key's PEM file`},
-		{on + `keys: [{algorithm: HS256, path: /s}]}`, `1:54: jwt.keys[0].path: HS256 wants a secret`},
-		{on + `keys: [{path: /s}]}`, `1:29: jwt.keys[0].algorithm: is missing`},
+		{on + `keys: [{algorithm: HS256, path: /s}], audience: a}`, `1:54: jwt.keys[0].path: HS256 wants a secret`},
+		{on + `keys: [{path: /s}], audience: a}`, `1:29: jwt.keys[0].algorithm: is missing`},
 		{
-			on + `keys: [{id: a, algorithm: RS256, path: /r}, {id: a, algorithm: RS256, path: /s}]}`,
+			on + `keys: [{id: a, algorithm: RS256, path: /r}, {id: a, algorithm: RS256, path: /s}], audience: a}`,
 			`1:71: jwt.keys[1].id: "a" is given twice`,
 		},
-		{on + `jwks_url: https://i.test/k}`, `1:1: jwt.algorithm: is missing`},
+		{on + `jwks_url: https://i.test/k, audience: a}`, `1:1: jwt.algorithm: is missing`},
 		{
-			on + `algorithm: RS256, jwks_url: http://i.test/k}`,
+			on + `algorithm: RS256, jwks_url: http://i.test/k, audience: a}`,
 			`1:50: jwt.jwks_url: want https, so that nobody can replace the keys (http is for 127.0.0.1 and ::1)`,
 		},
 		{
-			on + `algorithm: RS256, jwks_url: http://localhost/k}`,
+			on + `algorithm: RS256, jwks_url: http://localhost/k, audience: a}`,
 			`1:50: jwt.jwks_url: want https, so that nobody can replace the keys (http is for 127.0.0.1 and ::1)`,
 		},
-		{on + `algorithm: RS256, jwks_url: "file:///k"}`, `1:50: jwt.jwks_url: want a URL such as https://issuer.example.com/keys`},
+		{on + `algorithm: RS256, jwks_url: "file:///k", audience: a}`, `1:50: jwt.jwks_url: want a URL such as https://issuer.example.com/keys`},
 		{
-			on + `algorithm: RS256, jwks_url: "https://u:p@i.test/k"}`,
+			on + `algorithm: RS256, jwks_url: "https://u:p@i.test/k", audience: a}`,
 			`1:50: jwt.jwks_url: want a URL without a user and without a fragment`,
 		},
 		{
-			on + `algorithm: RS256, jwks_url: https://i.test/k, jwks_keep: 30m}`,
+			on + `algorithm: RS256, jwks_url: https://i.test/k, jwks_keep: 30m, audience: a}`,
 			`1:79: jwt.jwks_keep: 30m is less than jwks_refresh_interval_secs: there would be no keys in between`,
 		},
 		{
-			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k}, {algorithm: ES256, jwks_url: https://i.test/k}]}`,
-			`1:91: jwt.issuers[1].issuer: is missing`,
+			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k, audience: a}, {algorithm: ES256, jwks_url: https://i.test/k, audience: a}]}`,
+			`1:104: jwt.issuers[1].issuer: is missing`,
 		},
 		{
-			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k}, {issuer: a, ` +
-				`algorithm: ES256, jwks_url: https://i.test/k}]}`, `1:100: jwt.issuers[1].issuer: "a" is given twice`,
+			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k, audience: a}, {issuer: a, ` +
+				`algorithm: ES256, jwks_url: https://i.test/k, audience: a}]}`, `1:113: jwt.issuers[1].issuer: "a" is given twice`,
 		},
 		{
-			on + `secret: s, issuers: [{algorithm: RS256, jwks_url: https://i.test/k}]}`,
+			on + `secret: s, issuers: [{algorithm: RS256, jwks_url: https://i.test/k, audience: a}]}`,
 			`1:22: jwt.secret: each of jwt.issuers has its own: move it there`,
 		},
 		{
@@ -354,10 +354,10 @@ func TestInheritedIssuerWithoutAConditionIsAWarning(t *testing.T) {
 		want        int
 	}{
 		{sessionTokens, "auth: {enabled: true}", 2},
-		{sessionTokens, "auth: {enabled: true, " + key + "}", 2},
-		{sessionTokens, "auth: {enabled: true, public: true, " + key + "}", 2},
+		{sessionTokens, "auth: {enabled: true, jwt: {enabled: true}, " + key + "}", 2},
+		{sessionTokens, "auth: {enabled: true, public: true, jwt: {enabled: true}, " + key + "}", 2},
 		{sessionTokens, "auth: {enabled: true, jwt: {enabled: true, write_" + anySubject + "}}", 2},
-		{sessionTokens + sessionKeys, "auth: {enabled: true, sessions: true}", 2},
+		{sessionTokens + sessionKeys, "auth: {enabled: true, sessions: true, jwt: {enabled: true}}", 2},
 		{sessionTokens, "auth: {enabled: false}", 0},
 		{sessionTokens, "auth: {enabled: true, jwt: {enabled: false}, " + key + "}", 0},
 		{sessionTokens, "auth: {enabled: true, jwt: {" + anySubject + "}}", 0},

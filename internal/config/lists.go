@@ -44,6 +44,23 @@ func networks(to *[]netip.Prefix) value {
 		listOf(schema{"type": "string"}))
 }
 
+// mayBeEmpty makes the list v tell `[]` from a missing key: the field is nil only if the file says nothing.
+func mayBeEmpty[T any](to *[]T, v value) value {
+	read, shown := v.read, v.shown
+	v.read = func(s *section, key string) {
+		if read(s, key); *to == nil && s.isList(key) {
+			*to = []T{}
+		}
+	}
+	v.shown = func() any {
+		if *to != nil && len(*to) == 0 {
+			return []string{}
+		}
+		return shown()
+	}
+	return v
+}
+
 // listOfTexts declares a field that a list of texts sets. nodes returns the texts of a key.
 func listOfTexts[T any](
 	to *[]T, nodes func(*section, string) []ast.Node, parse func(string) (T, string), print func(T) string,

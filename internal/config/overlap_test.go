@@ -91,7 +91,7 @@ func TestOverlappingBuckets(t *testing.T) {
 		for _, keys := range c.buckets {
 			text += "- {" + testkit.Stated(keys) + "}\n"
 		}
-		cfg, warnings, err := Parse("f", []byte(text), environment())
+		cfg, warnings, err := Parse("f", []byte(text+noProxies), environment())
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue

@@ -61,7 +61,7 @@ func TestWarningOfKeysThatGet403(t *testing.T) {
 		bucket("b", ", endpoint: 'http://s3.test'}", "press/*"):         false,
 		bucket("b", "}, ip_filter: {allowlist: [192.0.2.0/24]}", "x/*"): false,
 	} {
-		text := "buckets: [" + bucket("a", "}", "paid/*") + ", " + second + "]"
+		text := "buckets: [" + bucket("a", "}", "paid/*") + ", " + second + "]\n" + noProxies
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if err != nil || strings.Contains(fmt.Sprint(warnings), `"b" answers 403 for the keys at S3 that "a" marks`) != want {
 			t.Errorf("%s: %v, %v", second, err, warnings)

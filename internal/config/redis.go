@@ -23,6 +23,7 @@ type Redis struct {
 
 	Secret     Secret // seals the records; "" for none
 	SecretFile string // the file that Secret is from; "" for none
+	Unsealed   bool   // the file accepts that there is no Secret
 	Prefix     string
 	TTL        time.Duration
 	MaxSize    int64 // of an object, in bytes
@@ -41,7 +42,7 @@ type Sentinel struct {
 // redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section with other keys, such as
 // those of Yatagarasu, is still ignored.
 func (c *Cache) redisSection() value {
-	v := optional(&c.Redis, (*Redis).keys, (*Redis).check, (*Redis).checkCluster).live()
+	v := optional(&c.Redis, (*Redis).keys, (*Redis).check, (*Redis).checkCluster, (*Redis).checkSecret).live()
 	var names []string
 	for _, k := range v.keys {
 		names = append(names, k.name)
@@ -100,9 +101,11 @@ func (r *Redis) keys() keys {
 			s.wantOne("addresses")
 		})),
 	}, orFile(key("secret", secret(&r.Secret, longEnough(32)), "${REDIS_SECRET}",
-		"Encrypts and authenticates records. 32 characters or more. "+
-			"Without it, only [open buckets](../features/tiers.md#without-a-secret) use Redis"),
+		"Encrypts and authenticates records. 32 characters or more. Required, unless `without_secret` is set"),
 		&r.SecretFile, "/secrets/redis-secret"), keys{
+		key("without_secret", boolean(&r.Unsealed, false).shownIf(func() bool { return r.Unsealed }), "true",
+			"Accept that anybody who reaches Redis can [forge objects](../features/tiers.md#without-a-secret). "+
+				"Only open buckets then use Redis"),
 		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "Prefix of Redis keys"),
 		key("ttl", duration(&r.TTL, 24*time.Hour, time.Second, longest), "7d",
 			"How long Redis keeps a record, fresh or not"),
@@ -154,6 +157,13 @@ func (r *Redis) checkCluster(s *section) {
 	}
 }
 
+func (r *Redis) checkSecret(s *section) {
+	if !s.has("secret") && !s.has("secret_file") && !r.Unsealed {
+		s.fail("secret_file", "is missing, so whoever reaches Redis could forge objects: add secret_file: FILE "+
+			"(openssl rand -hex 32), or accept that with without_secret: true")
+	}
+}
+
 // RedisOf returns cache.redis if a bucket uses it, and nil otherwise.
 func (c *Config) RedisOf(b *Bucket) *Redis {
 	if r := c.Cache.Redis; r != nil && !b.Tiers.NoRedis && (r.Secret != "" || c.IsOpen(b)) {
@@ -180,7 +190,7 @@ func warnRedis(s *section, c *Config) {
 		s.doc.warn(own.where("max_size"),
 			"cache.redis.max_size: only objects below a sixteenth of cache.memory (%s) are stored", formatSize(most))
 	}
-	if own.has("secret") || own.has("secret_file") {
+	if own.has("secret") || own.has("secret_file") || !r.Unsealed {
 		return
 	}
 	var closed []string

@@ -10,7 +10,7 @@ import (
 
 func parseRedis(section, more string) (*Config, []Warning, error) {
 	text := "node: {name: n}\ncache: {redis: " + section + "}\nbuckets: [{name: b, s3: {bucket: b}, " + testkit.Stated(more) + "}]\n"
-	return Parse("test", []byte(text), docsEnvironment())
+	return Parse("test", []byte(text+noProxies), docsEnvironment())
 }
 
 const sealed = `secret: "${REDIS_SECRET}"`
@@ -55,7 +55,7 @@ func TestRefusedRedis(t *testing.T) {
 }
 
 func TestPasswordOfTheRedisURLIsNotPrinted(t *testing.T) {
-	c, _, err := parseRedis(`{url: "rediss://u:hunter2@h:1/2"}`, "")
+	c, _, err := parseRedis(`{url: "rediss://u:hunter2@h:1/2", without_secret: true}`, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestOnlyOpenBucketsUseRedisWithoutASecret(t *testing.T) {
 		`hooks: {request: [{transform: r}]}, transforms: {r: {url: "http://h/"}}`:                                         false,
 		"images: {enabled: true, allow: any, watermarks: [{match: a, marks: [{type: text, text: x, position: center}]}]}": false,
 	} {
-		c, warnings, err := parseRedis(`{url: "redis://h"}`, rule)
+		c, warnings, err := parseRedis(`{url: "redis://h", without_secret: true}`, rule)
 		if err != nil || len(warnings) != 1 {
 			t.Fatalf("%s: %v %v", rule, warnings, err)
 		}

@@ -34,13 +34,13 @@ func TestEverySecretMayBeInAFile(t *testing.T) {
 	write("rookery.yaml", strings.ReplaceAll(`
 node: {name: n}
 admin: {token_file: DIR/admin}
-jwt: {enabled: true, issuers: [{issuer: a, algorithm: HS256, secret_file: DIR/issuer},
-  {issuer: b, keys: [{algorithm: HS512, secret_file: DIR/key}]}]}
+jwt: {enabled: true, issuers: [{issuer: a, audience: x, algorithm: HS256, secret_file: DIR/issuer},
+  {issuer: b, audience: x, keys: [{algorithm: HS512, secret_file: DIR/key}]}]}
 buckets:
   - name: b
     s3: {bucket: b}
     authorization: {type: opa, opa_url: "http://h:1", opa_policy_path: a/b, token_file: DIR/opa}
-    auth: {enabled: true, sigv4: {keys: [{access_key: AKIA, secret_key_file: DIR/sigv4}]},
+    auth: {enabled: true, jwt: {enabled: true}, sigv4: {keys: [{access_key: AKIA, secret_key_file: DIR/sigv4}]},
       signed_urls: {keys: [{id: k, secret_file: DIR/url}]}}
 `, "DIR", dir))
 	c, _, err := Load(filepath.Join(dir, "rookery.yaml"), environment())

@@ -121,9 +121,9 @@ func (s *Server) clientKeys() keys {
 		nested("tls", optional(&s.TLS, (*TLS).keys, s.checkOwnCertificate, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
 			"Balancers that must use [the PROXY protocol](../guide/access.md#the-proxy-protocol)"),
-		key("trusted_proxies", networks(&s.TrustedProxies).live(), "[10.0.0.0/8]",
+		key("trusted_proxies", mayBeEmpty(&s.TrustedProxies, networks(&s.TrustedProxies)).live(), "[10.0.0.0/8]",
 			"[Proxies](../guide/access.md#addresses) whose `Forwarded`, `X-Forwarded-For`, `X-Forwarded-Proto` and "+
-				"`X-Forwarded-Host` are trusted"),
+				"`X-Forwarded-Host` are trusted. Required with any `ip_filter`: `[]` for none"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),

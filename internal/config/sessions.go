@@ -60,20 +60,18 @@ func (a *BucketAuth) sessionsKey() keySpec {
 			"the bucket accepts. Needs `sessions.keys`")
 }
 
-// warnSharedSecrets gives a warning if a secret that a bucket's clients hold also seals sessions.
-func (c *Sessions) warnSharedSecrets(s *section, a *BucketAuth) {
+// checkSharedSecrets refuses a secret that a bucket's clients hold if it also seals sessions.
+func (c *Sessions) checkSharedSecrets(s *section, a *BucketAuth) {
 	seals := func(secret Secret) bool {
 		return secret != "" && slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret == secret })
 	}
-	warn := func(key string) {
-		s.doc.warn(s.where(key), "%s: a client has the secret of sessions.keys, and could make a session "+
-			"with any claims: give the sessions a secret of their own", s.key(key))
-	}
+	const problem = "a client has the secret of sessions.keys, and could make a session with any claims: " +
+		"give the sessions a secret of their own (openssl rand -hex 32)"
 	if slices.ContainsFunc(a.SigV4, func(k SigV4Key) bool { return seals(k.SecretKey) }) {
-		warn("sigv4")
+		s.fail("sigv4", problem)
 	}
 	if slices.ContainsFunc(a.SignedURLs.Keys, func(k SignedURLKey) bool { return seals(k.Secret) }) {
-		warn("signed_urls")
+		s.fail("signed_urls", problem)
 	}
 }
 
@@ -81,7 +79,7 @@ func (c *Sessions) warnSharedSecrets(s *section, a *BucketAuth) {
 func checkSessions(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		a := &c.Buckets[i].Auth
-		c.Sessions.warnSharedSecrets(buckets[i].section("auth"), a)
+		c.Sessions.checkSharedSecrets(buckets[i].section("auth"), a)
 		if !a.Sessions {
 			continue
 		}

@@ -37,7 +37,7 @@ func TestSessionKeysArrive(t *testing.T) {
 	for _, saved := range []string{
 		sessionSecret, sessionSecret + "\n", sessionSecret + "\r\n", "\ufeff" + sessionSecret + "\r\n", inUTF16(sessionSecret + "\r\n"),
 	} {
-		c, path, err := loadWith(t, file+withAuth("enabled: true, sessions: true"), saved)
+		c, path, err := loadWith(t, file+withAuth("enabled: true, sessions: true, jwt: {enabled: true}"), saved)
 		testkit.Must(t, err)
 		want := Sessions{Keys: []SessionKey{{"k2", sessionSecret, path}, {"k1", sessionSecret, ""}}, Lifetime: 2 * time.Hour}
 		if !reflect.DeepEqual(c.Sessions, want) || !c.Buckets[0].Auth.Sessions {
@@ -62,6 +62,7 @@ func TestSessionsThatCannotWorkAreRefused(t *testing.T) {
 	open, key := withAuth("enabled: false"), "{id: k1, secret: "+sessionSecret+"}"
 	for _, c := range []struct{ text, want string }{
 		{strings.Replace(both, ", audience: rookery", "", 1) + open, "an audience"},
+		{strings.Replace(both, "audience: rookery", "audience: []", 1) + open, "an audience"},
 		{sessionTokens + "sessions: {lifetime: 1h}\n" + open, "sessions.keys"},
 		{sessionTokens + "sessions: {keys: []}\n" + withAuth("enabled: true, sessions: true"), "sessions.keys"},
 		{sessionTokens + "sessions: {keys: [{id: k1, secret: short}]}\n" + open, "32 characters"},
@@ -83,14 +84,11 @@ func TestSessionsThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
-func TestAClientWithTheSecretOfSessionsIsAWarning(t *testing.T) {
+func TestAClientWithTheSecretOfSessionsIsRefused(t *testing.T) {
 	for _, keys := range []string{"sigv4: {keys: [{access_key: ANN, secret_key: ", "signed_urls: {keys: [{id: web, secret: "} {
-		for secret, want := range map[string]int{sessionSecret: 1, sessionSecret + "2": 0} {
+		for secret, want := range map[string]string{sessionSecret: "a client has the secret of sessions.keys", sessionSecret + "2": ""} {
 			text := sessionTokens + sessionKeys + withAuth("enabled: true, jwt: {enabled: false}, "+keys+secret+"}]}")
-			_, warnings, err := parse("f", []byte(text), environment(), thisHost)
-			if err != nil || len(warnings) != want {
-				t.Errorf("%s%s: got %v and %v, want %d warnings", keys, secret, warnings, err, want)
-			}
+			checkVerdict(t, text, want)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestTiers(t *testing.T) {
-	const redis = `redis: {url: "redis://h"}`
+	const redis = `redis: {url: "redis://h", without_secret: true}`
 	for _, c := range []struct {
 		cache, tiers string
 		want         object.Tiers

@@ -213,7 +213,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 
 func TestUnsupportedBucketSettingsAreRefused(t *testing.T) {
 	const at = "buckets:\n- name: b\n  s3: {bucket: o}\n  "
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, "\n"+noProxies, []refusal{
 		{
 			at + `ip_filter: {allowlist: [10.0.0.0/33]}`,
 			`4:27: buckets[0].ip_filter.allowlist: "10.0.0.0/33" is not a network such as 10.0.0.0/8, nor an address`,

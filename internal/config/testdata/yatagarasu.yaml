@@ -2,6 +2,7 @@
 server:
   address: "127.0.0.1"
   port: 8080
+  trusted_proxies: [] # Rookery requires it beside an ip_filter
   threads: 4
   request_timeout: 30
   max_concurrent_requests: 1000

@@ -62,15 +62,15 @@ func (t *translator) issuer(old *section, jwt *node) {
 	}
 	jwt.set("require_expiry", "false", old.at)
 	short := t.secret(old, jwt, algorithm)
-	for _, name := range []string{
-		"rsa_public_key_path", "ecdsa_public_key_path", "jwks_url", "jwks_refresh_interval_secs",
-	} {
-		old.copy(name, jwt, name)
+	hasPublicKeys := false
+	for _, name := range []string{"rsa_public_key_path", "ecdsa_public_key_path", "jwks_url"} {
+		hasPublicKeys = old.copy(name, jwt, name) != nil || hasPublicKeys
 	}
+	old.copy("jwks_refresh_interval_secs", jwt, "jwks_refresh_interval_secs")
 	for _, one := range old.list("keys") {
 		key := jwt.add("keys", one.at)
 		one.copy("id", key, "id")
-		one.copy("path", key, "path")
+		hasPublicKeys = one.copy("path", key, "path") != nil || hasPublicKeys
 		if f := one.take("algorithm"); f != nil {
 			algorithm = t.text(f.Value)
 			one.copy("algorithm", key, "algorithm")
@@ -79,6 +79,9 @@ func (t *translator) issuer(old *section, jwt *node) {
 	}
 	if short {
 		jwt.set("short_secrets", "true", old.at)
+	}
+	if hasPublicKeys {
+		jwt.set("audience", "[]", old.at) // Yatagarasu accepted every audience
 	}
 	t.sources(old, jwt)
 }

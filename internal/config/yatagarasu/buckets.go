@@ -106,20 +106,19 @@ func (t *translator) protection(old *section, s3 *node) {
 	}
 }
 
-// addresses translates a filter. Yatagarasu read it and let everybody in. It takes effect if the file says which
-// proxies to trust, since otherwise it would refuse all clients behind a balancer.
+// StateProxies is the error for a filter in a file without server.trusted_proxies.
+const StateProxies = "behind a balancer it would check the balancer's address: add server.trusted_proxies " +
+	"with the addresses of your balancers, or trusted_proxies: [] if there are none"
+
+// addresses translates a filter. Yatagarasu read it and let everybody in.
 func (t *translator) addresses(old *section, b *node) {
 	for _, name := range []string{"allowlist", "blocklist"} {
-		if f := old.take(name); !t.knowsProxies && f != nil {
-			if len(f.Value.Items) > 0 {
-				t.remark(f.At, nil,
-					"%s: lets everybody in, as it did: add server.trusted_proxies, "+
-						"with the addresses of your balancer or [], to turn the filter on", old.key(name))
-			}
-			continue
-		}
-		if key := old.copy(name, b, "ip_filter."+name); key != nil {
+		switch key := old.copy(name, b, "ip_filter."+name); {
+		case key == nil:
+		case t.knowsProxies:
 			t.remark(key.from, key, "%s: now restricts the clients; %s", old.key(name), behindABalancer)
+		default:
+			t.refuse(key.from, "%s: now restricts the clients, and %s", old.key(name), StateProxies)
 		}
 	}
 }

@@ -84,7 +84,9 @@ func (t *translator) redisKeys(old *section, to *node) (problem string) {
 	if f := old.take("redis_password"); f != nil && (t.CheckRedis == nil || t.text(f.Value) != "") {
 		to.set("password", quote(f.Value.Text), f.Value.At)
 	}
-	old.copy("secret_file", to, "secret_file")
+	if old.copy("secret_file", to, "secret_file") == nil {
+		to.set("without_secret", "true", old.at)
+	}
 	if old.copy("redis_key_prefix", to, "prefix") == nil {
 		to.set("prefix", quote(defaultRedisPrefix), old.at)
 	}

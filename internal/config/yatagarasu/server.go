@@ -18,8 +18,11 @@ const behindABalancer = "behind a balancer all clients have its address, unless 
 func (t *translator) server(old, metrics *section) {
 	host, port := t.address(old.first("address", "addr"), "server", old.take("port"))
 	t.file.set("server.refuse_parents", "true", old.at)
-	old.copy("trusted_proxies", t.file, "server.trusted_proxies") // Yatagarasu trusted everybody
-	t.knowsProxies = old.take("trusted_proxies") != nil
+	proxies := old.take("trusted_proxies") // Yatagarasu trusted everybody
+	t.knowsProxies = proxies != nil
+	if t.knowsProxies && old.copy("trusted_proxies", t.file, "server.trusted_proxies") == nil {
+		t.file.set("server.trusted_proxies", "[]", proxies.At)
+	}
 	old.copy("request_timeout", t.file, "server.request_timeout")
 	if key := old.copy("max_concurrent_requests", t.file, "server.max_concurrent_requests"); key != nil {
 		n, _ := old.number("max_concurrent_requests")

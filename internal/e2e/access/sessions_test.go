@@ -106,5 +106,6 @@ func TestRealUploadSpansSessions(t *testing.T) {
 func worldWithSessions(t *testing.T, program string) *world {
 	auth := strings.Replace(authSection(), "jwt: {algorithm: HS256, secret: "+secret+",", "sessions: true, jwt: {", 1)
 	return newWorldWith(t, program, auth, fmt.Sprintf(
-		"jwt: {enabled: true, algorithm: HS256, secret: %[1]s, audience: rookery}\nsessions: {keys: [{id: k1, secret: %[1]s}]}\n", secret))
+		"jwt: {enabled: true, algorithm: HS256, secret: %[1]s, audience: rookery}\n"+
+			"sessions: {keys: [{id: k1, secret: sessions-%[1]s}]}\n", secret))
 }

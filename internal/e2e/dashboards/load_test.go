@@ -50,7 +50,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 	s3.Script(bucket, key(1), s3test.Stub{Status: http.StatusInternalServerError}) // the node repeats the request
 	return nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3,
-		Cache: `redis: {url: "redis://127.0.0.1:1"}`, // its failures give the panels of Redis data
+		Cache: `redis: {url: "redis://127.0.0.1:1", without_secret: true}`, // its failures give the panels of Redis data
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true,
     s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}}

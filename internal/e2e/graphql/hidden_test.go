@@ -3,6 +3,7 @@ package graphql
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"rookery/internal/testkit/web"
@@ -67,7 +68,7 @@ func TestURLTellsNoNameThatASignedReadIsDenied(t *testing.T) {
 		{`{when: "!('authorization' in headers)", deny: true}`, false},
 		{`{when: "'rk-key' in query", deny: true}`, false},
 	} {
-		w.buckets.Store(withHooks(c.hook + "," + alias))
+		w.buckets.Store(withHooks(strings.TrimSuffix(c.hook, "}") + ", hide: false}," + alias))
 		w.Reload()
 		switch u := w.urlOf("me/a", "", token("ann")); {
 		case c.isSigned:

@@ -222,7 +222,7 @@ var otherMetrics = map[string]bool{
 }
 
 func TestEveryDocumentedMetricIsThere(t *testing.T) {
-	withTokens := withTokenBucket(t, "{enabled: true, algorithm: RS256, jwks_url: http://127.0.0.1:1/}")
+	withTokens := withTokenBucket(t, "{enabled: true, algorithm: RS256, audience: [], jwks_url: http://127.0.0.1:1/}")
 	c := newCluster(t, 2, func(cfg *config.Config, options *run.Options) {
 		withTokens(cfg, options)
 		closed := cfg.Buckets[0]

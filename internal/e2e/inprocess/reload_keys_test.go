@@ -93,7 +93,7 @@ func TestAReloadReadsKeyFiles(t *testing.T) {
 		return key
 	}
 	old := tokenBy(t, jwt.SigningMethodES256, write())
-	same := withTokens(t, "{enabled: true, algorithm: ES256, ecdsa_public_key_path: "+path+"}")
+	same := withTokens(t, "{enabled: true, algorithm: ES256, audience: [], ecdsa_public_key_path: "+path+"}")
 	c := newReloading(t, 1, same)
 	c.put("k", 1000, s3test.Meta{})
 	if got := c.with(old, "k"); got != 200 {
@@ -121,12 +121,12 @@ func TestAReloadReadsKeyFiles(t *testing.T) {
 func TestAReloadLosesNoPublishedKeys(t *testing.T) {
 	t.Run("all buckets", func(t *testing.T) {
 		checkPublishedKeysAreKept(t, func(url string) file {
-			return withTokens(t, fmt.Sprintf("{enabled: true, algorithm: EdDSA, jwks_url: %q}", url))
+			return withTokens(t, fmt.Sprintf("{enabled: true, algorithm: EdDSA, audience: [], jwks_url: %q}", url))
 		})
 	})
 	t.Run("one bucket", func(t *testing.T) {
 		checkPublishedKeysAreKept(t, func(url string) file {
-			return withAuthFile(t, "{enabled: false}", fmt.Sprintf("{enabled: true, jwt: {algorithm: EdDSA, jwks_url: %q}}", url))
+			return withAuthFile(t, "{enabled: false}", fmt.Sprintf("{enabled: true, jwt: {algorithm: EdDSA, audience: [], jwks_url: %q}}", url))
 		})
 	})
 }

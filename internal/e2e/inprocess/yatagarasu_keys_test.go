@@ -126,7 +126,7 @@ func TestOldKeysForClients(t *testing.T) {
 		},
 		{
 			"buckets[].ip_filter",
-			old{bucket: "ip_filter: {allowlist: [127.0.0.0/24], blocklist: [127.0.0.66]}"},
+			old{server: "trusted_proxies: []", bucket: "ip_filter: {allowlist: [127.0.0.0/24], blocklist: [127.0.0.66]}"},
 			func(t *testing.T, c *testCluster) {
 				for address, status := range map[string]int{"127.0.0.1": 200, "127.0.0.66": 403, "127.0.1.1": 403} {
 					if got := c.from(address, "/b/o"); got != status {

@@ -109,7 +109,8 @@ var features = []feature{
 	{name: "CORS", keys: `cors: [{allowed_origins: ["https://app.test", "https://shop.test"], allowed_methods: GET}]`},
 	{
 		name: "deny", denies: "members", clients: []client{sending("X-Pass", "open")},
-		keys: `hooks: {request: [{match: "*dir-members/*", when: "headers[?'x-pass'].orValue('') != 'open'", deny: true}]}`,
+		keys: `hooks: {request: [{match: "*dir-members/*", when: "headers[?'x-pass'].orValue('') != 'open'",
+			deny: true, hide: false}]}`,
 	},
 	{
 		name: "rewrites", ways: []string{"/alias/{path}", "/by-language/{file}"}, clients: []client{sending("Accept-Language", "de")},

@@ -12,7 +12,7 @@ import (
 
 // sessionSections let the node exchange tokens. See chooseIssuer.
 const sessionSections = `jwt: {enabled: true, audience: rookery, ` + jwtKeys + `}
-sessions: {keys: [{id: k1, secret: ` + secret + `}], lifetime: 2h}
+sessions: {keys: [{id: k1, secret: sessions-` + secret + `}], lifetime: 2h}
 `
 
 // chooseIssuer lets a bucket with sessions accept the tokens of the jwt section, in place of those of its own issuer.

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	sealed = "secret: a-secret-of-more-than-32-characters"
+	sealed   = "secret: a-secret-of-more-than-32-characters"
+	unsealed = "without_secret: true"
 	// relaxed keeps a busy machine from turning hits into misses.
 	relaxed = "timeout: 30s"
 	// onlyRedis sends each read to Redis.
@@ -46,6 +47,7 @@ func start(t *testing.T, count int, bucket string, redis ...string) *cluster {
 	c.options = nodes.Options{
 		Program: os.Getenv("ROOKERY_REDIS"), Nodes: count, Dir: t.TempDir(), DiskMiB: 512,
 		Buckets: c.buckets(bucket), Cache: "redis: {" + strings.Join(redis, ", ") + "}",
+		Server: func(int) string { return ", trusted_proxies: []" },
 	}
 	c.startNodes()
 	return c

@@ -81,7 +81,7 @@ func TestRestoredRedisUndoesNoPurge(t *testing.T) {
 
 func TestChangedAndSwappedValuesAreMisses(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
-		for _, seal := range []string{sealed, "prefix: unsealed"} {
+		for _, seal := range []string{sealed, unsealed} {
 			r := startServer(t, program)
 			c := start(t, 1, onlyRedis, urlOf(r), seal, relaxed)
 			objects := []pattern.Object{c.put("a", "1", 5000), c.put("b", "1", 5000)}
@@ -112,7 +112,7 @@ func TestChangedAndSwappedValuesAreMisses(t *testing.T) {
 func TestBucketThatAReloadClosesLeavesAnUnsealedRedis(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
 		r := startServer(t, program)
-		c := start(t, 1, onlyRedis, urlOf(r), relaxed)
+		c := start(t, 1, onlyRedis, urlOf(r), unsealed, relaxed)
 		o := c.put("o", "1", 5000)
 		c.awaitHits(o)
 		testkit.Must(t, c.nodes[0].ReloadBuckets(t.Context(), c.buckets("ip_filter: {allowlist: [127.0.0.1]}")))

@@ -61,7 +61,7 @@ func TestReloadEndsARight(t *testing.T) {
 	}{
 		{settings{keys: oldKey, bucket: strings.Replace(ownFolder, "${sub}", "bob", 1)}, 403},
 		{settings{keys: oldKey, bucket: "auth: {enabled: true}"}, 403},
-		{settings{keys: oldKey, bucket: "auth: {enabled: true, " + withKey + "}"}, 400},
+		{settings{keys: oldKey, bucket: "auth: {enabled: true, jwt: {enabled: true}, " + withKey + "}"}, 400},
 		{settings{keys: newKey, bucket: ownFolder}, 400},
 		{settings{bucket: "auth: {enabled: true}"}, 403},
 	} {
@@ -139,7 +139,7 @@ func TestStreamEndsWithItsSession(t *testing.T) {
 
 func TestURLsOfGraphQLEndWithTheSession(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: `graphql: {enabled: true, sign_urls: true},
-      auth: {enabled: true, sessions: true, signed_urls: {keys: [` + strings.Replace(newKey, "k2", "web", 1) + `]}}`})
+      auth: {enabled: true, sessions: true, jwt: {enabled: true}, signed_urls: {keys: [` + strings.Replace(newKey, "k2", "web", 1) + `]}}`})
 	end := time.Now().Add(time.Hour)
 	target := "/ml?graphql&query=" + url.QueryEscape(`{object(key: "ann/a") {url(expiresIn: 80000)}}`)
 	got := n.Get(target, sessionUntil(t, end).Sign).StatusIs(200).BodyContains("rk-expires")
@@ -158,7 +158,7 @@ func TestRulesTreatASessionAsItsToken(t *testing.T) {
 	n := start(t, usual())
 	s := n.session("ann", "role", "editor")
 	withOPA := ", authorization: {type: opa, opa_policy_path: a/b, opa_timeout_ms: 10000, opa_url: " + opa.URL + "}"
-	const withURLs = "auth: {enabled: true, sessions: true, signed_urls: {keys: [" + newKey + "]}}"
+	const withURLs = "auth: {enabled: true, sessions: true, jwt: {enabled: true}, signed_urls: {keys: [" + newKey + "]}}"
 	for _, c := range []struct{ bucket, method, target, source string }{
 		{ownFolder + withOPA, "GET", "ann/a", ""},
 		{ownFolder + `, hooks: {request: [{when: "claims[?'role'].orValue('') == 'editor'", deny: true}]}`, "GET", "ann/a", ""},

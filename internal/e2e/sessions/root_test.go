@@ -90,7 +90,7 @@ func TestRefusalsOfTheNodeHaveTheFormOfTheRoute(t *testing.T) {
 		server, query string
 		status        int
 	}{
-		{", ip_filter: {allowlist: [192.0.2.0/24]}", "", 403},
+		{", trusted_proxies: [], ip_filter: {allowlist: [192.0.2.0/24]}", "", 403},
 		{", allowed_hosts: [other.test]", "", 403},
 		{", rate_limits: {per_address: {" + oneRequest + "}}", "", 429},
 		{"", "?RoleSessionName=" + strings.Repeat("a", 8<<10), 414},

@@ -119,7 +119,7 @@ func TestRoutesComeBeforeBucketsButNotOnVirtualHosts(t *testing.T) {
 
 func TestAddressRulesAndRatesApplyToTheRoutes(t *testing.T) {
 	s, jwt := usual(), token(t, "ann")
-	s.server = ", ip_filter: {allowlist: [192.0.2.0/24]}"
+	s.server = ", trusted_proxies: [], ip_filter: {allowlist: [192.0.2.0/24]}"
 	n := start(t, s)
 	n.Get(credentials, web.AddHeader("Authorization", jwt)).StatusIs(403).BodyContains("AccessDenied")
 	n.Do(http.MethodPost, sts, web.Body(assume+jwt)).StatusIs(403).BodyContains("AccessDenied")

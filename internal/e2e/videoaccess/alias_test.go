@@ -19,7 +19,7 @@ func TestSecondAddressHasTheRulesOfTheFirst(t *testing.T) {
 	w := start(t, inproc.Bucket("closed", video, privateAuth)+inproc.Bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
 		`transforms: {blur: {url: "http://127.0.0.1:1"}}`, `hooks: {request: [{match: "*secret.mp4", deny: true},
 			{match: "*hidden.mp4", deny: true, hide: true}, {match: "*blurred.mp4", transform: blur, hide: false},
-			{match: "latest", rewrite: "'a.mp4'"}, {match: "*.m3u8", when: "key.startsWith('only/')", deny: true}]}`))
+			{match: "latest", rewrite: "'a.mp4'"}, {match: "*.m3u8", when: "key.startsWith('only/')", deny: true, hide: false}]}`))
 	for _, path := range []string{
 		"closed/a.mp4", "closed/b.mp4", "films/a.mp4", "films/only/a.mp4", "films/paid/a.mp4", "films/secret.mp4", "films/hidden.mp4",
 		"films/blurred.mp4",
@@ -55,7 +55,7 @@ func TestSecondAddressHasTheRulesOfTheFirst(t *testing.T) {
 
 func TestAnObjectKeepsTheNameOfTheSecondAddress(t *testing.T) {
 	w := start(t, inproc.Bucket("films", video, publicAuth, `hooks: {request: [{match: "new/*", rewrite: "key.substring(4)"},
-		{match: "shut/*.m3u8", deny: true}, {match: "live/*", if_missing: "'a.mp4/master.m3u8'"}]}`))
+		{match: "shut/*.m3u8", deny: true, hide: false}, {match: "live/*", if_missing: "'a.mp4/master.m3u8'"}]}`))
 	for _, name := range []string{"a.mp4", "shut/a.mp4"} {
 		w.put("films/"+name, film)
 		w.put("films/"+name+"/master.m3u8", []byte("the object"))

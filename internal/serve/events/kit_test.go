@@ -131,6 +131,9 @@ func (s *site) policy(bucket string, more []string) gateway.Policy {
 	s.t.Helper()
 	text := "buckets: [{name: photos, s3: {bucket: photos, region: us-east-1, endpoint: 'http://127.0.0.1:1'}, " +
 		testkit.Stated(bucket) + "}]\n"
+	if strings.Contains(bucket, "ip_filter") {
+		text += "server: {trusted_proxies: []}\n"
+	}
 	cfg, _, err := config.Parse("test.yaml", []byte(text+strings.Join(more, "\n")), func(string) (string, bool) { return "", false })
 	testkit.Must(s.t, err)
 	guards, err := access.New(s.t.Context(), cfg, access.Options{Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet()})

@@ -69,7 +69,7 @@ func TestReloadEndsAStreamWithoutItsRight(t *testing.T) {
 		"no events":          {"anonymous_lists: true"},
 		"tokens":             {tokens},
 		"bucket's addresses": {public + ", ip_filter: {blocklist: [127.0.0.0/8]}"},
-		"node's addresses":   {public, "server: {ip_filter: {blocklist: [127.0.0.0/8]}}"},
+		"node's addresses":   {public, "server: {trusted_proxies: [], ip_filter: {blocklist: [127.0.0.0/8]}}"},
 		"hook":               {public + denyHook},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,6 +2,7 @@
 server:
   address: 127.0.0.1
   port: 8080
+  trusted_proxies: []
   request_timeout: 30
   max_concurrent_requests: 4000
   rate_limit: {enabled: true, global: {requests_per_second: 500}, per_ip: {requests_per_second: 20}}
