@@ -105,7 +105,8 @@ func newWorld(t *testing.T, more ...string) *world {
   - name: %[1]s
     s3: &s3 {bucket: %[1]s, region: %[2]s, endpoint: %[3]q, access_key: %[4]s, secret_key: %[5]s}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[6]s, secret_key: %[7]s}]}}
-  - {name: %[8]s, anonymous_lists: true, s3: *s3, cache: &hour {freshness: {default: 1h}}}
+  - {name: %[8]s, anonymous_lists: true, anonymous_versions: true, auth: {enabled: false}, s3: *s3,
+     cache: &hour {freshness: {default: 1h}}}
   - name: %[9]s
     writes: true
     cache: *hour

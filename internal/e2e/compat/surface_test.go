@@ -150,6 +150,9 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	var nodes []*node
 	for i := range 2 {
 		nodes = append(nodes, newNode(t, i, pairSections(i), surfaceBuckets(t, s3)))
+		if b.name == l.release.name { // it is the releases' default, and those before 0.5.0 lack the key
+			nodes[i].configure("    anonymous_versions: true\n", "")
+		}
 		nodes[i].start(b)
 	}
 	for _, n := range nodes {

@@ -32,8 +32,10 @@ var signer = sigtest.Signer{AccessKey: "ANN", Secret: secret}
 
 // settings are a node's buckets, and the sections that follow them.
 const settings = `
-  - {name: plain, s3: {STORE, bucket: b}, auth: {enabled: false}, anonymous_lists: true, events: true, graphql: {enabled: true}, cache: {lists: 5m}}
+  - {name: plain, s3: {STORE, bucket: b}, auth: {enabled: false}, anonymous_versions: true,
+     anonymous_lists: true, events: true, graphql: {enabled: true}, cache: {lists: 5m}}
   - name: hiding
+    anonymous_versions: true
     auth: {enabled: false}
     s3: {STORE, bucket: b}
     anonymous_lists: true

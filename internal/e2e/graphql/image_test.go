@@ -16,7 +16,7 @@ import (
 const imageFields = "{width height format frames thumbhash}"
 
 func TestImageAgreesWithInfo(t *testing.T) {
-	w := start(t, open+`
+	w := start(t, strings.Replace(open, "auth: {enabled: false}", "", 1)+`
     auth: {enabled: true, public: true, jwt: {algorithm: HS256, secret: SECRET}}
     hooks: {request: [{match: denied, deny: true}]}
     images:

@@ -29,6 +29,7 @@ const open = `
     auth: {enabled: false}
     s3: {S3, bucket: photos}
     anonymous_lists: true
+    anonymous_versions: true
     graphql: {enabled: true}`
 
 // world is a node and its S3.

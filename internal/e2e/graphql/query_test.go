@@ -93,7 +93,8 @@ func TestHTTP(t *testing.T) {
 
 func TestFieldsOfAWebsiteAreNoPages(t *testing.T) {
 	w := start(t, `
-  - {name: photos, s3: {S3, bucket: photos}, auth: {enabled: false}, index_document: index.html, error_document: index.html, graphql: {enabled: true}}`)
+  - {name: photos, s3: {S3, bucket: photos}, auth: {enabled: false}, anonymous_versions: true,
+     index_document: index.html, error_document: index.html, graphql: {enabled: true}}`)
 	for _, key := range []string{"index.html", "docs/index.html", "folder/", "folder/index.html"} {
 		w.putPicture(key)
 	}

@@ -38,7 +38,7 @@ func startHiding(t *testing.T, settings, prefix string, names []string) (*world,
 	}
 	return start(t, fmt.Sprintf(`
 buckets:
-  - {name: acme, %s, transforms: {redact: {url: "http://redact:8000/"}},
+  - {name: acme, anonymous_versions: true, %s, transforms: {redact: {url: "http://redact:8000/"}},
      s3: {bucket: acme, %s region: eu-1, endpoint: %q, access_key: NODE, secret_key: "${A_SECRET}"},
      hooks: {request: [
        {match: "sHID/*", deny: true, hide: true}, {match: "*.bak", deny: true, hide: true},

@@ -135,8 +135,10 @@ func TestARedactingService(t *testing.T) {
 }
 
 func TestSecurityHeadersOnAnswersWithoutAContentType(t *testing.T) {
-	listed := strings.Replace(recipe(t, "Security headers"), "    hooks:", "    anonymous_lists: true\n    hooks:", 1)
-	w := start(t, listed+"        - {when: \"object['x-amz-meta-kind'] == 'a'\", set: {X-Kind: a}}\n")
+	listed := strings.Replace(recipe(t, "Security headers"), "    hooks:",
+		"    anonymous_lists: true\n    anonymous_versions: true\n    hooks:", 1)
+	const hook = "        - {when: \"object['x-amz-meta-kind'] == 'a'\", set: {X-Kind: a}}\n"
+	w := start(t, strings.Replace(listed, "    auth:", hook+"    auth:", 1))
 	w.put("acme-site/a", "", "text", "X-Amz-Meta-Kind", "a")
 	w.get("/site/a").StatusIs(200).BodyIs("text").HeaderIs("X-Kind", "a")
 	for _, target := range []string{"/site/", "/site?list-type=2", "/site?location", "/site/a?tagging"} {

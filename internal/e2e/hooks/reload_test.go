@@ -56,7 +56,7 @@ func TestARefusedReloadKeepsTheHooks(t *testing.T) {
 	w.put("acme/a", "text/plain", "a 1")
 	for _, hook := range []string{`{when: "key ==", deny: true}`, `{rewrite: "1"}`, `{transform: unknown}`} {
 		w.file = hooked("1", "request: ["+hook+"]")
-		if err := w.Node.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "test:6:") {
+		if err := w.Node.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "test:7:") {
 			t.Errorf("%s: the reload gives %v", hook, err)
 		}
 		w.get("/b/a").StatusIs(403)

@@ -49,7 +49,7 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bucket := hasty
 			if strings.Contains(name, "token") {
-				bucket = strings.Replace(hasty, "HUB", `HUB, token: TOKEN, repos: "*"`, 1)
+				bucket = `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: "*", refresh: 1s}, auth: {enabled: false}}`
 			}
 			simulate(t, bucket, func(t *testing.T, w *world) {
 				w.Get(api).RequireStatus(200)

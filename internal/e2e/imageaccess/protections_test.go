@@ -99,6 +99,7 @@ func TestEveryWayToAProtectedKeyIsRefused(t *testing.T) {
   - {name: marks, s3: {S3, bucket: stock, prefix: paid/}, `+onlyKeys+`, `+marksFor("")+`}
   - {name: enforces, s3: {S3, bucket: stock, prefix: secret/}, `+onlyKeys+`, `+enforces("")+`}
   - name: second
+    anonymous_versions: true
     s3: {S3, bucket: stock}
     writes: true
     index_document: a

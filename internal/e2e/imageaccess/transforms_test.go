@@ -56,6 +56,7 @@ var files = `
     index_document: index.txt
     error_document: secret/a.txt
     s3: {S3, bucket: files}
+    anonymous_versions: true
     ` + publicAuth + `
     compress: {enabled: true, min_size: 1}
     video: {enabled: true}

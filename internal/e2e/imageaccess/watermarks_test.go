@@ -28,6 +28,7 @@ var shop = `
     index_document: index.png
     error_document: paid/error.png
     s3: {S3, bucket: stock, prefix: site/}
+    anonymous_versions: true
     ` + publicAuth + `
     compress: {enabled: true, min_size: 1}
     images:

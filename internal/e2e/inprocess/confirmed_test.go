@@ -38,7 +38,7 @@ func newUnchosen(t *testing.T, nodes int, keys string) *testCluster {
 		cfg.Buckets = inproc.Config(t, fmt.Sprintf(`
 node: {name: n}
 buckets:
-  - {name: b, s3: {bucket: b, region: eu-1, endpoint: %q, access_key: AKNODE, secret_key: SECRET}, %s}
+  - {name: b, s3: {bucket: b, region: eu-1, endpoint: %q, access_key: AKNODE, secret_key: SECRET}, anonymous_versions: true, %s}
 `, cfg.Buckets[0].S3.Endpoint, testkit.Stated(keys))).Buckets
 		if longLeases(cfg, o); nodes == 1 {
 			alone(cfg, o)

@@ -73,7 +73,8 @@ func (w *World) WithS3(text string) string {
 
 // Bucket returns an entry of the list of buckets, with more keys. S3 has the bucket under the same name.
 func Bucket(name string, keys ...string) string {
-	return fmt.Sprintf("\n  - {name: %s, s3: {S3, bucket: %s}, %s}", name, name, testkit.Stated(strings.Join(keys, ", ")))
+	return fmt.Sprintf("\n  - {name: %s, s3: {S3, bucket: %s}, anonymous_versions: true, %s}",
+		name, name, testkit.Stated(strings.Join(keys, ", ")))
 }
 
 // Start starts the node, and waits until it is ready. text returns its configuration, also for each reload. It is nil
