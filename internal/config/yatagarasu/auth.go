@@ -81,7 +81,9 @@ func (t *translator) issuer(old *section, jwt *node) {
 		jwt.set("short_secrets", "true", old.at)
 	}
 	if hasPublicKeys {
-		jwt.set("audience", "[]", old.at) // Yatagarasu accepted every audience
+		audience := jwt.set("audience", "[]", old.at)
+		audience.comments = append(audience.comments,
+			"as before, tokens for other applications are accepted too: give the aud of your own tokens")
 	}
 	t.sources(old, jwt)
 }

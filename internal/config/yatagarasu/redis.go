@@ -85,7 +85,9 @@ func (t *translator) redisKeys(old *section, to *node) (problem string) {
 		to.set("password", quote(f.Value.Text), f.Value.At)
 	}
 	if old.copy("secret_file", to, "secret_file") == nil {
-		to.set("without_secret", "true", old.at)
+		waiver := to.set("without_secret", "true", old.at)
+		waiver.comments = append(waiver.comments,
+			"as before, whoever reaches Redis can forge objects: give secret_file instead")
 	}
 	if old.copy("redis_key_prefix", to, "prefix") == nil {
 		to.set("prefix", quote(defaultRedisPrefix), old.at)
