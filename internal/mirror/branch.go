@@ -47,9 +47,6 @@ type branches struct {
 // resolve returns the object of a branch. After a temporary error, the cache serves the stale one.
 func (b *branches) resolve(ctx context.Context, n hubname.Name) (*local, error) {
 	h := b.files.history(ctx, n)
-	if len(h.steps) > 0 && b.deletions.isRecent(n, h.cached.ETag) {
-		return b.withoutHub(ctx, h, errKept)
-	}
 	info, err := b.hub.Head(ctx, b.files.key(n.String()), "")
 	if h.isPending && isFailure(err) { // a single failure must not start a fallback
 		info, err = b.hub.Head(ctx, b.files.key(n.String()), "")
@@ -64,8 +61,8 @@ func (b *branches) resolve(ctx context.Context, n hubname.Name) (*local, error) 
 		return b.advance(ctx, h, snapshot{n.Repo, info.Get(hubname.CommitField)}), nil
 	case r.MovedTo != "":
 		return b.follow(ctx, h, info)
-	case r.Code == hubname.RepoNotFound && len(h.steps) > 0 && b.deletions.keeps(n, h.cached, r):
-		return b.withoutHub(ctx, h, errKept)
+	case r.Code == hubname.RepoNotFound && len(h.steps) > 0:
+		b.deletions.endRepository(n.Repo)
 	}
 	return branchOf(info), nil
 }
@@ -129,16 +126,16 @@ func (b *branches) advance(ctx context.Context, h *history, newest snapshot) *lo
 		h.isPending = true
 	}
 	if !h.isPending {
-		return h.announce(newest, b.files.Refresh, hubname.WhileFailing)
+		return h.announce(newest, b.files.Refresh)
 	}
 	loads := b.newestThatLoads(ctx, h)
 	if h.isPending = loads.snapshot != newest; !h.isPending {
-		return h.announce(newest, b.files.Refresh, hubname.WhileFailing)
+		return h.announce(newest, b.files.Refresh)
 	}
 	if err := b.probe(ctx, newest.file(loads.newestLacks)); err != nil {
 		return b.stay(h, loads.snapshot, err)
 	}
-	return h.announce(newest, min(b.files.Refresh, pendingTime), hubname.WhileFailing)
+	return h.announce(newest, min(b.files.Refresh, pendingTime))
 }
 
 // prepare waits briefly for files.prepare.
@@ -188,14 +185,11 @@ func (b *branches) stay(h *history, former snapshot, cause error) *local {
 	b.fallbacks.Inc()
 	b.files.Log.Warn("a branch announces a former commit, because the Hub does not send what the newest one needs",
 		"key", b.files.key(h.name.String()).String(), "commit", former.commit, "err", cause)
-	fresh, whileFailing := min(b.files.Refresh, pendingTime), hubname.WhileFailing
+	fresh := min(b.files.Refresh, pendingTime)
 	if !h.announces(former) {
 		fresh, h.isPending = fallbackTime, true
 	}
-	if errors.Is(cause, errKept) {
-		whileFailing = timeWithoutHub(h.cached)
-	}
-	return h.announce(former, fresh, whileFailing)
+	return h.announce(former, fresh)
 }
 
 // withoutHub returns the newest snapshot that loads, or the Hub's error if the cached object announces that already.

@@ -57,9 +57,8 @@ func TestANewCommitIsAnnouncedIfTheHubSendsWhatItNeeds(t *testing.T) {
 
 func TestABranchGoesBackToTheNewestCommitThatLoads(t *testing.T) {
 	forRules(t, map[string]func(*site){
-		"if the Hub fails":          func(s *site) { s.fail(anyRequest) },
-		"if only the CDN fails":     func(s *site) { s.fail(forCDN) },
-		"if its repository is gone": func(s *site) { s.hub.Delete(repo) },
+		"if the Hub fails":      func(s *site) { s.fail(anyRequest) },
+		"if only the CDN fails": func(s *site) { s.fail(forCDN) },
 	}, func(t *testing.T, s *site, spoil func(*site)) {
 		s.use(model)
 		loads := s.use(hubtest.Files{"config.json": newConfig, "model.bin": weights})

@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"context"
+	"crypto/rand"
 	"net/http"
 	"time"
 
@@ -9,12 +11,14 @@ import (
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
 	"rookery/internal/object/hubname"
+	"rookery/internal/purge"
 )
 
-// deletions keeps objects in use that the Hub no longer has. Safe for concurrent use.
+// deletions keeps documents in use whose commit or name the Hub no longer has, and ends the use of a repository that
+// the Hub refuses. Safe for concurrent use.
 type deletions struct {
 	*bucket
-	warned *cache.Loading[string, bool] // by repository
+	ended  *cache.Loading[string, bool] // by repository
 	recent *cache.Loading[version, bool]
 	count  *metrics.Counter
 }
@@ -34,16 +38,30 @@ func (d *deletions) keeps(n hubname.Name, cached *object.Info, r *hubname.Refusa
 	}
 	now := time.Now()
 	d.recent.Add(version{n.String(), cached.ETag}, cache.Entry[bool]{Until: now.Add(min(d.Refresh, time.Minute))})
-	if r.Code != hubname.RepoNotFound {
-		return true
-	}
-	d.count.Inc()
-	if _, ok := d.warned.Get(n.Repo.Prefix(), now); !ok {
-		d.warned.Add(n.Repo.Prefix(), cache.Entry[bool]{Until: now.Add(time.Hour)})
-		d.Log.Warn("the Hub has deleted or hidden a repository: its cached branches load for 30 days, or until a purge",
-			"bucket", d.Bucket, "prefix", n.Repo.Prefix())
+	if r.Code == hubname.RevisionNotFound {
+		d.count.Inc()
 	}
 	return true
+}
+
+// endRepository makes the cluster ask the Hub before it serves any further object of a repository, because files are
+// fresh for a year. The Hub does not say whether the repository is deleted or private, and a wrong token may be the
+// cause, so the purge is soft and keeps the bytes.
+func (d *deletions) endRepository(repo hubname.Repo) {
+	prefix, now := repo.Prefix(), time.Now()
+	if _, ok := d.ended.Get(prefix, now); ok {
+		return
+	}
+	d.ended.Add(prefix, cache.Entry[bool]{Until: now.Add(min(d.Refresh, time.Minute))})
+	d.Log.Warn("the Hub has deleted or hidden a repository, so the mirror no longer serves it",
+		"bucket", d.Bucket, "prefix", prefix)
+	scope := purge.Scope{Kind: purge.Prefix, Bucket: d.Bucket, Name: prefix}
+	order := purge.Order{ID: "hidden-" + rand.Text(), Scopes: []purge.Scope{scope}, Soft: true}
+	d.jobs.start(func(ctx context.Context) {
+		if err := d.Purge(ctx, order, 10*time.Second); err != nil {
+			d.Log.Error("purge of a hidden repository failed", "bucket", d.Bucket, "prefix", prefix, "err", err)
+		}
+	})
 }
 
 // isRecent reports whether keeps was true for an object a moment ago. The cache revalidates a stale object for each

@@ -96,7 +96,7 @@ func (h *history) add(newest, keep snapshot) {
 }
 
 // announce returns the branch's object: the commit of a snapshot, or a redirect to its repository.
-func (h *history) announce(s snapshot, fresh, whileFailing time.Duration) *local {
+func (h *history) announce(s snapshot, fresh time.Duration) *local {
 	words := make([]string, len(h.steps))
 	for i, s := range h.steps {
 		words[i] = fmt.Sprintf("%s@%s@%d", s.repo.ID, s.commit, s.replaced)
@@ -105,7 +105,7 @@ func (h *history) announce(s snapshot, fresh, whileFailing time.Duration) *local
 	if h.isPending {
 		fields = append(fields, object.Field{Name: pendingField, Value: "true"})
 	}
-	lifetime := hubname.CacheControl(fresh, whileFailing)
+	lifetime := hubname.CacheControl(fresh, hubname.WhileFailing)
 	if s.repo != h.name.Repo {
 		return refusal(&hubname.Refusal{Status: http.StatusTemporaryRedirect, MovedTo: s.repo.ID}, lifetime, fields...)
 	}

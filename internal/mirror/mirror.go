@@ -87,7 +87,7 @@ func New(h *Host, hub *origin.Origin, o Options) *Mirror {
 		mismatches: count("rookery_hub_hash_checks_total", `outcome="mismatch"`),
 	}
 	gone := &deletions{
-		bucket: b, warned: cache.NewLoading[string, bool](remembered),
+		bucket: b, ended: cache.NewLoading[string, bool](remembered),
 		recent: cache.NewLoading[version, bool](remembered),
 		count:  count("rookery_hub_fallbacks_total", `reason="deleted"`),
 	}

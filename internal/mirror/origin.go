@@ -134,8 +134,7 @@ func (c *closeHook) Close() error {
 	return c.ReadCloser.Close()
 }
 
-// getDocument gets a document from the Hub. A cached one outlives its repository, its name and its commit, as the files
-// do.
+// getDocument gets a document from the Hub. A cached one outlives its name and its commit, as the files do.
 func (o *Origin) getDocument(ctx context.Context, n hubname.Name, f object.Fetch) (*object.Fetched, error) {
 	if o.deletions.isRecent(n, f.IfNoneMatch) {
 		return nil, errKept
@@ -143,6 +142,9 @@ func (o *Origin) getDocument(ctx context.Context, n hubname.Name, f object.Fetch
 	fetched, err := o.Origin.Get(ctx, f)
 	if err == nil {
 		r := hubname.RefusalOf(fetched.Info)
+		if r != nil && r.Code == hubname.RepoNotFound && o.files.stored(ctx, n) != nil {
+			o.deletions.endRepository(n.Repo)
+		}
 		if r == nil || f.IfNoneMatch == "" || !isOutlived(n, r) || !o.deletions.keeps(n, o.files.stored(ctx, n), r) {
 			return fetched, nil
 		}
@@ -160,5 +162,5 @@ func (o *Origin) getDocument(ctx context.Context, n hubname.Name, f object.Fetch
 // isOutlived reports whether a cached document stays in use after a refusal. One with parameters follows a rename,
 // because it may have the verdict of a scan.
 func isOutlived(n hubname.Name, r *hubname.Refusal) bool {
-	return r.Code == hubname.RepoNotFound || r.Code == hubname.RevisionNotFound || r.MovedTo != "" && n.Query == ""
+	return r.Code == hubname.RevisionNotFound || r.MovedTo != "" && n.Query == ""
 }

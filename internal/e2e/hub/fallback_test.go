@@ -16,7 +16,6 @@ var outages = map[string]func(w *world){
 	"all is 429":    func(w *world) { w.answerAll(429, "RateLimit", `"api";r=0;t=300`) },
 	"the CDN fails": func(w *world) { w.answer(isForCDN, 503, "") },
 	"files are 429": func(w *world) { w.answer(isForFile, 429, "", "RateLimit", `"resolvers";r=0;t=300`) },
-	"it is deleted": func(w *world) { w.hub.Delete(repo) },
 }
 
 func isForFile(r hubtest.Request) bool { return !r.IsForCDN && !r.IsForAPI() }
@@ -82,22 +81,37 @@ func TestTheListOfBranchesHasTheCommitThatLoads(t *testing.T) {
 	})
 }
 
-func TestAHardPurgeEndsAFallback(t *testing.T) {
-	for _, scope := range []string{`"prefix": "R/refs/"`, `"key": "R/refs/main"`, `"prefix": "R/files/C/"`, `"prefix": "R/"`} {
-		t.Run("deleted: "+scope, func(t *testing.T) {
+func TestARepositoryThatTheHubRefusesIsNotServed(t *testing.T) {
+	for _, noticedBy := range []string{"main", "its commit"} {
+		t.Run(noticedBy, func(t *testing.T) {
 			simulate(t, hasty, func(t *testing.T, w *world) {
 				w.loadModel("acme/tiny", tiny)
-				w.hub.Delete(repo)
-				w.awaitRefresh()
-				w.loadModel("acme/tiny", tiny)
-				w.awaitMetric("rookery_hub_fallbacks_total", `reason="deleted"`)
-				if log := w.Log.String(); !strings.Contains(log, "deleted or hidden a repository") {
-					t.Errorf("the log has no warning: %s", log)
+				pinned := []string{
+					resolve + w.commit + "/config.json", resolve + w.commit + "/model.safetensors", api + "/tree/" + w.commit,
 				}
-				w.purge(strings.NewReplacer("R", repo, "C", w.commit).Replace(scope))
-				w.Get(api).RequireStatus(401).FirstHeaderIs("X-Error-Code", "RepoNotFound")
+				for _, target := range pinned {
+					w.Get(target).RequireStatus(200)
+				}
+				w.hub.SetAccess(repo, hubtest.Private)
+				description := api + "/revision/" + strings.Replace(noticedBy, "its commit", w.commit, 1)
+				for _, target := range append([]string{description}, pinned...) {
+					testkit.Until(t, "the refusal of "+target, func() bool { return w.Get(target).Status == 401 })
+				}
+				if log := w.Log.String(); !strings.Contains(log, "deleted or hidden a repository") {
+					t.Errorf("got the log %q, want a warning", log)
+				}
+				w.hub.SetAccess(repo, hubtest.Public)
+				for _, target := range append([]string{api, description}, pinned...) {
+					testkit.Until(t, "the return of "+target, func() bool { return w.Get(target).Status == 200 })
+				}
+				w.loadModel("acme/tiny", tiny)
 			})
 		})
+	}
+}
+
+func TestAHardPurgeEndsAFallback(t *testing.T) {
+	for _, scope := range []string{`"prefix": "R/refs/"`, `"key": "R/refs/main"`, `"prefix": "R/files/C/"`, `"prefix": "R/"`} {
 		t.Run("former commit: "+scope, func(t *testing.T) {
 			simulate(t, hasty, func(_ *testing.T, w *world) {
 				w.loadModel("acme/tiny", tiny)
