@@ -67,13 +67,13 @@ func (m *media) limiter(bucket string, rate limit.Rate) *limit.Limiter {
 	return m.limiters[key]
 }
 
-// imageHandlers returns the handlers of a bucket's images and of their infos; nil if it has none. It tells the route
-// about the watermarks and about the handlers' query parameters.
+// imageHandlers returns the handlers of a bucket's images and of their infos. Without images, the first only refuses
+// links to variants, and the second is nil. It tells the route about the watermarks and the handlers' query parameters.
 func (m *media) imageHandlers(
 	ctx context.Context, r *gateway.Route, c *config.Images,
 ) (images, info serve.Middleware, err error) {
 	if !c.Enabled {
-		return nil, nil, nil
+		return image.RefuseLinks, nil, nil
 	}
 	s, err := m.imageSettings(ctx, r.Bucket, c)
 	if err != nil {

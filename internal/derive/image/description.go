@@ -13,9 +13,10 @@ import (
 // Kind begins the descriptions of images.
 const Kind = "image"
 
-// strictPrefix precedes the description for a client that may not read the source. That variant is an error for a
-// raster image that cannot be read. Release 0.3.0, which went by the type, has stored no result under it.
-const strictPrefix = Kind + ":strict;"
+// strictPrefix precedes the description for a client that may not read the source. That variant is an error for
+// every source but an image that can be read. Releases up to 0.9.0, which let other sources pass, have stored no result
+// under it.
+const strictPrefix = Kind + ":readable;"
 
 // Limits bound a source. All are above 0.
 type Limits struct {

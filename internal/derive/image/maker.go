@@ -54,7 +54,7 @@ type Maker struct {
 func NewMaker(o MakerOptions) *Maker { return &Maker{options: o, counts: newVariantCounts()} }
 
 // Derive makes an image. The result is Unchanged if the source is no image or needs no change, and never if it needs
-// a mark or cannot be processed. A raster image of another format counts as no image, unless the description is strict.
+// a mark or cannot be processed. With a strict description, a source that is no readable image is an error.
 func (m *Maker) Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error) {
 	if strings.HasPrefix(key.Variant, infoPrefix) {
 		return m.deriveInfo(ctx, key, source)
@@ -68,7 +68,7 @@ func (m *Maker) Derive(ctx context.Context, key object.Key, source object.Origin
 	if len(d.marks) > 0 && (errors.Is(err, errNoImage) || err == nil && derived.Unchanged) {
 		derived, err = nil, errCannotMark
 	}
-	if isStrict && errors.Is(err, errOtherRaster) {
+	if isStrict && errors.Is(err, errNoImage) {
 		err = errUnsupported
 	}
 	if errors.Is(err, errNoImage) {

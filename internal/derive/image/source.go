@@ -24,7 +24,7 @@ func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange) error {
 }
 
 // refuse returns the refusal of a request's parameters, unless the object is no image. Links to pages and scripts have
-// parameters such as q and h for their own purposes.
+// parameters such as q and h for their own purposes. A link to a variant gives no source of any kind.
 func (h *handler) refuse(ctx context.Context, x *serve.Exchange, refusal error, isMarked bool) error {
 	if isMarked {
 		return refusal
@@ -37,7 +37,7 @@ func (h *handler) refuse(ctx context.Context, x *serve.Exchange, refusal error, 
 	switch isImage, err := isImageFor(ctx, x, info); {
 	case err != nil:
 		return err
-	case isImage:
+	case isImage, asksForImage(x.Target.Query) && !serve.MayReadSource(ctx, x):
 		return refusal
 	}
 	x.Variant = serve.Variant{}

@@ -87,8 +87,29 @@ func TestTheFirstBytesDecideWhatIsAnImage(t *testing.T) {
 	for i, c := range [][2]string{{"image/svg+xml", "<svg/>"}, {"text/html", "<p>"}, {"application/pdf", "%PDF-"}, {"text/css", ""}} {
 		a := fmt.Sprint("/private/other", i)
 		w.put(a[1:], c[0], []byte(c[1]))
-		w.Get(a+"?preset=thumb", signedURL).RequireStatus(200).BodyIs(string([]byte(c[1])))
+		w.Get(a+"?preset=thumb", token("sub", "ann")).RequireStatus(200).BodyIs(c[1])
+		for _, link := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+			w.Get(a+"?preset=thumb", link).RequireStatus(415)
+			w.Get(a+"?preset=removed", link).RequireStatus(400)
+			w.Get(a+"?w=20", link).RequireStatus(403)
+		}
 		w.Get(a+"?q=shoes", signedURL).RequireStatus(200).BodyIs(string([]byte(c[1])))
+	}
+}
+
+func TestALinkToAVariantGivesNothingWithoutImages(t *testing.T) {
+	turnOff := strings.NewReplacer("images: {enabled: true", "images: {enabled: false").Replace
+	w := start(t, turnOff(privateBucket("private", "allow: signed")+bucket("public", "allow: signed")))
+	w.put("private/a", "image/png", photo)
+	w.put("public/a", "image/png", photo)
+	for _, link := range []web.Option{signedURL, presignedBy("DEFAULT")} {
+		for _, query := range []string{"?w=20", "?preset=thumb", "?fmt=auto&q=50", "?info"} {
+			w.Get("/private/a"+query, link).RequireStatus(415)
+			w.Get("/private/a"+query, token("sub", "ann")).RequireStatus(200).BodyIs(string(photo))
+			w.Get("/public/a"+query, link).RequireStatus(200).BodyIs(string(photo))
+		}
+		w.Get("/private/a", link).RequireStatus(200).BodyIs(string(photo))
+		w.Get("/private/a?q=shoes", link).RequireStatus(200).BodyIs(string(photo))
 	}
 }
 
