@@ -52,7 +52,7 @@ func TestRealConditions(t *testing.T) {
 			w := newConditionWorld(t, program)
 			cached := w.put(t, "cached")
 			w.client(t, readerKey).Caches(cached, w.nodes...)
-			if program == stores.MinIO { // first, so that the other parts meet nodes that trust the store
+			if program == stores.MinIO {
 				t.Run("hits are conditional", func(t *testing.T) { w.hitsAreConditional(t, cached) })
 			}
 			t.Run("with the right", func(t *testing.T) { w.readsWithTheRight(t, cached) })
@@ -79,8 +79,9 @@ func newConditionWorld(t *testing.T, program string) *conditionWorld {
 	proxy := httputil.NewSingleHostReverseProxy(web.URL(t, "http://"+w.store))
 	proxy.Transport, proxy.ModifyResponse = transport, w.record
 	all := nodes.Run(t, nodes.Options{Program: binary, Nodes: 2, Buckets: fmt.Sprintf(
-		"  - {name: bkt, %s, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s, remember: %s}}}\n",
-		s3Section(web.Serve(t, proxy).Listener.Addr().String(), "bkt"), conditional.Images, s3Name, remembered)})
+		"  - {name: bkt, %s, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s, remember: %s, trust_304: %t}}}\n",
+		s3Section(web.Serve(t, proxy).Listener.Addr().String(), "bkt"), conditional.Images, s3Name, remembered,
+		program == stores.MinIO)})
 	nodes.AwaitLeases(t, all...)
 	w.nodes = []string{all[0].Client, all[1].Client}
 	return w

@@ -69,5 +69,5 @@
 //   - No read that begins after a client got a list is older than the list. Excused: the list does not name the object,
 //     or is of another S3 bucket; a node that answered had not received the list's message by then, or has crashed
 //     since; or such a node got the version from a silent node after the message.
-//   - A fresh hit is at most its lifetime behind S3, however often lists renew it. One object is checked.
+//   - A fresh hit is at most its lifetime behind S3, however often it is listed. One object is checked.
 package purgesim
