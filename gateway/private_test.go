@@ -131,6 +131,7 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 				t.Errorf("%s: %s: %d, Cache-Control %q, want it private: %t",
 					name, target, got.Status, got.Header.Get("Cache-Control"), want)
 			}
+			want = want || c.guard != nil && c.authorization != "" && target != "/public/public"
 			if targeted := got.Header.Get("Cdn-Cache-Control"); targeted != "" && strings.Contains(targeted, "private") != want {
 				t.Errorf("%s: %s: CDN-Cache-Control %q", name, target, targeted)
 			}

@@ -33,6 +33,7 @@ type Bucket struct {
 	// StaleWithoutLease serves cached objects while the node is cut off and may miss purges.
 	StaleWithoutLease     bool
 	TagHeaders            []string // in canonical form
+	TrustCDN              bool
 	AnonymousLists        bool
 	AnonymousVersions     bool
 	Lists                 time.Duration // 0: lists are not cached
@@ -123,6 +124,8 @@ func (b *Bucket) keys(c *Config) keys {
 			"With `false`, `/<name>/<key>` does not select the bucket, but `path_prefix` still does"),
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
 			"Read `+` in paths and copy sources as a space, as AWS does"),
+		key("trust_cdn", boolean(&b.TrustCDN, false).shownIf(func() bool { return b.TrustCDN }), "true",
+			"Let [a CDN](caches-in-front.md) store responses to requests with `Authorization`"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"Anonymous clients may list a public bucket"),
 		key("anonymous_versions",

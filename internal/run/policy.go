@@ -121,7 +121,7 @@ func serverPolicy(cfg *config.Config) gateway.Policy {
 func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.Views, hidden []string) gateway.Route {
 	r := gateway.Route{
 		Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
-		BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists,
+		BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, TrustsCDN: b.TrustCDN,
 		ClientCacheControl: b.ClientCacheControl, NoAnonymousVersions: !b.AnonymousVersions,
 		S3Access:    rs.s3Access(b, allowed, views),
 		OwnedBy:     rs.live.isOwnedBy,

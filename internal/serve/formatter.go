@@ -68,6 +68,9 @@ func (fm *formatter) buildObjectHeader(h *headerBuilder) {
 
 // completeHeader adds the fields that every response has to the header of one that is not an object's.
 func (fm *formatter) completeHeader(fields []object.Field) []object.Field {
+	if fm.isHiddenFromCDNs(nil) {
+		fields = slices.DeleteFunc(fields, isForCDNs)
+	}
 	h := headerBuilder{fields: fm.keepPrivate(fields)}
 	fm.addRequestFields(&h, nil)
 	return joinLists(fm.response.edits.apply(h.fields))
@@ -80,6 +83,9 @@ func (fm *formatter) addRequestFields(h *headerBuilder, ofObject []object.Field)
 	h.add("x-amz-request-id", fm.event.RequestID)
 	if vary := varyOf(ofObject, r.vary, mayDependOnAuthorization(fm.request, fm.bucket())); vary != "" {
 		h.add("Vary", vary)
+	}
+	if fm.isHiddenFromCDNs(ofObject) {
+		h.add("Cdn-Cache-Control", "private")
 	}
 	if h.asLines {
 		h.bytes = appendFields(h.bytes, r.ExtraHeader)

@@ -40,7 +40,7 @@ func (fm *formatter) prepared() *atomic.Pointer[[]byte] {
 	r := fm.response
 	kept := r.found.Prepared
 	switch {
-	case kept == nil, r.overrides != nil, r.neverPublic:
+	case kept == nil, r.overrides != nil, r.neverPublic, fm.replacesCDNControl():
 		return nil
 	case r.Status == http.StatusOK && r.checksums && r.Private:
 		return &kept.PrivateWithChecksums
@@ -102,7 +102,16 @@ func (fm *formatter) lastingFields(room []object.Field) []object.Field {
 	if !info.LastModified.IsZero() {
 		fields = append(fields, object.Field{Name: "Last-Modified", Value: modified})
 	}
+	if fm.replacesCDNControl() {
+		fields = slices.DeleteFunc(fields, isForCDNs)
+	}
 	return fm.keepPrivate(joinLists(fields))
+}
+
+// replacesCDNControl reports whether the object has a CDN-Cache-Control that this response must not have.
+func (fm *formatter) replacesCDNControl() bool {
+	header := fm.response.found.Info.Header
+	return fm.isHiddenFromCDNs(header) && slices.ContainsFunc(header, isForCDNs)
 }
 
 // formatValues returns the values of Date, Last-Modified, Content-Length and Content-Range. They share one allocation.

@@ -97,6 +97,8 @@ type Route struct {
 	Writes bool
 	// Passthrough sends further requests to S3 that the node does not know.
 	Passthrough Passthrough
+	// TrustsCDN leaves CDN-Cache-Control: private out of responses that depend only on Authorization.
+	TrustsCDN bool
 	// AnonymousLists allows lists without credentials if Guard does. Otherwise they need credentials.
 	AnonymousLists bool
 	// NoAnonymousVersions refuses clients without credentials if they name or list versions of objects, or ask for

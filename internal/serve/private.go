@@ -21,6 +21,20 @@ func (fm *formatter) keepPrivate(fields []object.Field) []object.Field {
 	return fields
 }
 
+// isHiddenFromCDNs reports whether the response gets CDN-Cache-Control: private, in place of any value of its own. Some
+// CDNs ignore Vary, and would give a response to Authorization to everybody. ofObject is the object's header, if any.
+func (fm *formatter) isHiddenFromCDNs(ofObject []object.Field) bool {
+	b := fm.bucket()
+	if fm.response.Private || !mayDependOnAuthorization(fm.request, b) || b.TrustsCDN {
+		return false
+	}
+	return !slices.ContainsFunc(ofObject, func(f object.Field) bool {
+		return (f.Name == "Cache-Control" || isForCDNs(f)) && isPublic(f.Value)
+	})
+}
+
+func isForCDNs(f object.Field) bool { return sameName(f.Name, "Cdn-Cache-Control") }
+
 // markPrivate adds the directive private to the field of that name, and reports whether the field
 // exists. A value from a response-* parameter (replaced) cannot make a response public, because
 // anybody can write such a URL.

@@ -95,12 +95,14 @@ func TestHooksCannotMakeAPrivateResponseCacheable(t *testing.T) {
 	f.addFields("set-own", "Cache-Control", "private")
 	f.gives("set", "200 set").HasFields(t, "Cache-Control", shared, "Surrogate-Control", shared)
 	for _, r := range []gatewaytest.Response{
-		f.gives("set", "200 set", "X-Role", "ann"), f.gives("set", "200 set", "Authorization", "Bearer a"),
+		f.gives("set", "200 set", "X-Role", "ann"),
 		f.gives("set", "403", "X-Role", "forged"), f.gives("set-own", "200 set-own"), f.gives("computed", "200 computed", "X-Role", "ann"),
 	} {
 		r.HasFields(t, "Cache-Control", "private, max-age=60", "CDN-Cache-Control", "", "Surrogate-Control", "",
 			"Expires", "", "X-Accel-Expires", "")
 	}
+	f.gives("set", "200 set", "Authorization", "Bearer a").HasFields(t, "Cache-Control", "private, max-age=60",
+		"CDN-Cache-Control", "private", "Surrogate-Control", "", "Expires", "", "X-Accel-Expires", "")
 	f.gives("removed", "200 removed", "X-Role", "ann").HasFields(t, "Cache-Control", "private")
 }
 
