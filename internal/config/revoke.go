@@ -94,9 +94,9 @@ func commonIssuer(was, is Issuer) (Issuer, bool) {
 	was.Keys = remaining(was.Keys, is.Keys, func(was, is TokenKey) (TokenKey, bool) {
 		return is, was.ID == is.ID && was.Algorithm == is.Algorithm
 	})
-	if is.JWKS == nil {
+	if was.JWKS != nil && (is.JWKS == nil || is.JWKS.URL != was.JWKS.URL) {
 		was.JWKS = nil
 	}
-	isSame := was.Name == is.Name || was.Name == "" || is.Name == ""
-	return was, isSame && (len(was.Keys) > 0 || was.JWKS != nil)
+	hasKeys := len(was.Keys) > 0 || was.JWKS != nil
+	return was, was.Name == is.Name && hasKeys
 }

@@ -22,6 +22,7 @@ jwt:
   issuers:
     - {issuer: one, audience: a, algorithm: HS256, secret: one~}
     - {issuer: two, audience: a, algorithm: HS256, secret: two~}
+    - {issuer: far, audience: a, algorithm: RS256, jwks_url: "https://old.example.com/keys"}
 sessions:
   keys:
     - {id: s1, secret: s1~}
@@ -108,6 +109,7 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 	} {
 		expect(granting, editedCredentials(t))
 	}
+	expect([]string{"old.example", "new.example"}, editedCredentials(t, "issuer: far", ""))
 	expect([]string{"BOB", "EVE"}, editedCredentials(t, "BOB", ""))
 	expect([]string{"[read]", "[list]"}, editedCredentials(t, "BOB", ""))
 	expect([]string{"[b, c]", "[d]"}, editedCredentials(t, "name: ci", ""))
