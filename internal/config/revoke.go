@@ -58,14 +58,14 @@ func (a *BucketAuth) revoke(waiting *BucketAuth) {
 	a.JWT.Enabled = a.JWT.Enabled && waiting.JWT.Enabled && isSameSource
 }
 
-// remaining returns what common leaves of each entry that has a counterpart in waiting.
-func remaining[T any](running, waiting []T, common func(was, is T) (T, bool)) (all []T) {
-	if len(running) == 0 {
-		return running
+// remaining returns what common leaves of each entry that has a counterpart in others.
+func remaining[T any](entries, others []T, common func(entry, other T) (T, bool)) (all []T) {
+	if len(entries) == 0 {
+		return entries
 	}
-	for _, was := range running {
-		for _, is := range waiting {
-			if left, ok := common(was, is); ok {
+	for _, entry := range entries {
+		for _, other := range others {
+			if left, ok := common(entry, other); ok {
 				all = append(all, left)
 				break
 			}
@@ -91,7 +91,8 @@ func commonToken(was, is AdminToken) (AdminToken, bool) {
 }
 
 func commonIssuer(was, is Issuer) (Issuer, bool) {
-	was.Keys = remaining(was.Keys, is.Keys, func(was, is TokenKey) (TokenKey, bool) {
+	// Several keys may lack an ID, so the waiting ones are filtered, and not the running ones.
+	was.Keys = remaining(is.Keys, was.Keys, func(is, was TokenKey) (TokenKey, bool) {
 		return is, was.ID == is.ID && was.Algorithm == is.Algorithm
 	})
 	if was.JWKS != nil && (is.JWKS == nil || is.JWKS.URL != was.JWKS.URL) {

@@ -22,6 +22,11 @@ jwt:
   issuers:
     - {issuer: one, audience: a, algorithm: HS256, secret: one~}
     - {issuer: two, audience: a, algorithm: HS256, secret: two~}
+    - issuer: several
+      audience: a
+      keys:
+        - {algorithm: HS256, secret: first~}
+        - {algorithm: HS256, secret: second~}
     - {issuer: far, audience: a, algorithm: RS256, jwks_url: "https://old.example.com/keys"}
 sessions:
   keys:
@@ -78,6 +83,7 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 		{"[view, purge]", "[view]"},
 		{"[b, c]", "[c]"},
 		{"ops, actions", "ops, buckets: [b], actions"},
+		{"first~", ""}, {"second~", ""},
 		{"issuer: two", ""},
 		{"one~", "new~"},
 		{"id: s1", ""},
