@@ -78,7 +78,7 @@ func TestCheckNamesEachRefusedBucketOfTheWildcard(t *testing.T) {
 				others(w, r)
 			}
 		}))
-		text := strings.NewReplacer("name: bkt", "name: '*'\n    auth: {enabled: false}", "bucket: bkt, ", "", "anonymous: true", "access_key: a, secret_key: b").
+		text := strings.NewReplacer("name: bkt", `name: "*"`, "bucket: bkt, ", "", "anonymous: true", "access_key: a, secret_key: b").
 			Replace(fmt.Sprintf(signedForS3, t.TempDir(), s3.URL, "auto"))
 		r := rookery(t, nil, "check", "--connect", "--config", writeConfig(t, text))
 		s3.Close()

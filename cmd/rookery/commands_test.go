@@ -219,7 +219,7 @@ func TestCheckReportsEveryError(t *testing.T) {
 	if r.code != exitFailed || r.stdout != "" || len(lines) != 2 {
 		t.Fatalf("%+v", r)
 	}
-	if !strings.HasPrefix(lines[0], path+":3:1: ") || !strings.HasPrefix(lines[1], path+":7:") || !strings.Contains(lines[1], "SK") {
+	if !strings.HasPrefix(lines[0], path+":3:1: ") || !strings.HasPrefix(lines[1], path+":8:") || !strings.Contains(lines[1], "SK") {
 		t.Errorf("stderr: %s", r.stderr)
 	}
 }
@@ -229,7 +229,7 @@ func TestCheckWarns(t *testing.T) {
 	path := writeConfig(t, goodConfig+"server: {threads: 4}\n"+chosenHour)
 	r := rookery(t, map[string]string{"ADMIN_TOKEN": "t", "SK": "s"}, "check", "--config", path)
 	if r.code != exitDone || !strings.Contains(r.stdout, "acme") || strings.Count(r.stderr, "\n") != 1 ||
-		!strings.HasPrefix(r.stderr, path+":7:10: warning: ") {
+		!strings.HasPrefix(r.stderr, path+":8:10: warning: ") {
 		t.Errorf("%+v", r)
 	}
 }

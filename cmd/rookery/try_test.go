@@ -117,7 +117,6 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 	const text = `buckets:
   # a comment
   - name: b # another
-    auth: {enabled: false}
     s3: {bucket: b, region: eu-1, access_key: KEY, secret_key: SECRET}
 
     hooks:
@@ -127,6 +126,7 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
             key == 'a' ||
             key == 'b'
         - {match: c, deny: true}
+    auth: {enabled: false}
 `
 	plain := strings.Replace(text, "SECRET", "secret", 1)
 	wide := "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00"
