@@ -19,7 +19,8 @@ import (
 
 const (
 	waitsForWriter = "not used until their writer closes them"
-	bucketsAuth    = "    auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: KEY, secret_key: 0123456789abcdef0123456789abcdef}]}}\n"
+	bucketsAuth    = "    auth: {enabled: true, jwt: {enabled: false}, " +
+		"sigv4: {keys: [{access_key: KEY, secret_key: 0123456789abcdef0123456789abcdef}]}}\n"
 )
 
 // servingClosed starts a node whose bucket a is closed by the file's last line.

@@ -22,7 +22,8 @@ jwt:
       jwks_refresh_interval_secs: 60
       jwks_keep: 2h
       jwks_ca_path: /ca.pem
-    - {issuer: two, audience: [], algorithm: HS512, require_expiry: false, secret: ` + longSecret + `, keys: [{id: x, secret: ` + longSecret + `x}]}
+    - {issuer: two, audience: [], algorithm: HS512, require_expiry: false, secret: ` + longSecret + `,
+       keys: [{id: x, secret: ` + longSecret + `x}]}
   claims:
     - {claim: a.b, operator: equals, value: "7"}
     - {claim: [a.b, c], operator: equals, value: 7}
@@ -270,7 +271,10 @@ func TestBadTokenSettingsAreRefused(t *testing.T) {
 			on + `algorithm: RS256, jwks_url: http://localhost/k, audience: a}`,
 			`1:50: jwt.jwks_url: want https, so that nobody can replace the keys (http is for 127.0.0.1 and ::1)`,
 		},
-		{on + `algorithm: RS256, jwks_url: "file:///k", audience: a}`, `1:50: jwt.jwks_url: want a URL such as https://issuer.example.com/keys`},
+		{
+			on + `algorithm: RS256, jwks_url: "file:///k", audience: a}`,
+			`1:50: jwt.jwks_url: want a URL such as https://issuer.example.com/keys`,
+		},
 		{
 			on + `algorithm: RS256, jwks_url: "https://u:p@i.test/k", audience: a}`,
 			`1:50: jwt.jwks_url: want a URL without a user and without a fragment`,
@@ -280,7 +284,8 @@ func TestBadTokenSettingsAreRefused(t *testing.T) {
 			`1:79: jwt.jwks_keep: 30m is less than jwks_refresh_interval_secs: there would be no keys in between`,
 		},
 		{
-			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k, audience: a}, {algorithm: ES256, jwks_url: https://i.test/k, audience: a}]}`,
+			on + `issuers: [{issuer: a, algorithm: RS256, jwks_url: https://i.test/k, audience: a}, ` +
+				`{algorithm: ES256, jwks_url: https://i.test/k, audience: a}]}`,
 			`1:104: jwt.issuers[1].issuer: is missing`,
 		},
 		{

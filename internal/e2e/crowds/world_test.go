@@ -46,7 +46,8 @@ const settings = `
     s3: {STORE, bucket: written}
     writes: true
     passthrough: list
-    auth: {enabled: true, jwt: {enabled: true}, sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, list, write, delete]}]}}
+    auth: {enabled: true, jwt: {enabled: true},
+      sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, list, write, delete]}]}}
   - {name: films, s3: {STORE, bucket: b}, video: {enabled: true}, auth: {enabled: true, sessions: true, jwt: {enabled: true}}}
   - {name: hf, huggingface: {endpoint: HUB}}
 jwt: {enabled: true, issuer: tests, audience: rookery, algorithm: HS256, secret: SECRET, token_sources: [{type: query, name: token}]}

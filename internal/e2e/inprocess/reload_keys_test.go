@@ -126,7 +126,8 @@ func TestAReloadLosesNoPublishedKeys(t *testing.T) {
 	})
 	t.Run("one bucket", func(t *testing.T) {
 		checkPublishedKeysAreKept(t, func(url string) file {
-			return withAuthFile(t, "{enabled: false}", fmt.Sprintf("{enabled: true, jwt: {algorithm: EdDSA, audience: [], jwks_url: %q}}", url))
+			return withAuthFile(t, "{enabled: false}",
+				fmt.Sprintf("{enabled: true, jwt: {algorithm: EdDSA, audience: [], jwks_url: %q}}", url))
 		})
 	})
 }
