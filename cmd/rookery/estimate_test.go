@@ -246,7 +246,8 @@ func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
 	dir := t.TempDir()
 	log := logFile(t, dir, "log", s3Log(0, "a/b/c")+s3Log(2, "a/b/c"))
 	withCache := func(name, cache string) string {
-		return logFile(t, dir, name, "admin: {token: x}\nbuckets: [{name: shop, s3: {bucket: at-s3}, auth: {enabled: false}, cache: {"+cache+"}}]")
+		return logFile(t, dir, name, "admin: {token: x}\nbuckets: [{name: shop, s3: {bucket: at-s3}, "+
+			"auth: {enabled: false}, cache: {"+cache+"}}]")
 	}
 	for flags, want := range map[string]string{
 		"":         "a lifetime of 1h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 1h.",

@@ -35,7 +35,8 @@ func TestCheckNamesTheBucketsWithoutALifetime(t *testing.T) {
 		{"cache: {freshness: {default: 1h}}\n", ""},
 		{many.String(), "a, n0, n1, n2, n3, n4, n5, n6, n7, n8 and 2 more"},
 	} {
-		file := logFile(t, t.TempDir(), "rookery.yaml", "admin: {token: x}\nbuckets:\n  - {name: a, s3: {bucket: a}, auth: {enabled: false}}\n"+c.rest)
+		file := logFile(t, t.TempDir(), "rookery.yaml", "admin: {token: x}\nbuckets:\n  - {name: a, s3: {bucket: a}, "+
+			"auth: {enabled: false}}\n"+c.rest)
 		r, got := rookery(t, nil, "check", "--config", file), ""
 		if found := note.FindStringSubmatch(r.stderr); found != nil {
 			got = found[1]

@@ -143,7 +143,8 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 }
 
 func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
-	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}, anonymous_lists: true, events: true, graphql: {enabled: true},
+	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}, anonymous_lists: true, ` +
+		`events: true, graphql: {enabled: true},
   video: {enabled: true}, images: {enabled: true, allow: any}, compress: {enabled: true},
   transforms: {t: {url: "http://t.test"}}, hooks: {request: [{when: 'key == "denied"', deny: true}]}}]`
 	for _, target := range []string{

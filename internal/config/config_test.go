@@ -334,7 +334,7 @@ func TestEveryKeyArrives(t *testing.T) {
 
 func TestWhoElectsAFounder(t *testing.T) {
 	for settings, want := range map[string]bool{"expect: 2": true, "expect: 1": false, "expect: 3, founder: web": false} {
-		text := "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + settings + "}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
+		text := "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + settings + "}" + oneBucket
 		c, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if err != nil || c.Cluster.ElectsFounder != want || want && len(warnings) > 0 {
 			t.Errorf("%s: %+v, %v, %v", settings, c.Cluster, warnings, err)
@@ -344,7 +344,8 @@ func TestWhoElectsAFounder(t *testing.T) {
 
 // Without a founder and without cluster.expect, a cluster never gets a council.
 func TestMissingFounderGivesAWarning(t *testing.T) {
-	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
+	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}\nbuckets: [{name: b, " +
+		"s3: {bucket: b}, auth: {enabled: false}}]"
 	c, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil || c.Cluster.Founder != "" {
 		t.Fatalf("%+v, %v", c, err)
@@ -360,7 +361,7 @@ func TestAFounderThatExpectsOneNodeGivesAWarning(t *testing.T) {
 	for cluster, warned := range map[string]bool{
 		"join: [a:1], expect: 1": true, "join: [a:1], expect: 2": false, "join: [a:1], expect: 1, founder: n-1": false, "": false,
 	} {
-		text := "node: {name: n-0}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + cluster + "}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
+		text := "node: {name: n-0}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, " + cluster + "}" + oneBucket
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if err != nil {
 			t.Fatal(err)
@@ -380,7 +381,8 @@ func TestSingleTagHeader(t *testing.T) {
 
 // An event of S3 names a bucket at S3, and concerns every bucket of Rookery that serves it.
 func TestViews(t *testing.T) {
-	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, region: far-1}]}, auth: {enabled: false}}\n",
+	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, "+
+		"region: far-1}]}, auth: {enabled: false}}\n",
 		everythingEnvironment())
 	want := object.Views{
 		{Name: "products", Bucket: "acme-products", Prefix: "team-a/"},
@@ -423,7 +425,8 @@ func TestFounder(t *testing.T) {
 		{"rook-2", "founder: rook-2, join: [h:1]" + key, "rook-2"},
 		{"solo", "founder: solo", "solo"},
 	} {
-		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]", c.name, c.cluster)
+		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}\nbuckets: [{name: b, s3: {bucket: b}, "+
+			"auth: {enabled: false}}]", c.name, c.cluster)
 		if got := mustParse(t, text, environment()).Cluster.Founder; got != c.want {
 			t.Errorf("%s with %s: founder %q, want %q", c.name, c.cluster, got, c.want)
 		}
@@ -518,7 +521,8 @@ func TestExamplesLoad(t *testing.T) {
 
 func TestEveryBucket(t *testing.T) {
 	c := mustParse(t,
-		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}, auth: {enabled: false}}, {name: products, s3: {bucket: acme}, auth: {enabled: false}}]`, environment())
+		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}, auth: {enabled: false}}, {name: products, `+
+			`s3: {bucket: acme}, auth: {enabled: false}}]`, environment())
 	every, products := &c.Buckets[0], &c.Buckets[1]
 	if every.S3.Bucket != object.Every || every.PathPrefix != "" || c.Bucket("news") != every ||
 		c.Bucket("products") != products || c.Bucket(object.Every) != every {

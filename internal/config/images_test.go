@@ -177,7 +177,8 @@ func TestAQualityThatIsSetAppliesToAVIF(t *testing.T) {
 	for keys, want := range map[string]string{
 		"": "dq=60", "quality: 80": "dq=80", "quality: 80, avif_quality: 40": "dq=40", "jpeg_quality: 70": "dq=60",
 	} {
-		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, allow: any, " + keys + "}}]"
+		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, " +
+			"allow: any, " + keys + "}}]"
 		c, _, err := Parse("", []byte(text), func(string) (string, bool) { return "", false })
 		if err != nil {
 			t.Fatal(err)

@@ -21,7 +21,8 @@ func TestAmbiguousNotificationsGiveAWarning(t *testing.T) {
 		{"{name: '*', events: true, s3: {endpoint: 'http://near'}, auth: {enabled: false}}," + private, "", `streams of "*"`},
 		{public + ", {name: private, s3: {bucket: other}, auth: {enabled: false}}", "", ""},
 		{"{name: public, s3: {bucket: data, endpoint: 'http://near'}, auth: {enabled: false}}," + private, "", ""},
-		{"{name: b, events: true, s3: {bucket: data, replicas: [{name: far, bucket: data, endpoint: 'http://far'}]}, auth: {enabled: false}}", "", ""},
+		{"{name: b, events: true, s3: {bucket: data, replicas: [{name: far, bucket: data, endpoint: 'http://far'}]}, " +
+			"auth: {enabled: false}}", "", ""},
 	} {
 		text := "node: {name: rook, data_dir: /data}\nevents: {" + c.events + "}\nbuckets: [" + c.buckets + "]"
 		_, warnings, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })

@@ -253,7 +253,8 @@ func TestRiskySettingsOfProfilesGetWarnings(t *testing.T) {
 
 		"auth: {enabled: true, s3: {enabled: true}}, cache: {profile: exclusive}": "accepts none: say writes: true",
 	} {
-		_, warnings, err := Parse("test", []byte("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, "+testkit.Stated(keys)+"}]"), environment())
+		_, warnings, err := Parse("test", []byte("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, "+
+			testkit.Stated(keys)+"}]"), environment())
 		if got := fmt.Sprint(warnings, err); want == "" && got != "[] <nil>" || !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %q", keys, got, want)
 		}

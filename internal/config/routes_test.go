@@ -40,7 +40,8 @@ func TestObjectsHiddenByTheBucketsNameGiveAWarning(t *testing.T) {
 		"path_prefix: /a":                     "[]",
 	} {
 		_, warnings, err := parse("f",
-			[]byte("buckets:\n- {name: b, "+text+", s3: {bucket: b}, auth: {enabled: false}}\nserver: {probes: /-/}"), environment(), thisHost)
+			[]byte("buckets:\n- {name: b, "+text+", s3: {bucket: b}, "+
+				"auth: {enabled: false}}\nserver: {probes: /-/}"), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || got != want {
 			t.Errorf("%s: %v\ngot  %s\nwant %s", text, err, got, want)
 		}
@@ -49,7 +50,8 @@ func TestObjectsHiddenByTheBucketsNameGiveAWarning(t *testing.T) {
 
 // A bucket's name identifies its objects even if no path has it.
 func TestBucketsWithoutTheirNamesInPaths(t *testing.T) {
-	const text = "buckets:\n- {name: a, path_prefix: /b, s3: {bucket: o}, auth: {enabled: false}}\n- {name: %s, path_prefix: /x, name_in_path: %t, s3: {bucket: o}, auth: {enabled: false}}"
+	const text = "buckets:\n- {name: a, path_prefix: /b, s3: {bucket: o}, auth: {enabled: false}}\n- {name: %s, " +
+		"path_prefix: /x, name_in_path: %t, s3: {bucket: o}, auth: {enabled: false}}"
 	for _, c := range []struct {
 		name   string
 		inPath bool

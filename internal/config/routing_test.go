@@ -15,7 +15,8 @@ func TestRoutingKeysWithoutEffectGiveAWarning(t *testing.T) {
 		{"name: n", "", "zone: a", zone},
 		{"name: n, zone: b", "", "zone: a", "[]"},
 	} {
-		text := fmt.Sprintf("node: {%s}\nbuckets: [{name: b, s3: {bucket: b, replicas: [{name: r, bucket: far, %s}]%s}, auth: {enabled: false}}]",
+		text := fmt.Sprintf("node: {%s}\nbuckets: [{name: b, s3: {bucket: b, replicas: [{name: r, bucket: far, %s}]%s}, "+
+			"auth: {enabled: false}}]",
 			c.node, c.replica, c.s3)
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || got != c.want {

@@ -57,7 +57,8 @@ func TestHooksThatTransformOrDenyAreAccessRules(t *testing.T) {
 	}
 	const denies = "hooks: {request: [{match: a, deny: true}]}"
 	file := func(first, second string) string {
-		return tokensWithCondition + "buckets: [{name: b, s3: {bucket: data}, " + testkit.Stated(first) + "}, {" + testkit.Stated(second) + "}]"
+		return tokensWithCondition + "buckets: [{name: b, s3: {bucket: data}, " + testkit.Stated(first) + "}, " +
+			"{" + testkit.Stated(second) + "}]"
 	}
 	const same = "name: c, s3: {bucket: data}"
 	for text, want := range map[string]string{

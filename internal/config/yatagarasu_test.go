@@ -97,7 +97,8 @@ func TestOldFileStarts(t *testing.T) {
 func TestOldSecondsAndMegabytesFromTheEnvironment(t *testing.T) {
 	const text = `
 cache: {memory: {max_cache_size_mb: "${MB}"}}
-buckets: [{name: b, s3: {bucket: o, timeout: "${SECONDS}"}, auth: {enabled: false}}, {name: d, s3: {bucket: o, timeout: "${DURATION}"}, auth: {enabled: false}}]`
+buckets: [{name: b, s3: {bucket: o, timeout: "${SECONDS}"}, auth: {enabled: false}}, {name: d, s3: {bucket: o,
+     timeout: "${DURATION}"}, auth: {enabled: false}}]`
 	getenv := environment("MB", "100", "SECONDS", "3", "DURATION", "250ms")
 	c, _, err := parse("y", []byte(text), getenv, thisHost)
 	if err != nil {

@@ -35,7 +35,8 @@ func TestTheManualsBills(t *testing.T) {
 			testkit.Must(t, err)
 			return n
 		}
-		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]\nprices: {" + strings.Trim(row[4], "`") + "}"
+		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, " +
+			"auth: {enabled: false}}]\nprices: {" + strings.Trim(row[4], "`") + "}"
 		cfg, _, err := config.Parse("", []byte(text), os.LookupEnv)
 		testkit.Must(t, err)
 		reads, size := uint64(number(1)*seconds), uint64(number(2))<<10

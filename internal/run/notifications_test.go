@@ -182,7 +182,8 @@ func TestNamesThatEveryBucketHidesHaveNoEvents(t *testing.T) {
 	cfg, _, err := config.Parse("test", []byte(`
 node: {name: rook, data_dir: /data}
 server: {trusted_proxies: []}
-buckets: [{name: "*", events: true, auth: {enabled: false}}, {name: payroll, s3: {bucket: acme-hr}, auth: {enabled: false}, ip_filter: {allowlist: [10.0.0.0/8]}}]`),
+buckets: [{name: "*", events: true, auth: {enabled: false}}, {name: payroll, s3: {bucket: acme-hr},
+     auth: {enabled: false}, ip_filter: {allowlist: [10.0.0.0/8]}}]`),
 		func(string) (string, bool) { return "", false })
 	if err != nil {
 		t.Fatal(err)

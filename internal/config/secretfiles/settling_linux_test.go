@@ -18,7 +18,8 @@ func TestOpenFileHoldsUpOnlyItsSecret(t *testing.T) {
 		write(name, "old")
 	}
 	write("rookery.yaml", strings.ReplaceAll(
-		"node: {name: n}\nadmin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b, credentials_file: DIR}, auth: {enabled: false}}]", "DIR", dir))
+		"node: {name: n}\nadmin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b, credentials_file: DIR}, "+
+			"auth: {enabled: false}}]", "DIR", dir))
 	c, _, err := config.Load(filepath.Join(dir, "rookery.yaml"), os.LookupEnv)
 	testkit.Must(t, err)
 	expect := func(secretKey config.Secret, isUnfinished bool) {

@@ -18,7 +18,8 @@ func TestHalfWrittenSecretsWait(t *testing.T) {
 		}
 	}
 	write("token", "old")
-	write("rookery.yaml", "node: {name: n}\nadmin: {token_file: "+filepath.Join(dir, "token")+"}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]")
+	write("rookery.yaml", "node: {name: n}\nadmin: {token_file: "+filepath.Join(dir, "token")+"}\nbuckets: [{name: b, "+
+		"s3: {bucket: b}, auth: {enabled: false}}]")
 	c, _, err := config.Load(filepath.Join(dir, "rookery.yaml"), os.LookupEnv)
 	if err != nil {
 		t.Fatal(err)

@@ -184,7 +184,8 @@ func (l *lab) exitCodes(t *testing.T) {
 			n.start(of)
 			n.serves(1)
 			dir := t.TempDir()
-			for name, text := range map[string]string{"good.yaml": "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]", "bad.yaml": "bucket: []"} {
+			for name, text := range map[string]string{"good.yaml": "buckets: [{name: b, s3: {bucket: b}, " +
+				"auth: {enabled: false}}]", "bad.yaml": "bucket: []"} {
 				testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 			}
 			given := strings.NewReplacer("DIR", dir, "ADDRESS", n.address, "NODE", "--admin "+n.operators("")+" --token "+token)

@@ -229,7 +229,8 @@ func TestRulesOfEveryBucket(t *testing.T) {
 		t.Error("both have the same text")
 	}
 
-	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, auth: {enabled: false}}\n  - {name: shop, s3: {S3, bucket: stock}, auth: {enabled: false}, "+marks+"}")
+	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, auth: {enabled: false}}\n  - {name: shop, s3: {S3, "+
+		"bucket: stock}, auth: {enabled: false}, "+marks+"}")
 	w.put("stock/a.png", "image/png", photo)
 	wantMarked(w.Get("/shop/a.png"), true)
 	w.Get("/stock/a.png").RequireStatus(404).RequireInBody("NoSuchBucket")

@@ -36,7 +36,8 @@ cache: {enabled: true}
 jwt: {enabled: true, algorithm: HS256, secret: %s, token_sources: [{type: bearer}],
   admin_claims: [{claim: role, operator: equals, value: admin}]}
 buckets:
-  - {name: public, path_prefix: /public, s3: {bucket: b, region: eu-1, endpoint: "%s", access_key: A, secret_key: S}, auth: {enabled: false}}
+  - {name: public, path_prefix: /public, s3: {bucket: b, region: eu-1, endpoint: "%s", access_key: A, secret_key: S},
+     auth: {enabled: false}}
   - {name: private, path_prefix: /private, auth: {enabled: true},
     s3: {bucket: b, region: eu-1, endpoint: "%[3]s", access_key: A, secret_key: S, rate_limit: {requests_per_second: 1}}}
 `, f.Dir, tokenSecret, f.S3.URL)

@@ -37,7 +37,8 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 		},
 		"two faults": {parse("server: {port: 0}\nbuckets: []"), []string{"rookery.yaml:1:16:", "rookery.yaml:2:1:"}},
 		"two buckets, one path": {
-			parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}, {name: c, path_prefix: /b, s3: {bucket: c}, auth: {enabled: false}}]"), []string{
+			parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}, {name: c, " +
+				"path_prefix: /b, s3: {bucket: c}, auth: {enabled: false}}]"), []string{
 				"rookery.yaml:2:", "exactly one bucket",
 			},
 		},

@@ -161,7 +161,8 @@ func (w *world) drainMachine(ctx context.Context, t *testing.T, pod string) {
 func (w *world) bucketsYAML() string {
 	list := "buckets:\n"
 	for _, name := range []string{reads.Bucket, purged} {
-		list += fmt.Sprintf("  - {name: %[1]s, s3: {bucket: %[1]s, endpoint: %[2]q, credentials_file: /secrets}, auth: {enabled: false}}\n", name, w.s3.URL)
+		list += fmt.Sprintf("  - {name: %[1]s, s3: {bucket: %[1]s, endpoint: %[2]q, credentials_file: /secrets}, "+
+			"auth: {enabled: false}}\n", name, w.s3.URL)
 	}
 	return list
 }

@@ -47,7 +47,8 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 		{"profile: lakehouse", nil, []string{"confirmed cache.profile *.lock"}},
 		{"profile: immutable", []string{"Cache-Control: no-cache"}, nil},
 	} {
-		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, cache: {" + c.cache + "}}]"
+		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, " +
+			"auth: {enabled: false}, cache: {" + c.cache + "}}]"
 		cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		testkit.Must(t, err)
 		info := &object.Info{Size: size, Validated: time.Now()}

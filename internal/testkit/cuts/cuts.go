@@ -29,7 +29,7 @@ func Check(t testing.TB, name, text string) *config.Config {
 		}
 		for _, b := range cut.Buckets {
 			if IsPublic(&b) && !reflect.DeepEqual(&b, whole.Bucket(b.Name)) {
-				t.Errorf("%s, cut after line %d: got a public bucket %s, want it as in the whole file", name, lines, b.Name)
+				t.Errorf("%s, cut after line %d: got a public %s, want it as in the whole file", name, lines, b.Name)
 			}
 		}
 	}
