@@ -166,7 +166,7 @@ func TestAReloadWaitsForItsSecrets(t *testing.T) {
 	s3.Put(pattern.Object{Bucket: "b", Key: "k", Version: "1", Size: 1000}, s3test.Meta{})
 	s := serving(t, fmt.Sprintf(oneBucket, true, s3.URL))
 	secret := filepath.Join(t.TempDir(), "credentials")
-	s.text = strings.Replace(s.text, "anonymous: true", "credentials_file: "+secret, 1)
+	s.text = strings.Replace(s.text, "anonymous: true}", "credentials_file: "+secret+"}, auth: {enabled: false}", 1)
 	s.rewrite(t, "name: a", "name: c")
 	testkit.Until(t, "the refusal in the log", func() bool { return strings.Contains(s.stderr.String(), secret+": no such file") })
 	if status, _ := s.get(t, "/a/k"); status != 200 {
