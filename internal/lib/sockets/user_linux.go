@@ -66,11 +66,12 @@ func UserOf(local, remote netip.AddrPort) (uid int, err error) {
 
 // send returns the kernel's response. It never waits, because the kernel responds while it receives the request.
 func (r *diagRequest) send() (found diagResponse, err error) {
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_SOCK_DIAG)
+	const kind = unix.SOCK_DGRAM | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
+	fd, err := unix.Socket(unix.AF_NETLINK, kind, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
 		return found, err
 	}
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	request, err := binary.Append(nil, binary.NativeEndian, r)
 	if err != nil {
 		return found, err
