@@ -9,7 +9,8 @@ import (
 
 func withFreshness(t *testing.T, global, own string) *Config {
 	t.Helper()
-	return mustParse(t, fmt.Sprintf("cache: {%s}\nbuckets:\n  - {name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {%s}}\n", global, own), environment())
+	return mustParse(t, fmt.Sprintf("cache: {%s}\nbuckets:\n  - {name: b, s3: {bucket: b}, "+
+		"auth: {enabled: false}, cache: {%s}}\n", global, own), environment())
 }
 
 func TestWhatChoosesALifetime(t *testing.T) {
