@@ -48,32 +48,10 @@ func Read(ctx context.Context, x *Exchange) error {
 
 // readObject gets the object from the node, and responds with it.
 func (o *Objects) readObject(ctx context.Context) error {
-	q, r, granted := &o.read, o.response, &o.access.grant
-	if o.op.Overrides != nil && granted.Who.Anonymous() {
-		o.access.VaryOnKeys() // a client with credentials would get them
-		o.access.VaryOnClaims()
-		if *o.isPage {
-			o.op.Overrides = nil // they belong to the page's query
-		}
-	}
-	if err := q.parse(o.request, o.bucket(), granted.Who, o.op); err != nil {
+	if err := o.prepareRead(); err != nil {
 		return err
 	}
-	if granted.Revalidate {
-		q.revalidate()
-	}
-	o.event.Key, o.event.Range, r.signed = q.key, q.rangeHeader, o.request.isSignedForAWS()
-	if o.resumesCut() {
-		return errResumed
-	}
-	// The event has no description, because that may contain a client's data.
-	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
-	o.event.Variant = variantID(q.key.Variant)
-	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.reader)
-	if o.event.IsConfirmed = o.confirmer.covers(q.key); o.event.IsConfirmed && q.isPinnedRange() {
-		o.confirmer.named = &q.conditions
-	}
-	q.isConfirmed = o.event.IsConfirmed
+	q, r := &o.read, o.response
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
 		found, v, err = q.open(ctx)
@@ -100,6 +78,37 @@ func (o *Objects) readObject(ctx context.Context) error {
 	if found.Body != nil {
 		r.body, r.length = found.Body, found.Length
 	}
+	return nil
+}
+
+// prepareRead parses the request into o.read, and chooses its reader.
+func (o *Objects) prepareRead() error {
+	q, r, granted := &o.read, o.response, &o.access.grant
+	if o.op.Overrides != nil && granted.Who.Anonymous() {
+		o.access.VaryOnKeys() // a client with credentials would get them
+		o.access.VaryOnClaims()
+		if *o.isPage {
+			o.op.Overrides = nil // they belong to the page's query
+		}
+	}
+	if err := q.parse(o.request, o.bucket(), granted.Who, o.op); err != nil {
+		return err
+	}
+	if granted.Revalidate {
+		q.revalidate()
+	}
+	o.event.Key, o.event.Range, r.signed = q.key, q.rangeHeader, o.request.isSignedForAWS()
+	if o.resumesCut() {
+		return errResumed
+	}
+	// The event has no description, because that may contain a client's data.
+	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
+	o.event.Variant = variantID(q.key.Variant)
+	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.reader)
+	if o.event.IsConfirmed = o.confirmer.covers(q.key); o.event.IsConfirmed && q.isPinnedRange() {
+		o.confirmer.named = &q.conditions
+	}
+	q.isConfirmed = o.event.IsConfirmed
 	return nil
 }
 
