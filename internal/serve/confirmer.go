@@ -42,7 +42,15 @@ func (r *Route) lacksLifetime(name string) bool {
 
 // covers reports whether S3 confirms the reads of a key. c may be nil.
 func (c *confirmer) covers(key object.Key) bool {
-	return c != nil && key.Bucket == c.bucket.Bucket && !object.IsVersionID(key.Version) && c.bucket.lacksLifetime(key.Name)
+	isCurrent := c != nil && key.Bucket == c.bucket.Bucket && !object.IsVersionID(key.Version)
+	return isCurrent && c.bucket.lacksLifetime(key.Name)
+}
+
+// NeedsConfirmation reports whether S3 must confirm the requested read, whatever the cache has.
+func (o *Objects) NeedsConfirmation() bool {
+	r := o.request
+	mayBePinned := r.First("Range") != "" && (r.First("If-Match") != "" || r.First("If-Range") != "")
+	return o.confirmer.covers(o.key()) && !mayBePinned
 }
 
 // accept records that S3 has confirmed a cached info in another way. Call it before the first read.

@@ -50,7 +50,8 @@ func (h *handler) permit(ctx context.Context, x *serve.Exchange, own *ownReader)
 	if own.request.write.Signed.IsUncached {
 		return false, own.sendUncached(ctx)
 	}
-	if own.recall() {
+	// A remembered permission would save nothing if S3 must confirm the read, because the client's request does both.
+	if !serve.ObjectsOf(x).NeedsConfirmation() && own.recall() {
 		return false, nil
 	}
 	stored, cachedErr := serve.ObjectsOf(x).CachedResponse(ctx)
