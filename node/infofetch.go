@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
@@ -36,6 +37,10 @@ type infoFetch struct {
 	state infoState
 	answer
 	prev *infoFetch // the key's earlier fetch, which must finish first; nil if there is none
+	// overlapped is when the fetch sent a HEAD beside the previous one, and hasOvertaken is true if that HEAD has
+	// answered it first (see overlap.go).
+	overlapped   time.Time
+	hasOvertaken bool
 	// listed is the key's entry in listings that have arrived since the last request was sent. It is nil if no such
 	// listing has named the key.
 	listed   *listedEntry

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/node/flight"
@@ -79,6 +81,46 @@ func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	f.enter(asking)
 	f.sent, f.purgeIndex = t.requests.tick(), t.validity.PurgeIndex()
 	return false
+}
+
+// markOverlapping is markSent for a HEAD beside the previous fetch.
+func (f *infoFetch) markOverlapping() object.PurgeIndex {
+	f.table.mu.Lock()
+	f.overlapped = time.Now()
+	f.table.mu.Unlock()
+	return f.markSent(asking)
+}
+
+// overlapTime returns when the fetch sent a HEAD beside the previous one, or the zero time.
+func (f *infoFetch) overlapTime() time.Time {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.overlapped
+}
+
+// overtake lets f have its answer before the previous fetch, and reports false if there is no need to. f then stores
+// nothing, and later fetches queue behind the previous one.
+func (f *infoFetch) overtake() bool {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	for f.prev.hasOvertaken {
+		f.prev = f.prev.prev
+	}
+	if f.hasOvertaken = f.prev.state < resolved; f.hasOvertaken && f.isLatest {
+		f.isLatest, f.prev.isLatest = false, true
+	}
+	return f.hasOvertaken
+}
+
+// skipOvertaking takes the previous fetch out of the queue if it has overtaken another one, and reports whether it has.
+func (f *infoFetch) skipOvertaking() bool {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	skips := f.prev.hasOvertaken
+	if skips {
+		f.prev = f.prev.prev
+	}
+	return skips
 }
 
 // leaveQueue records that the previous fetch has its answer.

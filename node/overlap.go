@@ -15,48 +15,58 @@ import (
 // This file lets the confirmations of one key overlap. A reader that S3 must confirm cannot use a request that was sent
 // before it arrived, so it joins the key's next info fetch. If that fetch waited for the previous one, the parallel
 // ranges of a file would take two round trips. It therefore gathers readers only for a moment, and then sends a HEAD.
-// The responses are still applied in the order of the fetches, and such a HEAD can only confirm the previous response.
+// Such a HEAD can only confirm the stored version or the previous response, so the store changes in the order of the
+// fetches.
 
-// maxOverlapping is how many confirmations of a key may be in progress. Each gathers its readers for the same fraction
-// of S3's usual time, so that the confirmations of a hot key are evenly spaced.
-const maxOverlapping = 4
+const (
+	// maxOverlapping is how many confirmations of a key may be in progress.
+	maxOverlapping = 4
+	// gatherShare is the fraction of S3's usual time for which a confirmation gathers the readers that arrive together.
+	gatherShare = 32
+)
 
-// awaitPrevious waits until the key's previous fetch has its answer, or until f may send a HEAD beside it. In the
-// second case it returns true.
+// awaitPrevious waits until the key's earlier fetches have their answers, or until f may send a HEAD beside them. In
+// the second case it returns true.
 func (r *resolver) awaitPrevious(f *infoFetch, key object.Key) (overlaps bool) {
-	gathered := time.NewTimer(f.bucket.S3.UsualTime() / maxOverlapping)
+	usual := f.bucket.S3.UsualTime()
+	wait := usual / gatherShare
+	running := f.running()
+	if len(running) > 1 { // space the further ones evenly, so that no reader of a hot key waits long for a turn
+		wait = max(wait, time.Until(running[0].overlapTime().Add(usual/maxOverlapping)))
+	}
+	gathered := time.NewTimer(wait)
 	defer gathered.Stop()
-	if oldest := f.earlier(maxOverlapping); oldest != nil {
-		<-oldest.done
+	if len(running) >= maxOverlapping {
+		<-running[maxOverlapping-1].done
 	}
 	select {
 	case <-f.prev.done:
-		return false
 	case <-gathered.C:
 	}
-	if f.prev.isDone() || !r.gainsByHead(f, key) {
-		<-f.prev.done
-		return false
+	if len(f.running()) > 0 && r.gainsByHead(f, key) {
+		return true
 	}
-	return true
+	f.awaitEarlier()
+	return false
 }
 
-// earlier returns the fetch that is n places before f in the key's queue, or nil if the queue is shorter.
-func (f *infoFetch) earlier(n int) *infoFetch {
+// running returns the fetches before f in the key's queue that have no answer yet. The newest is first.
+func (f *infoFetch) running() (all []*infoFetch) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	for ; n > 0 && f != nil; n-- {
-		f = f.prev
+	for earlier := f.prev; earlier != nil; earlier = earlier.prev {
+		if !earlier.isPublished() {
+			all = append(all, earlier)
+		}
 	}
-	return f
+	return all
 }
 
-func (f *infoFetch) isDone() bool {
-	select {
-	case <-f.done:
-		return true
-	default:
-		return false
+// awaitEarlier waits until all fetches before f have their answers. f.prev is then the last one that could change the
+// store.
+func (f *infoFetch) awaitEarlier() {
+	for isLast := false; !isLast; isLast = !f.skipOvertaking() {
+		<-f.prev.done
 	}
 }
 
@@ -79,13 +89,19 @@ func (r *resolver) gainsByHead(f *infoFetch, key object.Key) bool {
 	return stored.Strong() && (need.afterArrival || isNeverFresh)
 }
 
-// confirmPrevious sends a HEAD while the key's previous fetch is in progress, and then waits for that fetch. The answer
-// is empty unless the two agree.
+// confirmPrevious sends a HEAD while the key's previous fetch is in progress. Unless the HEAD confirms the stored
+// version, it then waits for that fetch, and the answer is empty unless the two agree.
 func (r *resolver) confirmPrevious(f *infoFetch, key object.Key) answer {
-	purgeIndex := f.markSent(asking)
+	purgeIndex := f.markOverlapping()
 	info, err := f.head(key)
+	if err == nil {
+		info.Note = purgeIndex
+		if r.confirmsStored(f, key, info) && f.overtake() {
+			return answer{info: info, from: fromS3, status: http.StatusOK}
+		}
+	}
+	f.awaitEarlier()
 	prev := f.prev
-	<-prev.done
 	f.leaveQueue()
 	switch {
 	case isNotFound(err) && isNotFound(prev.err), isOutage(err) && isOutage(prev.err):
@@ -93,12 +109,18 @@ func (r *resolver) confirmPrevious(f *infoFetch, key object.Key) answer {
 	case err != nil, prev.info == nil, !prev.info.IsConfirmedBy(info):
 		return answer{}
 	}
-	info.Note = purgeIndex
 	if f.compareWithShown(info) != nil || r.validity.CheckPurges(key, info) != purge.Alive {
 		return answer{}
 	}
 	r.storeInfo(f, key, info)
 	return answer{info: info, from: fromS3, status: http.StatusOK}
+}
+
+// confirmsStored reports whether the info from a HEAD is that of the stored version, which no purge has ended.
+func (r *resolver) confirmsStored(f *infoFetch, key object.Key, info *object.Info) bool {
+	stored, isStored := r.Store.Info(key)
+	return isStored && stored.IsConfirmedBy(info) && !validity.IsSuspect(&stored) &&
+		r.validity.CheckPurges(key, &stored) == purge.Alive && f.compareWithShown(info) == nil
 }
 
 // head sends a HEAD for the fetch.

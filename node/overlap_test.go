@@ -72,8 +72,8 @@ func (n confirmingNode) readEach(t *testing.T, o pattern.Object, readers int64) 
 }
 
 func TestParallelRangesWaitForOneRoundTrip(t *testing.T) {
-	// The first reader sends a HEAD at once. Each further HEAD gathers readers for a quarter of a round trip.
-	for readers, heads := range map[int64]int{1: 1, 2: 2, 8: 2, 20: 4} {
+	// The first reader sends a HEAD at once, and the second soon after. Further HEADs are a quarter of a round trip apart.
+	for readers, heads := range map[int64]int{1: 1, 2: 2, 8: 3, 16: 4} {
 		withConfirmations(t, fmt.Sprint(readers, " ranges"), func(t *testing.T, n confirmingNode) {
 			if got, want := n.readEach(t, n.cache(t, 2*mib), readers), roundTrip+roundTrip/4; got > want {
 				t.Errorf("the slowest range took %v, want at most %v", got, want)
@@ -101,6 +101,22 @@ func TestAtMostFourConfirmationsOfAKeyOverlap(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAConfirmationOfTheStoredVersionDoesNotWaitForASlowerOne(t *testing.T) {
+	withConfirmations(t, "slow first", func(t *testing.T, n confirmingNode) {
+		o := n.cache(t, 2*mib)
+		n.s3.serve(connection{delay: 10 * roundTrip})
+		slow := n.startRead(t, n.request(readOf("k", 0, 10)), o)
+		elapse(time.Millisecond)
+		n.s3.serve(connection{})
+		for range 6 {
+			if got, want := n.startRead(t, n.request(readOf("k", 0, 10)), o)(), roundTrip+roundTrip/10; got > want {
+				t.Errorf("a later read took %v, want at most %v", got, want)
+			}
+		}
+		slow()
+	})
 }
 
 var notFound = connection{err: &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey"}}

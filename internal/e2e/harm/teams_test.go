@@ -75,10 +75,9 @@ var (
 )
 
 // rereading are the kinds whose objects are cached, so that only confirmations reach the store.
-var rereading = []kind{
-	{name: "working-set", pieces: 160, teams: readers(16, workingSet(40))},
-	{name: "hot-object", pieces: 160, teams: readers(16, workingSet(1))},
-}
+var rereading = []kind{{name: "working-set", pieces: 160, teams: readers(16, workingSet(40))}, hotObject}
+
+var hotObject = kind{name: "hot-object", pieces: 160, teams: readers(16, workingSet(1))}
 
 // firstTeam is the prefix of the names that the kinds of clients use.
 const firstTeam = "a/"

@@ -127,6 +127,9 @@ const (
 	callBudget              = 1200
 	shortestSpan            = 3 * time.Second // in which a rate is compared
 	shortestRun, longestRun = 8 * time.Second, 13 * time.Second
+	// sharedRun is for readers that share their requests at an uneven store. The few requests of a shorter run would
+	// make their rate a matter of chance.
+	sharedRun = 2 * time.Minute
 	// refusalsRun is long enough for a controller to take random refusals for overload.
 	refusalsRun = 20 * time.Second
 )
@@ -169,6 +172,9 @@ func newWorld(seed uint64) *world {
 	w.teams, w.lasts = append(w.teams, secondTeam()), d.duration(&w.store, pace)
 	if w.teams[0].warms {
 		w.lasts = warmRun
+	}
+	if w.store.isUneven && kind.name == hotObject.name {
+		w.lasts = sharedRun
 	}
 	return w
 }
