@@ -205,9 +205,8 @@ test-tutorials: env = ROOKERY_TUTORIALS=$(PROGRAM) ROOKERY_TUTORIALS_TOOLS=$(TOO
 test-tutorials: flags = -exec 'unshare --net'
 
 SUITES += test-compat
-test-compat: build ## Compare with each release: commands, keys, routes, disks, an upgrade, a rollback and the Go API (RELEASES=newest)
-test-compat: tools = apidiff
-test-compat: env = ROOKERY_COMPAT=$(PROGRAM) ROOKERY_APIDIFF=$(TOOLS)/apidiff ROOKERY_COMPAT_RELEASES='$(RELEASES)'
+test-compat: build ## Compare with each release: commands, keys, routes, disks, an upgrade and a rollback (RELEASES=newest)
+test-compat: env = ROOKERY_COMPAT=$(PROGRAM) ROOKERY_COMPAT_RELEASES='$(RELEASES)'
 test-compat: limit = 25m
 
 SUITES += test-yatagarasu

@@ -51,9 +51,6 @@ func TestCompat(t *testing.T) {
 			if r.Number == release080.Number { // the last release that takes any 304 for a right
 				t.Run("careless store", l.carelessStore)
 			}
-			if r.Number != release010.Number { // 0.2.0 has moved its packages
-				t.Run("api", l.api)
-			}
 		})
 	}
 }

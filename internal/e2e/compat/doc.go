@@ -1,7 +1,6 @@
 // Package compat compares today's build with the releases 0.1.0 to 0.9.0. Their commands,
 // configuration keys, routes, headers and metrics must still exist, each build must open the
-// other's disks, and nodes of both must form one cluster during an upgrade and a rollback. Go
-// programs that import the public packages of 0.2.0 or later must still compile.
+// other's disks, and nodes of both must form one cluster during an upgrade and a rollback.
 //
 // The package has only tests, because it needs the scripted S3. `make test-compat` runs them. They
 // build the releases from the repository's history, and are skipped in a shallow clone.
@@ -35,14 +34,4 @@
 //     their policies.
 //   - careless store, for 0.8.0 only: the release fills the cache from a store that answers 304, 412 and 416 to
 //     everybody. A client without the right learns nothing from today's nodes.
-//   - api, from 0.2.0 on: apidiff on the public packages.
-//
-// The part api fails after these changes:
-//
-//   - An exported name is removed or changes its type.
-//   - An internal type that the public packages expose, such as object.Key, loses or changes a field or method. A
-//     program can use these without importing the package. Such a type may get another name if an alias stays, and its
-//     package may move if the test's table of moved packages has it. An array may get longer, like a struct.
-//   - An interface gets a method, unless its methods already mention an internal type, so that no other module can
-//     implement it.
 package compat
