@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -79,10 +80,11 @@ func (d *differences) add(file, format string, arguments ...any) {
 // compare checks one file with both builds.
 func (l *lab) compare(t *testing.T, file string, d *differences) {
 	code, released, warned := l.release.check(t, file)
+	got, now, warnings := l.checkUpgraded(t, file, d)
 	const noProgram = "executable file not found" // ffmpeg or rookery-vips, which check looks for after all keys
 	if strings.Contains(warned, noProgram) {
-		if got, _, errs := l.today.check(t, file); got != code || !strings.Contains(errs, noProgram) {
-			d.add(file, "exit code %d, want %d for the missing program: %s", got, code, errs)
+		if got != code || !strings.Contains(warnings, noProgram) {
+			d.add(file, "exit code %d, want %d for the missing program: %s", got, code, warnings)
 		}
 		return
 	}
@@ -90,13 +92,21 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		d.add(file, "the release refuses the file, which says nothing of today's build: %s", warned)
 		return
 	}
-	code, now, warnings := l.today.check(t, file)
-	if code != 0 {
-		d.add(file, "refused, exit code %d: %s", code, warnings)
+	if got != 0 {
+		d.add(file, "refused, exit code %d: %s", got, warnings)
 		return
 	}
+	var content any
+	if err := yaml.Unmarshal([]byte(read(t, file)), &content); err != nil {
+		d.add(file, "is no YAML: %v", err)
+	}
+	stated := flatten(content)
 	for path, value := range released {
-		if got, there := now[path]; !there {
+		got, there := now[path]
+		if !there && isUnsetDefault(path, value, stated) {
+			continue
+		}
+		if !there {
 			d.add(file, "%s: the release says %q, today's build nothing", path, value)
 		} else if got != value && l.of.corrected[path] == "" {
 			d.add(file, "%s: the release says %q, today's build %q", path, value, got)
@@ -117,6 +127,26 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 	}
 }
 
+// checkUpgraded checks a file with today's build as the changelog says: it adds the lines that one run asks for, and
+// returns the results of a second run. Release 0.9.0 must accept these lines too, except for without_secret.
+func (l *lab) checkUpgraded(t *testing.T, file string, d *differences) (int, map[string]string, string) {
+	code, effective, output := l.today.check(t, file)
+	upgraded, added := addStatements(t, file, output)
+	if len(added) == 0 {
+		return code, effective, output
+	}
+	code, effective, output = l.today.check(t, upgraded)
+	if code == 0 && l.of.Number == release090.Number && !slices.Contains(added, "cache.redis.without_secret") {
+		if refused, _, errs := l.release.check(t, upgraded); refused != 0 {
+			d.add(file, "the release refuses the file with %v: %s", added, errs)
+		}
+	}
+	return code, effective, output
+}
+
+// position matches the line and the column in a message, which differ once the file has more keys.
+var position = regexp.MustCompile(`(?m)^:\d+:\d+: `)
+
 // check returns the exit code, the effective configuration by its paths, and the warnings
 // and errors.
 func (b build) check(t *testing.T, file string) (int, map[string]string, string) {
@@ -125,7 +155,7 @@ func (b build) check(t *testing.T, file string) (int, map[string]string, string)
 	if err := yaml.Unmarshal([]byte(out), &effective); err != nil {
 		return -1, nil, err.Error()
 	}
-	return code, flatten(effective), strings.ReplaceAll(errs, file, "")
+	return code, flatten(effective), position.ReplaceAllString(strings.ReplaceAll(errs, file, ""), "")
 }
 
 // addedRules are the patterns that the profile lakehouse has gained since 0.6.0.

@@ -10,7 +10,8 @@
 //   - commands: every command and flag in --help, and the exit codes of command lines that succeed, fail or are wrong.
 //     Both programs run against nodes of both builds.
 //   - configuration: rookery check of both builds for each key in the release's manual, on files that the release's own
-//     tests write. All defaults must be equal. A list has the deliberate corrections, with their reasons.
+//     tests write. Today's build gets each file with the lines that its check asks for, as in an upgrade. All defaults
+//     must be equal. A list has the deliberate corrections, with their reasons.
 //   - surface: statuses, headers, error codes, JSON fields, and metrics with their labels, from two nodes of each
 //     build. Nothing may be missing.
 //   - disk: both builds use one disk in turn. Everything is a hit, and nothing that was purged returns.
