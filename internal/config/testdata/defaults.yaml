@@ -102,6 +102,7 @@ buckets:
     name_in_path: true
     plus_is_space: false
     anonymous_lists: false
+    anonymous_versions: false
     s3:
       bucket: o
       region: us-east-1
