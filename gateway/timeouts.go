@@ -205,6 +205,3 @@ func (p *timedWriter) Flush() {
 	}
 	_ = p.bundle.release() // the next write returns the error
 }
-
-// Patience is the name that Timeouts had in release 0.2.0.
-type Patience = Timeouts

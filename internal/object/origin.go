@@ -94,8 +94,6 @@ type Fetched struct {
 	Slot   Slot
 	// Hedger is set if the origin is configured to hedge, and knows how long its responses usually take.
 	Hedger Hedger
-	// Deprecated: Window is always nil. It stays because flight.Get, which embeds it, was released.
-	Window Window
 }
 
 // Hedger decides whether the rest of a body that pauses may be requested a second time. Calls must not overlap.
