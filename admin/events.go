@@ -35,7 +35,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	}
 	s := h.Settings()
 	buckets := s3event.Buckets{
-		Views: s.views, Places: s.places, IsForeign: func(bucket string) bool { return isForeign(r.Context(), bucket) },
+		Views: s.views, Places: s.stores, IsForeign: func(bucket string) bool { return isForeign(r.Context(), bucket) },
 	}
 	b := h.webhook.NewBatch(buckets, cmp.Or(r.URL.Query().Get("endpoint"), s.webhookEndpoint))
 	unreadable := b.Add(records)

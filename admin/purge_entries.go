@@ -37,7 +37,7 @@ func (s *Settings) otherEntries(ctx context.Context, o *purge.Order) (e otherEnt
 			}
 			continue
 		}
-		e.orders = append(e.orders, orderBeside(o, scopes, s.places.SharesStore(own.Name, other.Name)))
+		e.orders = append(e.orders, orderBeside(o, scopes, s.stores.SharesStore(own.Name, other.Name)))
 		if isServed && sees(own.Name) && sees(other.Name) { // the name tells something about both prefixes
 			e.purged = append(e.purged, other.Name)
 		}

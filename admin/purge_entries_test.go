@@ -23,12 +23,12 @@ var overlapping = object.Views{
 }
 
 // purgeEntries returns a function that sends a purge with the admin token, or with "ci" for the buckets users and ann.
-func purgeEntries(t *testing.T, c admin.Council, views object.Views, places object.Places) func(token, body string) admin.Purge {
+func purgeEntries(t *testing.T, c admin.Council, views object.Views, stores object.StoreViews) func(token, body string) admin.Purge {
 	var names []string
 	for _, v := range views {
 		names = append(names, v.Name)
 	}
-	settings := admin.NewSettings(token, names, views).WithStores(places, "").
+	settings := admin.NewSettings(token, names, views).WithStores(stores, "").
 		WithTokens([]admin.NamedToken{{Name: "ci", Token: "ci", Actions: []string{"purge"}, Buckets: []string{"users", "ann"}}})
 	opts := fixture()
 	opts.Council, opts.Settings = c, func() *admin.Settings { return settings }
@@ -127,13 +127,13 @@ func TestARepeatedPurgeRepeatsTheIDsOfOtherEntries(t *testing.T) {
 }
 
 func TestAnEntryOfAnotherStoreGetsNoEventOfAPurge(t *testing.T) {
-	places := object.Places{
+	stores := object.StoreViews{
 		{View: overlapping[0], Store: "minio:9000", Origin: 1},
 		{View: overlapping[1], Store: object.AWS, Origin: 2},
 		{View: overlapping[2], Store: object.AWS, Origin: 3},
 	}
 	c := newCouncil()
-	purgeEntries(t, c, overlapping[:3], places)(token, `{"bucket":"users","prefix":"ann/a"}`)
+	purgeEntries(t, c, overlapping[:3], stores)(token, `{"bucket":"users","prefix":"ann/a"}`)
 	for i, want := range []purge.Cause{purge.Quiet, purge.Changed, purge.Changed} {
 		if o := c.batches[0][i]; o.DetailsOf(0).Cause != want {
 			t.Errorf("got %+v, want the cause %d", o, want)

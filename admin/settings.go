@@ -11,7 +11,7 @@ type Settings struct {
 	paths   map[string]string
 	mirrors []string // the buckets that mirror Hugging Face
 
-	places          object.Places
+	stores          object.StoreViews
 	webhookEndpoint string
 }
 
@@ -48,8 +48,8 @@ func (s *Settings) WithMirrors(buckets []string) *Settings {
 
 // WithStores returns a copy that has the stores of the buckets, and the endpoint of the store that sends S3 events: a
 // URL, "aws", or "" if it is unknown. With them, streams get no names of another store's objects.
-func (s *Settings) WithStores(places object.Places, webhookEndpoint string) *Settings {
+func (s *Settings) WithStores(stores object.StoreViews, webhookEndpoint string) *Settings {
 	with := *s
-	with.places, with.webhookEndpoint = places, webhookEndpoint
+	with.stores, with.webhookEndpoint = stores, webhookEndpoint
 	return &with
 }

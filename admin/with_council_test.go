@@ -54,7 +54,7 @@ func listenWithRealCouncil(t testing.TB) (url string, state *purge.State) {
 // With a real council, purged objects are dead, and the answers agree with the council.
 func TestPurgeWithACouncil(t *testing.T) {
 	url, state := listenWithRealCouncil(t)
-	before := state.Note()
+	before := state.PurgeIndex()
 	stateOf := func(name string) purge.Validity {
 		return state.Judge(object.Key{Bucket: "public", Name: name}, nil, before)
 	}

@@ -50,7 +50,7 @@ func simulate(t *testing.T, protocol string, change func(*gateway.Options)) *sit
 	change(&o)
 	core, err := gateway.New(o)
 	testkit.Must(t, err)
-	options := gateway.ServerOptions{Patience: o.Patience, Uploads: o.Writer != nil}
+	options := gateway.ServerOptions{Timeouts: o.Timeouts, Uploads: o.Writer != nil}
 	if protocol != "in clear" {
 		files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 		options.TLS, transport.TLSClientConfig = gatewaytest.Certified(t, &files), &tls.Config{RootCAs: files.Pool(t)}

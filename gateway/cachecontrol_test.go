@@ -42,12 +42,12 @@ func TestClientCacheControl(t *testing.T) {
 	} {
 		f.Node.Forget()
 		f.Do("GET", "/public/o", c.header...)
-		if got := f.Node.ReadRequests()[0].Wish; !reflect.DeepEqual(got, c.want) {
+		if got := f.Node.ReadRequests()[0].CacheControl; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%q: %+v, want %+v", c.header, got, c.want)
 		}
 		f.Node.Forget()
 		f.Do("GET", "/deaf/o", c.header...)
-		if got := f.Node.ReadRequests()[0].Wish; got != nil {
+		if got := f.Node.ReadRequests()[0].CacheControl; got != nil {
 			t.Errorf("%q was applied though the bucket ignores it: %+v", c.header, got)
 		}
 	}

@@ -43,8 +43,8 @@ type Options struct {
 	// BufferBytes limits the memory for large copy buffers; beyond it small ones are used.
 	// 0: no limit.
 	BufferBytes int64
-	// Turns is the send gate, which delays large bodies while the processors are busy; nil: they are sent at once.
-	Turns *sendgate.Gate
+	// SendGate delays large bodies while the processors are busy; nil: they are sent at once.
+	SendGate *sendgate.Gate
 	// Cuts keeps clients from resuming a download with another version; nil: they may.
 	Cuts serve.Cuts
 	// Ready and Health answer the probes; nil always succeeds.
@@ -52,8 +52,8 @@ type Options struct {
 	Now           func() time.Time
 	// NewRequestID makes the id of a request that has none or an invalid one.
 	NewRequestID func() string
-	// Patience has the timeouts for clients; the zero value means DefaultPatience.
-	Patience Timeouts
+	// Timeouts apply to clients; the zero value means DefaultTimeouts.
+	Timeouts Timeouts
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
 	// Exemplar is called after each traced request to a bucket, with the source and the duration of its
@@ -111,7 +111,7 @@ func New(o Options) (*Core, error) {
 		Log: o.Log, Metrics: o.Metrics, AccessLog: o.AccessLog, Audit: o.Audit, Ledger: o.Ledger,
 		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed, Further: o.Observers,
 	}
-	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
+	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Timeouts.orDefault()}
 	c.streams.ctx, c.streams.end = context.WithCancel(context.Background())
 	c.records.maxBytes = o.BufferBytes
 	c.streams.open = serve.NewSlowReaders(o.Now)
@@ -119,7 +119,7 @@ func New(o Options) (*Core, error) {
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
 		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer, IsWatched: o.IsWatched,
-		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.Turns, Cuts: o.Cuts,
+		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.SendGate, Cuts: o.Cuts,
 		Ready: o.Ready, Health: o.Health, Now: o.Now, NewRequestID: o.NewRequestID,
 	})
 	if err := c.SetPolicy(o.Policy); err != nil {

@@ -24,9 +24,9 @@ import (
 func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	timeouts := gateway.DefaultPatience
+	timeouts := gateway.DefaultTimeouts
 	timeouts.Idle = gateway.FirstIdle + 2*time.Second
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Patience = timeouts })
+	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Timeouts = timeouts })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 	var clients sync.WaitGroup
@@ -39,7 +39,7 @@ func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 		"TLS":            {tls: gatewaytest.Certified(t, &files)},
 		"PROXY protocol": {prefix: "PROXY TCP4 192.0.2.1 192.0.2.2 1000 80\r\n"},
 	} {
-		server, ln := gateway.NewServer(f.Core.Handler(), gateway.ServerOptions{Patience: timeouts, TLS: c.tls}), gatewaytest.Listen(t)
+		server, ln := gateway.NewServer(f.Core.Handler(), gateway.ServerOptions{Timeouts: timeouts, TLS: c.tls}), gatewaytest.Listen(t)
 		if c.prefix != "" {
 			ln = gateway.ProxyListener(ln,
 				gateway.ProxyOptions{From: networks("127.0.0.0/8"), Timeout: time.Minute, Metrics: metrics.NewSet()})

@@ -49,8 +49,8 @@ type ServerOptions struct {
 	// HTTP/2 announces 320 bytes more as the largest header list, and counts 32 bytes extra for
 	// each field (RFC 9113 §6.5.2). 0 is 64 KiB.
 	MaxHeaderBytes int64
-	// Patience has the timeouts for clients, which should equal the Core's; the zero value means DefaultPatience.
-	Patience Timeouts
+	// Timeouts apply to clients, and should equal the Core's; the zero value means DefaultTimeouts.
+	Timeouts Timeouts
 	// Uploads says that some bucket accepts writes.
 	Uploads bool
 	// UploadWindow is how many bytes of an upload a client of HTTP/2 may send before the node has read them; 0 is
@@ -76,7 +76,7 @@ func NewServer(h http.Handler, o ServerOptions) *http.Server {
 	if o.MaxHeaderBytes == 0 {
 		o.MaxHeaderBytes = defaultHeaderBytes
 	}
-	timeouts := o.Patience.orDefault()
+	timeouts := o.Timeouts.orDefault()
 	streamWindow, connectionWindow := o.windows()
 	s := &http.Server{
 		Handler:           h,

@@ -69,7 +69,7 @@ func TestAPartOfAnotherVersion(t *testing.T) {
 	whole := f.Node.Hold(gatewaytest.Key("m"), "new", 10_000)
 	revalidations := 0
 	f.Node.Before = func(_ int, req *object.ReadRequest) {
-		if req.Wish == nil || !req.Wish.NoCache {
+		if req.CacheControl == nil || !req.CacheControl.NoCache {
 			return
 		}
 		if revalidations++; revalidations == 1 { // the part's info is requested again

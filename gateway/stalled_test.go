@@ -122,7 +122,7 @@ func TestStalledReaderMakesRoomInTheBudget(t *testing.T) {
 	for name, timeouts := range map[string]gateway.Timeouts{
 		"default timeouts": {}, "own timeouts": {Header: time.Hour, Idle: time.Hour, Stall: time.Hour},
 	} {
-		change := func(o *gateway.Options) { o.MemoryBytes, o.Patience = builtBytes*3/2, timeouts }
+		change := func(o *gateway.Options) { o.MemoryBytes, o.Timeouts = builtBytes*3/2, timeouts }
 		t.Run(name, func(t *testing.T) {
 			inEveryProtocol(t, change, func(t *testing.T, c *crowded) {
 				stalled, err := c.client.Do(requestWith(t.Context(), t, c.url+"/.rookery/builds"))

@@ -89,7 +89,7 @@ func TestPatientWriter(t *testing.T) {
 	}
 	for _, c := range cases {
 		r := &recorded{}
-		n, err := c.write(r.behind(DefaultPatience))
+		n, err := c.write(r.behind(DefaultTimeouts))
 		if n != o.Size || err != nil || !slices.Equal(r.events, c.want) {
 			t.Errorf("%s: %d bytes, %v, events %v, want %v", c.name, n, err, r.events, c.want)
 		}
@@ -98,7 +98,7 @@ func TestPatientWriter(t *testing.T) {
 		}
 	}
 	r := &recorded{fails: io.ErrClosedPipe}
-	if n, err := r.behind(DefaultPatience).Write(whole); n != 0 || err != io.ErrClosedPipe {
+	if n, err := r.behind(DefaultTimeouts).Write(whole); n != 0 || err != io.ErrClosedPipe {
 		t.Errorf("a connection that fails: %d, %v", n, err)
 	}
 }

@@ -30,22 +30,22 @@ type Timeouts struct {
 // buffers 128 KiB. In between a client that reads steadily looks like one that has stopped.
 const burstBytes = 512 << 10
 
-// DefaultPatience has the default timeouts. Idle is longer than load balancers keep idle connections
+// DefaultTimeouts has the default timeouts. Idle is longer than load balancers keep idle connections
 // (usually 60 s), so that the balancer closes them first. With this Stall and MinRate a client may
 // be as slow as it likes until a resource runs short (see serve.SlowReaders).
-var DefaultPatience = Timeouts{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
+var DefaultTimeouts = Timeouts{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
 
-// orDefault replaces the zero value by DefaultPatience.
+// orDefault replaces the zero value by DefaultTimeouts.
 func (p Timeouts) orDefault() Timeouts {
 	if p == (Timeouts{}) {
-		return DefaultPatience
+		return DefaultTimeouts
 	}
 	return p
 }
 
 // toleratesSlow reports whether slow clients are only ended when a resource runs short.
 func (p *Timeouts) toleratesSlow() bool {
-	return p.Stall == DefaultPatience.Stall && p.MinRate == DefaultPatience.MinRate
+	return p.Stall == DefaultTimeouts.Stall && p.MinRate == DefaultTimeouts.MinRate
 }
 
 // slack is how far a client may fall behind MinRate.

@@ -100,7 +100,7 @@ func (d *dribble) Read(p []byte) (int, error) {
 func withUploads(t *testing.T, s3 gatewaytest.WriteFunc) func(*gateway.Options) {
 	guard := gatewaytest.GuardWithKeys(t, gatewaytest.KeyOf(gatewaytest.Writer, auth.Write))
 	return func(o *gateway.Options) {
-		o.Writer, o.Patience, o.Now = s3, stallOnly, func() time.Time { return gatewaytest.Clock }
+		o.Writer, o.Timeouts, o.Now = s3, stallOnly, func() time.Time { return gatewaytest.Clock }
 		o.Policy.Routes = []gateway.Route{{Bucket: "written", Writes: true, Guard: guard}}
 	}
 }

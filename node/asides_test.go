@@ -235,7 +235,7 @@ func TestDelayedGetLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
 				var readers []func() time.Duration
 				for from := int64(0); from <= at; from += mib { // the last reader must queue
 					req := readOf("k", from, from+4*block)
-					req.Wish = &object.CacheControl{NoCache: true, Confirms: true}
+					req.CacheControl = &object.CacheControl{NoCache: true, Confirms: true}
 					readers = append(readers, n.startRead(t, req, o))
 					synctest.Wait()
 				}

@@ -19,9 +19,9 @@ import (
 // Bucket is the part of a bucket's configuration that a node needs.
 type Bucket struct {
 	Origin Origin
-	// Place is the origin ID, a number that identifies the bucket at S3; see object.Key. Keys with different origin IDs
+	// OriginID identifies the bucket at S3; see object.Key. Keys with different origin IDs
 	// never share cached data or requests in progress.
-	Place     uint64
+	OriginID  uint64
 	Freshness object.Freshness
 	// Rules override Freshness for the object names that the rules match.
 	Rules object.FreshnessRules
@@ -103,13 +103,13 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket) *buckets.Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
 	own := &buckets.Bucket{
-		Name: name, Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Rules: b.Rules, Retry: b.Retry,
+		Name: name, Origin: b.Origin, OriginID: b.OriginID, Freshness: b.Freshness, Rules: b.Rules, Retry: b.Retry,
 		Parallel: b.Parallel, TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists,
 		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes, HasVariants: b.HasVariants,
 		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
 		HasDateless304s: new(atomic.Bool),
 	}
-	if before != nil && before.Place == b.Place {
+	if before != nil && before.OriginID == b.OriginID {
 		own.HasDateless304s = before.HasDateless304s
 	}
 	own.S3 = &flight.S3{
@@ -186,12 +186,12 @@ func (n *Node) Use(b *Buckets) {
 // Buckets returns the buckets in use.
 func (n *Node) Buckets() *Buckets { return n.inUse.Load() }
 
-// Placed returns the key with its Place set to the origin ID of the key's bucket, or to 0 if that bucket is not
+// WithOriginID returns the key with the origin ID of its bucket, or with 0 if that bucket is not
 // configured.
-func (n *Node) Placed(key object.Key) object.Key {
-	key.Place = 0
+func (n *Node) WithOriginID(key object.Key) object.Key {
+	key.OriginID = 0
 	if b := n.Buckets().set.Configured(key.Bucket); b != nil {
-		key.Place = b.Place
+		key.OriginID = b.OriginID
 	}
 	return key
 }

@@ -55,7 +55,7 @@ func TestOriginIDsDoNotShareObjects(t *testing.T) {
 		two := pattern.Object{Bucket: "two", Key: "k", Version: "1", Size: 3 * mib}
 		first, second := countedOrigin(one), countedOrigin(two)
 		at := func(o node.Origin, originID uint64) map[string]node.Bucket {
-			return map[string]node.Bucket{bucket: {Origin: o, Place: originID, Freshness: object.Freshness{Default: time.Hour}}}
+			return map[string]node.Bucket{bucket: {Origin: o, OriginID: originID, Freshness: object.Freshness{Default: time.Hour}}}
 		}
 		n := newSingleNode(t, first, func(o *node.Options) { o.Buckets = at(first, 1) })
 		former := n.Buckets()
@@ -72,8 +72,8 @@ func TestOriginIDsDoNotShareObjects(t *testing.T) {
 		if first.asked != 1 {
 			t.Error("what was stored for the first origin ID is lost")
 		}
-		if key := n.Placed(object.Key{Bucket: bucket, Name: "k"}); key.Place != 1 {
-			t.Errorf("the origin ID is %d", key.Place)
+		if key := n.WithOriginID(object.Key{Bucket: bucket, Name: "k"}); key.OriginID != 1 {
+			t.Errorf("the origin ID is %d", key.OriginID)
 		}
 	})
 }
@@ -84,11 +84,11 @@ func TestOtherOriginIDIsUnknownBucket(t *testing.T) {
 		o := pattern.Object{Bucket: "one", Key: "k", Version: "1", Size: 1000}
 		origin := countedOrigin(o)
 		n := newSingleNode(t, origin, func(opts *node.Options) {
-			opts.Buckets = map[string]node.Bucket{bucket: {Origin: origin, Place: 1, Freshness: object.Freshness{Default: time.Hour}}}
+			opts.Buckets = map[string]node.Bucket{bucket: {Origin: origin, OriginID: 1, Freshness: object.Freshness{Default: time.Hour}}}
 		})
 		readWhole(t, n, o)
 		for originID, want := range map[uint64]error{0: object.ErrUnknownBucket, 1: nil, 2: object.ErrUnknownBucket} {
-			a, err := n.OpenLocal(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k", Place: originID}, HeadOnly: true})
+			a, err := n.OpenLocal(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k", OriginID: originID}, HeadOnly: true})
 			if !errors.Is(err, want) || (err == nil) != (a != nil) {
 				t.Errorf("origin ID %d: %v, %v", originID, a, err)
 			}

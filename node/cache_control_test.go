@@ -13,8 +13,8 @@ import (
 
 // withCacheControl adds a client's cache directives to a request.
 func withCacheControl(req *object.ReadRequest, change func(*object.CacheControl)) *object.ReadRequest {
-	req.Wish = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	change(req.Wish)
+	req.CacheControl = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	change(req.CacheControl)
 	return req
 }
 

@@ -312,7 +312,7 @@ func beginsRange(res *object.Result, r object.Range) bool {
 
 // rangeOf returns the bytes [from, to) of the body's version.
 func (b *clusterBody) rangeOf(from, to int64) *flight.Part {
-	return &flight.Part{Key: b.key, Info: b.info, Pin: b.pin, Floor: b.mark, From: from, To: to}
+	return &flight.Part{Key: b.key, Info: b.info, Pin: b.pin, PurgeMark: b.mark, From: from, To: to}
 }
 
 // requestFor returns the request for the bytes [from, to) of one extent.

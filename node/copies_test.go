@@ -91,7 +91,7 @@ func TestNewVersionReplacesCopiedChunks(t *testing.T) {
 		"by time": func(c *purgedCluster, _ *testNode, _ pattern.Object) { c.clock.pass(2 * time.Hour) },
 		"by a client's Cache-Control": func(c *purgedCluster, n *testNode, now pattern.Object) {
 			req := get("k")
-			req.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+			req.CacheControl = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 			n.read(c.t, req, now)
 		},
 	} {

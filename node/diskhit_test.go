@@ -72,7 +72,7 @@ func TestDiskHitIsRefused(t *testing.T) {
 		"no lease":      func(c *purgedCluster, _ *object.ReadRequest) { c.revokeLeases("a") },
 		"stale":         func(c *purgedCluster, _ *object.ReadRequest) { c.clock.pass(time.Hour) },
 		"no-cache": func(_ *purgedCluster, req *object.ReadRequest) {
-			req.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+			req.CacheControl = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		},
 		"suspect": func(c *purgedCluster, req *object.ReadRequest) {
 			info, _ := c.nodes["a"].store.Info(req.Key)
@@ -100,7 +100,7 @@ func TestDiskHitNeedsUnpurgedBytes(t *testing.T) {
 			c.purge(objectScope("k"))
 			req := getRange("k", 0, 5000)
 			info, _ := n.store.Info(req.Key)
-			if err := n.store.Renew(req.Key, info.Version, c.clock.now(), c.states["a"].Note()); err != nil {
+			if err := n.store.Renew(req.Key, info.Version, c.clock.now(), c.states["a"].PurgeIndex()); err != nil {
 				t.Fatal(err)
 			}
 			n.store.Info(req.Key)
@@ -122,8 +122,8 @@ func TestABatchGetsOnlyShortHits(t *testing.T) {
 		for name, change := range map[string]func(*object.ReadRequest){
 			"a longer object":   func(req *object.ReadRequest) { req.Range = object.Range{} },
 			"another object":    func(req *object.ReadRequest) { req.Key.Name = "other" },
-			"another origin ID": func(req *object.ReadRequest) { req.Key.Place++ },
-			"a later purge":     func(req *object.ReadRequest) { req.Floor.Applied = 1 << 40 },
+			"another origin ID": func(req *object.ReadRequest) { req.Key.OriginID++ },
+			"a later purge":     func(req *object.ReadRequest) { req.PurgeMark.Applied = 1 << 40 },
 			"a pin":             func(req *object.ReadRequest) { req.Pin = new(object.Pin) },
 		} {
 			req := getRange("k", 5, 99)

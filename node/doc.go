@@ -47,7 +47,6 @@
 //   - An info fetch is one request to S3 for an object's info, shared by several readers.
 //   - A chunk fetch (flight.ChunkFetch) is one GET for bytes of a version, shared by several readers.
 //   - The purge index of an info or a chunk is this node's position in the purge log just before it asked S3.
-//     Exported fields call it Note.
 //   - The purge mark of an object is the position of the newest purge that covers it. Bytes with a lower purge index
-//     are dead. Exported fields call it Floor.
+//     are dead.
 package node

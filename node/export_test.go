@@ -102,7 +102,7 @@ func (n *Node) RecordWrites() int {
 // BucketSettings returns the origin, the freshness and the tier of a bucket in use.
 func (n *Node) BucketSettings(name string) Bucket {
 	b := n.Buckets().set.Configured(name)
-	return Bucket{Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Tier: b.Tier, Tiers: b.Tiers}
+	return Bucket{Origin: b.Origin, OriginID: b.OriginID, Freshness: b.Freshness, Tier: b.Tier, Tiers: b.Tiers}
 }
 
 // MaxAsides is how many cold ranges of a key are fetched beside its main info fetch.

@@ -75,9 +75,9 @@ func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (foun
 		switch {
 		case need.afterArrival:
 			need.motive.Cause = object.CauseNoLease
-		case req.Wish.IsConfirming():
+		case req.CacheControl.IsConfirming():
 			need.motive.Cause = object.CauseConfirmed
-		case req.Wish.Strict():
+		case req.CacheControl.Strict():
 			need.motive.Cause = object.CauseRequested
 		default:
 			return found{}, absent
@@ -95,7 +95,7 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 	switch {
 	case req.OnlyStored():
 		return found{}, true, object.ErrNotHeld
-	case req.Wish != nil && req.Wish.NoStore:
+	case req.CacheControl != nil && req.CacheControl.NoStore:
 		f, err = fd.findNoStore(ctx, req)
 		return f, true, err
 	}
@@ -158,7 +158,7 @@ func (fd *finder) useInfo(
 	if other, done, err := fd.findUnshared(ctx, req); done {
 		return other, err
 	}
-	if req.Wish.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole {
+	if req.CacheControl.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole {
 		return fd.findRangeAlone(ctx, req, &s)
 	}
 	s.Requested = s.IsFreshButRefused(req)

@@ -63,8 +63,8 @@ func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 
 // coldNeed fills in need for a reader of an object that has no stored info. It chooses the request and its range.
 func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
-	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.Wish.Strict()
-	need.takesFormer = req.Wish.IsConfirming()
+	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.CacheControl.Strict()
+	need.takesFormer = req.CacheControl.IsConfirming()
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:
 		need.request = getRequest
@@ -124,7 +124,7 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 		return found{}, flight.AsOrigin(err)
 	}
 	fd.resolver.endReplaced(f, req.Key, info, nil)
-	info.Note = purgeIndex
+	info.PurgeIndex = purgeIndex
 	return found{validity.Found{Info: info, Source: object.SourceOrigin}, f}, nil
 }
 
@@ -186,7 +186,7 @@ func (fd *finder) revalidate(
 ) (share, error) {
 	need.request, need.fallback, need.seen = revalidationRequest(req, info), fallbackOf(req), info.Validated
 	fd.confirmWithGet(ctx, req, info, &need)
-	sentNoCache := req.Wish != nil && req.Wish.NoCache
+	sentNoCache := req.CacheControl != nil && req.CacheControl.NoCache
 	need.afterArrival = need.afterArrival || sentNoCache
 	f, err := fd.fetches.fetch(ctx, req.Key, need)
 	if err == nil && f.isWeakHead() && !req.HeadOnly {
@@ -225,10 +225,10 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 		return
 	}
 	part := flight.Part{
-		Key: req.Key, Pin: info.Pin(), Floor: fd.validity.PurgeMark(req.Key, info),
+		Key: req.Key, Pin: info.Pin(), PurgeMark: fd.validity.PurgeMark(req.Key, info),
 		From: from, To: object.ExtentEnd(from, to), Exact: b.S3.IsSparse,
 	}
-	gap := fd.flights.HeldEnd(req.Key, part.Pin, part.Floor, from, part.To)
+	gap := fd.flights.HeldEnd(req.Key, part.Pin, part.PurgeMark, from, part.To)
 	isWholeGet := req.Range.Kind == object.Whole && gap == 0 && !fd.entries.HasSomeChunk(req.Key, info)
 	acceptsInfo := isWholeGet || req.AcceptsPartial
 	if !wantsGap(req, &part, gap) || !acceptsInfo {

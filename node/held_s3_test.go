@@ -205,7 +205,7 @@ func (r *backgroundRead) end(t *testing.T, reader string) {
 
 // applyPurge applies the next purge to one node's state.
 func applyPurge(s *purge.State, soft bool, scopes ...purge.Scope) {
-	number := s.Note().Applied + 1
+	number := s.PurgeIndex().Applied + 1
 	s.Apply(number, &purge.Order{ID: fmt.Sprint(number), Scopes: scopes, Soft: soft})
 }
 

@@ -95,7 +95,7 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, key, pin := newInfoFetchNode(t)
 		n.Use(n.Prepare(map[string]Bucket{"b": {Origin: hangingOrigin{}, Freshness: object.Freshness{Default: 1 << 40}}}))
-		info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.parts.Now(), Note: n.parts.validity.PurgeIndex()}
+		info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.parts.Now(), PurgeIndex: n.parts.validity.PurgeIndex()}
 		if err := n.parts.Store.PutInfo(key, &info); err != nil {
 			t.Fatal(err)
 		}

@@ -87,7 +87,7 @@ func TestOfferReplacesOldVersion(t *testing.T) {
 			now := c.put(old.Key, "2", 2*mib, s3test.Meta{})
 			c.clock.pass(time.Second)
 			req := get(now.Key)
-			req.Wish = &object.CacheControl{NoCache: true}
+			req.CacheControl = &object.CacheControl{NoCache: true}
 			c.nodes[four[0]].read(t, req, now)
 			c.settle(t)
 			c.s3.Forget()

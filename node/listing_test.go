@@ -213,7 +213,7 @@ func TestWhichListsRenew(t *testing.T) {
 			"no ETag":         {s3test.Meta{}, func(l *object.Listing) { entry(l).ETag = "" }, false},
 			"another replica": {s3test.Meta{}, func(l *object.Listing) { l.Replica = true }, false},
 			"a node's own":    {s3test.Meta{}, func(l *object.Listing) { l.IsOwn = true }, false},
-			"another origin":  {s3test.Meta{}, func(l *object.Listing) { l.Place = 1 }, false},
+			"another origin":  {s3test.Meta{}, func(l *object.Listing) { l.OriginID = 1 }, false},
 			"a tag count":     {header("X-Amz-Tagging-Count", "1"), func(*object.Listing) {}, false},
 			"an equal class":  {header("X-Amz-Storage-Class", "GLACIER_IR"), func(l *object.Listing) { entry(l).Class = "GLACIER_IR" }, true},
 			"a named default": {header("X-Amz-Storage-Class", "STANDARD"), func(*object.Listing) {}, true},

@@ -140,7 +140,7 @@ func TestOwnerFetchesOnlyWhatItMayCache(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newListOwners(t, "owner")
 		elsewhere, tags := listOf(""), listOf("")
-		elsewhere.Key.Place, tags.Operation = 7, object.GetObjectTagging
+		elsewhere.Key.OriginID, tags.Operation = 7, object.GetObjectTagging
 		for _, q := range []object.Query{elsewhere, tags} {
 			if _, err := c.nodes["owner"].OpenOwnList(t.Context(), q, false); !errors.Is(err, object.ErrUnknownBucket) {
 				t.Errorf("%+v: %v", q, err)

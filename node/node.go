@@ -182,7 +182,7 @@ func (n *Node) UseDeriver(d Deriver) { n.variants.UseDeriver(d) }
 // Flights returns how many fetches from S3 are in progress, and the memory that they use.
 func (n *Node) Flights() (count int, bytes int64) {
 	l := n.parts.flights.Load()
-	return l.Runs, l.Bytes
+	return l.Fetches, l.Bytes
 }
 
 // HalfFree reports whether the node has capacity to spare: at least half of the memory for fetches is free, and at most

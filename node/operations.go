@@ -156,7 +156,7 @@ func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result,
 	if err != nil {
 		return nil, err
 	}
-	return hitOrMiss(&p.Pin, o.flights.HeldEnd(p.Key, p.Pin, p.Floor, p.From, p.To) >= p.To), nil
+	return hitOrMiss(&p.Pin, o.flights.HeldEnd(p.Key, p.Pin, p.PurgeMark, p.From, p.To) >= p.To), nil
 }
 
 // resolvePart converts another node's description of a byte range to a flight.Part. It first waits until this node has
@@ -175,13 +175,13 @@ func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Con
 	}
 	return b.Within(ctx), &flight.Part{
 		S3: b.S3, Key: part.Key, Pin: part.Pin, From: from, To: to,
-		Floor: purge.Higher(o.validity.PurgeMark(part.Key, nil), part.Mark),
+		PurgeMark: purge.Higher(o.validity.PurgeMark(part.Key, nil), part.Mark),
 	}, nil
 }
 
 // pinnedResult returns a result that describes the version that pin names, and has no body. Its outcome is object.Miss.
 func pinnedResult(pin *object.Pin) *object.Result {
-	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}
+	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, PurgeIndex: pin.PurgeIndex}}
 }
 
 // hitOrMiss returns the result of an operation whose only response is yes (a hit) or no (a miss).

@@ -95,7 +95,7 @@ func (r *resolver) confirmPrevious(f *infoFetch, key object.Key) answer {
 	purgeIndex := f.markOverlapping()
 	info, err := f.head(key)
 	if err == nil {
-		info.Note = purgeIndex
+		info.PurgeIndex = purgeIndex
 		if r.confirmsStored(f, key, info) && f.overtake() {
 			return answer{info: info, from: fromS3, status: http.StatusOK}
 		}

@@ -51,7 +51,7 @@ func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*obj
 	if req.Pin != nil {
 		return o.readPinned(ctx, req)
 	}
-	if err := o.validity.AwaitPurge(ctx, req.Floor); err != nil {
+	if err := o.validity.AwaitPurge(ctx, req.PurgeMark); err != nil {
 		return nil, err
 	}
 	return o.readCurrent(ctx, req)
@@ -123,7 +123,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 
 // readPinned serves a request with a Pin, which asks for bytes of one specific version.
 func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	ctx, p, err := o.resolvePart(ctx, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.Floor})
+	ctx, p, err := o.resolvePart(ctx, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.PurgeMark})
 	switch {
 	case err != nil:
 		return nil, err
@@ -134,7 +134,7 @@ func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*objec
 	case req.Key.Variant != "" && !req.OnlyIfHave:
 		// The variant (a derived object) may have to be made first. A request with OnlyIfHave wants only stored bytes,
 		// so it skips this case and is served like a read of any other object.
-		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
+		return o.variants.ReadPinned(ctx, req, p.PurgeMark, storedResult(p))
 	}
 	return o.readPart(ctx, req, p)
 }
@@ -153,12 +153,12 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 		return res, nil
 	}
 	if req.OnlyIfHave {
-		res.Length = o.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, p.To) - p.From
+		res.Length = o.flights.StoredEnd(p.Key, p.Pin, p.PurgeMark, p.From, p.To) - p.From
 		if res.Length == 0 {
 			return nil, object.ErrNotHeld
 		}
 	}
-	if err := o.openBody(ctx, req, found{}, p.Pin, p.Floor, res); err != nil {
+	if err := o.openBody(ctx, req, found{}, p.Pin, p.PurgeMark, res); err != nil {
 		return nil, err
 	}
 	o.entries.NameSource(req.Key, res)
@@ -170,7 +170,7 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 // read uses the node's context and not the client's, because the gateway reuses the client's request after a hit.
 func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
 	res, err := o.readUntraced(o.Tasks.Context, &object.ReadRequest{
-		Key: key.Clone(), Pin: new(info.Pin()), Floor: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
+		Key: key.Clone(), Pin: new(info.Pin()), PurgeMark: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
 		Range: object.Range{Kind: object.FromTo, First: from, Last: info.Size - 1},
 	})
 	if err != nil {

@@ -101,7 +101,7 @@ func (o *owner) openBody(
 	ctx context.Context, req *object.ReadRequest, f found, pin object.Pin, mark object.PurgeIndex, res *object.Result,
 ) error {
 	b, err := o.flights.Open(ctx, flight.Part{
-		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, Floor: mark,
+		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: mark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
 		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(),
 	})

@@ -44,7 +44,7 @@ func newBase(o *Options, forFlights flight.Node) base {
 		Node: forFlights, Context: h.Tasks.Context, Store: o.Store, Purges: o.Purges, Gate: h.Gate, Now: o.Now,
 		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes, Transitions: o.Transitions,
 	})
-	o.Metrics.NewGauge("rookery_flights", func() float64 { return float64(b.flights.Load().Runs) })
+	o.Metrics.NewGauge("rookery_flights", func() float64 { return float64(b.flights.Load().Fetches) })
 	o.Metrics.NewGauge("rookery_flight_bytes", func() float64 { return float64(b.flights.Load().Bytes) })
 	b.entries = entries.New(h, b.validity, b.flights)
 	b.remote = remote.New(h, b.validity, b.entries, b.flights, o.Peers)
@@ -97,8 +97,8 @@ type flightNode struct {
 	sources  []byteSource // tried in this order, before S3
 }
 
-// Floor implements flight.Node.
-func (f *flightNode) Floor(key object.Key, info *object.Info) object.PurgeIndex {
+// PurgeMark implements flight.Node.
+func (f *flightNode) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	return f.validity.PurgeMark(key, info)
 }
 
@@ -125,7 +125,7 @@ func (f *flightNode) FormerOwner(
 	if !pin.Strong() {
 		return nil, 0
 	}
-	p := &flight.Part{Key: key, Pin: pin, Floor: mark, From: from, To: to}
+	p := &flight.Part{Key: key, Pin: pin, PurgeMark: mark, From: from, To: to}
 	for _, source := range f.sources {
 		if get := source(ctx, p); get != nil {
 			return get, from + get.Length

@@ -79,8 +79,8 @@ func testPurgeDuringFetch(t *testing.T, req *object.ReadRequest, scope purge.Sco
 	s3.put(now)
 	applyPurge(state, false, scope)
 	if trimmed {
-		number := state.Note().Applied
-		state.Trim(number+1, bucket, number)
+		number := state.PurgeIndex().Applied
+		state.MergeMarks(number+1, bucket, number)
 	}
 	second := n.background(req, now.Object)
 	var later []func()
@@ -263,7 +263,7 @@ func TestFetchFromBeforeMergedMarkIsNotJoined(t *testing.T) {
 	}{
 		{"the purge mark is forgotten", func(s *purge.State) {
 			s.Apply(6, &purge.Order{ID: "p", Scopes: []purge.Scope{{Kind: purge.Object, Bucket: bucket, Name: "k"}}})
-			s.Trim(7, bucket, 6)
+			s.MergeMarks(7, bucket, 6)
 		}},
 		{"another council", func(s *purge.State) {
 			s.Join(second)

@@ -76,10 +76,10 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
 						mu.Lock()
 						defer mu.Unlock()
-						marks = append(marks, req.Floor.Applied)
-						if req.Floor.Applied == c.number && c.number > 100 {
+						marks = append(marks, req.PurgeMark.Applied)
+						if req.PurgeMark.Applied == c.number && c.number > 100 {
 							time.AfterFunc(time.Millisecond, func() {
-								c.states[owner].Apply(req.Floor.Applied, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
+								c.states[owner].Apply(req.PurgeMark.Applied, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
 							})
 						}
 					}}

@@ -113,8 +113,8 @@ func TestPurgeDropsCachedLists(t *testing.T) {
 		{"everything, softly", func(c *purgedCluster) { c.soft(everything) }, true},
 		{"the bucket, softly", func(c *purgedCluster) { c.soft(purge.Scope{Kind: purge.Bucket, Bucket: bucket}) }, true},
 		{"a soft purge", func(c *purgedCluster) { c.soft(objectScope("k1")) }, true},
-		{"a trim mark", func(c *purgedCluster) { c.number++; c.states["a"].Trim(c.number, bucket, c.number) }, true},
-		{"another's trim mark", func(c *purgedCluster) { c.number++; c.states["a"].Trim(c.number, "other", c.number) }, false},
+		{"a trim mark", func(c *purgedCluster) { c.number++; c.states["a"].MergeMarks(c.number, bucket, c.number) }, true},
+		{"another's trim mark", func(c *purgedCluster) { c.number++; c.states["a"].MergeMarks(c.number, "other", c.number) }, false},
 		{"another council", func(c *purgedCluster) {
 			c.states["a"].Join([16]byte{2})
 			c.states["a"].Grant([16]byte{2}, time.Now(), time.Hour)

@@ -23,14 +23,14 @@ import (
 // ErrGone (S3 replaced the object faster than it could be read), ErrBroken, or the context's error. For a variant they
 // may also be *object.DeriveError and ErrCannotDerive.
 //
-// Open changes the request's Key: it sets the origin ID (Place), and may replace the strings by copies. It also sets
+// Open changes the request's Key: it sets the origin ID, and may replace the strings by copies. It also sets
 // the request's Tree.
 func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	b := s.set.Configured(req.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
-	req.Key.Place = b.Place
+	req.Key.OriginID = b.OriginID
 	if req.Key.Variant != "" {
 		return s.variants.Open(ctx, b, req)
 	}
@@ -80,13 +80,13 @@ func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.Cac
 	return res, err
 }
 
-// placeQuery sets q.Key.Place to the origin ID of the query's bucket, and returns that bucket.
+// placeQuery sets q.Key.OriginID to the origin ID of the query's bucket, and returns that bucket.
 func (s *Buckets) placeQuery(q *object.Query) (*buckets.Bucket, error) {
 	b := s.set.Configured(q.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
-	q.Key.Place = b.Place
+	q.Key.OriginID = b.OriginID
 	return b, nil
 }
 
@@ -110,7 +110,7 @@ func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.Cac
 // caches it. It never asks a third node. The errors are those of Query.
 func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	b := n.Buckets().set.Configured(q.Key.Bucket)
-	if b == nil || b.Place != q.Key.Place || b.Lists == 0 || !q.IsList() {
+	if b == nil || b.OriginID != q.Key.OriginID || b.Lists == 0 || !q.IsList() {
 		return nil, object.ErrUnknownBucket
 	}
 	return n.lists.QueryAsOwner(ctx, b, &q, onlyIfCached)
@@ -139,7 +139,7 @@ func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
 // IsStored reports whether this node has stored an extent of an object, and no purge covers its bytes.
 func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	from := extent * object.ExtentBytes
-	key = n.Placed(key)
+	key = n.WithOriginID(key)
 	to := min(from+object.ExtentBytes, info.Size)
 	return n.parts.entries.HasBytes(key, info, from, to)
 }
@@ -147,7 +147,7 @@ func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 // Owners returns an extent's owner and the owner's successors. If this node has not stored the object's info, Owners
 // assumes that the object is large.
 func (n *Node) Owners(key object.Key, extent int64) []string {
-	info, _ := n.parts.Store.Info(n.Placed(key))
+	info, _ := n.parts.Store.Info(n.WithOriginID(key))
 	return n.parts.Rings.Owners(key, extent, info.Size)
 }
 
@@ -159,4 +159,4 @@ func (n *Node) Inventory() remote.Inventory { return n.parts.remote.Inventory() 
 func (n *Node) CopiedInfo(key object.Key) *object.Info { return n.parts.copies.Info(key) }
 
 // ForgetAbsence drops the 403 or 404 that this node, as the key's owner, has cached for the key.
-func (n *Node) ForgetAbsence(key object.Key) { n.parts.entries.Negative.Remove(n.Placed(key)) }
+func (n *Node) ForgetAbsence(key object.Key) { n.parts.entries.Negative.Remove(n.WithOriginID(key)) }

@@ -48,7 +48,7 @@ func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.R
 	own.Purpose = object.ToRead
 	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
 		defer close(done)
-		own.Purpose, own.Wish = object.ToRevalidate, req.Wish.WithNoCache()
+		own.Purpose, own.CacheControl = object.ToRevalidate, req.CacheControl.WithNoCache()
 	} else {
 		select {
 		case <-done:

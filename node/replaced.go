@@ -78,7 +78,7 @@ func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 // itself because S3 had replaced a version.
 func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
 	mark := r.validity.PurgeMark(key, info)
-	if !purge.DeadUnder(info.Note, mark) {
+	if !purge.DeadUnder(info.PurgeIndex, mark) {
 		return false
 	}
 	r.mu.Lock()

@@ -180,7 +180,7 @@ func (r *resolver) offerToExtentOwner(f *infoFetch, key object.Key) {
 	f.chunks.Wait()
 	for from, to := f.chunks.Covered(); from < to; from = object.ChunkEnd(from, to) {
 		record := store.Record{
-			Key: key, Version: f.info.Version, Size: f.info.Size, Note: f.info.Note, Read: true,
+			Key: key, Version: f.info.Version, Size: f.info.Size, PurgeIndex: f.info.PurgeIndex, Read: true,
 			Chunk: object.ChunkOf(from), From: from, To: object.ChunkEnd(from, to),
 		}
 		if err := r.remote.Offer(r.Tasks.Context, &record); err != nil {

@@ -52,7 +52,7 @@ func (r *resolver) leaveOutHeld(f *infoFetch, key object.Key) {
 		return
 	}
 	pin, mark := info.Pin(), r.validity.PurgeMark(key, &info)
-	_, to := r.flights.Plan(flight.Part{Key: key, Pin: pin, Floor: mark, From: from, To: end, Exact: true})
+	_, to := r.flights.Plan(flight.Part{Key: key, Pin: pin, PurgeMark: mark, From: from, To: end, Exact: true})
 	switch {
 	case to <= from, r.flights.HeldEnd(key, pin, mark, from, from+1) > from:
 		f.setRange(object.Range{})
@@ -90,7 +90,7 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 	if !info.Strong() {
 		info.Version = object.OnlyVersion()
 	}
-	info.Note = purgeIndex
+	info.PurgeIndex = purgeIndex
 	r.endReplaced(f, key, info, nil)
 	info = r.keepAfterPurge(f, key, info)
 	r.storeInfo(f, key, info)
@@ -112,7 +112,7 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	get.Info.Note = purgeIndex
+	get.Info.PurgeIndex = purgeIndex
 	return r.useGet(f, key, get)
 }
 
@@ -135,7 +135,7 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 		}
 		get.EndAtBlock()
 	}
-	get.Info.Note = purgeIndex
+	get.Info.PurgeIndex = purgeIndex
 	return r.useGet(f, key, get)
 }
 
@@ -242,7 +242,7 @@ func (r *resolver) renewInfo(
 	if !ok {
 		return r.headObject(f, key)
 	}
-	info.Note = purgeIndex
+	info.PurgeIndex = purgeIndex
 	r.replaced.await(r.Tasks.Context, key.Hash())
 	r.storeInfo(f, key, &info)
 	return answer{info: &info, from: fromS3, status: http.StatusNotModified}, nil

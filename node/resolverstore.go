@@ -68,12 +68,12 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	// A cached version that differs from this response may be the newer of the two. That can happen if the cached
 	// version was requested after f, or in parallel with f (when f is an aside; see maxAsides). In these cases, ask S3
 	// again before purging.
-	for old != nil && (hasWaited || r.validity.IsLater(old.Note, purgeIndex)) &&
+	for old != nil && (hasWaited || r.validity.IsLater(old.PurgeIndex, purgeIndex)) &&
 		r.replaced.needsPurge(key, old, now, err) {
 		hasWaited = false
-		// The next HEAD is sent after all purges up to old.Note, so it gets at least that purge index, even if this
+		// The next HEAD is sent after all purges up to old.PurgeIndex, so it gets at least that index, even if this
 		// node has not applied all of these purges yet.
-		purgeIndex = old.Note
+		purgeIndex = old.PurgeIndex
 		if own := r.validity.PurgeIndex(); r.validity.IsLater(own, purgeIndex) {
 			purgeIndex = own
 		}
@@ -126,13 +126,13 @@ func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info
 	purgeIndex := f.renewPurgeIndex()
 	info, err := r.headAgain(f, key)
 	// Another read may have cached a version after the purge. If S3 has replaced that version too, purge it.
-	if old := r.cachedInfo(f, key); old != nil && !r.validity.IsLater(old.Note, purgeIndex) {
+	if old := r.cachedInfo(f, key); old != nil && !r.validity.IsLater(old.PurgeIndex, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}
 	if err != nil || info.Replica || !got.IsConfirmedBy(info) {
 		return got
 	}
 	r.replaced.await(r.Tasks.Context, key.Hash()) // wait again: the HEAD may have begun another purge
-	info.Note = purgeIndex
+	info.PurgeIndex = purgeIndex
 	return info
 }

@@ -27,13 +27,13 @@ type router struct {
 	offersS3 func(node, bucket string) bool
 }
 
-// read implements Buckets.Open. req.Key.Place must be set to the origin ID of the bucket b. read treats a variant (a
+// read implements Buckets.Open. req.Key.OriginID must be set to the origin ID of the bucket b. read treats a variant (a
 // derived object, such as a resized image) like any other object.
 func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	r.lists.CompareKey(&req.Key)
 	if r.validity.Purges.IsPending(req.Key) {
 		revalidating := *req
-		revalidating.Wish = req.Wish.WithNoCache()
+		revalidating.CacheControl = req.CacheControl.WithNoCache()
 		req = &revalidating
 	}
 	if res, err := r.entries.ReadHot(req); res != nil || err != nil {
@@ -180,11 +180,11 @@ func (r *router) askNode(ctx context.Context, node string, req *object.ReadReque
 		res.CloseBody()
 		if res, err = r.remote.Send(ctx, node, again); r.repeatRequest(again, res, before) != nil {
 			res.CloseBody()
-			res, err = nil, remote.NotApplied(node, again.Floor)
+			res, err = nil, remote.NotApplied(node, again.PurgeMark)
 		}
 	}
 	if err == nil {
-		res.Info.Note = purge.Lower(res.Info.Note, before)
+		res.Info.PurgeIndex = purge.Lower(res.Info.PurgeIndex, before)
 	}
 	if req.Pin == nil {
 		r.replaced.endCopy(ctx, req.Key, res, err, asked)
@@ -217,7 +217,7 @@ func (r *router) repeatRequest(
 		return nil
 	}
 	next := *req
-	next.Floor = r.validity.PurgeMark(req.Key, &res.Info)
+	next.PurgeMark = r.validity.PurgeMark(req.Key, &res.Info)
 	if status == purge.Suspect {
 		next.Suspect = res.Info.Version
 	}

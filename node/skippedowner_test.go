@@ -153,7 +153,7 @@ func TestBeingSkippedCountsOnlyForAKnownBucket(t *testing.T) {
 			c := newSettledCluster(t)
 			o := c.put("k", "1", 10, s3test.Meta{})
 			owner, _, _ := c.ownersOf("k")
-			key := owner.Placed(object.Key{Bucket: name, Name: "other"})
+			key := owner.WithOriginID(object.Key{Bucket: name, Name: "other"})
 			_, _ = owner.OpenLocal(t.Context(), &object.ReadRequest{Key: key, OnlyIfHave: true, PassedOver: true}) // only the flag counts
 			before := owner.peers.asked.Load()
 			owner.read(t, get("k"), o)

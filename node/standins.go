@@ -79,8 +79,8 @@ func withoutS3(req *object.ReadRequest) *object.ReadRequest {
 		own.OnlyIfHave, own.Tree = true, object.TreeRequest{}
 		return &own
 	}
-	wish := *cmp.Or(req.Wish, &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit})
-	wish.OnlyIfCached, own.Wish = true, &wish
+	control := *cmp.Or(req.CacheControl, &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	control.OnlyIfCached, own.CacheControl = true, &control
 	return &own
 }
 

@@ -14,7 +14,7 @@ var suspectCauses = map[string]func(c *purgedCluster, names ...string){
 	"trimmed": func(c *purgedCluster, names ...string) {
 		c.number += 2
 		for _, name := range names {
-			c.states[name].Trim(c.number, bucket, c.number-1)
+			c.states[name].MergeMarks(c.number, bucket, c.number-1)
 		}
 	},
 	"another council": func(c *purgedCluster, names ...string) { c.joinCouncil([16]byte{2}, names...) },

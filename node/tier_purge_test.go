@@ -52,8 +52,8 @@ func TestARecordsPurgeIndexIsLowered(t *testing.T) {
 		c.expect(get("k"), o, object.Miss, object.SourceOrigin)
 		c.states["alone"] = leasedState(50)
 		c.replaceNodes()
-		if res := c.nodes["alone"].read(t, get("k"), o); res.Source != object.SourceRedis || res.Info.Note.Applied != 50 {
-			t.Errorf("from %v with the purge index %d, want 50", res.Source, res.Info.Note.Applied)
+		if res := c.nodes["alone"].read(t, get("k"), o); res.Source != object.SourceRedis || res.Info.PurgeIndex.Applied != 50 {
+			t.Errorf("from %v with the purge index %d, want 50", res.Source, res.Info.PurgeIndex.Applied)
 		}
 	})
 }

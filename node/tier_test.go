@@ -206,7 +206,7 @@ func TestWhatTheTierNeverGets(t *testing.T) {
 		}
 		n.expectStatus(t, get("missing"), 404)
 		unstored := get("unstored")
-		unstored.Wish = &object.CacheControl{NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+		unstored.CacheControl = &object.CacheControl{NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		n.read(t, unstored, c.put("unstored", "1", 10, s3test.Meta{}))
 		c.expectTraffic(6, 0)
 	})

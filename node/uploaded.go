@@ -29,7 +29,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	if b == nil {
 		return object.ErrUnknownBucket
 	}
-	key.Place = b.Place
+	key.OriginID = b.OriginID
 	n.parts.Store.Prewarm(key)
 	uploaded, s3 := *b, *b.S3
 	uploaded.Origin, uploaded.S3, uploaded.IsUpload = &upload{b.Origin, key, etag, body}, &s3, true
@@ -61,7 +61,7 @@ func (n *Node) KeepUpload(ctx context.Context, key object.Key, etag string, head
 	if n.Buckets().set.Configured(key.Bucket) == nil {
 		return object.ErrUnknownBucket
 	}
-	return n.parts.uploads.Keep(ctx, n.Placed(key), etag, header, body)
+	return n.parts.uploads.Keep(ctx, n.WithOriginID(key), etag, header, body)
 }
 
 // BeginFill returns the function that caches S3's response to a request that a client has signed with its own S3
@@ -72,7 +72,7 @@ func (s *Buckets) BeginFill(key object.Key) object.Fill {
 	if b == nil {
 		return nil
 	}
-	key.Place = b.Place
+	key.OriginID = b.OriginID
 	return s.router.fills.BeginFill(key.Clone())
 }
 
@@ -83,7 +83,7 @@ func (s *Buckets) MayHaveByte(ctx context.Context, key object.Key, info *object.
 	if b == nil {
 		return false
 	}
-	key.Place = b.Place
+	key.OriginID = b.OriginID
 	return r.entries.HasBytes(key, info, offset, offset+1) || r.remote.IsElsewhere(ctx, key.Clone(), info, offset)
 }
 

@@ -27,8 +27,8 @@ func (o thing) mustHaveBlockRuns(t *testing.T, s *Store, chunk int64, want map[i
 		}
 		p := make([]byte, c.Len())
 		_, err = c.ReadAt(p, 0)
-		if err := errors.Join(err, o.Check(p, from), c.Close()); err != nil || int64(len(p)) != to-from || c.Note() != o.purgeIndex() {
-			t.Errorf("the run at %d has %d bytes and the purge index %v: %v", from, len(p), c.Note(), err)
+		if err := errors.Join(err, o.Check(p, from), c.Close()); err != nil || int64(len(p)) != to-from || c.PurgeIndex() != o.purgeIndex() {
+			t.Errorf("the run at %d has %d bytes and the purge index %v: %v", from, len(p), c.PurgeIndex(), err)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestPartialInfoHasItsOwnEntryFormat(t *testing.T) {
 	for _, partial := range []bool{true, false} {
 		info := o.info()
 		info.Partial = partial
-		if err := errors.Join(s.PutInfo(o.key(), &info), s.Renew(o.key(), o.version(), info.Validated, info.Note)); err != nil {
+		if err := errors.Join(s.PutInfo(o.key(), &info), s.Renew(o.key(), o.version(), info.Validated, info.PurgeIndex)); err != nil {
 			t.Fatal(err)
 		}
 		entry, err := s.db.usable().get(nil, infoKey(nil, o.key().Hash()))

@@ -30,8 +30,8 @@ func (c *Chunk) Len() int { return int(c.at.payload) }
 // Size returns the length in bytes of the whole object.
 func (c *Chunk) Size() int64 { return c.size }
 
-// Note returns the purge index that was stored with the chunk.
-func (c *Chunk) Note() object.PurgeIndex { return c.purgeIndex }
+// PurgeIndex returns the index that was stored with the chunk.
+func (c *Chunk) PurgeIndex() object.PurgeIndex { return c.purgeIndex }
 
 // Close releases the chunk's segment. Call it exactly once.
 func (c *Chunk) Close() error {

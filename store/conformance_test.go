@@ -151,7 +151,7 @@ func (y *story) readInfo(o thing) error {
 		}
 		want := p.info()
 		since := info.Validated.Sub(want.Validated)
-		if info.ETag == want.ETag && info.Size == want.Size && info.Note == want.Note &&
+		if info.ETag == want.ETag && info.Size == want.Size && info.PurgeIndex == want.PurgeIndex &&
 			info.Header[0] == want.Header[0] && (since == 0 || since == time.Hour) {
 			return nil
 		}

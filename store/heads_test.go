@@ -32,7 +32,7 @@ func checkLatestWrite(t *testing.T, size int64) {
 				return err
 			}
 		}
-		return s.Renew(o.key(), o.version(), info.Validated, info.Note)
+		return s.Renew(o.key(), o.version(), info.Validated, info.PurgeIndex)
 	}
 	if err := write(0); err != nil {
 		t.Fatal(err)
@@ -47,8 +47,8 @@ func checkLatestWrite(t *testing.T, size int64) {
 					return
 				}
 				if c, err := s.Chunk(o.key(), o.version(), 0); err == nil {
-					if int64(c.Note().Applied) < before/9*9-9 {
-						t.Errorf("the chunk of %d after that of %d was written", c.Note().Applied, before)
+					if int64(c.PurgeIndex().Applied) < before/9*9-9 {
+						t.Errorf("the chunk of %d after that of %d was written", c.PurgeIndex().Applied, before)
 					}
 					c.Close()
 				} else if before >= 9 {

@@ -9,10 +9,10 @@ import (
 // Hit holds an object's info and some or all of its bytes, which were read from the disk and verified. A copy of Info
 // stays valid after Release.
 type Hit struct {
-	Info   object.Info       // the same info that Store.Info returns
-	Note   object.PurgeIndex // the purge index that the bytes were stored with
-	Offset int64             // the offset of Body in the object
-	Body   []byte
+	Info       object.Info       // the same info that Store.Info returns
+	PurgeIndex object.PurgeIndex // the purge index that the bytes were stored with
+	Offset     int64             // the offset of Body in the object
+	Body       []byte
 	// File is the open chunk. It is set instead of Body if OpenSmall found that the kernel may send the bytes directly
 	// from the segment's file. Release closes the chunk.
 	File *Chunk

@@ -14,7 +14,7 @@ func TestExtendKeepsASuspectInfo(t *testing.T) {
 		first := o.info().Validated
 		expect := func(err error, want time.Time) {
 			t.Helper()
-			if got, ok := s.Info(o.key()); err != nil || !ok || !got.Validated.Equal(want) || got.Note != o.purgeIndex() {
+			if got, ok := s.Info(o.key()); err != nil || !ok || !got.Validated.Equal(want) || got.PurgeIndex != o.purgeIndex() {
 				t.Errorf("got %+v and %v, want the time %v", got, err, want)
 			}
 		}

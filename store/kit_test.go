@@ -104,8 +104,8 @@ func (o thing) purgeIndex() object.PurgeIndex {
 func (o thing) info() object.Info {
 	return object.Info{
 		Version: o.version(), Size: o.Size, ETag: o.etag(), LastModified: time.Unix(1_600_000_000, 0).UTC(),
-		Header: []object.Field{{Name: "Content-Type", Value: "text/" + o.Object.Version}},
-		Note:   o.purgeIndex(), Validated: time.Unix(1_700_000_000, 0).UTC(),
+		Header:     []object.Field{{Name: "Content-Type", Value: "text/" + o.Object.Version}},
+		PurgeIndex: o.purgeIndex(), Validated: time.Unix(1_700_000_000, 0).UTC(),
 	}
 }
 
@@ -153,7 +153,7 @@ func (o thing) compareChunk(s *Store, n int64, want []byte) (bool, error) {
 		return false, fmt.Errorf("not a miss: %w", err)
 	}
 	defer c.Close()
-	if c.Note() != o.purgeIndex() || c.Size() != o.Size || c.Len() != object.ChunkLen(o.Size, n) {
+	if c.PurgeIndex() != o.purgeIndex() || c.Size() != o.Size || c.Len() != object.ChunkLen(o.Size, n) {
 		return false, fmt.Errorf("chunk %d of %s has another's size or purge index", n, o.Key)
 	}
 	p := make([]byte, c.Len())
@@ -171,7 +171,7 @@ func (o thing) compareChunk(s *Store, n int64, want []byte) (bool, error) {
 func (o thing) mustHave(t *testing.T, s *Store) {
 	t.Helper()
 	info, ok := s.Info(o.key())
-	if !ok || info.ETag != o.etag() || info.Size != o.Size || info.Note != o.purgeIndex() ||
+	if !ok || info.ETag != o.etag() || info.Size != o.Size || info.PurgeIndex != o.purgeIndex() ||
 		info.Get("Content-Type") != "text/"+o.Object.Version {
 		t.Fatalf("info of %s: %v %+v", o.Key, ok, info)
 	}

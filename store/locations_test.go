@@ -70,7 +70,7 @@ func TestLocationsFollowEveryChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			if got, ok := s.Info(o.key()); !ok || got.Version != o.version() || !got.Validated.Equal(validated) || got.Note != purgeIndex {
+			if got, ok := s.Info(o.key()); !ok || got.Version != o.version() || !got.Validated.Equal(validated) || got.PurgeIndex != purgeIndex {
 				t.Fatalf("%+v, %t after a renewal with %v", got, ok, purgeIndex)
 			}
 			for _, version := range []thing{o, old} { // the old chunk is still there for its readers

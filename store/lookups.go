@@ -61,7 +61,7 @@ func (f *found) info(buf []byte) (object.Info, error) {
 	if err != nil || info.Version != entry.version {
 		return object.Info{}, errNoRecord
 	}
-	info.Validated, info.Note = entry.validated, entry.purgeIndex
+	info.Validated, info.PurgeIndex = entry.validated, entry.purgeIndex
 	return info, nil
 }
 

@@ -29,9 +29,9 @@ func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoE
 			return ErrMiss
 		}
 		info := *o.records.info
-		e := infoEntry{version: v, validated: info.Validated, purgeIndex: info.Note}
+		e := infoEntry{version: v, validated: info.Validated, purgeIndex: info.PurgeIndex}
 		change(&e)
-		info.Validated, info.Note, o.records.info = e.validated, e.purgeIndex, &info
+		info.Validated, info.PurgeIndex, o.records.info = e.validated, e.purgeIndex, &info
 		return nil
 	})
 }
@@ -53,13 +53,13 @@ func (h *hotSet) dropInfo(key object.Key, v object.Version) {
 // records in this order has the object's bytes before it has the info.
 func (r *memoryRecords) list(key object.Key) (all []Record) {
 	for _, run := range r.runs {
-		one := Record{Key: key, Version: r.version, Size: r.size, Note: run.purgeIndex, Read: true}
+		one := Record{Key: key, Version: r.version, Size: r.size, PurgeIndex: run.purgeIndex, Read: true}
 		one.setBytes(run.number, len(run.data))
 		all = append(all, one)
 	}
 	if info := r.info; info != nil {
 		all = append(all,
-			Record{Key: key, Version: info.Version, Size: info.Size, Chunk: InfoRecord, Note: info.Note, Read: true})
+			Record{Key: key, Version: info.Version, Size: info.Size, Chunk: InfoRecord, PurgeIndex: info.PurgeIndex, Read: true})
 	}
 	return all
 }

@@ -26,10 +26,10 @@ func newInfoRecord(key object.Key, info *object.Info) (*newRecord, error) {
 	both = append([]byte(nil), both...)
 	r := &newRecord{
 		hash: hash, payload: both[len(canonical):],
-		info: infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.Note, partial: info.Partial},
+		info: infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial},
 	}
 	r.h = header{
-		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.Note,
+		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.PurgeIndex,
 		payload: uint32(len(r.payload)), key: both[:len(canonical)],
 	}
 	return r, nil

@@ -94,7 +94,7 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 		ok = err == nil
 	}
 	if isQueued && ok && info.Version == c.entry.version {
-		info.Validated, info.Note = c.entry.validated, c.entry.purgeIndex
+		info.Validated, info.PurgeIndex = c.entry.validated, c.entry.purgeIndex
 	}
 	return info, ok
 }

@@ -193,8 +193,8 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 		t.Fatal("no info")
 	}
 	fill(t, s, "k", 2)
-	if info, ok := s.Info(o.key()); !ok || !info.Validated.Equal(later) || info.Note != purgeIndex {
-		t.Errorf("%v, validated %v, purge index %v", ok, info.Validated, info.Note)
+	if info, ok := s.Info(o.key()); !ok || !info.Validated.Equal(later) || info.PurgeIndex != purgeIndex {
+		t.Errorf("%v, validated %v, purge index %v", ok, info.Validated, info.PurgeIndex)
 	}
 }
 

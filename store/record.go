@@ -35,7 +35,7 @@ const (
 	fixedBytes   = 84
 	crcAt        = 80
 	// maxKeyBytes is the maximum length of a canonical key: three strings of at most 4,096 bytes, a
-	// part number, and the origin ID (object.Key.Place).
+	// part number, and the origin ID (object.Key.OriginID).
 	maxKeyBytes = 3*(4096+2) + 2 + 8
 	// maxHeaderBytes is the maximum length of a header, including the key and the blocks' CRC32Cs.
 	maxHeaderBytes = fixedBytes + maxKeyBytes + 4*object.ChunkBytes/object.BlockBytes

@@ -23,9 +23,9 @@ type Record struct {
 	Chunk   int64 // the chunk's number, or InfoRecord
 	// From and To are the byte range of a block run in the object. Both are 0 for other records.
 	From, To int64
-	// Note is the purge index that a chunk was stored with. For an info it may be the purge index of a later
+	// PurgeIndex is the index that a chunk was stored with. For an info it may be the purge index of a later
 	// revalidation.
-	Note object.PurgeIndex
+	PurgeIndex object.PurgeIndex
 	// Read is true if the record counts as popular, for one of three reasons: it was read again after it was written,
 	// it is in memory, or it is in one of the eviction policy's main segments. A main segment holds records that have
 	// passed or skipped probation, the trial period for new data.
@@ -141,7 +141,7 @@ func (w *recordWalk) inMemory() bool {
 			continue
 		}
 		r := Record{
-			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, Note: o.Info.Note, Read: true,
+			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, PurgeIndex: o.Info.PurgeIndex, Read: true,
 		}
 		if w.isLast(r) {
 			return false
@@ -150,7 +150,7 @@ func (w *recordWalk) inMemory() bool {
 		if err != nil {
 			continue
 		}
-		r.Chunk, r.Note = 0, c.Note()
+		r.Chunk, r.PurgeIndex = 0, c.PurgeIndex()
 		// Ignore the error: errors of closing a file are reported when the segment is removed.
 		_ = c.Close()
 		if !w.yield(r) {
@@ -186,7 +186,7 @@ func (w *recordWalk) segment(id uint64, marks []uint64, group recordGroup) bool 
 		if !current || dead {
 			return nil
 		}
-		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: InfoRecord, Note: h.purgeIndex, Read: read}
+		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: InfoRecord, PurgeIndex: h.purgeIndex, Read: read}
 		if r.Reserved = reserved; h.kind != kindInfo {
 			r.setBytes(h.chunk, int(h.payload))
 		}

@@ -28,7 +28,7 @@ func TestRecords(t *testing.T) {
 	var got []string
 	for r := range s.Records(t.Context()) {
 		o := all[r.Key.Name[0]-'0']
-		if r.Key != o.key() || r.Version != o.version() || r.Size != o.Size || r.Note != o.purgeIndex() {
+		if r.Key != o.key() || r.Version != o.version() || r.Size != o.Size || r.PurgeIndex != o.purgeIndex() {
 			t.Errorf("%+v", r)
 		}
 		got = append(got, fmt.Sprint(r.Key.Name, ":", r.Chunk))

@@ -50,7 +50,7 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 		return nil
 	}
 	o := newHit(to - from)
-	o.Info, o.Note, o.Offset, o.Body = *info, h.purgeIndex, from, o.buffer[:to-from]
+	o.Info, o.PurgeIndex, o.Offset, o.Body = *info, h.purgeIndex, from, o.buffer[:to-from]
 	if !accept(o) || !r.countInfo(known) || !r.readFrom(ix, h, o.Body, from%object.ChunkBytes) {
 		o.Release()
 		return nil

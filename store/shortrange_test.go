@@ -15,7 +15,7 @@ func (o thing) hasShortRange(t *testing.T, s *Store, from, n int64) bool {
 	}
 	defer got.Release()
 	if err := o.Check(got.Body, from); err != nil || got.Offset != from || int64(len(got.Body)) != n ||
-		got.Note != o.purgeIndex() || got.Info.ETag != o.etag() {
+		got.PurgeIndex != o.purgeIndex() || got.Info.ETag != o.etag() {
 		t.Errorf("%d bytes at %d, want %d at %d; %+v, %v", len(got.Body), got.Offset, n, from, got.Info, err)
 	}
 	return true

@@ -120,7 +120,7 @@ func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 	if o.Info, err = object.DecodeInfo(payload); err != nil || o.Info.Version != h.version {
 		return false
 	}
-	o.Info.Validated, o.Info.Note = at.info.validated, at.info.purgeIndex
+	o.Info.Validated, o.Info.PurgeIndex = at.info.validated, at.info.purgeIndex
 	return true
 }
 
@@ -128,7 +128,7 @@ func (o *Hit) parseInfo(record, key []byte, at *located) bool {
 // the record belongs to the key and holds the whole object that o.Info describes.
 func (o *Hit) parseChunkHeader(record, key []byte, f *found) bool {
 	h, err := parseHeader(record)
-	f.h, f.at.payload, o.Note = h, h.payload, h.purgeIndex
+	f.h, f.at.payload, o.PurgeIndex = h, h.payload, h.purgeIndex
 	return err == nil && h.segment == f.seg.id && bytes.Equal(h.key, key) && h.kind == kindChunk && h.chunk == 0 &&
 		h.version == o.Info.Version && int64(h.payload) == o.Info.Size
 }

@@ -28,8 +28,8 @@ func (o thing) mustReadSmall(t *testing.T, s *Store) {
 		t.Fatalf("%s of %d bytes cannot be read at once", o.Key, o.Size)
 	}
 	defer got.Release()
-	if !reflect.DeepEqual(got.Info, o.info()) || got.Note != o.purgeIndex() || !bytes.Equal(got.Body, o.chunk(0)) {
-		t.Fatalf("%s: %+v, %v, %d bytes", o.Key, got.Info, got.Note, len(got.Body))
+	if !reflect.DeepEqual(got.Info, o.info()) || got.PurgeIndex != o.purgeIndex() || !bytes.Equal(got.Body, o.chunk(0)) {
+		t.Fatalf("%s: %+v, %v, %d bytes", o.Key, got.Info, got.PurgeIndex, len(got.Body))
 	}
 }
 
@@ -133,7 +133,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	check := func(what string) {
 		t.Helper()
 		if got := s.ReadSmall(o.key(), acceptAll); got == nil || !got.Info.Validated.Equal(validated) ||
-			got.Info.Note != purgeIndex || got.Note != o.purgeIndex() {
+			got.Info.PurgeIndex != purgeIndex || got.PurgeIndex != o.purgeIndex() {
 			t.Fatalf("%s: %+v", what, got)
 		}
 	}
@@ -142,7 +142,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	o.putBody(t, s)
 	check("after the info was written again")
 	s.db.usable().locations.forget(infoKey(nil, o.key().Hash()))
-	if got, ok := s.Info(o.key()); !ok || !got.Validated.Equal(validated) || got.Note != purgeIndex {
+	if got, ok := s.Info(o.key()); !ok || !got.Validated.Equal(validated) || got.PurgeIndex != purgeIndex {
 		t.Errorf("the index has %+v", got)
 	}
 

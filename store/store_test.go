@@ -108,8 +108,8 @@ func TestInfoReplaceRenewAndDrop(t *testing.T) {
 		if err := s.Renew(one.key(), one.version(), later, c.given); err != nil {
 			t.Fatal(err)
 		}
-		if info, ok := s.Info(one.key()); !ok || !info.Validated.Equal(later) || info.Note != c.want {
-			t.Errorf("after Renew: %v, validated %v, purge index %v, want %v", ok, info.Validated, info.Note, c.want)
+		if info, ok := s.Info(one.key()); !ok || !info.Validated.Equal(later) || info.PurgeIndex != c.want {
+			t.Errorf("after Renew: %v, validated %v, purge index %v, want %v", ok, info.Validated, info.PurgeIndex, c.want)
 		}
 	}
 	two.put(t, s)

@@ -146,7 +146,7 @@ func (d dataSet) read(ctx context.Context, s *store.Store) (f figures, err error
 			if chunk, miss := s.Chunk(key, info.Version, n); miss == nil {
 				f.hitBytes, err = f.hitBytes+object.ChunkBytes, chunk.Close()
 			} else {
-				whole, err = false, s.PutChunk(key, info.Version, info.Size, n, info.Note, body)
+				whole, err = false, s.PutChunk(key, info.Version, info.Size, n, info.PurgeIndex, body)
 			}
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {

@@ -198,5 +198,5 @@ func (t *storedObjects) put(s *store.Store, id int) error {
 	if err := s.PutInfo(t.keys[id], info); err != nil {
 		return err
 	}
-	return s.PutChunk(t.keys[id], info.Version, info.Size, 0, info.Note, t.body[:info.Size])
+	return s.PutChunk(t.keys[id], info.Version, info.Size, 0, info.PurgeIndex, t.body[:info.Size])
 }

@@ -6,15 +6,15 @@ import (
 	"rookery/internal/object"
 )
 
-// Places returns the views with their stores.
-func (c *Config) Places() (all object.Places) {
+// StoreViews returns the views with their stores.
+func (c *Config) StoreViews() (all object.StoreViews) {
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
 		if !b.isOfS3() {
 			continue
 		}
 		for _, at := range b.S3.locations() {
-			all = append(all, object.Place{
+			all = append(all, object.StoreView{
 				View:  object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix},
 				Store: object.StoreOf(at.Endpoint), Origin: b.OriginID(),
 			})
@@ -29,9 +29,9 @@ func warnNotifications(events *section, buckets []*section, c *Config) {
 	if !c.HasEvents() {
 		return
 	}
-	places := c.Places()
+	places := c.StoreViews()
 	warnUnknown := func(s *section, endpoint string) {
-		isThere := func(p object.Place) bool { return p.Store == object.StoreOf(endpoint) }
+		isThere := func(p object.StoreView) bool { return p.Store == object.StoreOf(endpoint) }
 		if endpoint != "" && !slices.ContainsFunc(places, isThere) {
 			s.doc.warn(s.where("endpoint"), "%s: no bucket is at %s, so its notifications give streams a reset "+
 				"without names: write it as in the buckets' s3.endpoint", s.key("endpoint"), endpoint)

@@ -25,7 +25,7 @@ func (f *files) fromTree(ctx context.Context, n hubname.Name) *local {
 	}
 	t := f.tree(ctx, s)
 	switch {
-	case t == nil || f.purgesSince(n.String(), t.pages[0].info.Note) != purge.Alive:
+	case t == nil || f.purgesSince(n.String(), t.pages[0].info.PurgeIndex) != purge.Alive:
 		return nil
 	case n.Subject == hubname.Tree:
 		return t.folder(n)
@@ -106,7 +106,7 @@ func (b *bucket) fromDescription(ctx context.Context, n hubname.Name) *local {
 		return nil
 	}
 	info := b.stored(ctx, plain)
-	if info == nil || b.purgesSince(n.String(), info.Note) != purge.Alive {
+	if info == nil || b.purgesSince(n.String(), info.PurgeIndex) != purge.Alive {
 		return nil
 	}
 	var properties map[string]json.RawMessage

@@ -195,7 +195,7 @@ func (b *branches) stay(h *history, former snapshot, cause error) *local {
 // withoutHub returns the newest snapshot that loads, or the Hub's error if the cached object announces that already.
 func (b *branches) withoutHub(ctx context.Context, h *history, failure error) (*local, error) {
 	if len(h.steps) == 0 || !isFailure(failure) || ctx.Err() != nil || timeWithoutHub(h.cached) <= 0 ||
-		!b.files.isLeased() || b.files.purgesSince(h.name.String(), h.cached.Note) >= purge.Suspect {
+		!b.files.isLeased() || b.files.purgesSince(h.name.String(), h.cached.PurgeIndex) >= purge.Suspect {
 		return nil, failure
 	}
 	choose := func(ctx context.Context) (cache.Entry[snapshot], error) {

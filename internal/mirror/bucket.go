@@ -19,7 +19,7 @@ type bucket struct {
 }
 
 func (b *bucket) key(name string) object.Key {
-	return object.Key{Bucket: b.Bucket, Name: name, Place: b.OriginID}
+	return object.Key{Bucket: b.Bucket, Name: name, OriginID: b.OriginID}
 }
 
 // isLeased reports whether this node is sure to know all purges. Otherwise nothing cached may replace a response of the
@@ -53,7 +53,7 @@ func (b *bucket) read(ctx context.Context, name string, w io.Writer, c *object.C
 	// A cancellable context keeps the gateway from reusing the memory of a client's, which the cache may still hold.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	req := &object.ReadRequest{Key: b.key(name), HeadOnly: w == nil, AcceptsPartial: true, Wish: c}
+	req := &object.ReadRequest{Key: b.key(name), HeadOnly: w == nil, AcceptsPartial: true, CacheControl: c}
 	res, err := b.Cache.Open(ctx, req)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (b *bucket) read(ctx context.Context, name string, w io.Writer, c *object.C
 		res.CloseBody()
 		res.Body, res.Length = nil, 0
 	}
-	if req.Key.Place != b.OriginID { // a reload has given the bucket another Hub or token
+	if req.Key.OriginID != b.OriginID { // a reload has given the bucket another Hub or token
 		err = object.ErrUnknownBucket
 	}
 	if err != nil {

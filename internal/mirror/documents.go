@@ -51,7 +51,7 @@ func (r *Reader) openDocument(
 // openSoon serves a stale document if the Hub needs more than documentWait, and the refresh goes on. A document with
 // parameters is always waited for, because it may have the verdict of a scan.
 func openSoon(ctx context.Context, from Cache, req object.ReadRequest, n hubname.Name) (*object.Result, error) {
-	if n.Query != "" || req.Wish != nil {
+	if n.Query != "" || req.CacheControl != nil {
 		return from.Open(ctx, &req)
 	}
 	waiting, cancel := context.WithCancel(ctx) // the body needs it, so it ends with ctx
@@ -63,7 +63,7 @@ func openSoon(ctx context.Context, from Cache, req object.ReadRequest, n hubname
 	if err == nil {
 		res.CloseBody()
 	}
-	req.Wish = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: hubname.WhileFailing}
+	req.CacheControl = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: hubname.WhileFailing}
 	return from.Open(ctx, &req)
 }
 

@@ -60,7 +60,7 @@ func (f *files) setHome(ctx context.Context, repo hubname.Repo, etag, home strin
 // mayShare reports whether a file may get the bytes of another one. After a hard purge of a file, it gets no older
 // bytes.
 func (f *files) mayShare(name, etag string, other *object.Info) bool {
-	return other != nil && other.ETag == etag && f.purgesSince(name, other.Note) != purge.Dead
+	return other != nil && other.ETag == etag && f.purgesSince(name, other.PurgeIndex) != purge.Dead
 }
 
 // otherHome returns the stored home of a file's hash; nil if there is none, or if it is the file itself.

@@ -55,7 +55,7 @@ func (b *bucket) history(ctx context.Context, n hubname.Name) *history {
 		s := step{snapshot: snapshot{hubname.Repo{Kind: n.Repo.Kind, ID: parts[0]}, parts[1]}}
 		s.replaced, _ = strconv.ParseInt(parts[2], 10, 64) // 0 if it is missing
 		isRecent := s.replaced == 0 || time.Since(time.Unix(s.replaced, 0)) < hubname.WhileFailing
-		if hubname.IsCommit(s.commit) && isRecent && !b.isCommitPurged(s.snapshot, info.Note) {
+		if hubname.IsCommit(s.commit) && isRecent && !b.isCommitPurged(s.snapshot, info.PurgeIndex) {
 			h.steps = append(h.steps, s)
 		}
 	}

@@ -298,14 +298,14 @@ type cached struct {
 func (o cached) isWhole() bool { return int64(len(o.body)) == o.info.Size }
 
 func (c *cache) order(_ context.Context, o purge.Order, _ time.Duration) error {
-	c.purges.Apply(c.purges.Note().Applied+1, &o)
+	c.purges.Apply(c.purges.PurgeIndex().Applied+1, &o)
 	return nil
 }
 
 func (c *cache) get(k object.Key) (cached, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o, ok := c.objects[k]; ok && c.purges.Judge(k, nil, o.info.Note) != purge.Dead {
+	if o, ok := c.objects[k]; ok && c.purges.Judge(k, nil, o.info.PurgeIndex) != purge.Dead {
 		return o, true
 	}
 	return cached{}, false
@@ -349,11 +349,11 @@ func (c *cache) setField(name, field, value string) {
 }
 
 func (c *cache) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	req.Key.Place = c.originID
+	req.Key.OriginID = c.originID
 	o, ok := c.get(req.Key)
 	life, outcome := object.Freshness{}.Lifetime(&o.info), object.Hit
 	isEnough := ok && (req.HeadOnly || o.isWhole())
-	isValid := ok && life.For(time.Since(o.info.Validated), req.Wish) != object.UseNot
+	isValid := ok && life.For(time.Since(o.info.Validated), req.CacheControl) != object.UseNot
 	if !isValid || !isEnough {
 		fetched, err := c.fetch(ctx, req, o, isValid)
 		switch {
@@ -379,7 +379,7 @@ func (c *cache) Open(ctx context.Context, req *object.ReadRequest) (*object.Resu
 
 // fetch gets and stores the info for a HEAD, the bytes for a valid info, or else the whole object.
 func (c *cache) fetch(ctx context.Context, req *object.ReadRequest, old cached, isValid bool) (o cached, err error) {
-	o, index := old, c.purges.Note()
+	o, index := old, c.purges.PurgeIndex()
 	switch {
 	case req.HeadOnly:
 		info, err := c.origin.Head(ctx, req.Key, "")
@@ -401,7 +401,7 @@ func (c *cache) fetch(ctx context.Context, req *object.ReadRequest, old cached, 
 		o, err = c.fetchBody(ctx, object.Fetch{Key: req.Key})
 	}
 	if err == nil {
-		o.info.Note = index
+		o.info.PurgeIndex = index
 		c.put(req.Key, o)
 	}
 	return o, err
@@ -449,6 +449,6 @@ func (v inventory) Memo(_ context.Context, k object.Key) string {
 }
 
 func (v inventory) PutMemo(_ context.Context, k object.Key, text string) error {
-	v.cache.put(k, cached{object.Info{Note: v.cache.purges.Note()}, []byte(text)})
+	v.cache.put(k, cached{object.Info{PurgeIndex: v.cache.purges.PurgeIndex()}, []byte(text)})
 	return nil
 }

@@ -41,7 +41,7 @@ func (r *Reader) Open(ctx context.Context, from Cache, req *object.ReadRequest) 
 		return from.Open(ctx, req)
 	}
 	c, isKnown := r.homes.Get(req.Key.Name, time.Now())
-	if isKnown && !req.HeadOnly && req.Wish == nil && r.isValid(req.Key.Name, c) {
+	if isKnown && !req.HeadOnly && req.CacheControl == nil && r.isValid(req.Key.Name, c) {
 		return r.openAt(ctx, from, req, c)
 	}
 	switch n, ok := nameOf(req.Key.Clone()); {
@@ -50,7 +50,7 @@ func (r *Reader) Open(ctx context.Context, from Cache, req *object.ReadRequest) 
 	case ok && n.CanChange():
 		return r.openDocument(ctx, from, req, n)
 	case ok && n.Subject == hubname.File && !req.HeadOnly:
-		c, err := r.choose(ctx, n, req.Wish)
+		c, err := r.choose(ctx, n, req.CacheControl)
 		if err != nil {
 			return nil, err
 		}
@@ -66,11 +66,11 @@ func (r *Reader) openBranch(
 	again := *req
 	res, err := from.Open(ctx, req)
 	if err != nil || res.Outcome != object.Hit ||
-		!r.files.isCommitPurged(snapshot{n.Repo, res.Info.Get(hubname.CommitField)}, res.Info.Note) {
+		!r.files.isCommitPurged(snapshot{n.Repo, res.Info.Get(hubname.CommitField)}, res.Info.PurgeIndex) {
 		return res, err
 	}
 	res.CloseBody()
-	again.Wish, again.Lent = noCache, nil
+	again.CacheControl, again.Lent = noCache, nil
 	return from.Open(ctx, &again)
 }
 
@@ -106,7 +106,7 @@ func (r *Reader) openAt(ctx context.Context, from Cache, req *object.ReadRequest
 // choose reads the info of a file, and finds the name for its bytes.
 func (r *Reader) choose(ctx context.Context, n hubname.Name, control *object.CacheControl) (*choice, error) {
 	name := n.String()
-	c := &choice{home: name, index: r.files.Purges.Note()}
+	c := &choice{home: name, index: r.files.Purges.PurgeIndex()}
 	own, err := r.files.read(ctx, name, nil, control)
 	if err != nil {
 		return nil, err

@@ -112,7 +112,7 @@ func (b *bucket) tree(ctx context.Context, s snapshot) *tree {
 
 func (b *bucket) isPurged(t *tree) bool {
 	return slices.ContainsFunc(t.pages, func(p storedFile) bool {
-		return b.purgesSince(p.name, p.info.Note) != purge.Alive
+		return b.purgesSince(p.name, p.info.PurgeIndex) != purge.Alive
 	})
 }
 

@@ -55,8 +55,8 @@ type Info struct {
 	// Validated is when the request was sent that last confirmed this info, minus the response's Age.
 	// Freshness counts from it (RFC 9111 §4.2.3).
 	Validated time.Time
-	// Note is the purge index from before the request to the origin.
-	Note PurgeIndex
+	// PurgeIndex is the node's position in the purge log from before the request to the origin.
+	PurgeIndex PurgeIndex
 	// Replica says that the info came from a replica other than the first, which may lag behind.
 	Replica bool
 	// Partial says that the info came from a 206, so Header lacks the checksums of the whole object.
@@ -109,14 +109,16 @@ func (i *Info) IsVariantOf(source *Info) bool {
 
 // Pin returns the part of an Info that another node needs to read exactly this version from S3 or
 // its store.
-func (i *Info) Pin() Pin { return Pin{Version: i.Version, Size: i.Size, ETag: i.ETag, Note: i.Note} }
+func (i *Info) Pin() Pin {
+	return Pin{Version: i.Version, Size: i.Size, ETag: i.ETag, PurgeIndex: i.PurgeIndex}
+}
 
 // Pin names one version of an object in a request between nodes.
 type Pin struct {
-	Version Version
-	Size    int64
-	ETag    string
-	Note    PurgeIndex // as Info.Note
+	Version    Version
+	Size       int64
+	ETag       string
+	PurgeIndex PurgeIndex // as Info.PurgeIndex
 }
 
 // Strong is Info.Strong for a pin.
@@ -160,7 +162,7 @@ func (i *Info) Append(dst []byte) ([]byte, error) {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(i.Size))
 	dst = appendTime(dst, i.LastModified)
 	dst = appendTime(dst, i.Validated)
-	dst = i.Note.Append(dst)
+	dst = i.PurgeIndex.Append(dst)
 	dst = wire.AppendText(dst, i.ETag)
 	dst = binary.AppendUvarint(dst, uint64(len(i.Header)))
 	for _, f := range i.Header {
@@ -187,7 +189,7 @@ func DecodeInfo(b []byte) (Info, error) {
 	i.Size = int64(binary.LittleEndian.Uint64(b[17:]))
 	i.LastModified = decodeTime(b[25:])
 	i.Validated = decodeTime(b[33:])
-	i.Note = DecodePurgeIndex(b[41:])
+	i.PurgeIndex = DecodePurgeIndex(b[41:])
 	r := wire.NewReader(b[infoFixedBytes:])
 	all := string(r.Rest())
 	i.ETag = sharedText(&r, all)

@@ -17,7 +17,7 @@ func sampleInfo() Info {
 		Header: []Field{
 			{"Content-Type", "text/plain"}, {"X-Amz-Meta-Empty", ""}, {"Vary", "a"}, {"Vary", "b"}, {"X-Amz-Meta-Odd", "\x00\u20ac\xff"},
 		},
-		Note: PurgeIndex{Council: [16]byte{1, 2, 3}, Applied: 77},
+		PurgeIndex: PurgeIndex{Council: [16]byte{1, 2, 3}, Applied: 77},
 	}
 }
 
@@ -173,7 +173,7 @@ func TestInfoGetAndPin(t *testing.T) {
 	if i.Get("Vary") != "a" || i.Get("X-None") != "" {
 		t.Errorf("%q, %q", i.Get("Vary"), i.Get("X-None"))
 	}
-	if want := (Pin{Version: i.Version, Size: 42, ETag: `"abc"`, Note: i.Note}); i.Pin() != want {
+	if want := (Pin{Version: i.Version, Size: 42, ETag: `"abc"`, PurgeIndex: i.PurgeIndex}); i.Pin() != want {
 		t.Errorf("%+v, want %+v", i.Pin(), want)
 	}
 }

@@ -28,10 +28,9 @@ type Key struct {
 	// with the part's size and its offset in the object. The bytes are stored under the key without
 	// Part.
 	Part int
-	// Place is the origin ID: it identifies the S3 bucket behind the configured one. After a configuration change it
-	// differs, so that objects stored from the old bucket are not found for the new one. 0 if the
-	// bucket never changed.
-	Place uint64
+	// OriginID identifies the S3 bucket behind the configured one. It changes when the configuration names another
+	// bucket, so that the objects of the old bucket are not found for the new one.
+	OriginID uint64
 	// Variant is "" for the object itself. Otherwise the key names an object that is made from that source, and this
 	// is its canonical description, "KIND:REST", of at most MaxVariantBytes. It contains everything that decides the
 	// bytes apart from the source, so that any node can make them. Part must be 0. See also SpreadVariant.
@@ -71,14 +70,14 @@ func (k Key) AppendCanonical(dst []byte) []byte {
 		dst = append(dst, part...)
 	}
 	if k.Variant != "" {
-		dst = binary.BigEndian.AppendUint64(binary.AppendUvarint(dst, uint64(k.Part)), k.Place)
+		dst = binary.BigEndian.AppendUint64(binary.AppendUvarint(dst, uint64(k.Part)), k.OriginID)
 		return wire.AppendText(dst, k.Variant)
 	}
-	if k.Part != 0 || k.Place != 0 {
+	if k.Part != 0 || k.OriginID != 0 {
 		dst = binary.AppendUvarint(dst, uint64(k.Part))
 	}
-	if k.Place != 0 {
-		dst = binary.BigEndian.AppendUint64(dst, k.Place)
+	if k.OriginID != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, k.OriginID)
 	}
 	return dst
 }
@@ -108,7 +107,7 @@ func (k Key) ExtentHash(extent int64) uint64 {
 		number, _, _ := k.Spread()
 		k.Variant, extent = "", int64(number)
 	}
-	k.Place = 0
+	k.OriginID = 0
 	var scratch [512]byte
 	return xxh3.Hash(binary.BigEndian.AppendUint64(k.AppendCanonical(scratch[:0]), uint64(extent)))
 }
@@ -151,7 +150,7 @@ func ParseKey(b []byte) (Key, error) {
 	if !r.Done() {
 		return Key{}, errKey
 	}
-	if k.Place = binary.BigEndian.Uint64(originID); k.Place == 0 && k.Variant == "" {
+	if k.OriginID = binary.BigEndian.Uint64(originID); k.OriginID == 0 && k.Variant == "" {
 		return Key{}, errKey
 	}
 	return k, nil

@@ -13,7 +13,7 @@ func keys() *rapid.Generator[Key] {
 	return rapid.Custom(func(t *rapid.T) Key {
 		return Key{
 			Bucket: rapid.String().Draw(t, "bucket"), Name: rapid.String().Draw(t, "name"), Version: rapid.String().Draw(t, "version"),
-			Part: rapid.IntRange(0, MaxPart).Draw(t, "part"), Place: rapid.Uint64().Draw(t, "place"),
+			Part: rapid.IntRange(0, MaxPart).Draw(t, "part"), OriginID: rapid.Uint64().Draw(t, "place"),
 		}
 	})
 }
@@ -151,7 +151,7 @@ func TestKeyString(t *testing.T) {
 }
 
 func TestKeysOfVariants(t *testing.T) {
-	for _, source := range []Key{{Bucket: "b", Name: "n"}, {Bucket: "b", Name: "n", Version: "v", Place: 7}} {
+	for _, source := range []Key{{Bucket: "b", Name: "n"}, {Bucket: "b", Name: "n", Version: "v", OriginID: 7}} {
 		for _, description := range []string{"image:w=1", strings.Repeat("x", MaxVariantBytes)} {
 			k := source
 			k.Variant = description
@@ -176,7 +176,7 @@ func TestKeysOfVariants(t *testing.T) {
 	}
 	for name, b := range map[string][]byte{
 		"a cut description":      encoded[:len(encoded)-1],
-		"an empty description":   append(Key{Place: 1}.AppendCanonical(nil), 0),
+		"an empty description":   append(Key{OriginID: 1}.AppendCanonical(nil), 0),
 		"a description too long": Key{Variant: strings.Repeat("x", MaxVariantBytes+1)}.AppendCanonical(nil),
 	} {
 		if k, err := ParseKey(b); err == nil {

@@ -4,9 +4,9 @@ import "time"
 
 // Listing is what one page of a list says about its objects. Every node compares it with its cache.
 type Listing struct {
-	// Bucket and Place (the origin ID) are those of the objects' keys.
-	Bucket string
-	Place  uint64
+	// Bucket and OriginID are those of the objects' keys.
+	Bucket   string
+	OriginID uint64
 	// Sent is when the list was requested from S3 at the earliest, by the clock of the node that compares.
 	Sent time.Time
 	// Replica is as in Info. Such a list renews nothing.
@@ -28,7 +28,9 @@ type Listing struct {
 type ListScope struct{ Prefix, Delimiter string }
 
 // Key returns the key of an entry's object.
-func (l *Listing) Key(e *ListEntry) Key { return Key{Bucket: l.Bucket, Place: l.Place, Name: e.Name} }
+func (l *Listing) Key(e *ListEntry) Key {
+	return Key{Bucket: l.Bucket, OriginID: l.OriginID, Name: e.Name}
+}
 
 // ListEntry is one object in a list.
 type ListEntry struct {

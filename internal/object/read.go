@@ -43,12 +43,12 @@ type ReadRequest struct {
 	Consumed int64
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
-	// Floor is the purge mark that invalidated an earlier result, or zero. The receiving node must apply that purge
+	// PurgeMark is the mark that invalidated an earlier result, or zero. The receiving node must apply that purge
 	// before it responds.
-	Floor PurgeIndex
-	// Wish holds the cache directives of the client's request. It is nil if the request has none, or if the bucket
+	PurgeMark PurgeIndex
+	// CacheControl has the directives of the client's request. It is nil if the request has none, or if the bucket
 	// ignores them.
-	Wish *CacheControl
+	CacheControl *CacheControl
 	// Transient marks a variant that only this client may get. The client's node makes the variant, and neither stores
 	// nor shares it.
 	Transient bool
@@ -83,7 +83,9 @@ const (
 )
 
 // OnlyStored reports whether the read must be served without a request to S3.
-func (r *ReadRequest) OnlyStored() bool { return r.OnlyIfHave || r.Wish != nil && r.Wish.OnlyIfCached }
+func (r *ReadRequest) OnlyStored() bool {
+	return r.OnlyIfHave || r.CacheControl != nil && r.CacheControl.OnlyIfCached
+}
 
 // Accepts reports whether an info has all that the reader needs.
 func (r *ReadRequest) Accepts(info *Info) bool { return r.AcceptsPartial || !info.Partial }

@@ -60,7 +60,7 @@ type batch struct {
 // isForBatch reports whether a request could be a small hit, and uses only features that batches support.
 func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
 	if req.Pin != nil || req.Key.Variant != "" || !peerop.IsRead(req) || req.Prewarm ||
-		req.PassedOver || req.Floor.Applied != 0 || req.Wish.Strict() {
+		req.PassedOver || req.PurgeMark.Applied != 0 || req.CacheControl.Strict() {
 		return false
 	}
 	isLong := req.Range.Kind == object.FromTo && req.Range.Last-req.Range.First >= maxHitBytes

@@ -24,14 +24,14 @@ func requestSamples(t testing.TB) [][]byte {
 			RequestID: "r", PassedOver: true, Offer: true, Spare: true,
 		},
 		{MaxSize: 7000, Range: object.Range{Kind: object.Suffix, Last: 1}},
-		{Wish: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
+		{CacheControl: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
 		{
-			Wish: &object.CacheControl{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second},
-			Pin:  &object.Pin{},
+			CacheControl: &object.CacheControl{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second},
+			Pin:          &object.Pin{},
 		},
 		{
 			Key: object.Key{Bucket: "b", Name: strings.Repeat("n", object.MaxNameBytes)}, OnlyIfHave: true,
-			Range: object.Range{Kind: object.FromTo, First: 1, Last: math.MaxInt64}, Floor: object.PurgeIndex{Applied: 1},
+			Range: object.Range{Kind: object.FromTo, First: 1, Last: math.MaxInt64}, PurgeMark: object.PurgeIndex{Applied: 1},
 			Pin: &object.Pin{Size: 4, ETag: `"x"`},
 		},
 	} {

@@ -82,7 +82,7 @@ func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, erro
 	if full {
 		return a.Info.Append(dst)
 	}
-	return a.Info.Note.Append(append(dst, a.Info.Version[:]...)), nil
+	return a.Info.PurgeIndex.Append(append(dst, a.Info.Version[:]...)), nil
 }
 
 // decodeHead decodes the head of a response. timed says whether the request has asked how long the owner waited for S3.
@@ -118,7 +118,7 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	if h.full {
 		h.info, err = object.DecodeInfo(f.Next(uint64(len(f.Rest()))))
 	} else {
-		h.info = object.Info{Version: f.id(), Note: f.purgeIndex()}
+		h.info = object.Info{Version: f.id(), PurgeIndex: f.purgeIndex()}
 	}
 	if err != nil || !f.Done() || h.source > object.SourceRedis || h.outcome > object.Bypass {
 		return head{}, fmt.Errorf("%w: head", errFrame)

@@ -81,16 +81,16 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 		{Key: object.Key{Bucket: "b", Name: "//a/../ü\x00", Version: "3/L4kq"}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, HeadOnly: true, RequestID: "req-1", Suspect: object.Version{9, 15: 8}},
 		{
-			Key:  object.Key{Bucket: "b", Name: "k"},
-			Wish: &object.CacheControl{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second},
+			Key:          object.Key{Bucket: "b", Name: "k"},
+			CacheControl: &object.CacheControl{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second},
 		},
 		{
 			Key: object.Key{Bucket: "b", Name: "k"}, OnlyIfHave: true, PassedOver: true,
-			Floor: purgeIndex, Range: object.Range{Kind: object.Suffix, Last: 3},
+			PurgeMark: purgeIndex, Range: object.Range{Kind: object.Suffix, Last: 3},
 		},
 		{
 			Key: object.Key{Bucket: "b", Name: "k"}, Range: object.Range{Kind: object.FromTo, First: 5, Last: 6},
-			Pin: &object.Pin{Version: object.Version{3}, Size: 7, ETag: `"e"`, Note: purgeIndex},
+			Pin: &object.Pin{Version: object.Version{3}, Size: 7, ETag: `"e"`, PurgeIndex: purgeIndex},
 		},
 		{Key: object.Key{Bucket: "b", Name: "k"}, MaxSize: 7158, Range: object.Range{Kind: object.Suffix, Last: 3}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, Offer: true, Spare: true, HeadOnly: true, OnlyIfHave: true, Pin: &object.Pin{Size: 7}},
@@ -121,8 +121,8 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 func TestEveryFieldOfAnAnswerIsSent(t *testing.T) {
 	o := testObject(10)
 	full := infoOf(o)
-	full.Note = object.PurgeIndex{Council: [16]byte{4}, Applied: 5}
-	pinned := object.Info{Version: full.Version, Size: full.Size, ETag: full.ETag, Note: object.PurgeIndex{Applied: 9}}
+	full.PurgeIndex = object.PurgeIndex{Council: [16]byte{4}, Applied: 5}
+	pinned := object.Info{Version: full.Version, Size: full.Size, ETag: full.ETag, PurgeIndex: object.PurgeIndex{Applied: 9}}
 	pin := full.Pin()
 	for _, c := range []struct {
 		name      string

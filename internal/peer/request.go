@@ -86,7 +86,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	if req.PassedOver {
 		flags |= requestPassedOver
 	}
-	if req.Wish != nil {
+	if req.CacheControl != nil {
 		flags |= requestCacheControl
 	}
 	if req.Offer {
@@ -102,7 +102,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	dst = binary.LittleEndian.AppendUint32(dst, milliseconds(r.budget))
 	dst = appendInt(appendInt(dst, req.Range.First), req.Range.Last)
 	dst = append(dst, req.Suspect[:]...)
-	dst = req.Floor.Append(dst)
+	dst = req.PurgeMark.Append(dst)
 	dst = appendBytes(dst, cut(req.RequestID, maxRequestIDBytes))
 
 	var scratch [512]byte
@@ -112,12 +112,12 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 		return nil, fmt.Errorf("%w: the request is too large", errFrame)
 	}
 	dst = appendBytes(dst, key)
-	if req.Wish != nil {
-		dst = appendCacheControl(dst, req.Wish)
+	if req.CacheControl != nil {
+		dst = appendCacheControl(dst, req.CacheControl)
 	}
 	if req.Pin != nil {
 		dst = append(dst, req.Pin.Version[:]...)
-		dst = req.Pin.Note.Append(appendInt(dst, req.Pin.Size))
+		dst = req.Pin.PurgeIndex.Append(appendInt(dst, req.Pin.Size))
 		dst = appendBytes(dst, req.Pin.ETag)
 	}
 	if req.MaxSize > 0 {
@@ -226,7 +226,7 @@ func decodeRequest(b []byte) (request, error) {
 		Prewarm:    flags&requestSpare != 0 && flags&requestOffer == 0,
 		Range:      object.Range{Kind: kind, First: f.size(), Last: f.size()},
 		Suspect:    f.id(),
-		Floor:      f.purgeIndex(),
+		PurgeMark:  f.purgeIndex(),
 		RequestID:  f.str(maxRequestIDBytes),
 	}
 	req.AcceptsPartial, req.Ahead = kindByte&requestPartial != 0, kindByte&requestAhead != 0
@@ -234,10 +234,10 @@ func decodeRequest(b []byte) (request, error) {
 	req.Purpose = object.Purpose(kindByte & requestPurpose >> purposeShift)
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
 	if flags&requestCacheControl != 0 {
-		req.Wish = f.cacheControl()
+		req.CacheControl = f.cacheControl()
 	}
 	if flags&requestPinned != 0 {
-		req.Pin = &object.Pin{Version: f.id(), Size: f.size(), Note: f.purgeIndex(), ETag: f.str(maxETagBytes)}
+		req.Pin = &object.Pin{Version: f.id(), Size: f.size(), PurgeIndex: f.purgeIndex(), ETag: f.str(maxETagBytes)}
 	}
 	if kindByte&requestMaxSize != 0 {
 		req.MaxSize = f.size()

@@ -21,7 +21,7 @@ type Handler interface {
 	// OpenLocal serves one read. The result follows the contract of object.Result, and the server closes its Body. ctx
 	// ends when the client disconnects, when the client's time limit is over, or when the server closes. OpenLocal and
 	// any Read of the Body must then stop blocking. If the request names a version (it has a Pin), the result must have
-	// Info.Version and Info.Note. OpenLocal is called concurrently.
+	// Info.Version and Info.PurgeIndex. OpenLocal is called concurrently.
 	OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 }
 

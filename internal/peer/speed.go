@@ -55,7 +55,7 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 // hasOtherSource reports whether the requested bytes could come from elsewhere, such as S3, if the client skipped the
 // node that req is meant for.
 func hasOtherSource(req *object.ReadRequest) bool {
-	forbidsS3 := req.Wish != nil && req.Wish.OnlyIfCached
+	forbidsS3 := req.CacheControl != nil && req.CacheControl.OnlyIfCached
 	return !forbidsS3 && !req.IsOnlySource
 }
 

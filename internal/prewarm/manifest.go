@@ -36,9 +36,9 @@ func (t *task) openManifest(name string) (io.ReadCloser, error) {
 	var a *object.Result
 	err := t.try(func() (err error) {
 		a, err = t.node.Open(t.ctx, &object.ReadRequest{
-			Key:       object.Key{Bucket: t.order.ManifestBucket, Name: name},
-			Wish:      &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit},
-			RequestID: "prewarm-" + t.order.ID,
+			Key:          object.Key{Bucket: t.order.ManifestBucket, Name: name},
+			CacheControl: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit},
+			RequestID:    "prewarm-" + t.order.ID,
 		})
 		return err
 	})

@@ -67,7 +67,7 @@ func BenchmarkApply(b *testing.B) {
 		b.Run(fmt.Sprintf("%d floors", marks), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				s.Apply(s.Note().Applied+1, o)
+				s.Apply(s.PurgeIndex().Applied+1, o)
 			}
 		})
 	}
@@ -122,7 +122,7 @@ func BenchmarkTrim(b *testing.B) {
 		}
 	}()
 	for b.Loop() {
-		s.Trim(s.Note().Applied+1, "b", 1)
+		s.MergeMarks(s.PurgeIndex().Applied+1, "b", 1)
 	}
 	close(stop)
 	b.ReportMetric(float64((<-waited).Microseconds()), "µs-longest-wait")

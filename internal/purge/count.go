@@ -12,9 +12,9 @@ func (s *State) Buckets() []string {
 	return slices.Sorted(maps.Keys(s.buckets))
 }
 
-// Floors returns how many purge marks of prefixes and tags a bucket has, and how many soft ones of
-// objects. These are the marks that Trim can merge.
-func (s *State) Floors(bucket string) int {
+// CountMarks returns how many purge marks of prefixes and tags a bucket has, and how many soft ones of
+// objects. These are the marks that MergeMarks can merge.
+func (s *State) CountMarks(bucket string) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if b := s.buckets[bucket]; b != nil {
@@ -23,8 +23,8 @@ func (s *State) Floors(bucket string) int {
 	return 0
 }
 
-// AllFloors returns the sum of Floors for all buckets.
-func (s *State) AllFloors() int {
+// CountAllMarks returns the sum of CountMarks for all buckets.
+func (s *State) CountAllMarks() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	n := 0
@@ -34,7 +34,7 @@ func (s *State) AllFloors() int {
 	return n
 }
 
-// Oldest returns the lowest number of the bucket's marks, or 0 if there are none. Trim needs at least this
+// Oldest returns the lowest number of the bucket's marks, or 0 if there are none. MergeMarks needs at least this
 // number to merge a mark. Oldest reads all of the bucket's marks.
 func (s *State) Oldest(bucket string) uint64 {
 	s.writing.Lock()

@@ -123,7 +123,7 @@ func (b *bucketMarks) eachPrefix() iter.Seq2[string, mark] {
 	}
 }
 
-// each yields every mark that Trim may merge, in no order.
+// each yields every mark that MergeMarks may merge, in no order.
 func (b *bucketMarks) each(yield func(mark) bool) {
 	for _, all := range []iter.Seq2[string, mark]{maps.All(b.objects), maps.All(b.tags), b.eachPrefix()} {
 		for _, m := range all {

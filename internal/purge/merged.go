@@ -6,7 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// ConfirmAll is a limit for Trim that makes all older objects Suspect, but keeps the marks, so dead bytes stay dead.
+// ConfirmAll is a limit for MergeMarks that makes all older objects Suspect, but keeps the marks, so dead bytes
+// stay dead.
 const ConfirmAll uint64 = math.MaxUint64
 
 // Distrust makes this node treat some buckets as if they had a merged mark at its newest index, until the next call. It

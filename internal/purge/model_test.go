@@ -63,7 +63,7 @@ func (m *model) merged(t *rapid.T) {
 	m.applied = m.next(t)
 	bucket := someBucket.Draw(t, "bucket")
 	upTo := rapid.Uint64Range(0, m.applied+2).Draw(t, "mark")
-	m.state.Trim(m.applied, bucket, upTo)
+	m.state.MergeMarks(m.applied, bucket, upTo)
 	m.log = append(m.log, record{number: m.applied, bucket: bucket, upTo: min(upTo, m.applied)})
 }
 
@@ -71,7 +71,7 @@ func (m *model) merged(t *rapid.T) {
 func (m *model) again(t *rapid.T) {
 	old := rapid.Uint64Range(0, m.applied).Draw(t, "old")
 	m.state.Apply(old, order(false, Scope{Kind: All}))
-	m.state.Trim(old, "a", old)
+	m.state.MergeMarks(old, "a", old)
 	m.state.Pass(old)
 }
 
@@ -108,12 +108,12 @@ func (m *model) check(t *rapid.T) {
 		t.Errorf("%v %q at index %d: validity %d, want %d (hard %d, soft %d, merged %d)",
 			key, tags, index.Applied, got, want, hard, soft, merged)
 	}
-	mark := m.state.Floor(key, tagged(tags...))
+	mark := m.state.PurgeMark(key, tagged(tags...))
 	if mark.Council != m.council || mark.Applied != hard && (hard > merged || mark.Applied > hard) {
 		t.Errorf("%v %q: mark %v, want %d (merged %d)", key, tags, mark, hard, merged)
 	}
-	if m.state.Note() != (object.PurgeIndex{Council: m.council, Applied: m.applied}) {
-		t.Errorf("purge index %v, want %d", m.state.Note(), m.applied)
+	if m.state.PurgeIndex() != (object.PurgeIndex{Council: m.council, Applied: m.applied}) {
+		t.Errorf("purge index %v, want %d", m.state.PurgeIndex(), m.applied)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestMarkCounts(t *testing.T) {
 	}
 	s.Apply(20, order(false, Scope{Prefix, "a", "p"}, Scope{Tag, "a", "t"}, Scope{Bucket, "a", ""}, Scope{Kind: All}, Scope{Tag, "b", "t"}))
 	s.Apply(21, order(true, Scope{Object, "a", "0"})) // raises an existing mark
-	if a, b, c, all := s.Floors("a"), s.Floors("b"), s.Floors("c"), s.AllFloors(); a != 12 || b != 1 || c != 0 || all != 13 {
+	if a, b, c, all := s.CountMarks("a"), s.CountMarks("b"), s.CountMarks("c"), s.CountAllMarks(); a != 12 || b != 1 || c != 0 || all != 13 {
 		t.Errorf("marks: a %d, b %d, c %d, all %d", a, b, c, all)
 	}
 	if a, b, c := s.Oldest("a"), s.Oldest("b"), s.Oldest("c"); a != 11 || b != 20 || c != 0 {
@@ -189,8 +189,8 @@ func TestMarkCounts(t *testing.T) {
 			t.Errorf("to keep %d: mark %d, want %d", keep, got, want)
 		}
 	}
-	s.Trim(30, "a", s.MarkToKeep("a", 4))
-	if n := s.Floors("a"); n != 4 || s.Oldest("a") != 19 {
+	s.MergeMarks(30, "a", s.MarkToKeep("a", 4))
+	if n := s.CountMarks("a"); n != 4 || s.Oldest("a") != 19 {
 		t.Errorf("%d marks after the merge, the oldest %d", n, s.Oldest("a"))
 	}
 	if s.MarkToKeep("nowhere", 0) != 0 {

@@ -16,7 +16,7 @@ func full() *State {
 	s.Apply(3, order(false, Scope{Object, "a", "old"}, Scope{Bucket, "z", ""}))
 	s.Apply(5, order(true, Scope{Object, "a", "k"}, Scope{Prefix, "a", "\xff\x00"}, Scope{Kind: All}))
 	s.Apply(7, order(false, Scope{Tag, "a", "t"}, Scope{Prefix, "a", "p/"}, Scope{Prefix, "a", "p/q"}))
-	s.Trim(300, "a", 4)
+	s.MergeMarks(300, "a", 4)
 	s.Pass(301)
 	return s
 }
@@ -29,8 +29,8 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 	if err := s.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if s.Note() != indexAt(301) {
-		t.Errorf("purge index %v", s.Note())
+	if s.PurgeIndex() != indexAt(301) {
+		t.Errorf("purge index %v", s.PurgeIndex())
 	}
 	for _, c := range []struct {
 		key   object.Key
@@ -99,7 +99,7 @@ func TestMalformedSnapshots(t *testing.T) {
 			if err := s.Restore(b); !errors.Is(err, ErrSnapshot) {
 				t.Fatalf("%s (%d): %v", name, n, err)
 			}
-			if s.Note() != indexAt(2) || s.Judge(keyOf("b", "k"), nil, indexAt(1)) != Dead {
+			if s.PurgeIndex() != indexAt(2) || s.Judge(keyOf("b", "k"), nil, indexAt(1)) != Dead {
 				t.Fatalf("%s (%d): the state has changed", name, n)
 			}
 		}
@@ -118,13 +118,13 @@ func FuzzRestore(f *testing.F) {
 		s := joined()
 		err := s.Restore(b)
 		if err != nil {
-			if s.Note() != indexAt(0) || s.AllFloors() != 0 || len(s.Buckets()) != 0 {
+			if s.PurgeIndex() != indexAt(0) || s.CountAllMarks() != 0 || len(s.Buckets()) != 0 {
 				t.Fatal("a rejected snapshot has changed the state")
 			}
 			return
 		}
 		first := s.AppendSnapshot(nil)
-		if s.Note().Applied > 0 && len(first) > 5*len(b)+50 { // marks by name are shorter than those of the table
+		if s.PurgeIndex().Applied > 0 && len(first) > 5*len(b)+50 { // marks by name are shorter than those of the table
 			t.Fatalf("%d bytes became %d", len(b), len(first))
 		}
 		again := joined()

@@ -60,9 +60,9 @@ func NewState() *State {
 	return s
 }
 
-// Note returns the purge index: the council and the highest number that is applied on this node. A fetch
+// PurgeIndex returns the council and the highest number that is applied on this node. A fetch
 // must take the purge index before it sends its request to the origin.
-func (s *State) Note() object.PurgeIndex { return *s.index.Load() }
+func (s *State) PurgeIndex() object.PurgeIndex { return *s.index.Load() }
 
 // Known returns a pointer to the current purge index. While the pointer stays the same, no mark and no
 // result of Judge has changed. The caller must not modify the value.
@@ -100,11 +100,11 @@ func (s *State) Pass(number uint64) {
 	}
 }
 
-// Trim replaces the bucket's marks up to and including upTo by one merged mark, except hard ones of single
+// MergeMarks replaces the bucket's marks up to and including upTo by one merged mark, except hard ones of single
 // objects. From then on objects in the bucket with a purge index below upTo are Suspect. number is the
 // position of the merge's own entry in the log; a higher upTo is lowered to it. The merged mark of object.Every
 // applies to all buckets.
-func (s *State) Trim(number uint64, bucket string, upTo uint64) {
+func (s *State) MergeMarks(number uint64, bucket string, upTo uint64) {
 	if bucket == tableBucket { // to a leader of 0.1.0, the table was the largest bucket
 		s.Pass(number)
 		return
@@ -210,9 +210,9 @@ func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Validi
 	return Alive
 }
 
-// Floor returns the purge mark of an object: the number of the newest hard purge that covers it, as a purge index of
+// PurgeMark returns the number of the newest hard purge that covers it, as a purge index of
 // this council. Cached bytes with a lower purge index are dead. The number is 0 if there is none.
-func (s *State) Floor(key object.Key, tags Tags) object.PurgeIndex {
+func (s *State) PurgeMark(key object.Key, tags Tags) object.PurgeIndex {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	m := s.all

@@ -78,7 +78,7 @@ func TestPurgeIndexAdvancesAfterTheMarks(t *testing.T) {
 	for range 3 {
 		readers.Go(func() {
 			for shown := uint64(0); ; {
-				index := s.Note()
+				index := s.PurgeIndex()
 				if index.Applied < shown {
 					t.Errorf("number %d after %d", index.Applied, shown)
 				}
@@ -110,7 +110,7 @@ func TestPurgeIndexAdvancesAfterTheMarks(t *testing.T) {
 	})
 	for n := uint64(1); n < 4000; n += 2 {
 		s.Apply(n, order(false, Scope{Prefix, "b", "k"}, Scope{Object, "b", fmt.Sprint(n)}, Scope{Prefix, "b", fmt.Sprint(n)}))
-		s.Trim(n+1, "b", n-min(n, 5))
+		s.MergeMarks(n+1, "b", n-min(n, 5))
 	}
 	close(done)
 	readers.Wait()
@@ -119,15 +119,15 @@ func TestPurgeIndexAdvancesAfterTheMarks(t *testing.T) {
 func TestPurgeIndexesOfAnotherCouncilAreSuspect(t *testing.T) {
 	s := joined()
 	s.Apply(9, order(false, Scope{Kind: All}))
-	old := s.Note()
+	old := s.PurgeIndex()
 	s.Join(theirs)
-	if s.Note() != (object.PurgeIndex{Council: theirs}) {
-		t.Errorf("purge index %v", s.Note())
+	if s.PurgeIndex() != (object.PurgeIndex{Council: theirs}) {
+		t.Errorf("purge index %v", s.PurgeIndex())
 	}
 	if got := s.Judge(keyOf("b", "k"), nil, old); got != Suspect {
 		t.Errorf("purge index of the old council: %d", got)
 	}
-	if got := s.Judge(keyOf("b", "k"), nil, s.Note()); got != Alive {
+	if got := s.Judge(keyOf("b", "k"), nil, s.PurgeIndex()); got != Alive {
 		t.Errorf("purge index of the new one: %d", got)
 	}
 	if DeadUnder(old, object.PurgeIndex{Council: theirs, Applied: 100}) || !DeadUnder(indexAt(8), old) || DeadUnder(old, old) {

@@ -120,7 +120,7 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 		s.Apply(10+i, order(false, Scope{Object, "b", fmt.Sprint(i)}))
 	}
 	s.Apply(4000, order(false, Scope{Prefix, "b", "p"}, Scope{Tag, "c", "t"}))
-	s.Trim(4001, tableBucket, 4000) // by a leader of 0.1.0
+	s.MergeMarks(4001, tableBucket, 4000) // by a leader of 0.1.0
 	old := readRelease010(t, s.AppendSnapshot(nil))
 	if b := old.buckets["b"]; b.merged != 3009 || old.buckets["c"].merged != 0 {
 		t.Errorf("merged marks %d and %d", b.merged, old.buckets["c"].merged)
@@ -167,13 +167,13 @@ func TestWritesKeepOtherObjectsCached(t *testing.T) {
 		reads, asked := 0, 0
 		for second := range 3600 {
 			for i := range keysASecond {
-				s.Apply(s.Note().Applied+1, order(false, Scope{Object, "b", fmt.Sprintf("new/%d/%d/%d", hour, second, i)}))
+				s.Apply(s.PurgeIndex().Applied+1, order(false, Scope{Object, "b", fmt.Sprintf("new/%d/%d/%d", hour, second, i)}))
 			}
 			for range readsASecond {
 				o := popular.Uint64()
 				if reads++; s.Judge(keyOf("b", fmt.Sprint("old/", o)), nil, indexAt(indexes[o])) != Alive {
 					asked++
-					indexes[o] = s.Note().Applied
+					indexes[o] = s.PurgeIndex().Applied
 				}
 			}
 		}

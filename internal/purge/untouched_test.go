@@ -18,9 +18,9 @@ func TestPurgesThatEndAList(t *testing.T) {
 	} {
 		for _, soft := range []bool{false, true} {
 			s := NewState()
-			before := s.Note()
+			before := s.PurgeIndex()
 			s.Apply(1, &Order{Scopes: []Scope{scope}, Soft: soft})
-			after := s.Note()
+			after := s.PurgeIndex()
 			s.Apply(2, &Order{Scopes: []Scope{{Object, "b", "elsewhere"}}})
 			if s.UntouchedUnder("b", "dir/", before) == ends || !s.UntouchedUnder("b", "dir/", after) {
 				t.Errorf("%+v, soft %v: want it to end earlier lists: %v, and no later ones", scope, soft, ends)
@@ -33,13 +33,13 @@ func TestPurgesThatEndAList(t *testing.T) {
 func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 	fill := func(s *State, names int) {
 		for n := range names {
-			s.Apply(s.Note().Applied+1, &Order{Scopes: []Scope{{Object, "c", fmt.Sprint(n)}}})
+			s.Apply(s.PurgeIndex().Applied+1, &Order{Scopes: []Scope{{Object, "c", fmt.Sprint(n)}}})
 		}
 	}
 	for name, lose := range map[string]func(*State) *State{
 		"overflow":          func(s *State) *State { fill(s, 1); return s },
-		"overflow and trim": func(s *State) *State { fill(s, 1); s.Trim(2*maxRecent, "b", 0); return s },
-		"merged mark":       func(s *State) *State { s.Trim(2*maxRecent, "b", 1); return s },
+		"overflow and trim": func(s *State) *State { fill(s, 1); s.MergeMarks(2*maxRecent, "b", 0); return s },
+		"merged mark":       func(s *State) *State { s.MergeMarks(2*maxRecent, "b", 1); return s },
 		"snapshot": func(s *State) *State {
 			restored := NewState()
 			if err := restored.Restore(s.AppendSnapshot(nil)); err != nil {
@@ -59,7 +59,7 @@ func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 		if s.UntouchedUnder("b", "dir/", before) || !s.Untouched("d", before) || !s.UntouchedUnder("b", "", object.PurgeIndex{Applied: 1}) {
 			t.Errorf("%s: the wrong lists have ended", name)
 		}
-		index := s.Note()
+		index := s.PurgeIndex()
 		s.Apply(index.Applied+1, &Order{Scopes: []Scope{{Object, "b", "new"}}})
 		if s.UntouchedUnder("b", "n", index) || !s.UntouchedUnder("b", "dir/", index) || len(s.recent.purges) > maxRecent {
 			t.Errorf("%s: a later purge is not recorded within the limit", name)
@@ -70,9 +70,9 @@ func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 func TestWritesEndOnlyTheListsOfTheirFolders(t *testing.T) {
 	for _, root := range []string{"", "docker/registry/v2/"} {
 		s, random := NewState(), rand.New(rand.NewPCG(1, 2))
-		write := func(name string) { s.Apply(s.Note().Applied+1, &Order{Scopes: []Scope{{Object, "b", name}}}) }
+		write := func(name string) { s.Apply(s.PurgeIndex().Applied+1, &Order{Scopes: []Scope{{Object, "b", name}}}) }
 		write(root + "snapshots/1")
-		listed, once := s.Note(), root+"locks/"+strings.Repeat("x", 2*maxBeginning)
+		listed, once := s.PurgeIndex(), root+"locks/"+strings.Repeat("x", 2*maxBeginning)
 		write(once)
 		for range 5 * maxRecent {
 			write(fmt.Sprintf("%sdata/%016x/part", root, random.Uint64()))

@@ -11,7 +11,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/auth/certs"
 	"rookery/internal/config"
-	"rookery/internal/run/facade"
+	"rookery/internal/run/yatagarasu"
 )
 
 // serveAdmin serves the admin API until the node closes.
@@ -65,13 +65,13 @@ func openAdminTLS(cfg *config.Config) (*certs.Followed[*certs.Material], error) 
 // the metrics page has Yatagarasu's metrics too. Otherwise the facade is nil.
 func newAdminHandler(
 	e env, o admin.Options, live *current, t *telemetry, isReady func() bool,
-) (http.Handler, *facade.Facade) {
+) (http.Handler, *yatagarasu.Facade) {
 	if !e.cfg.IsOld() {
 		return admin.New(o), nil
 	}
-	f := facade.New(facade.Options{
+	f := yatagarasu.New(yatagarasu.Options{
 		Metrics: o.WriteMetrics, Ready: isReady, Stats: o.Stats, Prewarm: o.Prewarm, Version: e.options.Version,
-		Buckets: func() []facade.Bucket { return facadeBuckets(live.get()) },
+		Buckets: func() []yatagarasu.Bucket { return facadeBuckets(live.get()) },
 		Readout: &t.readout, Durations: t.durations.facade,
 	})
 	o.WriteMetrics = f.WriteMetrics
@@ -80,11 +80,11 @@ func newAdminHandler(
 }
 
 // facadeBuckets returns the state of the buckets.
-func facadeBuckets(g *generation) []facade.Bucket {
-	all := make([]facade.Bucket, len(g.cfg.Buckets))
+func facadeBuckets(g *generation) []yatagarasu.Bucket {
+	all := make([]yatagarasu.Bucket, len(g.cfg.Buckets))
 	for i := range all {
 		b := &g.cfg.Buckets[i]
-		all[i] = facade.Bucket{Name: b.Name, Private: b.Auth.Enabled, Healthy: g.origins[b.Name].Healthy()}
+		all[i] = yatagarasu.Bucket{Name: b.Name, Private: b.Auth.Enabled, Healthy: g.origins[b.Name].Healthy()}
 	}
 	return all
 }

@@ -45,7 +45,7 @@ func (p keyPurges) IsPurgedSince(key object.Key, index object.PurgeIndex) bool {
 	return p.Judge(key, nil, index) != purge.Alive
 }
 
-func (p keyPurges) WasPurged(key object.Key) bool { return p.Floor(key, nil).Applied > 0 }
+func (p keyPurges) WasPurged(key object.Key) bool { return p.PurgeMark(key, nil).Applied > 0 }
 
 // hasOwnWrites reports whether all writes of a bucket could go through the cluster. Clients with auth.s3 can write
 // straight to S3.

@@ -11,7 +11,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/peer/cuts"
-	"rookery/internal/run/facade"
+	"rookery/internal/run/yatagarasu"
 	"rookery/internal/serve"
 	"rookery/node"
 )
@@ -24,8 +24,8 @@ type gatewayParts struct {
 	gate        *sendgate.Gate
 	telemetry   *telemetry
 	prefetching *prefetching
-	facade      *facade.Facade // nil unless the configuration is one of Yatagarasu
-	isReady     func() bool    // for the probes of load balancers
+	facade      *yatagarasu.Facade // nil unless the configuration is one of Yatagarasu
+	isReady     func() bool        // for the probes of load balancers
 }
 
 // newGateway returns the part that answers the clients' requests.
@@ -33,7 +33,7 @@ func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, er
 	t, share := p.telemetry, divideMemory(e.cfg.Cache.MemoryBytes)
 	o := gateway.Options{
 		Reader: p.cache, Writer: p.writer, Policy: policy, SpoolDir: e.cfg.Node.DataDir,
-		BufferBytes: share.buffers, MemoryBytes: share.requests, Turns: p.gate, Patience: clientTimeouts(e.cfg),
+		BufferBytes: share.buffers, MemoryBytes: share.requests, SendGate: p.gate, Timeouts: clientTimeouts(e.cfg),
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
@@ -55,7 +55,7 @@ type clients struct {
 
 // serveClients serves the gateway until the node closes. secure is nil without TLS. The facade, which may be nil,
 // stands before the gateway.
-func serveClients(e env, ln net.Listener, secure *tls.Config, core *gateway.Core, f *facade.Facade) *clients {
+func serveClients(e env, ln net.Listener, secure *tls.Config, core *gateway.Core, f *yatagarasu.Facade) *clients {
 	c := &clients{log: e.log, connections: gateway.NewConnections(e.metrics)}
 	c.follow(e.cfg)
 	c.connections.SpareSlowest(core)
@@ -80,7 +80,7 @@ func serverOptions(e env, secure *tls.Config) gateway.ServerOptions {
 	upload, connection := uploadWindows(e.cfg)
 	return gateway.ServerOptions{
 		UploadWindow: upload, ConnectionWindow: connection,
-		Log: e.log, MaxHeaderBytes: e.cfg.Server.SecurityLimits.MaxHeaderBytes, Patience: clientTimeouts(e.cfg),
+		Log: e.log, MaxHeaderBytes: e.cfg.Server.SecurityLimits.MaxHeaderBytes, Timeouts: clientTimeouts(e.cfg),
 		TLS: secure, Uploads: slices.ContainsFunc(e.cfg.Buckets, func(b config.Bucket) bool { return b.Writes }),
 	}
 }

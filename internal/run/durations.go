@@ -10,20 +10,20 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/readout"
 	"rookery/internal/origin/s3client"
-	"rookery/internal/run/facade"
+	"rookery/internal/run/yatagarasu"
 	"rookery/internal/serve/observe"
 )
 
 // durations are the histograms that the node reads itself.
 type durations struct {
-	toBuckets *readout.Histogram // of clients' requests, for the view of the traffic
-	facade    *facade.Durations  // nil unless the configuration is one of Yatagarasu
+	toBuckets *readout.Histogram    // of clients' requests, for the view of the traffic
+	facade    *yatagarasu.Durations // nil unless the configuration is one of Yatagarasu
 }
 
 func newDurations(cfg *config.Config) durations {
 	d := durations{toBuckets: readout.NewHistogram(observe.DurationBounds)}
 	if cfg.IsOld() {
-		d.facade = facade.NewDurations(observe.DurationBounds)
+		d.facade = yatagarasu.NewDurations(observe.DurationBounds)
 	}
 	return d
 }

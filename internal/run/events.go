@@ -37,7 +37,7 @@ func useFeed(ctx context.Context, feed *events.Feed, cfg *config.Config) {
 
 // feedBuckets returns the buckets for the feed. The names that the bucket "*" hides have no events.
 func feedBuckets(cfg *config.Config) events.Buckets {
-	all, places := events.Buckets{}, cfg.Places()
+	all, places := events.Buckets{}, cfg.StoreViews()
 	for _, name := range cfg.Views().Hidden() {
 		all[name] = events.Bucket{}
 	}

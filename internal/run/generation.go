@@ -63,7 +63,7 @@ func (g *generation) nodeBuckets() map[string]node.Bucket {
 		freshness, rules := freshnessOf(b)
 		freshness.MayResolvePaths = !hasLiteralNames(b, g.origins[b.Name])
 		all[b.Name] = node.Bucket{
-			Origin: source, Place: b.OriginID(), Freshness: freshness,
+			Origin: source, OriginID: b.OriginID(), Freshness: freshness,
 			Rules: rules, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
 			IsSparse: !b.FillChunks, HasVariants: b.HasVariants(),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
@@ -141,5 +141,5 @@ func adminSettings(cfg *config.Config) *admin.Settings {
 			admin.NamedToken{Name: t.Name, Token: string(t.Token), Actions: t.Actions, Buckets: t.Buckets})
 	}
 	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views()).WithPaths(paths).WithMirrors(mirrors).
-		WithStores(cfg.Places(), cfg.Events.WebhookEndpoint).WithTokens(tokens)
+		WithStores(cfg.StoreViews(), cfg.Events.WebhookEndpoint).WithTokens(tokens)
 }

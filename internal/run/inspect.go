@@ -11,7 +11,7 @@ import (
 
 // HasChunk reports whether this node has a chunk on its own disk.
 func (n *Node) HasChunk(key object.Key, v object.Version, chunk int64) bool {
-	return n.disk.Has(n.cache.Placed(key), v, chunk)
+	return n.disk.Has(n.cache.WithOriginID(key), v, chunk)
 }
 
 // Crash closes the node at once, without a notice to the others and without finishing requests.
@@ -32,6 +32,6 @@ func (n *Node) RingMembers() []string { return n.membership.ring.Load().Members(
 
 // Announce applies a list on all nodes.
 func (n *Node) Announce(l *object.Listing) {
-	l.Place = n.cache.Placed(object.Key{Bucket: l.Bucket}).Place
+	l.OriginID = n.cache.WithOriginID(object.Key{Bucket: l.Bucket}).OriginID
 	n.cache.Announce(l)
 }

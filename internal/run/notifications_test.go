@@ -79,7 +79,7 @@ func (s *twoStores) follow(after events.Cursor) *events.Reader {
 }
 
 func (s *twoStores) purge(kind purge.Kind, name string) {
-	o := purge.Order{ID: fmt.Sprint(s.purges.state.Note().Applied), Scopes: []purge.Scope{{Kind: kind, Bucket: "open", Name: name}}}
+	o := purge.Order{ID: fmt.Sprint(s.purges.state.PurgeIndex().Applied), Scopes: []purge.Scope{{Kind: kind, Bucket: "open", Name: name}}}
 	_, err := s.purges.council.Purge(s.t.Context(), o, 0)
 	s.must(err)
 }
@@ -125,7 +125,7 @@ func TestStreamsGetNamesOnlyFromTheirOwnStore(t *testing.T) {
 	} {
 		s.events = c.events
 		s.must(s.Reload(t.Context()))
-		r, before := s.follow(""), s.purges.state.Note()
+		r, before := s.follow(""), s.purges.state.PurgeIndex()
 		if body := sqstest.Created("data", "a/k", i); strings.HasPrefix(c.events, "sqs") {
 			queue.Send(body)
 			<-deleted

@@ -128,7 +128,7 @@ func (p *prefetching) MayGuess(key object.Key, size int64) bool {
 }
 
 func (p *prefetching) HasRoom(key object.Key, size int64) bool {
-	isUsable := p.purges.Leased(time.Now()) && p.disk.Accepts(p.warmer.cache.Placed(key), size)
+	isUsable := p.purges.Leased(time.Now()) && p.disk.Accepts(p.warmer.cache.WithOriginID(key), size)
 	return isUsable && p.warmer.Busy(key.Bucket) == ""
 }
 
@@ -145,7 +145,7 @@ func (p *prefetching) Open(ctx context.Context, req *object.ReadRequest) (*objec
 }
 
 func (p *prefetching) Guessed(key object.Key, v object.Version, from, to int64) {
-	p.disk.SkipNextRead(p.warmer.cache.Placed(key), v, from, to)
+	p.disk.SkipNextRead(p.warmer.cache.WithOriginID(key), v, from, to)
 }
 
 func (p *prefetching) List(ctx context.Context, q object.Query) (next string, err error) {

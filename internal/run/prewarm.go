@@ -133,7 +133,7 @@ func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f pr
 	if m := w.live.get().mirrors[bucket]; m != nil {
 		key.Name = mirror.Warmer{Reader: m.Reader}.Home(ctx, key)
 	}
-	key = w.cache.Placed(key)
+	key = w.cache.WithOriginID(key)
 	info := w.cache.Inventory().Info(ctx, key)
 	isReplaced := info != nil && (info.Validated.IsZero() || (o.Size >= 0 && o.Size != info.Size)) // as a list says
 	if info == nil || isReplaced {

@@ -84,7 +84,7 @@ func (p *purges) join(ctx context.Context, e env, with councilParts) error {
 }
 
 // councilID returns the id of the council whose purges this node has applied.
-func (p *purges) councilID() [16]byte { return p.state.Note().Council }
+func (p *purges) councilID() [16]byte { return p.state.PurgeIndex().Council }
 
 // isPurged reports whether a purge covers a stored record, judging by its key alone. Records
 // that only a purge by tag covers are evicted later.

@@ -145,7 +145,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 
 	// The cache, and its sources of bytes. Origins call the cache only for requests that begin after it exists.
 	var cache *node.Node
-	telemetry.causes.IsPrewarming = func(key object.Key) bool { return disk.IsPrewarming(cache.Placed(key)) }
+	telemetry.causes.IsPrewarming = func(key object.Key) bool { return disk.IsPrewarming(cache.WithOriginID(key)) }
 	origins := newOrigins(e, telemetry, func(bucket string, size int64) (free func(), ok bool) {
 		return cache.ReserveUpload(bucket, size)
 	})

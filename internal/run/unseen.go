@@ -49,7 +49,7 @@ func (u *unseenWriters) changed(key object.Key, old object.Version) {
 	if b == nil || !b.WritePolicy().IsWatched || u.mayLackPurge(key) {
 		return
 	}
-	key, seen := key.Clone(), u.purges.state.Note()
+	key, seen := key.Clone(), u.purges.state.PurgeIndex()
 	u.purges.writes.Expect(key, old, b.S3.Timeout, func() {
 		// A merged mark stands in for the purges of a lost writer.
 		if !u.mayLackPurge(key) && !u.purges.state.IsMergedSince(key.Bucket, seen) {

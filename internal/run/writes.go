@@ -81,7 +81,7 @@ func (w writeBuckets) Find(name string) (writes.Bucket, bool) {
 	if b.HuggingFace != nil { // no S3 can copy from a mirror, whatever its address
 		endpoint = "huggingface"
 	}
-	return writes.Bucket{Origin: at, Endpoint: endpoint, Place: b.OriginID()}, true
+	return writes.Bucket{Origin: at, Endpoint: endpoint, OriginID: b.OriginID()}, true
 }
 
 func (w writeBuckets) Views() object.Views { return w.of.cfg.Views() }

@@ -103,15 +103,15 @@ func hasOwnTerms(req *object.ReadRequest) bool {
 	if !peerop.IsRead(req) || req.Purpose == object.ToRecheck {
 		return true
 	}
-	w := req.Wish
+	w := req.CacheControl
 	return w != nil && (w.NoCache || w.OnlyIfCached || w.MaxStale != object.NoLimit)
 }
 
 // confirm reads with a request to S3 that is sent after this call has begun. The node reads no further ranges ahead,
 // because each of them will need its own request anyway.
 func (c *confirmer) confirm(ctx context.Context, req object.ReadRequest, known *confirmation) (*object.Result, error) {
-	req.Wish = req.Wish.WithNoCache()
-	req.Wish.Confirms, req.NoReadAhead = true, req.Purpose != object.ToReadPinned
+	req.CacheControl = req.CacheControl.WithNoCache()
+	req.CacheControl.Confirms, req.NoReadAhead = true, req.Purpose != object.ToReadPinned
 	res, err := c.Reader.Open(ctx, &req)
 	if err != nil || !res.Info.Strong() {
 		return res, err
@@ -128,12 +128,12 @@ func (c *confirmer) confirm(ctx context.Context, req object.ReadRequest, known *
 // after all, because the fresh cached version is another one.
 func (c *confirmer) openNamed(ctx context.Context, req object.ReadRequest) (*object.Result, error) {
 	// The max-age refuses a cached 404, and a stale object during its revalidation.
-	noStore := req.Wish != nil && req.Wish.NoStore
-	wish := object.CacheControl{NoStore: noStore, MaxAge: object.AnyAge, MaxStale: object.NoLimit, Confirms: true}
-	if req.Wish.Strict() {
-		wish.MaxAge, wish.MinFresh = req.Wish.MaxAge, req.Wish.MinFresh
+	noStore := req.CacheControl != nil && req.CacheControl.NoStore
+	control := object.CacheControl{NoStore: noStore, MaxAge: object.AnyAge, MaxStale: object.NoLimit, Confirms: true}
+	if req.CacheControl.Strict() {
+		control.MaxAge, control.MinFresh = req.CacheControl.MaxAge, req.CacheControl.MinFresh
 	}
-	req.Wish = &wish
+	req.CacheControl = &control
 	res, err := c.Reader.Open(ctx, &req)
 	if err != nil {
 		return nil, unlessOfCachedVersion(err)
@@ -151,7 +151,7 @@ func (c *confirmer) openNamed(ctx context.Context, req object.ReadRequest) (*obj
 func (c *confirmer) openConfirmed(
 	ctx context.Context, req object.ReadRequest, known *confirmation,
 ) (*object.Result, error) {
-	req.Wish = req.Wish.AfterConfirmation()
+	req.CacheControl = req.CacheControl.AfterConfirmation()
 	if req.Purpose == object.ToOpen {
 		req.Purpose, req.NoReadAhead = object.ToRead, true
 	}
@@ -186,7 +186,7 @@ func (c *confirmer) isConfirmed(
 	}
 	// Two different variants can only be compared by their source.
 	source, err := c.Reader.Open(ctx, &object.ReadRequest{
-		Key: req.Key.Source(), HeadOnly: true, AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID,
+		Key: req.Key.Source(), HeadOnly: true, AcceptsPartial: true, CacheControl: req.CacheControl, RequestID: req.RequestID,
 	})
 	return err == nil && known.info.IsVariantOf(&source.Info) && got.IsVariantOf(&source.Info)
 }

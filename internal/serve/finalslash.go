@@ -82,7 +82,7 @@ func checkFile(ctx context.Context, x *Exchange, b *Bucket, right s3api.Right) e
 		return nil
 	}
 	read := &object.ReadRequest{Key: object.Key{Bucket: b.Bucket, Name: file}, HeadOnly: true}
-	read.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	read.CacheControl = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	switch info, err := x.unchecked.LookUp(ctx, read); {
 	case isAbsence(err):
 	case err != nil:

@@ -44,7 +44,7 @@ func (o *Objects) HasCachedByte(ctx context.Context, info *object.Info, offset i
 	}
 	_, err := o.unchecked.LookUp(ctx, &object.ReadRequest{
 		Key: o.key(), Range: object.Range{Kind: object.FromTo, First: offset, Last: offset},
-		AcceptsPartial: true, NoReadAhead: true, Wish: cachedAtAnyAge(),
+		AcceptsPartial: true, NoReadAhead: true, CacheControl: cachedAtAnyAge(),
 	})
 	if err != nil && object.ExtentOf(offset) > 0 && o.policy.filler != nil { // that read has asked only the key's owner
 		return o.policy.filler.MayHaveByte(ctx, o.key(), info, offset)

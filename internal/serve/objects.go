@@ -202,7 +202,7 @@ func (o *Objects) FirstBytes(ctx context.Context, n int64) ([]byte, error) {
 // storedInfo returns the info of a stored version of any age. The error is object.ErrNotHeld if there is none.
 func (o *Objects) storedInfo(ctx context.Context, key object.Key) (*object.Info, error) {
 	return o.unchecked.LookUp(ctx,
-		&object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: cachedAtAnyAge()})
+		&object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, CacheControl: cachedAtAnyAge()})
 }
 
 // mayBeInUse reports whether the node may have kept a pointer to the exchange or to its context. That is possible after

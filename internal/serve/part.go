@@ -101,7 +101,7 @@ func (q *readRequest) selectPart(ctx context.Context, part *partInfo) (selection
 // otherwise confirm the cached infos of the other parts.
 func (q *readRequest) endOlderObject(ctx context.Context, part *partInfo) {
 	read := q.forObject(true, object.Range{})
-	read.Wish = &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	read.CacheControl = &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	if cached, err := q.openInfo(ctx, read); err == nil && !part.belongsTo(&cached.Info) {
 		read = q.forObject(true, object.Range{})
 		read.Suspect = cached.Info.Version

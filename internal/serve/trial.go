@@ -133,7 +133,7 @@ func lookAhead(ctx context.Context, t *Exchange, originals originalsRule) (Prosp
 
 // lookUp returns the info of an object, with the client's cache directives.
 func (s Trials) lookUp(ctx context.Context, key object.Key) (*object.Info, error) {
-	read := &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: s.objects.CacheControl()}
+	read := &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, CacheControl: s.objects.CacheControl()}
 	return s.unchecked.LookUp(ctx, read)
 }
 

@@ -78,7 +78,7 @@ func (c *claims) release(buckets []string) {
 // ensure returns nil once the council has a claim on each of the retained buckets that is younger than maxAge.
 func (c *claims) ensure(ctx context.Context, buckets []string, maxAge time.Duration) error {
 	for _, bucket := range buckets {
-		now, council := c.now(), c.state.Note().Council
+		now, council := c.now(), c.state.PurgeIndex().Council
 		c.mu.Lock()
 		own := c.byBucket[bucket]
 		isValid := own.council == council && now.Sub(own.made) < maxAge

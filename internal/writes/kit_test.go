@@ -132,7 +132,7 @@ func (w *world) purge(state *purge.State, orders []purge.Order) ([]*council.Repo
 	}
 	w.mu.Unlock()
 	w.record(strings.Join(words, " "))
-	number := state.Note().Applied + 1
+	number := state.PurgeIndex().Applied + 1
 	switch outcome {
 	case failed:
 		return nil, council.ErrNoCouncil

@@ -176,7 +176,7 @@ func (w *Writer) purgeDue(ctx context.Context) {
 	number, complete := w.purge(ctx, orders)
 	// A purge can be complete without this node. A read that has just found its lease valid then
 	// depends on the objects being pending.
-	done := complete && w.o.State.Note().Applied >= number
+	done := complete && w.o.State.PurgeIndex().Applied >= number
 	for _, e := range due {
 		w.schedule(e, done)
 	}

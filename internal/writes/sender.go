@@ -18,7 +18,7 @@ type Origin interface {
 type Bucket struct {
 	Origin   Origin
 	Endpoint string // of S3, which copies only within one endpoint
-	Place    uint64 // the origin ID in the keys of its cached objects
+	OriginID uint64 // the origin ID in the keys of its cached objects
 }
 
 // Buckets are the buckets of one configuration.
@@ -53,7 +53,7 @@ func (s Sender) Send(ctx context.Context, w *object.Write) (*object.Written, err
 	}
 	written, err := to.Origin.Write(ctx, w)
 	if err == nil && written.Listing != nil {
-		written.Listing.Place = to.Place
+		written.Listing.OriginID = to.OriginID
 		s.Announce(written.Listing)
 	}
 	return written, err

@@ -21,10 +21,10 @@ type Part struct {
 	Key  object.Key
 	Info *object.Info // the object's info; set only on the node that owns the key
 	Pin  object.Pin
-	// Floor is the purge mark: the position of the newest purge that covers the object. Bytes that were fetched before
+	// PurgeMark is the position of the newest purge that covers the object. Bytes that were fetched before
 	// that purge must not be used.
-	Floor    object.PurgeIndex
-	From, To int64 // the byte range [From, To)
+	PurgeMark object.PurgeIndex
+	From, To  int64 // the byte range [From, To)
 	// Consumed is how many bytes the reader has received before From. If it is positive, the response to the client has
 	// begun.
 	Consumed int64
@@ -92,7 +92,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 		p.Exact = true
 	}
 	b := &Body{
-		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor},
+		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.PurgeMark},
 		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From, arrived: t.now(),
 		kind: object.PriorityOf(ctx).Kind(),
 	}
@@ -119,7 +119,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 		b.source = object.SourceDisk
 	}
 	if b.fetch == nil && !p.OnlyStored {
-		if b.fetch = t.joinAny(b.version, p.Floor, b.pos, p.To); b.fetch != nil {
+		if b.fetch = t.joinAny(b.version, p.PurgeMark, b.pos, p.To); b.fetch != nil {
 			b.addFetch(b.fetch)
 			b.window.isOpen = !b.fetch.IsHeld()
 		}
@@ -232,7 +232,7 @@ func (b *Body) locate() error {
 			b.admitted = true
 			defer b.table.gate.Leave()
 		}
-		if b.fill = b.table.unstoredChunk(b.version, b.pos, b.part.Floor); b.fill == nil {
+		if b.fill = b.table.unstoredChunk(b.version, b.pos, b.part.PurgeMark); b.fill == nil {
 			if b.openDirect() {
 				return nil
 			}
@@ -298,7 +298,7 @@ func (b *Body) awaitFetch() (*fill, error) {
 	b.moveWindow()
 	wait := f.span.Await(b.ctx, b.joined)
 	defer wait.End()
-	fl, err := f.await(b.ctx, b.pos, p.Floor, b.arrived)
+	fl, err := f.await(b.ctx, b.pos, p.PurgeMark, b.arrived)
 	if fl == nil {
 		return nil, err
 	}

@@ -47,7 +47,7 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 // through ctx.
 func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
 	m := missing{
-		target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, from: p.From, to: p.To, mayLeaveEarly: p.MayLeaveEarly,
+		target: target{p.Key, p.Pin, p.PurgeMark}, ctx: ctx, s3: p.S3, from: p.From, to: p.To, mayLeaveEarly: p.MayLeaveEarly,
 	}
 	arrived := t.now()
 	return t.confirm(ctx, m, arrived, func(f *ChunkFetch, _ entry) { f.expect(arrived) })

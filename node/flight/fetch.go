@@ -100,13 +100,13 @@ func (g *openGet) receivedTo() int64 {
 // newChunkFetch returns a fetch of the bytes from o.first to end. The caller is the fetch's first reader, unless
 // o.readAhead is set.
 func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
-	wanted, purgeIndex := demand{readers: 1, farthest: o.first}, t.purges.Note()
+	wanted, purgeIndex := demand{readers: 1, farthest: o.first}, t.purges.PurgeIndex()
 	if o.readAhead {
 		wanted.readers = 0
 	}
 	var openTo int64
 	if o.opened != nil {
-		purgeIndex, openTo = o.info.Note, end
+		purgeIndex, openTo = o.info.PurgeIndex, end
 	}
 	var heldUntil time.Time
 	if o.holds {

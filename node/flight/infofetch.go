@@ -104,7 +104,7 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 		to = object.ExtentEnd(from, to)
 	}
 	o := order{
-		target:  target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)},
+		target:  target{w.Key, w.Info.Pin(), t.node.PurgeMark(w.Key, w.Info)},
 		version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
 		first: from, needed: from, opened: w.Get, answered: t.now(), singleGet: !w.Info.Strong(), complete: w.Complete,
 		holds: w.Holds,

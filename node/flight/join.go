@@ -108,7 +108,7 @@ func (t *Table) plan(m *missing) (from, to int64) {
 // Plan returns the bytes [from, to) that a new fetch would get for a part whose first byte is missing. The range is
 // empty if a fetch in progress will deliver that byte.
 func (t *Table) Plan(p Part) (from, to int64) {
-	m := missing{target: target{p.Key, p.Pin, p.Floor}, from: p.From, to: p.To, exact: p.Exact}
+	m := missing{target: target{p.Key, p.Pin, p.PurgeMark}, from: p.From, to: p.To, exact: p.Exact}
 	from, to = t.plan(&m)
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -43,10 +43,10 @@ func (o *testOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, 
 // testNode is a node without purges, hot set or former owners.
 type testNode struct{}
 
-func (testNode) Floor(object.Key, *object.Info) object.PurgeIndex    { return object.PurgeIndex{} }
-func (testNode) EndDamaged(object.Key, object.Version, object.Field) {}
-func (testNode) DropInfo(object.Key, object.Version)                 {}
-func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64)    {}
+func (testNode) PurgeMark(object.Key, *object.Info) object.PurgeIndex { return object.PurgeIndex{} }
+func (testNode) EndDamaged(object.Key, object.Version, object.Field)  {}
+func (testNode) DropInfo(object.Key, object.Version)                  {}
+func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64)     {}
 func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.PurgeIndex, int64, int64) (*Get, int64) {
 	return nil, 0
 }
@@ -89,7 +89,7 @@ func newTestTable(t *testing.T) (*Table, *testOrigin, missing) {
 func (m *missing) store(t *testing.T, table *Table) {
 	t.Helper()
 	data := bytes.Repeat([]byte{1}, object.ChunkBytes)
-	if err := table.store.PutChunk(m.key, m.pin.Version, m.pin.Size, object.ChunkOf(m.from), m.pin.Note, data); err != nil {
+	if err := table.store.PutChunk(m.key, m.pin.Version, m.pin.Size, object.ChunkOf(m.from), m.pin.PurgeIndex, data); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -108,7 +108,7 @@ func TestConcurrentReadersShareOneRun(t *testing.T) {
 				})
 			}
 			readers.Wait()
-			if fetches := table.Load().Runs; fetches != round+1 {
+			if fetches := table.Load().Fetches; fetches != round+1 {
 				t.Fatalf("%d fetches for %d objects", fetches, round+1)
 			}
 		}

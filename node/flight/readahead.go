@@ -140,7 +140,7 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	if !p.Pin.Strong() || p.From >= p.To {
 		return
 	}
-	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, kind: object.KindAhead}
+	m := missing{target: target{p.Key, p.Pin, p.PurgeMark}, ctx: ctx, s3: p.S3, kind: object.KindAhead}
 	end := object.BlockEnd(object.ExtentEnd(p.From, p.To)-1, p.Pin.Size)
 	isStorable := t.store.Accepts(p.Key, p.Pin.Size)
 	for from := object.BlockStart(p.From); from < end && t.HalfFree() && isStorable; from = m.to {

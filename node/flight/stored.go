@@ -132,7 +132,7 @@ func alive(c *store.Chunk, err error, mark object.PurgeIndex) *store.Chunk {
 	if err != nil {
 		return nil
 	}
-	if purge.DeadUnder(c.Note(), mark) {
+	if purge.DeadUnder(c.PurgeIndex(), mark) {
 		c.Close()
 		return nil
 	}

@@ -26,10 +26,10 @@ type versionKey struct {
 
 // Node is what a Table needs from the node that it fetches for. Safe for concurrent use.
 type Node interface {
-	// Floor returns an object's purge mark: the position of the newest purge that covers the object and that the node
+	// PurgeMark returns the position of the newest purge that covers the object and that the node
 	// has applied. Bytes that were fetched before that purge must not be used. If info is nil, purges by tag are
 	// ignored.
-	Floor(key object.Key, info *object.Info) object.PurgeIndex
+	PurgeMark(key object.Key, info *object.Info) object.PurgeIndex
 	// DropInfo tells the node to stop using the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
 	// EndDamaged tells the node that a version's bytes contradict the checksum in the field sum. When it returns, new
@@ -181,7 +181,7 @@ func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
 
 // Load is a snapshot of a table's use of resources.
 type Load struct {
-	Runs        int   // the number of chunk fetches in progress
+	Fetches     int   // the number of chunk fetches in progress
 	InfoFetches int   // the number of info fetches in progress
 	Readers     int   // the number of readers, summed over all chunk fetches
 	Bytes       int64 // memory of chunks that are being fetched, or could not be stored
@@ -194,7 +194,7 @@ func (t *Table) HalfFree() bool { return t.budget.HalfFree() }
 func (t *Table) Load() Load {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := Load{Runs: t.inProgress, Bytes: t.budget.Held()}
+	l := Load{Fetches: t.inProgress, Bytes: t.budget.Held()}
 	for _, r := range t.byKey {
 		l.InfoFetches += len(r.infos)
 		for _, f := range r.chunks {

@@ -49,7 +49,7 @@ func (f *ChunkFetch) store(fl *fill) bool {
 	// Do not store a purged chunk, because it could replace a newer chunk. The exception is a version without a strong
 	// ETag (singleGet), which no other fetch can write. Its chunks are stored even if purged, for the readers that
 	// arrived before the purge.
-	if !f.singleGet && purge.DeadUnder(fl.purgeIndex, t.node.Floor(f.key, f.info)) {
+	if !f.singleGet && purge.DeadUnder(fl.purgeIndex, t.node.PurgeMark(f.key, f.info)) {
 		f.endWrite(fl, ErrPurged)
 		return false
 	}

@@ -37,7 +37,7 @@ type Options struct {
 
 // Purges are the node's purge marks, as purge.State describes them.
 type Purges interface {
-	Note() object.PurgeIndex
+	PurgeIndex() object.PurgeIndex
 	UntouchedUnder(bucket, prefix string, index object.PurgeIndex) bool
 	// IsPurgedSince reports whether a purge after an index covers a key. Tags do not count.
 	IsPurgedSince(key object.Key, index object.PurgeIndex) bool

@@ -54,7 +54,7 @@ func (e *Explainer) repeated(r *object.Reply, lifetime time.Duration) float64 {
 		id.etag, id.offset = r.Info.ETag, -1
 	}
 	now := e.o.Now().UnixNano()
-	last, ok := e.repeats.swap(sighting{hash: maphash.Comparable(e.seed, id), at: now, index: e.o.Purges.Note()})
+	last, ok := e.repeats.swap(sighting{hash: maphash.Comparable(e.seed, id), at: now, index: e.o.Purges.PurgeIndex()})
 	if !ok || e.o.Purges.IsPurgedSince(r.Key, last.index) {
 		return 0
 	}
@@ -90,5 +90,5 @@ func (e *Explainer) Listed(l *object.Listing) {
 }
 
 func (e *Explainer) sightingOf(page object.PageID) sighting {
-	return sighting{hash: page.Request, content: page.Content, at: e.o.Now().UnixNano(), index: e.o.Purges.Note()}
+	return sighting{hash: page.Request, content: page.Content, at: e.o.Now().UnixNano(), index: e.o.Purges.PurgeIndex()}
 }

@@ -9,7 +9,7 @@ import (
 
 type noPurges struct{}
 
-func (noPurges) Note() object.PurgeIndex                               { return object.PurgeIndex{} }
+func (noPurges) PurgeIndex() object.PurgeIndex                         { return object.PurgeIndex{} }
 func (noPurges) UntouchedUnder(string, string, object.PurgeIndex) bool { return true }
 func (noPurges) IsPurgedSince(object.Key, object.PurgeIndex) bool      { return false }
 func (noPurges) WasPurged(object.Key) bool                             { return false }

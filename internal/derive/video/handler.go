@@ -46,7 +46,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if !isNamed {
 		return h.next.Serve(ctx, x)
 	}
-	source := &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true, Wish: wish(x)}
+	source := &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true, CacheControl: control(x)}
 	info, err := serve.Unchecked(x).LookUp(ctx, source)
 	switch {
 	case err == nil && isPage(ctx, x, info): // the query belongs to the page
@@ -92,7 +92,7 @@ func (h *handler) serveMaster(ctx context.Context, x *serve.Exchange, info *obje
 }
 
 // wish returns those of the client's cache directives that apply to the handler's own reads too.
-func wish(x *serve.Exchange) *object.CacheControl {
+func control(x *serve.Exchange) *object.CacheControl {
 	c := serve.ObjectsOf(x).CacheControl()
 	if c == nil {
 		return nil
@@ -150,7 +150,7 @@ func (h *handler) serveCurrent(ctx context.Context, x *serve.Exchange, a address
 
 func confirm(ctx context.Context, x *serve.Exchange, source object.Key) (*object.Info, error) {
 	read := recheck(source)
-	if read.Wish = wish(x); read.OnlyStored() {
+	if read.CacheControl = control(x); read.OnlyStored() {
 		return nil, object.ErrNotHeld
 	}
 	return serve.Unchecked(x).LookUp(ctx, read)
@@ -190,7 +190,7 @@ func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address
 	last := min(a.number+int64(h.Ahead), int64(count-1))
 	for a.number < last {
 		a.number++
-		ahead := peerop.MakeAhead{Key: h.keyOf(x.Key(), a), Wish: wish(x)}.Request()
+		ahead := peerop.MakeAhead{Key: h.keyOf(x.Key(), a), CacheControl: control(x)}.Request()
 		_, _ = serve.Unchecked(x).LookUp(ctx, ahead) // the player's own request will get the error
 	}
 	return nil

@@ -42,7 +42,7 @@ func newIndexes(pool *worker.Pool, maxBytes func() int64) *indexes {
 // of returns the index of a source. One job at a time reads it. If that one fails or is cancelled, the next tries with
 // its own source.
 func (c *indexes) of(ctx context.Context, source *object.Original, maxIndex int64) (*mp4.Index, error) {
-	id := indexID{source.Key.Hash(), versionOf(source.Info), source.Info.Note, maxIndex}
+	id := indexID{source.Key.Hash(), versionOf(source.Info), source.Info.PurgeIndex, maxIndex}
 	for {
 		index, other := c.getOrBegin(id)
 		if index != nil {

@@ -211,7 +211,7 @@ func TestMetricsOfYatagarasu(t *testing.T) {
 			return strings.Contains(f.scrape(f.AdminURL), "\n"+`yatagarasu_cache_items_by_layer{layer="memory"} 1`+"\n")
 		})
 	}
-	names := testkit.ReadFile(t, "../../run/facade/testdata/metrics.txt")
+	names := testkit.ReadFile(t, "../../run/yatagarasu/testdata/metrics.txt")
 	for which, address := range map[string]string{"clients": f.URL, "operators": f.AdminURL} {
 		page := f.scrape(address)
 		parser := expfmt.NewTextParser(model.LegacyValidation)

@@ -172,7 +172,7 @@ func apply(state *purge.State, number uint64, e entry) {
 	case e.order != nil:
 		state.Apply(number, e.order)
 	case e.bucket != "":
-		state.Trim(number, e.bucket, e.mark)
+		state.MergeMarks(number, e.bucket, e.mark)
 	default:
 		state.Pass(number)
 	}
@@ -183,7 +183,7 @@ func apply(state *purge.State, number uint64, e entry) {
 func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries []entry) {
 	m := s.model
 	for {
-		own := s.state.Note()
+		own := s.state.PurgeIndex()
 		m.mu.Lock()
 		if own.Council != m.id {
 			own = object.PurgeIndex{Council: m.id}
@@ -191,7 +191,7 @@ func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries [
 		entries, moved := m.log[own.Applied:len(m.log):len(m.log)], m.moved
 		unreported := m.applied[s.host.Name] < own.Applied
 		m.mu.Unlock()
-		if len(entries) > 0 || unreported || s.state.Note().Council != own.Council {
+		if len(entries) > 0 || unreported || s.state.PurgeIndex().Council != own.Council {
 			return own, entries
 		}
 		select {
@@ -228,7 +228,7 @@ func (s *modelSeat) grant(ctx context.Context) error {
 	if err := net.Travel(ctx, m.logHost, s.host.Machine); err != nil {
 		return err
 	}
-	for s.state.Note().Council != tick.Council { // the node has not switched to this council yet
+	for s.state.PurgeIndex().Council != tick.Council { // the node has not switched to this council yet
 		if err := pause.For(ctx, simkit.Latency); err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ func (f *findings) receivedAbsence(key object.Key) {
 
 // received records an info from another node. sent is the node's purge index from before the request.
 func (f *findings) received(key object.Key, info object.Info, sent object.PurgeIndex) {
-	info.Note = purge.Lower(info.Note, sent)
+	info.PurgeIndex = purge.Lower(info.PurgeIndex, sent)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.of(key).copied = &info
@@ -115,7 +115,7 @@ func (f *findings) mayBeSuspect(key object.Key) bool {
 }
 
 func (f *findings) purgeStatus(key object.Key, info *object.Info) purge.Validity {
-	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.Note)
+	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.PurgeIndex)
 }
 
 // compare records a change if S3's version contradicts the stored one. sent is the node's purge index from before
@@ -127,12 +127,12 @@ func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex)
 	if !ok || !stored.Strong() || now.replica || !now.deleted && now.etag == stored.ETag || !now.modified().After(stored.LastModified) {
 		return
 	}
-	isLater := stored.Note.Council == f.self.state.Note().Council &&
-		(stored.Note.Council != sent.Council || stored.Note.Applied > sent.Applied)
+	isLater := stored.PurgeIndex.Council == f.self.state.PurgeIndex().Council &&
+		(stored.PurgeIndex.Council != sent.Council || stored.PurgeIndex.Applied > sent.Applied)
 	if f.purgeStatus(key, &stored) == purge.Dead || isLater {
 		return
 	}
-	c := &history.Change{Key: withoutOriginID(key), OriginID: key.Place, Node: f.self.name, Version: now.number, At: w.record.Now()}
+	c := &history.Change{Key: withoutOriginID(key), OriginID: key.OriginID, Node: f.self.name, Version: now.number, At: w.record.Now()}
 	w.record.Change(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()

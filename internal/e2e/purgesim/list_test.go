@@ -93,7 +93,7 @@ func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 func (s *memoryS3) list(q *object.Query) *object.Document {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	page, d := &history.Page{OriginID: q.Key.Place}, &object.Document{Text: strconv.AppendInt(nil, int64(len(s.pages)), 10)}
+	page, d := &history.Page{OriginID: q.Key.OriginID}, &object.Document{Text: strconv.AppendInt(nil, int64(len(s.pages)), 10)}
 	for i := range s.keys {
 		key := &s.keys[i]
 		if key.Bucket != q.Key.Bucket || !strings.HasPrefix(key.Name, q.List.Prefix) {

@@ -204,7 +204,7 @@ func (w *world) checkLeases(number object.PurgeIndex) {
 		if i == nil || !i.state.Leased(h.Now()) {
 			continue
 		}
-		if n := i.state.Note(); n.Council == number.Council && n.Applied < number.Applied {
+		if n := i.state.PurgeIndex(); n.Council == number.Council && n.Applied < number.Applied {
 			w.fail(fmt.Errorf("purge %d is complete, but %s holds a lease and has applied %d", number.Applied, i.name, n.Applied))
 		}
 	}
@@ -217,7 +217,7 @@ func (w *world) observe(number object.PurgeIndex) (all []history.Observation) {
 	}
 	for _, h := range w.hosts {
 		if i := h.running(); i != nil {
-			if n := i.state.Note(); n.Council == number.Council && n.Applied >= number.Applied {
+			if n := i.state.PurgeIndex(); n.Council == number.Council && n.Applied >= number.Applied {
 				all = append(all, history.Observation{Node: i.name, At: w.record.Now()})
 			}
 		}

@@ -34,7 +34,7 @@ type routeKey struct{}
 // Open asks another node about an object.
 func (p *peers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
 	var requested history.Moment
-	sent := p.self.state.Note()
+	sent := p.self.state.PurgeIndex()
 	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Result, error) {
 		requested = p.world.record.Now()
 		return i.node.OpenLocal(ctx, req)

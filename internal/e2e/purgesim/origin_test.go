@@ -168,7 +168,7 @@ func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*vers
 	}
 	i, sent := o.host.running(), object.PurgeIndex{}
 	if i != nil {
-		sent = i.state.Note()
+		sent = i.state.PurgeIndex()
 	}
 	if i != nil && !isPinned {
 		i.found.asks(key)

@@ -69,7 +69,7 @@ type partReader struct {
 
 func (p *partReader) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	a, err := p.Reader.Open(context.WithValue(ctx, routeKey{}, p.route), req)
-	p.get.OriginID = req.Key.Place
+	p.get.OriginID = req.Key.OriginID
 	return a, err
 }
 

@@ -130,7 +130,7 @@ func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g
 func (w *world) open(ctx context.Context, h *host, i *instance, req *object.ReadRequest, g *history.Get) (*object.Result, error) {
 	r := &route{nodes: []*instance{i}}
 	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), req)
-	g.Answered, g.OriginID = w.record.Now(), req.Key.Place
+	g.Answered, g.OriginID = w.record.Now(), req.Key.OriginID
 	if req.Key.Variant != "" { // purges bind it, but lists do not
 		return a, err
 	}

@@ -83,7 +83,7 @@ func (w *world) showChange(r *rand.Rand, key object.Key) {
 // revalidate reads an object with no-cache.
 func (w *world) revalidate(r *rand.Rand, key object.Key) {
 	control := &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	w.read(r, w.any(r), &object.ReadRequest{Key: key, HeadOnly: r.IntN(2) == 0, Wish: control})
+	w.read(r, w.any(r), &object.ReadRequest{Key: key, HeadOnly: r.IntN(2) == 0, CacheControl: control})
 }
 
 // readOften reads an object again and again, for about as long as a request to S3 takes.

@@ -20,18 +20,18 @@ func (h *host) buckets() map[string]node.Bucket {
 	way := func() *origin { return &origin{memoryS3: h.world.memoryS3, host: h} } // for example with other credentials
 	all := map[string]node.Bucket{
 		longBucket: {
-			Origin: way(), Place: uint64(h.variant % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%3) * time.Hour,
+			Origin: way(), OriginID: uint64(h.variant % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%3) * time.Hour,
 			Freshness: object.Freshness{Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour},
 		},
 		lakeBucket: {
-			Origin: way(), Place: 9, TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%2) * time.Hour,
+			Origin: way(), OriginID: 9, TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%2) * time.Hour,
 			Freshness: object.Freshness{
 				Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour,
 				OnHead: []object.OnHead{object.ConfirmPartial, object.ConfirmAlways, object.ConfirmNever}[h.variant%3],
 			},
 		},
 		shortBucket: {
-			Origin: way(), Place: 7, TagHeaders: []string{tagHeader}, Lists: time.Minute,
+			Origin: way(), OriginID: 7, TagHeaders: []string{tagHeader}, Lists: time.Minute,
 			Freshness: object.Freshness{
 				Default: time.Duration(1+h.variant) * time.Second, StaleWhileRevalidate: 2 * time.Second,
 				StaleIfError: time.Hour, NotFound: time.Second,

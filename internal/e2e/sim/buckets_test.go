@@ -79,7 +79,7 @@ func (p *process) openOrigins() (map[string]node.Bucket, error) {
 		p.onStop(at.Close)
 		p.origins[b.Name] = at
 		all[b.Name] = node.Bucket{
-			Origin: watchedOrigin{at, p}, Place: b.OriginID(), Freshness: b.Freshness, Parallel: s.Protection.Parallel,
+			Origin: watchedOrigin{at, p}, OriginID: b.OriginID(), Freshness: b.Freshness, Parallel: s.Protection.Parallel,
 			Retry: node.Retry{
 				MaxAttempts: retry.MaxAttempts, InitialBackoff: retry.InitialBackoff, MaxBackoff: retry.MaxBackoff,
 				MaxRefusedAttempts: retry.MaxRefusedAttempts,
@@ -93,7 +93,7 @@ func (p *process) openOrigins() (map[string]node.Bucket, error) {
 // Find implements writes.Buckets.
 func (p *process) Find(name string) (writes.Bucket, bool) {
 	b := p.world.config.Bucket(name)
-	return writes.Bucket{Origin: p.origins[name], Endpoint: b.S3.Endpoint, Place: b.OriginID()}, true
+	return writes.Bucket{Origin: p.origins[name], Endpoint: b.S3.Endpoint, OriginID: b.OriginID()}, true
 }
 
 // Views implements writes.Buckets.

@@ -14,7 +14,7 @@ func (w *world) closeDuringARead() {
 	p, f := w.processes()[0], newFile(w.plan.random(4), len(w.files), object.ExtentBytes)
 	w.files = append(w.files, f)
 	w.put(f, f.content("first", f.size))
-	key := p.node.Placed(f.key)
+	key := p.node.WithOriginID(f.key)
 	paused, err := p.node.OpenLocal(p.life, &object.ReadRequest{Key: key})
 	if err != nil {
 		w.fail(f, "%s got %v for a new object, want the object", p.Name, err)

@@ -218,7 +218,7 @@ func TestAParentPassesOnNoPurgedBytes(t *testing.T) {
 		purged := time.Now()
 		for _, reader := range early.readers {
 			request := &object.ReadRequest{
-				Key: reader.process.Load().node.Placed(h.file.key), Range: object.Range{Kind: object.FromTo, Last: 9},
+				Key: reader.process.Load().node.WithOriginID(h.file.key), Range: object.Range{Kind: object.FromTo, Last: 9},
 				Pin: h.pin(), OnlyIfHave: true, Tree: object.TreeRequest{Role: object.TreeChild},
 			}
 			if res, err := reader.process.Load().node.OpenLocal(t.Context(), request); !errors.Is(err, object.ErrNotHeld) {

@@ -16,7 +16,7 @@ import (
 	"rookery/ring"
 )
 
-func (p *process) councilID() [16]byte { return p.state.Note().Council }
+func (p *process) councilID() [16]byte { return p.state.PurgeIndex().Council }
 
 // openNode opens the cache, and its clients and servers for other nodes.
 func (p *process) openNode() error {

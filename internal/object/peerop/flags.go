@@ -15,9 +15,9 @@ func Decode(req *object.ReadRequest) (Operation, error) {
 	case req.Offer:
 		return Offer{From: req.Asker, Key: req.Key, Pin: *req.Pin, Bytes: req.Range, IsSpare: req.Spare}, nil
 	case req.Pin == nil:
-		return MakeAhead{Key: req.Key, Wish: req.Wish}, nil
+		return MakeAhead{Key: req.Key, CacheControl: req.CacheControl}, nil
 	}
-	part := Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.Floor, RequestID: req.RequestID}
+	part := Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.PurgeMark, RequestID: req.RequestID}
 	switch {
 	case req.Confirm && req.OnlyIfHave:
 		return Question{Part: part, AsksSlowNode: req.IsOnlySource}, nil
@@ -63,7 +63,7 @@ func (f FetchAhead) Request() *object.ReadRequest {
 
 // Request implements Operation.
 func (m MakeAhead) Request() *object.ReadRequest {
-	return &object.ReadRequest{Key: m.Key, Wish: m.Wish, HeadOnly: true, Ahead: true}
+	return &object.ReadRequest{Key: m.Key, CacheControl: m.CacheControl, HeadOnly: true, Ahead: true}
 }
 
 // Request implements Operation.
@@ -85,5 +85,5 @@ func (q Question) Request() *object.ReadRequest {
 
 // ReadRequest returns the request that reads the part's bytes.
 func (p Part) ReadRequest() *object.ReadRequest {
-	return &object.ReadRequest{Key: p.Key, Pin: new(p.Pin), Range: p.Bytes, Floor: p.Mark, RequestID: p.RequestID}
+	return &object.ReadRequest{Key: p.Key, Pin: new(p.Pin), Range: p.Bytes, PurgeMark: p.Mark, RequestID: p.RequestID}
 }

@@ -47,8 +47,8 @@ type FetchAhead struct{ Part }
 // which forwards the operation to the owner in the background.
 type MakeAhead struct {
 	Key object.Key
-	// Wish has the cache directives of the client's request, or is nil. Only the client's node uses it.
-	Wish *object.CacheControl
+	// CacheControl has the directives of the client's request, or is nil. Only the client's node uses it.
+	CacheControl *object.CacheControl
 }
 
 // Confirmation asks a node to check that S3 still has a version. Among the part's bytes that the node owns, it finds

@@ -180,7 +180,7 @@ func (c *Client) Close() {
 //
 // The other errors are *object.OriginError (S3's own, or 502 and 504 if S3 did not respond), object.ErrBroken, and
 // ctx's error. Head sets Info.Validated to the time just before the request was sent. It leaves the purge index,
-// Info.Note, for the caller to set.
+// Info.PurgeIndex, for the caller to set.
 func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	return c.head(ctx, headKind, key, ifNoneMatch)
 }

@@ -66,7 +66,7 @@ func TestHeadAndWholeGetGiveTheSameInfo(t *testing.T) {
 		etag := s3test.ETag(s.object)
 		if info.Size != s.object.Size || info.ETag != etag || info.Version != object.VersionOf(etag, s.object.Size) ||
 			!info.LastModified.Equal(s3test.LastModified) ||
-			!info.Validated.Equal(sent.Add(-5*time.Second)) || info.Note != (object.PurgeIndex{}) {
+			!info.Validated.Equal(sent.Add(-5*time.Second)) || info.PurgeIndex != (object.PurgeIndex{}) {
 			t.Errorf("%s: %+v", from, info)
 		}
 	}

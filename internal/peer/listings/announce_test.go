@@ -26,7 +26,7 @@ func TestListWaitsForAllNodes(t *testing.T) {
 		}
 		for i, n := range nodes {
 			if got := n.applied[0]; !slices.Equal(got.Entries, want.Entries) || !got.Sent.Equal(want.Sent) ||
-				got.Bucket != want.Bucket || got.Place != want.Place || !got.Replica {
+				got.Bucket != want.Bucket || got.OriginID != want.OriginID || !got.Replica {
 				t.Errorf("node %d got another listing, sent at %v", i, got.Sent)
 			}
 		}

@@ -24,7 +24,7 @@ func expectRequests(t *testing.T, from *Client, l *object.Listing, to *testNode,
 	}
 	got := to.applied[0]
 	if !slices.Equal(got.Entries, l.Entries) || !got.Sent.Equal(l.Sent) ||
-		got.Bucket != l.Bucket || got.Place != l.Place || got.Replica != l.Replica || got.Page != l.Page {
+		got.Bucket != l.Bucket || got.OriginID != l.OriginID || got.Replica != l.Replica || got.Page != l.Page {
 		t.Fatalf("applied %+v, want %+v", got, l)
 	}
 }

@@ -160,7 +160,7 @@ func connect(t *testing.T, nodes ...*testNode) (*Client, []Member) {
 }
 
 func listingOf(names int) *object.Listing {
-	l := &object.Listing{Bucket: "b", Place: 1<<63 | 5, Replica: true, Sent: time.Now().Add(-time.Second)}
+	l := &object.Listing{Bucket: "b", OriginID: 1<<63 | 5, Replica: true, Sent: time.Now().Add(-time.Second)}
 	for n := range names {
 		l.Entries = append(l.Entries, object.ListEntry{
 			Name: fmt.Sprintf("table/day=%d/part-ä.parquet", n), ETag: fmt.Sprintf(`"%032x"`, n), Size: int64(n) << 30,

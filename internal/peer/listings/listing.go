@@ -61,7 +61,7 @@ func decodePageID(h http.Header) (id object.PageID) {
 // tells the receiver which of the two the flag stands for.
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
-	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica || l.IsOwn)
+	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.OriginID), l.Replica || l.IsOwn)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Entries)))
 	for i := range l.Entries {
 		e := &l.Entries[i]
@@ -84,7 +84,7 @@ func appendScope(dst []byte, s *object.ListScope) []byte {
 // whatever number of entries the message claims.
 func decodeListing(message []byte, sent time.Time) (*object.Listing, error) {
 	r := newReader(message)
-	l := &object.Listing{Sent: sent, Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}
+	l := &object.Listing{Sent: sent, Bucket: r.Text(), OriginID: r.Uvarint(), Replica: r.flag()}
 	l.Entries = make([]object.ListEntry, r.UpTo(uint64(min(maxEntries, len(r.Rest())/minEntryBytes))))
 	for i := range l.Entries {
 		e := object.ListEntry{

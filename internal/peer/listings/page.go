@@ -14,7 +14,7 @@ const maxFields = 16
 // encodeQuery encodes the request for a page of a list.
 func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 	l := &q.List
-	dst := binary.AppendUvarint(wire.AppendText(nil, q.Key.Bucket), q.Key.Place)
+	dst := binary.AppendUvarint(wire.AppendText(nil, q.Key.Bucket), q.Key.OriginID)
 	for _, text := range [...]string{l.Prefix, l.Delimiter, l.After, l.Token} {
 		dst = wire.AppendText(dst, text)
 	}
@@ -28,7 +28,7 @@ func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 
 func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) {
 	r := newReader(message)
-	q.Key = object.Key{Bucket: r.Text(), Place: r.Uvarint()}
+	q.Key = object.Key{Bucket: r.Text(), OriginID: r.Uvarint()}
 	q.List = object.List{
 		Prefix: r.Text(), Delimiter: r.Text(), After: r.Text(), Token: r.Text(), MaxKeys: int(r.Varint()),
 		URLEncoded: r.flag(), FetchOwner: r.flag(), RestoreStatus: r.flag(),
@@ -44,7 +44,7 @@ func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) 
 // arrived.
 func encodeHead(a *object.Result, arrived time.Time) []byte {
 	dst := binary.AppendVarint(nil, int64(max(0, arrived.Sub(a.Info.Validated))))
-	dst = wire.AppendText(dst, string(a.Info.Note.Append(nil)))
+	dst = wire.AppendText(dst, string(a.Info.PurgeIndex.Append(nil)))
 	dst = appendFlag(appendFlag(appendFlag(dst, a.Info.Replica), a.Collapsed), a.Outcome == object.Hit)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Length)), uint64(len(a.Info.Header)))
 	for _, f := range a.Info.Header {
@@ -63,7 +63,7 @@ func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
 	if len(index) != object.PurgeIndexBytes {
 		return nil, errMalformed
 	}
-	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodePurgeIndex(index), r.flag(), r.flag()
+	a.Info.PurgeIndex, a.Info.Replica, a.Collapsed = object.DecodePurgeIndex(index), r.flag(), r.flag()
 	if r.flag() {
 		a.Outcome = object.Hit
 	}

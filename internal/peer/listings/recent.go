@@ -19,7 +19,7 @@ const (
 	recentOverhead = 256
 )
 
-// digest is the SHA-256 of an encoded listing. It covers the fields Bucket, Place, Entries and Scope, and the replica
+// digest is the SHA-256 of an encoded listing. It covers Bucket, OriginID, Entries and Scope, and the replica
 // flag.
 type digest [sha256.Size]byte
 

@@ -58,7 +58,7 @@ func TestDigestCoversAllButTheTime(t *testing.T) {
 	for field, change := range map[string]func(*object.Listing){
 		"time":          func(l *object.Listing) { l.Sent = now },
 		"bucket":        func(l *object.Listing) { l.Bucket += "2" },
-		"place":         func(l *object.Listing) { l.Place++ },
+		"place":         func(l *object.Listing) { l.OriginID++ },
 		"replica":       func(l *object.Listing) { l.Replica = !l.Replica },
 		"name":          func(l *object.Listing) { l.Entries[1].Name += "2" },
 		"ETag":          func(l *object.Listing) { l.Entries[1].ETag += "2" },

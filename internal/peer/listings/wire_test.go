@@ -60,13 +60,13 @@ func TestMalformedListingsAreRefused(t *testing.T) {
 
 var (
 	fullQuery = object.Query{
-		Operation: object.ListObjects, Key: object.Key{Bucket: "b", Place: 1 << 63},
+		Operation: object.ListObjects, Key: object.Key{Bucket: "b", OriginID: 1 << 63},
 		List: object.List{
 			Prefix: "p", Delimiter: "/", After: "a", Token: "t", MaxKeys: -1, URLEncoded: true, FetchOwner: true, RestoreStatus: true,
 		},
 	}
 	fullHead = &object.Result{Outcome: object.Hit, Collapsed: true, Length: 7, Info: object.Info{
-		Validated: now.Add(-time.Second), Replica: true, Note: object.PurgeIndex{Council: [16]byte{3}, Applied: 4},
+		Validated: now.Add(-time.Second), Replica: true, PurgeIndex: object.PurgeIndex{Council: [16]byte{3}, Applied: 4},
 		Header: []object.Field{{Name: "N", Value: "v"}},
 	}}
 )

@@ -109,7 +109,7 @@ func (c *Council) Status() Status {
 	c.mu.Lock()
 	own, s := c.own, c.replica
 	c.mu.Unlock()
-	status := Status{ID: own.council, Applied: c.o.State.Note().Applied, Waiting: c.queue.count()}
+	status := Status{ID: own.council, Applied: c.o.State.PurgeIndex().Applied, Waiting: c.queue.count()}
 	if s == nil {
 		return status
 	}

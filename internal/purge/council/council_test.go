@@ -19,7 +19,7 @@ func TestPurgeThroughAnyNodeReachesAll(t *testing.T) {
 				nodes := w.start(size.nodes)
 				w.settle(size.voters)
 				for i, n := range nodes {
-					before := n.state.Note()
+					before := n.state.PurgeIndex()
 					o := order(fmt.Sprint("purge ", i), fmt.Sprint("name ", i), "\xff\x00 no text")
 					r, err := n.Purge(t.Context(), o, time.Second)
 					if err != nil || !r.Complete || len(r.Nodes) != size.nodes || len(r.Pending()) != 0 {
@@ -27,7 +27,7 @@ func TestPurgeThroughAnyNodeReachesAll(t *testing.T) {
 					}
 					for _, at := range nodes {
 						key := object.Key{Bucket: "b", Name: "\xff\x00 no text"}
-						if f := at.state.Floor(key, nil); f.Applied != r.Number || f.Council != before.Council {
+						if f := at.state.PurgeMark(key, nil); f.Applied != r.Number || f.Council != before.Council {
 							t.Fatalf("%s has the mark %+v after purge %d", at.name, f, r.Number)
 						}
 						if p, err := at.Progress(t.Context(), o.ID); err != nil || !p.Complete || p.Number != r.Number {
@@ -53,7 +53,7 @@ func TestPurgeIDIsIdempotent(t *testing.T) {
 		if err != nil || again.Number != first.Number || !again.Complete {
 			t.Errorf("again: %+v, %v; first %+v", again, err, first)
 		}
-		if f := nodes[0].state.Floor(object.Key{Bucket: "b", Name: "a"}, nil); f.Applied != first.Number {
+		if f := nodes[0].state.PurgeMark(object.Key{Bucket: "b", Name: "a"}, nil); f.Applied != first.Number {
 			t.Errorf("the mark is %d, want the purge's number %d", f.Applied, first.Number)
 		}
 		other := order("x", "b")
@@ -108,7 +108,7 @@ func TestTooManyPurgeMarks(t *testing.T) {
 		w.tune = func(o *Options) { o.MaxMarks = 100 }
 		nodes := w.start(3)
 		w.settle(3)
-		before := nodes[0].state.Note()
+		before := nodes[0].state.PurgeIndex()
 		for i := range 12 {
 			var orders []purge.Order
 			for j := range 10 {
@@ -126,7 +126,7 @@ func TestTooManyPurgeMarks(t *testing.T) {
 		}
 		w.until("the trim on all nodes", time.Minute, func() bool {
 			for _, n := range nodes {
-				if n.state.AllFloors() > 60 || n.state.Judge(key, nil, before) != purge.Suspect {
+				if n.state.CountAllMarks() > 60 || n.state.Judge(key, nil, before) != purge.Suspect {
 					return false
 				}
 			}

@@ -29,7 +29,7 @@ func (n *node) write(id string) (isCovered bool) {
 // newestIndex returns the highest purge index that a cached object can have now.
 func (w *world) newestIndex() (newest object.PurgeIndex) {
 	for _, n := range w.running() {
-		if index := n.state.Note(); index.Applied > newest.Applied {
+		if index := n.state.PurgeIndex(); index.Applied > newest.Applied {
 			newest = index
 		}
 	}

@@ -52,7 +52,7 @@ func TestANodeThatHasLostAConfirmedPurgeAppliesItBeforeItsNextLease(t *testing.T
 		n := w.addWithoutVotes(1)[0]
 		n.disk.slow(time.Minute)
 		w.timePurge(writer)
-		confirmed := n.state.Note().Applied
+		confirmed := n.state.PurgeIndex().Applied
 		n.disk.fail(errors.New("power cut"))
 		w.stop(n)
 		n.disk.fail(nil)
@@ -62,7 +62,7 @@ func TestANodeThatHasLostAConfirmedPurgeAppliesItBeforeItsNextLease(t *testing.T
 		}
 		w.open(n)
 		w.until("the lease returns", time.Minute, n.leased)
-		if got := n.state.Note().Applied; got <= confirmed {
+		if got := n.state.PurgeIndex().Applied; got <= confirmed {
 			t.Errorf("the node has a lease at entry %d, want one after %d", got, confirmed)
 		}
 	})

@@ -45,7 +45,7 @@ func FuzzEntry(f *testing.F) {
 		m := newMachine()
 		m.Apply(&raft.Log{Index: 4, Data: b})
 		m.Apply(&raft.Log{Index: 5, Data: encodeTick(time.Second)})
-		if got := m.state.Note().Applied; got != 5 {
+		if got := m.state.PurgeIndex().Applied; got != 5 {
 			t.Errorf("applied %d, want 5", got)
 		}
 		if orders, err := decodeAny(b); err == nil {
@@ -93,11 +93,11 @@ func TestMachine(t *testing.T) {
 	if n.purgeMark("x") != 3 || n.purgeMark("y") != 3 || n.purgeMark("z") != 0 {
 		t.Errorf("marks: %d %d %d", n.purgeMark("x"), n.purgeMark("y"), n.purgeMark("z"))
 	}
-	if got := fmt.Sprint(apply(4, order("a", "x"))); got != "[{3 false}]" || m.state.Note().Applied != 4 {
-		t.Errorf("repeated: %s, applied %d", got, m.state.Note().Applied)
+	if got := fmt.Sprint(apply(4, order("a", "x"))); got != "[{3 false}]" || m.state.PurgeIndex().Applied != 4 {
+		t.Errorf("repeated: %s, applied %d", got, m.state.PurgeIndex().Applied)
 	}
 	for _, lease := range []time.Duration{2, 9, 5} {
-		m.Apply(&raft.Log{Index: m.state.Note().Applied + 1, Data: encodeTick(lease)})
+		m.Apply(&raft.Log{Index: m.state.PurgeIndex().Applied + 1, Data: encodeTick(lease)})
 	}
 	if now, largest := m.leases(); now != 5 || largest != 9 {
 		t.Errorf("leases %d and %d", now, largest)

@@ -23,7 +23,7 @@ func (n *node) suspects(bucket string, cached object.PurgeIndex) bool {
 // minutesWithMerges returns those of the next minutes in which the bucket b gets a merged mark on a node.
 func minutesWithMerges(n *node, minutes int) (found []int) {
 	for minute := range minutes {
-		cached := n.state.Note()
+		cached := n.state.PurgeIndex()
 		time.Sleep(time.Minute)
 		if n.suspects("b", cached) {
 			found = append(found, minute)
@@ -41,7 +41,7 @@ func TestALostWritersBucketIsConfirmed(t *testing.T) {
 				writer = w.others(writer)[0]
 			}
 			other := w.others(writer)[0]
-			cached := other.state.Note()
+			cached := other.state.PurgeIndex()
 			testkit.Must(t, writer.facts().Claim(t.Context(), "b"))
 			if fault == "stopped in order" {
 				w.shutDown(writer)
@@ -70,7 +70,7 @@ func TestClaimsOutliveASnapshotAndEndWithTheWritersReturn(t *testing.T) {
 		if got := minutesWithMerges(nodes[0], 2); got != nil {
 			t.Errorf("merged marks in the minutes %v, want none while the writer has its lease", got)
 		}
-		cached := nodes[0].state.Note()
+		cached := nodes[0].state.PurgeIndex()
 		for _, n := range nodes {
 			w.stop(n)
 		}
@@ -123,7 +123,7 @@ func TestABucketGetsAMergedMarkWhenItBecomesExclusive(t *testing.T) {
 		} {
 			time.Sleep(time.Second)
 			n := nodes[i%len(nodes)]
-			cached := n.state.Note()
+			cached := n.state.PurgeIndex()
 			testkit.Must(t, n.facts().SetExclusive(t.Context(), step.set))
 			objects, lists := n.suspects("b", cached), !n.state.Untouched("b", cached)
 			if objects != step.merges || lists != step.merges {

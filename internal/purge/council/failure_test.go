@@ -221,7 +221,7 @@ func TestNewCouncilAfterALostQuorum(t *testing.T) {
 		if r, err := nodes[3].Purge(t.Context(), order("kept", "a"), 0); err != nil || r.Number != 0 {
 			t.Errorf("a purge at a node of the old council: %+v, %v", r, err)
 		}
-		index := nodes[4].state.Note()
+		index := nodes[4].state.PurgeIndex()
 		if err := nodes[4].Found(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -567,7 +567,7 @@ func TestADiskLostByARunningProcess(t *testing.T) {
 		w.stop(lost)
 		lost.disk, lost.lives = newDisk(), true
 		w.open(lost)
-		if index := lost.state.Note(); index != (object.PurgeIndex{}) || lost.purgeMark("x") != 0 || lost.leased() {
+		if index := lost.state.PurgeIndex(); index != (object.PurgeIndex{}) || lost.purgeMark("x") != 0 || lost.leased() {
 			t.Errorf("with an empty log the state is at %+v", index)
 		}
 		w.settle(3)

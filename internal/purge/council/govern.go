@@ -208,7 +208,7 @@ var errBehind = errors.New("the member's log is behind")
 func (s *replica) caughtUp(id string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
 	defer cancel()
-	q := &request{Op: opApplied, Number: s.o.State.Note().Applied, Wait: s.o.Heartbeat / 2}
+	q := &request{Op: opApplied, Number: s.o.State.PurgeIndex().Applied, Wait: s.o.Heartbeat / 2}
 	a, err := s.call(ctx, id, q)
 	if err == nil && a.Number < q.Number {
 		err = errBehind

@@ -39,7 +39,7 @@ type uncommitted struct {
 func (u *uncommitted) add() (remove func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	index := u.state.Note()
+	index := u.state.PurgeIndex()
 	u.byIndex[index]++
 	return func() {
 		u.mu.Lock()
@@ -57,7 +57,7 @@ func (u *uncommitted) add() (remove func()) {
 func (u *uncommitted) horizon(council [16]byte) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	applied := u.state.Note()
+	applied := u.state.PurgeIndex()
 	if applied.Council != council || u.queue.count() > 0 {
 		return 0
 	}

@@ -461,7 +461,7 @@ func (w *world) checkComplete(r *Report) {
 func (w *world) checkApplied(r *Report) {
 	w.t.Helper()
 	for _, n := range w.all() {
-		if index := n.state.Note(); n.up && n.leased() && index.Applied < r.Number {
+		if index := n.state.PurgeIndex(); n.up && n.leased() && index.Applied < r.Number {
 			w.t.Fatalf("%s holds a lease and has applied %d, but the complete purge %q has number %d",
 				n.name, index.Applied, r.ID, r.Number)
 		}
@@ -481,7 +481,7 @@ func (w *world) purge(n *node, id string, longest time.Duration) *Report {
 
 // purgeMark returns the number of the newest purge on a node that covers an object.
 func (n *node) purgeMark(name string) uint64 {
-	return n.state.Floor(object.Key{Bucket: "b", Name: name}, nil).Applied
+	return n.state.PurgeMark(object.Key{Bucket: "b", Name: name}, nil).Applied
 }
 
 // waitFor returns how long the leader tells purges to wait for a member.

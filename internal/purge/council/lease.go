@@ -19,7 +19,7 @@ var (
 func (s *replica) handleLease(ctx context.Context, from string, q *request) (*response, error) {
 	h := holder{from, q.Process}
 	if f := s.leadership.Load(); f != nil {
-		f.writers.recordRequest(from, q, s.o.State.Note().Applied)
+		f.writers.recordRequest(from, q, s.o.State.PurgeIndex().Applied)
 		if from != s.id {
 			f.contacts.recordRequest(h, q.Lags, s.o)
 		}

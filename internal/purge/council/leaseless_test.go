@@ -50,9 +50,9 @@ func TestOnlyTheNewestTickSaysWhoHasNoLease(t *testing.T) {
 		{"a tick of 0.4.0", 7, encodeTick(1), nil},
 		{"a tick that was appended in a later term", 9, listing, nil},
 	} {
-		m.Apply(&raft.Log{Index: m.state.Note().Applied + 1, Term: 7, Data: listing})
-		m.Apply(&raft.Log{Index: m.state.Note().Applied + 1, Term: c.term, Data: c.tick})
-		got := m.Apply(&raft.Log{Index: m.state.Note().Applied + 1, Term: 10, Data: encodeTick(1)}).(appliedTick)
+		m.Apply(&raft.Log{Index: m.state.PurgeIndex().Applied + 1, Term: 7, Data: listing})
+		m.Apply(&raft.Log{Index: m.state.PurgeIndex().Applied + 1, Term: c.term, Data: c.tick})
+		got := m.Apply(&raft.Log{Index: m.state.PurgeIndex().Applied + 1, Term: 10, Data: encodeTick(1)}).(appliedTick)
 		if !slices.Equal(got.leaselessBefore, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got.leaselessBefore, c.want)
 		}

@@ -86,7 +86,7 @@ type cover struct {
 func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	// Read the applied index before the claims (the members' announced writes). Any claim that is then missing from the
 	// list was committed at a higher index than the one read here.
-	applied := c.o.State.Note().Applied
+	applied := c.o.State.PurgeIndex().Applied
 	claims, now := c.machine.facts().claims(), c.o.Now()
 	isNew := now.Sub(c.began) < c.o.Lease/2 // members need time to request leases again after an election
 	if !isNew {

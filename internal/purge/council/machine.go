@@ -75,7 +75,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		return result
 	case entryMerge:
 		upTo := r.Uint64()
-		m.state.Trim(l.Index, r.Text(), upTo)
+		m.state.MergeMarks(l.Index, r.Text(), upTo)
 		return nil
 	}
 	m.log.Error("skipped a log entry of an unknown kind: upgrade this node",
@@ -128,7 +128,7 @@ func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 // beginStep returns a purge.Step, which tells Options.Observe what happened between the state's current index and the
 // given index. The caller holds mu.
 func (m *machine) beginStep(number uint64) *purge.Step {
-	now := m.state.Note()
+	now := m.state.PurgeIndex()
 	return &purge.Step{Council: now.Council, After: now.Applied, Number: number}
 }
 

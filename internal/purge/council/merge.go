@@ -7,12 +7,12 @@ import "github.com/hashicorp/raft"
 // mark. Merging so many keeps the next merge from being due soon.
 func (s *replica) mergeMarks() {
 	state := s.o.State
-	if state.AllFloors() <= s.o.MaxMarks {
+	if state.CountAllMarks() <= s.o.MaxMarks {
 		return
 	}
 	bucket, most := "", 0
 	for _, b := range state.Buckets() {
-		if n := state.Floors(b); n > most {
+		if n := state.CountMarks(b); n > most {
 			bucket, most = b, n
 		}
 	}
@@ -25,5 +25,5 @@ func (s *replica) mergeMarks() {
 		return
 	}
 	s.o.Log.Info("removed old floors of a bucket: older cached objects are revalidated with S3",
-		"bucket", bucket, "floors", most, "left", state.Floors(bucket))
+		"bucket", bucket, "floors", most, "left", state.CountMarks(bucket))
 }

@@ -56,7 +56,7 @@ func (c *Council) register(set *metrics.Set) counts {
 	replicaGauge("rookery_council_members", func(s *replica) float64 { return float64(len(s.members())) })
 	replicaGauge("rookery_council_term", func(s *replica) float64 { return float64(s.raft.CurrentTerm()) })
 	replicaGauge("rookery_council_commit", func(s *replica) float64 { return float64(s.raft.CommitIndex()) })
-	gauge("rookery_council_applied", func() float64 { return float64(c.o.State.Note().Applied) })
+	gauge("rookery_council_applied", func() float64 { return float64(c.o.State.PurgeIndex().Applied) })
 	gauge("rookery_council_lease_seconds", func() float64 {
 		return max(0, c.o.State.LeaseEnd().Sub(c.o.Now()).Seconds())
 	})

@@ -216,7 +216,7 @@ func TestNoPurgeIsCompleteBesideAnotherCouncil(t *testing.T) {
 		if r, err = w.nodes["n-2"].Progress(t.Context(), "a"); err != nil || r.Complete {
 			t.Errorf("another node reports %+v, %v, want it incomplete", r, err)
 		}
-		if err := writer.AwaitComplete(t.Context(), writer.state.Note()); !errors.Is(err, errTwoCouncils) {
+		if err := writer.AwaitComplete(t.Context(), writer.state.PurgeIndex()); !errors.Is(err, errTwoCouncils) {
 			t.Errorf("AwaitComplete returns %v, want %v", err, errTwoCouncils)
 		}
 		if got := writer.gauge("rookery_council_other_nodes"); got != 1 {

@@ -160,7 +160,7 @@ func (s *replica) applied(ctx context.Context, q *request) (*response, error) {
 	waiting, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()
 	err := s.o.State.Await(waiting, object.PurgeIndex{Council: s.own.council, Applied: q.Number})
-	index := s.o.State.Note()
+	index := s.o.State.PurgeIndex()
 	if err != nil && waiting.Err() == nil || index.Council != s.own.council {
 		return &response{}, errors.Join(err, errOtherCouncil)
 	}

@@ -51,7 +51,7 @@ func (st *standing) wait(id string) time.Duration {
 // returns errNotLeader if the leadership f has ended.
 func (s *replica) standing(f *leadership) (*standing, error) {
 	st := &standing{
-		Applied: s.o.State.Note().Applied, Leader: s.id, Leadership: f.id, Waits: make(map[string]time.Duration),
+		Applied: s.o.State.PurgeIndex().Applied, Leader: s.id, Leadership: f.id, Waits: make(map[string]time.Duration),
 	}
 	// Check that this node is still the leader, and do so after reading the applied index. Otherwise the index might
 	// include ticks of a later leader, and f has no record of the leases that those ticks granted.

@@ -127,7 +127,7 @@ func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 	}
 	f.pending[at] = p
 	f.recordApplied(p, got.standing.Leader, got.standing.Applied, now)
-	if here := f.o.State.Note(); here.Council == at.council {
+	if here := f.o.State.PurgeIndex(); here.Council == at.council {
 		f.recordApplied(p, f.id, here.Applied, now)
 	}
 	f.recordConfirmed(p, got.standing)

@@ -62,7 +62,7 @@ func (f *Feed) renewBeginnings() {
 		return
 	}
 	before := j.beginnings.Load()
-	now := before.renewed(*f.buckets.Load(), f.o.State.Note().Applied, f.o.State.Leased(f.o.Now()))
+	now := before.renewed(*f.buckets.Load(), f.o.State.PurgeIndex().Applied, f.o.State.Leased(f.o.Now()))
 	j.beginnings.Store(now)
 	for r := range f.readers {
 		b, old := now.of(r.filter.Bucket), before.of(r.filter.Bucket)

@@ -88,7 +88,7 @@ func inBoth(name string) purge.Order {
 
 // boot stops the process, and starts one that has neither applied the log nor a lease.
 func (w *world) boot(buckets Buckets) {
-	applied := w.state.Note().Applied
+	applied := w.state.PurgeIndex().Applied
 	w.Stop(w.t.Context())
 	w.shown, w.isLate = buckets, true
 	w.start()
@@ -143,7 +143,7 @@ func TestBucketBeginsAnewAfterTheNodeHasCaughtUp(t *testing.T) {
 				w.boot(withSame(c[1]))
 				w.apply(inBoth("private"))
 				w.lease()
-				ofAnotherNode := w.journal.Load().seal.cursor(endOf(w.state.Note().Applied))
+				ofAnotherNode := w.journal.Load().seal.cursor(endOf(w.state.PurgeIndex().Applied))
 				w.apply(inBoth("public"))
 				w.expect(w.open(last), reset)
 				w.expect(w.open(ofAnotherNode), "changed public")

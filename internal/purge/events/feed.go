@@ -94,7 +94,7 @@ func (f *Feed) Start(ctx context.Context, l Limits) {
 	f.replaceJournal(f.saver.journal, ErrOff)
 	f.running.Store(true)
 	f.mu.Unlock()
-	now := f.o.State.Note()
+	now := f.o.State.PurgeIndex()
 	f.Record(&purge.Step{Council: now.Council, After: now.Applied})
 
 	own, stop := context.WithCancel(context.Background())

@@ -98,7 +98,7 @@ func (w *world) start() {
 
 // restart stops the process, and starts one whose snapshot has all entries.
 func (w *world) restart() {
-	applied := w.state.Note().Applied
+	applied := w.state.PurgeIndex().Applied
 	w.Stop(w.t.Context())
 	w.start()
 	w.state.Pass(applied)
@@ -137,7 +137,7 @@ func (w *world) hold() (complete func()) {
 
 // apply applies the next entry, and waits until the feed is idle.
 func (w *world) apply(orders ...purge.Order) {
-	now := w.state.Note()
+	now := w.state.PurgeIndex()
 	w.state.Pass(now.Applied + 1)
 	w.Record(&purge.Step{Council: now.Council, After: now.Applied, Number: now.Applied + 1, Time: time.Now(), Orders: orders})
 	synctest.Wait()
@@ -160,7 +160,7 @@ func (w *world) fill(entries int) (want []string) {
 	for range entries {
 		names := make([]string, 100)
 		for i := range names {
-			names[i] = fmt.Sprintf("%d/%0500d", w.state.Note().Applied, i)
+			names[i] = fmt.Sprintf("%d/%0500d", w.state.PurgeIndex().Applied, i)
 			want = append(want, "changed "+names[i])
 		}
 		w.apply(objects(names...))

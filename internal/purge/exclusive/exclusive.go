@@ -86,7 +86,7 @@ func (b *Buckets) Follow(ctx context.Context, configured []Bucket) {
 func (b *Buckets) Record(ctx context.Context) {
 	b.turn <- struct{}{}
 	defer func() { <-b.turn }()
-	id := b.state.Note().Council
+	id := b.state.PurgeIndex().Council
 	if id == b.recordedIn || !b.state.Leased(time.Now()) {
 		return
 	}

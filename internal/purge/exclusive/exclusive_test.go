@@ -25,7 +25,7 @@ func (r *register) SetExclusive(_ context.Context, buckets map[council.Exclusive
 func TestABucketIsDistrustedUntilTheCouncilHasIt(t *testing.T) {
 	state, r, id := purge.NewState(), new(register), [16]byte{1}
 	state.Join(id)
-	cached := state.Note()
+	cached := state.PurgeIndex()
 	state.Pass(1)
 	on := []Bucket{{ExclusiveBucket: council.ExclusiveBucket{Name: "b"}}}
 	b := New(state, r, slog.New(slog.DiscardHandler), on)

@@ -50,7 +50,7 @@ type Purge struct {
 // Buckets are the configured buckets.
 type Buckets struct {
 	Views  object.Views
-	Places object.Places
+	Places object.StoreViews
 	// IsForeign reports whether the sender may not purge a bucket. If it is nil, the sender may purge all.
 	IsForeign func(bucket string) bool
 }

@@ -59,7 +59,7 @@ func (r *Reserves) Follow(cfg *config.Config) {
 		i := slices.IndexFunc(b.reserves, func(one config.Reserve) bool {
 			return object.Matches(one.Match, key.Name) || b.isMirror && mirror.KeepsMemo(one.Match, key.Name)
 		})
-		if owns := r.owns.Load(); i < 0 || key.Place != b.originID || owns != nil && !(*owns)(key, chunk, size) {
+		if owns := r.owns.Load(); i < 0 || key.OriginID != b.originID || owns != nil && !(*owns)(key, chunk, size) {
 			return -1
 		}
 		return b.first + i

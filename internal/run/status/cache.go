@@ -97,7 +97,7 @@ func addReads(a, b admin.Reads) admin.Reads {
 
 // Held returns this node's cached data of an object, in memory and on disk.
 func (c *Cache) Held(key object.Key) (admin.Held, bool) {
-	key = c.Node.Placed(key)
+	key = c.Node.WithOriginID(key)
 	hot, inMemory := c.Store.Hot(key)
 	info, onDisk := c.Store.Info(key)
 	switch {
@@ -112,7 +112,7 @@ func (c *Cache) Held(key object.Key) (admin.Held, bool) {
 		settings = &config.Bucket{}
 	}
 	fresh := settings.Rules.For(key.Name, &settings.Freshness).Lifetime(&info).Fresh
-	switch c.Purges.Judge(key, info.Tags(settings.TagHeaders), info.Note) {
+	switch c.Purges.Judge(key, info.Tags(settings.TagHeaders), info.PurgeIndex) {
 	case purge.Dead: // it is still on the disk, but never served
 		return admin.Held{}, false
 	case purge.Stale, purge.Suspect: // it is revalidated first

@@ -70,7 +70,7 @@ func (c *Copies) chunksOf(q url.Values) *admin.Chunks {
 		return nil
 	}
 	copy(version[:], content)
-	key := c.Cache.Node.Placed(keyOf(q))
+	key := c.Cache.Node.WithOriginID(keyOf(q))
 	chunks := admin.HeldChunks(size, func(chunk int64) bool { return c.Cache.Store.Has(key, version, chunk) })
 	return &chunks
 }

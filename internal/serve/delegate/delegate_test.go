@@ -132,7 +132,7 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 			return nil
 		}
 		f.Node.Before = func(_ int, req *object.ReadRequest) {
-			if req.Wish != nil && req.Wish.NoCache {
+			if req.CacheControl != nil && req.CacheControl.NoCache {
 				f.Node.Hold(req.Key, c.atS3, 1000)
 			}
 		}
@@ -147,7 +147,7 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 			t.Errorf("%s: S3 was asked with %v", c.name, h)
 		}
 		reads := f.Node.ReadRequests()
-		if directives := reads[len(reads)-1].Wish; (directives != nil && directives.NoCache) != c.revalidated {
+		if directives := reads[len(reads)-1].CacheControl; (directives != nil && directives.NoCache) != c.revalidated {
 			t.Errorf("%s: the object was read with %+v", c.name, directives)
 		}
 	}

@@ -35,7 +35,7 @@ func entryOf(info *object.Info) entryID {
 	if info == nil {
 		return entryID{}
 	}
-	return entryID{version: info.Version, modified: info.LastModified.Unix(), purges: info.Note}
+	return entryID{version: info.Version, modified: info.LastModified.Unix(), purges: info.PurgeIndex}
 }
 
 // covers reports whether S3's response was about the bytes of an info. A front end may have made the ETag weak.

@@ -74,7 +74,7 @@ func TestPreparedLinesAreNotShared(t *testing.T) {
 // TestARememberedHeaderEndsWithItsEntry changes an object through the node, between identical requests.
 func TestARememberedHeaderEndsWithItsEntry(t *testing.T) {
 	for name, write := range map[string]func(*object.Info, *gatewaytest.VerifyingS3){
-		"a purge": func(info *object.Info, _ *gatewaytest.VerifyingS3) { info.Note.Applied++ },
+		"a purge": func(info *object.Info, _ *gatewaytest.VerifyingS3) { info.PurgeIndex.Applied++ },
 		"another date": func(info *object.Info, j *gatewaytest.VerifyingS3) {
 			j.Modified = j.Modified.Add(time.Second)
 			info.LastModified = j.Modified

@@ -79,7 +79,7 @@ func newSite(t *testing.T, o setup, bucket string, more ...string) *site {
 	t.Cleanup(func() { _ = log.Close() })
 	var err error
 	s.core, err = gateway.New(gateway.Options{
-		Reader: lister{}, Policy: s.policy(bucket, more), Metrics: s.metrics, Patience: o.timeouts, Audit: log,
+		Reader: lister{}, Policy: s.policy(bucket, more), Metrics: s.metrics, Timeouts: o.timeouts, Audit: log,
 		Now:       func() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) },
 		AccessLog: slog.New(slog.NewTextHandler(&s.access, nil)),
 	})
@@ -102,7 +102,7 @@ func (s *site) startFeed() {
 }
 
 func (s *site) listen(o setup) {
-	server, transport := gateway.ServerOptions{Patience: o.timeouts}, &http.Transport{ForceAttemptHTTP2: o.http2}
+	server, transport := gateway.ServerOptions{Timeouts: o.timeouts}, &http.Transport{ForceAttemptHTTP2: o.http2}
 	var ln net.Listener
 	if o.inMemory {
 		network := memnet.New()
@@ -169,7 +169,7 @@ func (s *site) reload(bucket string, more ...string) {
 }
 
 func (s *site) apply(o purge.Order) {
-	after := s.state.Note().Applied
+	after := s.state.PurgeIndex().Applied
 	s.state.Pass(after + 1)
 	s.feed.Record(&purge.Step{Council: [16]byte{1}, After: after, Number: after + 1, Time: time.Now(), Orders: []purge.Order{o}})
 }

@@ -98,7 +98,7 @@ func (h *Hooks) checkChange(x *serve.Exchange, right s3api.Right, u expr.Upload)
 func (h *Hooks) checkCopy(ctx context.Context, x *serve.Exchange, w *object.Write, u expr.Upload) error {
 	const pin = "X-Amz-Copy-Source-If-Match"
 	now := &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	source, err := serve.Unchecked(x).LookUp(ctx, &object.ReadRequest{Key: *w.Source, HeadOnly: true, Wish: now})
+	source, err := serve.Unchecked(x).LookUp(ctx, &object.ReadRequest{Key: *w.Source, HeadOnly: true, CacheControl: now})
 	if err != nil {
 		return err
 	}

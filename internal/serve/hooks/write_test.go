@@ -130,8 +130,8 @@ func TestHooksValidateWrites(t *testing.T) {
 	}
 	reads := f.Node.ReadRequests()
 	pin := object.Field{Name: "X-Amz-Copy-Source-If-Match", Value: `"png"`}
-	if last := reads[len(reads)-1]; !last.Wish.NoCache || !slices.Contains(w.Header, pin) {
-		t.Errorf("S3 may copy another version than the hooks saw: %+v, %v", last.Wish, w.Header)
+	if last := reads[len(reads)-1]; !last.CacheControl.NoCache || !slices.Contains(w.Header, pin) {
+		t.Errorf("S3 may copy another version than the hooks saw: %+v, %v", last.CacheControl, w.Header)
 	}
 }
 

@@ -115,8 +115,8 @@ func StartUploads(
 ) *Gateway {
 	t.Helper()
 	guard := GuardWithKeys(t, KeyOf(Writer, auth.Read, auth.Write, auth.Delete))
-	return StartBehind(t, gateway.ServerOptions{Patience: timeouts, Uploads: true}, func(o *gateway.Options) {
-		o.Writer, o.Patience = s3, timeouts
+	return StartBehind(t, gateway.ServerOptions{Timeouts: timeouts, Uploads: true}, func(o *gateway.Options) {
+		o.Writer, o.Timeouts = s3, timeouts
 		written := gateway.Route{Bucket: "written", Writes: true, Guard: guard}
 		change(&o.Policy, &written)
 		o.Policy.Routes = append(o.Policy.Routes, written)

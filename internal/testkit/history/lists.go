@@ -106,14 +106,14 @@ func (r *Recorder) checkLists(v *Summary) {
 		for ; len(lists) > 0 && lists[0].at < g.Invoked; lists = lists[1:] {
 			for _, e := range lists[0].page.Entries {
 				key := *e.Key
-				key.Place = lists[0].page.OriginID
+				key.OriginID = lists[0].page.OriginID
 				all := byKey[key]
 				at := sort.Search(len(all), func(i int) bool { return all[i].version > e.Version })
 				byKey[key] = slices.Insert(all, at, listed{lists[0], e.Version})
 			}
 		}
 		key := g.Key
-		key.Place = g.OriginID
+		key.OriginID = g.OriginID
 		if all := byKey[key]; len(all) > 0 && len(g.Route) > 0 && g.Wrong == "" {
 			r.checkListed(v, g, all)
 		}

@@ -143,7 +143,7 @@ type fixture struct {
 const secret = "0123456789abcdef0123456789abcdef"
 
 var (
-	key, otherKey = object.Key{Bucket: "bucket", Name: "name", Place: 1}, object.Key{Bucket: "bucket", Name: "other", Place: 1}
+	key, otherKey = object.Key{Bucket: "bucket", Name: "name", OriginID: 1}, object.Key{Bucket: "bucket", Name: "other", OriginID: 1}
 	record        = []byte("the record of an object")
 )
 

@@ -28,10 +28,10 @@ func TestEachPartOfAKeyChangesItsName(t *testing.T) {
 	for _, s := range []sealer{{"p:", nil}, {"p:", []byte(secret)}} {
 		for _, k := range []object.Key{
 			key, otherKey,
-			{Bucket: "bucketn", Name: "ame", Place: 1},
-			{Bucket: "bucket", Name: "name", Place: 3},
-			{Bucket: "bucket", Name: "name", Place: 1, Version: "v"},
-			{Bucket: "bucket", Name: "name", Place: 1, Variant: "a:b"},
+			{Bucket: "bucketn", Name: "ame", OriginID: 1},
+			{Bucket: "bucket", Name: "name", OriginID: 3},
+			{Bucket: "bucket", Name: "name", OriginID: 1, Version: "v"},
+			{Bucket: "bucket", Name: "name", OriginID: 1, Variant: "a:b"},
 		} {
 			name := s.name(k)
 			if seen[name] || !strings.HasPrefix(name, "p:") || strings.Contains(name, "bucket") {

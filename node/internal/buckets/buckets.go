@@ -32,7 +32,7 @@ type Tier interface {
 type Bucket struct {
 	Name              string
 	Origin            Origin
-	Place             uint64
+	OriginID          uint64
 	Freshness         object.Freshness
 	Rules             object.FreshnessRules
 	Retry             flight.Retry
@@ -126,7 +126,7 @@ func (s Set) TiersForStore() func(object.Key) object.Tiers {
 // bucket name.
 func (s Set) tiers(key object.Key) object.Tiers {
 	b := s[key.Bucket]
-	if b == nil || b.Place != key.Place {
+	if b == nil || b.OriginID != key.OriginID {
 		b = s.Find(key.Bucket)
 	}
 	if b == nil {

@@ -59,7 +59,7 @@ func (c *Set) isWhole(key object.Key, info *object.Info) bool {
 
 // isPopular counts a read whose response has no body, and reports whether the response is worth keeping.
 func (c *Set) isPopular(req *object.ReadRequest) bool {
-	return (req.Wish == nil || !req.Wish.NoStore) && !c.validity.Bucket(req.Key).Tiers.NoMemory &&
+	return (req.CacheControl == nil || !req.CacheControl.NoStore) && !c.validity.Bucket(req.Key).Tiers.NoMemory &&
 		c.popularKeys.countSmall(req.Key.Hash(), maxHeaderBytes, c.hotBytes) >= popularFrom
 }
 
@@ -86,7 +86,7 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 
 // Absence returns the 404 that KeepAbsence has kept, or nil if the key's owner must be asked.
 func (c *Set) Absence(req *object.ReadRequest) error {
-	isDemanding := req.Wish.Strict() || req.Purpose == object.ToRecheck || req.Suspect != object.Version{}
+	isDemanding := req.CacheControl.Strict() || req.Purpose == object.ToRecheck || req.Suspect != object.Version{}
 	// The lease must be checked before the purge marks are read.
 	if !c.hasAbsences.Load() || isDemanding || !c.validity.IsLeased(req.Key) {
 		return nil

@@ -194,7 +194,7 @@ func (c *Set) isReusable(key object.Key, res *object.Result) bool {
 // IsCopyable reports whether the bytes of an owner's result may be copied to the disk.
 func (c *Set) IsCopyable(req *object.ReadRequest, res *object.Result) bool {
 	return c.isReusable(req.Key, res) && (res.Info.Size > store.HotMax || c.Rings.KeepsAll(req.Key)) &&
-		(req.Wish == nil || !req.Wish.NoStore)
+		(req.CacheControl == nil || !req.CacheControl.NoStore)
 }
 
 // AnyInfo returns the key's info from the hot set or from a copy on the disk, or nil.

@@ -24,7 +24,7 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 	if c.MaxBytes.Load() == 0 || p.Pin.Size <= store.HotMax || c.validity.Bucket(p.Key).Tiers.NoDisk {
 		return
 	}
-	p.Floor = c.validity.PurgeMark(p.Key, p.Info)
+	p.PurgeMark = c.validity.PurgeMark(p.Key, p.Info)
 	var wanted []flight.Part // the ranges to copy; each lies within one chunk
 	hash, hasCopy := p.Key.Hash(), false
 	for at, read := p.From, p; at < p.To; at = object.ChunkEnd(at, p.To) {
@@ -33,7 +33,7 @@ func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
 		if c.popularBlocks.countLarge(block, read.To-read.From, c.diskBytes) < popularFrom {
 			continue
 		}
-		if c.entries.IsStored(p.Key, p.Pin, read.From, read.To, p.Floor) {
+		if c.entries.IsStored(p.Key, p.Pin, read.From, read.To, p.PurgeMark) {
 			hasCopy = true
 		} else {
 			wanted = append(wanted, read)
@@ -78,14 +78,14 @@ func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
 	}
 }
 
-// copyBlocks copies blocks of one chunk from the given node. The request carries p.Floor, the log position of the
+// copyBlocks copies blocks of one chunk from the given node. The request carries p.PurgeMark, the log position of the
 // newest known purge of the object. The blocks are stored with that position as their purge index, so every later purge
 // of the object also invalidates the copy.
 func (c *Set) copyBlocks(node string, p *flight.Part) error {
 	if !c.hasRoom(p, p.To-p.From) {
 		return errNoRoom
 	}
-	err := c.remote.CopyBlocks(c.Tasks.Context, node, p, p.Floor)
+	err := c.remote.CopyBlocks(c.Tasks.Context, node, p, p.PurgeMark)
 	if err == nil {
 		c.disk.add(c.Store.Stats(), p.To-p.From)
 	}

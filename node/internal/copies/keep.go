@@ -15,7 +15,7 @@ import (
 // Keeper returns a function that stores copies of the bytes in the range p, or nil if these bytes must not be stored.
 // Each call of the function must pass whole blocks of a single chunk. p.Info comes from the key's owner, and the
 // argument asked is when the request was sent to the owner. The bytes must have been requested with the purge mark
-// p.Floor, and are stored with that mark as their purge index.
+// p.PurgeMark, and are stored with that mark as their purge index.
 //
 // An object that is larger than the disk space for copies is not stored. Copying it would evict bytes that this node
 // owns, and part of the object would still have to be read from other nodes.
@@ -28,14 +28,14 @@ func (c *Set) Keeper(p *flight.Part, asked time.Time) func(offset int64, data []
 	return func(offset int64, data []byte) error {
 		length := int64(len(data))
 		switch {
-		case c.entries.IsStored(p.Key, p.Pin, offset, offset+length, p.Floor):
+		case c.entries.IsStored(p.Key, p.Pin, offset, offset+length, p.PurgeMark):
 			return nil
 		case !c.hasRoom(p, length):
 			return errNoRoom
-		case purge.DeadUnder(p.Floor, c.validity.PurgeMark(p.Key, p.Info)):
+		case purge.DeadUnder(p.PurgeMark, c.validity.PurgeMark(p.Key, p.Info)):
 			return flight.ErrPurged // purged bytes must not replace newer ones
 		}
-		if err := c.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, offset, p.Floor, data); err != nil {
+		if err := c.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, offset, p.PurgeMark, data); err != nil {
 			return err
 		}
 		if c.disk.add(c.Store.Stats(), length); !isKnown {
@@ -58,7 +58,7 @@ func (c *Set) KeepSmall(req *object.ReadRequest, res *object.Result) error {
 		if c.validity.CheckPurges(key, info) == purge.Dead || c.entries.HasBytes(key, info, 0, info.Size) {
 			return
 		}
-		if err := c.Store.PutChunk(key, info.Version, info.Size, 0, info.Note, body); err != nil {
+		if err := c.Store.PutChunk(key, info.Version, info.Size, 0, info.PurgeIndex, body); err != nil {
 			c.Log.Debug("cannot store an object of another node", "key", key.String(), "err", err)
 		}
 	})

@@ -100,7 +100,7 @@ func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) 
 	// Treat the object as unchanged only if its ETag is strong. Two weak ETags may be equal for different bytes (RFC
 	// 9110 §8.8.1).
 	if ok && old.Strong() && IsSameObject(&old, info) {
-		err = e.Store.Renew(key, info.Version, info.Validated, info.Note)
+		err = e.Store.Renew(key, info.Version, info.Validated, info.PurgeIndex)
 	} else {
 		err = e.Store.PutInfo(key, info)
 	}

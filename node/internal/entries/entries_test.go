@@ -67,7 +67,7 @@ func TestWhenARevalidationWritesANewRecord(t *testing.T) {
 		f.do(after(time.Minute), purged(another), confirmed, put)
 		got, _ := f.Store.Info(f.key)
 		expect(f.t, "time of validation", got.Validated.Sub(start), time.Minute)
-		expect(f.t, "purge index", got.Note, index(101))
+		expect(f.t, "purge index", got.PurgeIndex, index(101))
 		expect(f.t, "tag", got.Get(tagHeader), f.info.Get(tagHeader))
 		return f.Store.Stats().WrittenBytes > before
 	})

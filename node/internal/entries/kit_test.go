@@ -53,7 +53,7 @@ func index(applied uint64) object.PurgeIndex {
 func infoOf(etag string, size int64) *object.Info {
 	return &object.Info{
 		Version: object.VersionOf(etag, size), Size: size, ETag: etag, LastModified: start.Add(-time.Hour),
-		Header: []object.Field{{Name: tagHeader, Value: "t"}}, Validated: start, Note: index(100),
+		Header: []object.Field{{Name: tagHeader, Value: "t"}}, Validated: start, PurgeIndex: index(100),
 	}
 }
 
@@ -223,7 +223,7 @@ func softPurged(s purge.Scope) step {
 }
 
 func applied(o *purge.Order) step {
-	return func(f *fixture) { f.purges.Apply(f.purges.Note().Applied+1, o) }
+	return func(f *fixture) { f.purges.Apply(f.purges.PurgeIndex().Applied+1, o) }
 }
 
 // ringOfAnother is built only once, because that takes longer than a test.
@@ -249,7 +249,7 @@ func newHeaders(f *fixture)  { f.info.Header = []object.Field{{Name: tagHeader, 
 func partialInfo(f *fixture) { f.info.Partial = true }
 
 // confirmed is a revalidation at the current time and purge index.
-func confirmed(f *fixture) { f.info.Validated, f.info.Note = f.Now(), f.purges.Note() }
+func confirmed(f *fixture) { f.info.Validated, f.info.PurgeIndex = f.Now(), f.purges.PurgeIndex() }
 
 // These steps fill the store directly, without the code under test.
 

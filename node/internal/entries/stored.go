@@ -106,7 +106,7 @@ func (e *Cache) SmallBody(key object.Key, info *object.Info) ([]byte, error) {
 		return nil, err
 	}
 	defer chunk.Close()
-	if purge.DeadUnder(chunk.Note(), e.validity.PurgeMark(key, info)) {
+	if purge.DeadUnder(chunk.PurgeIndex(), e.validity.PurgeMark(key, info)) {
 		return nil, object.ErrNotHeld
 	}
 	body := make([]byte, info.Size)

@@ -34,7 +34,7 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Cac
 func (c *Cache) BeginFill(key object.Key) object.Fill {
 	purgeIndex := c.validity.PurgeIndex()
 	return func(ctx context.Context, info *object.Info, offset int64, body []byte) object.Filled {
-		info.Note = purgeIndex
+		info.PurgeIndex = purgeIndex
 		info.Header = append(slices.Clip(info.Header), object.Field{Name: object.FromClientField, Value: "1"})
 		life := c.validity.Lifetime(key, info)
 		isNeverFresh := life.Strict && life.Fresh <= 0 // every hit would need a revalidation at S3, so do not cache
@@ -85,7 +85,7 @@ func (c *Cache) fillBlocks(
 	for from < end && err == nil {
 		r := remote.RecordOf(key, info, object.ChunkOf(from))
 		r.From, r.To = from, object.ChunkEnd(from, end)
-		err = c.Store.PutBlocks(key, info.Version, info.Size, from, info.Note, body[from-offset:r.To-offset])
+		err = c.Store.PutBlocks(key, info.Version, info.Size, from, info.PurgeIndex, body[from-offset:r.To-offset])
 		if err == nil && !c.Rings.Owns(key, object.ExtentOf(from), info.Size) {
 			err = c.remote.Offer(ctx, r)
 		}

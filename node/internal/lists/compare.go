@@ -105,7 +105,7 @@ func (l *Cache) CompareKey(key *object.Key) {
 		l.endUnlisted(*key)
 	}
 	for _, p := range *l.pending.Load() {
-		if p.Bucket != key.Bucket || p.Place != key.Place {
+		if p.Bucket != key.Bucket || p.OriginID != key.OriginID {
 			continue
 		}
 		i := sort.Search(len(p.Entries), func(i int) bool { return p.Entries[i].Name >= key.Name })

@@ -28,7 +28,7 @@ const (
 // completeKey identifies a complete (single-page) list. A later list with the same key replaces the earlier list.
 type completeKey struct {
 	bucket      string
-	place       uint64
+	originID    uint64
 	prefix      string
 	isRecursive bool // the list has no delimiter
 }
@@ -75,7 +75,7 @@ func (c *completeLists) add(list *object.Listing) {
 	if len(scope.Prefix) > object.MaxNameBytes {
 		return
 	}
-	key := completeKey{strings.Clone(list.Bucket), list.Place, strings.Clone(scope.Prefix), scope.Delimiter == ""}
+	key := completeKey{strings.Clone(list.Bucket), list.OriginID, strings.Clone(scope.Prefix), scope.Delimiter == ""}
 	l := &completeList{strings.Clone(scope.Delimiter), list.Sent, make([]uint64, len(list.Entries))}
 	for i := range list.Entries {
 		l.names[i] = maphash.String(c.seed, list.Entries[i].Name)
@@ -107,7 +107,7 @@ func (c *completeLists) lastMissed(key object.Key) (sent time.Time) {
 			continue
 		}
 		for _, isRecursive := range [...]bool{true, false} {
-			l := c.byKey[completeKey{key.Bucket, key.Place, key.Name[:n], isRecursive}]
+			l := c.byKey[completeKey{key.Bucket, key.OriginID, key.Name[:n], isRecursive}]
 			if l == nil || !l.sent.After(sent) {
 				continue
 			}

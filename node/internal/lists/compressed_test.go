@@ -32,7 +32,7 @@ func TestADefaultNodeKeepsTheListsOf60000Names(t *testing.T) {
 	s, state, now := newDocuments(memory, metrics.NewSet()), purge.NewState(), time.Now()
 	fetch := func(n int, at time.Time) {
 		q, text := randomPage(n)
-		d, err := s.add("b", &object.Document{Text: text, Validated: at}, state.Note(), 0)
+		d, err := s.add("b", &object.Document{Text: text, Validated: at}, state.PurgeIndex(), 0)
 		testkit.Must(t, err)
 		s.compress(q, d, time.Hour)
 		s.cache(q, d)

@@ -38,7 +38,7 @@ func TestNamesThatAppearWithoutAPurge(t *testing.T) {
 				continue
 			}
 			q := &object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "b"}, List: object.List{MaxKeys: -1}}
-			d := &document{Document: new(object.Document), purgeIndex: state.Note()}
+			d := &document{Document: new(object.Document), purgeIndex: state.PurgeIndex()}
 			if strings.HasPrefix(step, "<") {
 				q.List.Token = step
 			}

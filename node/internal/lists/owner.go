@@ -47,7 +47,7 @@ func (l *Cache) readFromOwner(
 		return nil
 	}
 	defer l.Gate.Leave()
-	arrival, arrived := l.purges.Note(), l.Now()
+	arrival, arrived := l.purges.PurgeIndex(), l.Now()
 	d, res := l.shareOwnerFetch(ctx, q, control, owner)
 	if d == nil {
 		return nil
@@ -141,5 +141,5 @@ func (l *Cache) readList(ctx context.Context, q *object.Query, res *object.Resul
 		l.documents.budget.Release(q.Key.Bucket, reserved)
 		return nil, err
 	}
-	return l.documents.add(q.Key.Bucket, list, res.Info.Note, reserved)
+	return l.documents.add(q.Key.Bucket, list, res.Info.PurgeIndex, reserved)
 }

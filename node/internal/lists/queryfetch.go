@@ -255,7 +255,7 @@ func (f *queryFetch) send() (*document, error) {
 func (f *queryFetch) markSent() object.PurgeIndex {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
-	f.sent, f.purgeIndex = f.cache.Now(), f.cache.purges.Note()
+	f.sent, f.purgeIndex = f.cache.Now(), f.cache.purges.PurgeIndex()
 	return f.purgeIndex
 }
 
@@ -263,7 +263,7 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 // entries with their caches. It then drops the parsed entries, because the memory budget counts only a document's text.
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
-	list := &object.Listing{Bucket: key.Bucket, Place: key.Place, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}
+	list := &object.Listing{Bucket: key.Bucket, OriginID: key.OriginID, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}
 	f.cache.mu.Lock()
 	list.IsOwn = f.isOwn
 	f.cache.mu.Unlock()

@@ -87,7 +87,7 @@ func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest
 	}
 	cancel()
 	info := &res.Info
-	info.Note = purge.Lower(info.Note, before)
+	info.PurgeIndex = purge.Lower(info.PurgeIndex, before)
 	if !info.Strong() || !info.Validated.After(newer) || r.validity.CheckPurges(req.Key, info) == purge.Dead {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (r *Nodes) IsElsewhere(ctx context.Context, key object.Key, info *object.In
 	} else if owners := r.Rings.Owners(key, extent, info.Size); !r.IsAlone() {
 		names = owners[:min(1, len(owners))]
 	}
-	p := &flight.Part{Key: key, Pin: info.Pin(), Floor: r.validity.PurgeMark(key, info), From: offset, To: offset + 1}
+	p := &flight.Part{Key: key, Pin: info.Pin(), PurgeMark: r.validity.PurgeMark(key, info), From: offset, To: offset + 1}
 	mayHold := func(ctx context.Context, name string) bool { return r.mayHold(ctx, name, p) }
 	return askAll(ctx, r.Tasks, names, mayHold, nil)
 }

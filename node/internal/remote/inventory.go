@@ -16,7 +16,7 @@ import (
 
 // Inventory looks up the object metadata (infos) and bytes that the nodes of the cluster have stored. It never sends a
 // request to an origin. A node that does not respond is treated as if it had stored nothing. Every key must have its
-// origin ID (Key.Place) set. Safe for concurrent use.
+// origin ID (Key.OriginID) set. Safe for concurrent use.
 type Inventory struct{ nodes *Nodes }
 
 // Inventory returns the cluster's inventory.
@@ -74,7 +74,7 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 	if err != nil {
 		return nil
 	}
-	res.Info.Note = purge.Lower(res.Info.Note, before)
+	res.Info.PurgeIndex = purge.Lower(res.Info.PurgeIndex, before)
 	return &res.Info
 }
 
@@ -95,7 +95,7 @@ func (v Inventory) PutMemo(ctx context.Context, key object.Key, text string) err
 	r, version := v.nodes, object.VersionOf(text, 0)
 	info := &object.Info{
 		Version: version, ETag: fmt.Sprintf(`"%x"`, version), Header: []object.Field{{Name: memoField, Value: text}},
-		Validated: r.Now(), Note: r.validity.PurgeIndex(),
+		Validated: r.Now(), PurgeIndex: r.validity.PurgeIndex(),
 	}
 	if !r.entries.PutInfo(key, info) {
 		return errors.New("the store has refused a memo")
@@ -123,7 +123,7 @@ func (v Inventory) Memo(ctx context.Context, key object.Key) string {
 
 func (v Inventory) part(key object.Key, info *object.Info, from, to int64) *flight.Part {
 	return &flight.Part{
-		Key: key, Pin: info.Pin(), Floor: v.nodes.validity.PurgeMark(key, info),
+		Key: key, Pin: info.Pin(), PurgeMark: v.nodes.validity.PurgeMark(key, info),
 		From: from, To: object.ExtentEnd(from, to),
 	}
 }

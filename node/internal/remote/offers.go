@@ -112,7 +112,7 @@ func bytesOf(r *store.Record) (from, to int64) {
 // successors.
 func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	offered := &peerop.Offer{
-		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
+		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, PurgeIndex: record.PurgeIndex},
 		IsSpare: !record.Read && !record.Reserved,
 	}
 	if record.Chunk != store.InfoRecord {
@@ -158,7 +158,7 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 // RecordOf returns the store.Record to pass to Offer for one chunk of a version. If chunk is store.InfoRecord, the
 // record describes the version's info.
 func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
-	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true}
+	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, PurgeIndex: info.PurgeIndex, Read: true}
 }
 
 // ShareLater hands a small object that this node has just fetched or revalidated to the object's owner in the ring of
@@ -197,7 +197,7 @@ func (r *Nodes) share(key object.Key, info *object.Info) {
 // does nothing if this node already has the blocks, or if a purge has invalidated them.
 func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	mark := r.validity.PurgeMark(o.Key, nil)
-	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.Note, mark) {
+	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.PurgeIndex, mark) {
 		return nil
 	}
 	last := min(o.Bytes.Last, object.ChunkEnd(o.Bytes.First, o.Pin.Size)-1)
@@ -210,7 +210,7 @@ func (r *Nodes) AcceptChunk(ctx context.Context, o *peerop.Offer) error {
 	if len(owners) > 0 && owners[0] != r.Name && owners[0] != o.From {
 		r.noteSkipped(owners[0]) // the sender tried the owner first, and got no response
 	}
-	err := r.CopyBlocks(ctx, o.From, p, o.Pin.Note)
+	err := r.CopyBlocks(ctx, o.From, p, o.Pin.PurgeIndex)
 	if errors.Is(err, flight.ErrPurged) {
 		return nil
 	}

@@ -74,8 +74,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 		r.watchRing(watched)
 	}
 	sent, failed := r.Now(), r.failuresOf(node)
-	if failed.lacks(req.Floor, sent) {
-		return nil, NotApplied(node, req.Floor)
+	if failed.lacks(req.PurgeMark, sent) {
+		return nil, NotApplied(node, req.PurgeMark)
 	}
 	if sent.Sub(failed.skipped) < timing.SkippedFor {
 		// PassedOver tells the other node that it was skipped. Every request during SkippedFor carries the flag, not
@@ -86,8 +86,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 	}
 	res, err := r.peers.Open(ctx, node, req)
 	hasFailed := ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) && !errors.Is(err, object.ErrSlow)
-	if req.Floor.Applied > 0 && hasFailed {
-		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = req.Floor, r.Now() })
+	if req.PurgeMark.Applied > 0 && hasFailed {
+		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = req.PurgeMark, r.Now() })
 	}
 	if err != nil {
 		return nil, err

@@ -12,12 +12,12 @@ import (
 	"rookery/internal/object"
 )
 
-var recordKey = object.Key{Bucket: "b", Name: "k", Place: 7}
+var recordKey = object.Key{Bucket: "b", Name: "k", OriginID: 7}
 
 func sampleRecord(t testing.TB, change func(*object.Info)) (object.Info, []byte) {
 	info := object.Info{
 		Version: object.VersionOf(`"e"`, 5), Size: 5, ETag: `"e"`, Validated: time.Unix(1_700_000_000, 5).UTC(),
-		Header: []object.Field{{Name: "Content-Type", Value: "text/plain"}}, Note: object.PurgeIndex{Council: [16]byte{1}, Applied: 9},
+		Header: []object.Field{{Name: "Content-Type", Value: "text/plain"}}, PurgeIndex: object.PurgeIndex{Council: [16]byte{1}, Applied: 9},
 	}
 	change(&info)
 	record, err := encodeRecord(recordKey, &info, func(body []byte) error { copy(body, "hello"); return nil })
@@ -47,7 +47,7 @@ func TestOnlyAnIntactRecordOfTheKeyIsDecoded(t *testing.T) {
 		refuse("a changed record", recordKey, changed)
 		refuse("a cut record", recordKey, record[:i])
 	}
-	refuse("the record of another S3 bucket", object.Key{Bucket: "b", Name: "k", Place: 8}, record)
+	refuse("the record of another S3 bucket", object.Key{Bucket: "b", Name: "k", OriginID: 8}, record)
 	content := record[:len(record)-recordSumBytes]
 	refuse("a later format", recordKey, withSum(append([]byte{recordFormat + 1}, content[1:]...)))
 	refuse("a short body", recordKey, withSum(content[:len(content)-1]))

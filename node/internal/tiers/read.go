@@ -34,7 +34,7 @@ func (t *Records) read(ctx context.Context, b *buckets.Bucket, key object.Key, f
 		return nil
 	}
 	info, body, err := decodeRecord(key, encoded)
-	info.Note = purge.Lower(info.Note, before)
+	info.PurgeIndex = purge.Lower(info.PurgeIndex, before)
 	switch {
 	case len(encoded) == 0, err == nil && !(t.Takes(b, key, info.Size) && t.validity.Lifetime(key, &info).Keep):
 		b.TierCount.Missing.Inc()
@@ -138,9 +138,9 @@ func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
 }
 
 // body opens the byte range p from the record r, which may be nil. It takes over the caller's reference to r. It
-// returns nil if the record has another version, or if the record is older than the purge that p.Floor identifies.
+// returns nil if the record has another version, or if the record is older than the purge that p.PurgeMark identifies.
 func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
-	if !r.Has(p.Pin, p.Floor) {
+	if !r.Has(p.Pin, p.PurgeMark) {
 		t.Release(r)
 		return nil
 	}
@@ -156,7 +156,7 @@ func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
 // are older than the purge that mark identifies. r may be nil.
 func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 	return r != nil && r.body != nil && r.Info.Version == pin.Version && r.Info.Size == pin.Size &&
-		!purge.DeadUnder(r.Info.Note, mark)
+		!purge.DeadUnder(r.Info.PurgeIndex, mark)
 }
 
 // awaitMemory reserves the memory for the record of an object. It returns nil if the memory does not become free within
@@ -172,7 +172,7 @@ func (t *Records) awaitMemory(m *flight.RecordMemory, size int64) (free func()) 
 // whole record from the tier again. The chunks are stored with p's purge mark as their purge index, as are bytes that
 // come from a key's former owner.
 func (t *Records) storeChunks(r *Record, p *flight.Part) {
-	key, info, mark := p.Key, &r.Info, p.Floor
+	key, info, mark := p.Key, &r.Info, p.PurgeMark
 	if r.isOffered.Swap(true) || !t.Store.Accepts(key, info.Size) {
 		return
 	}

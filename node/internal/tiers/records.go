@@ -78,7 +78,7 @@ type stamp struct {
 }
 
 func stampOf(info *object.Info) stamp {
-	return stamp{info.Version, info.LastModified, info.Validated, info.Note, info.Partial}
+	return stamp{info.Version, info.LastModified, info.Validated, info.PurgeIndex, info.Partial}
 }
 
 // matches reports whether an info has the same version and Last-Modified.

@@ -97,7 +97,7 @@ func (w *Write) fill(body []byte) error {
 		return nil
 	}
 	r, err := w.records.flights.Open(w.records.Tasks.Context, flight.Part{
-		S3: w.Bucket.S3, Key: w.Key, Info: w.Info, Pin: w.Info.Pin(), Floor: w.mark, To: w.Info.Size,
+		S3: w.Bucket.S3, Key: w.Key, Info: w.Info, Pin: w.Info.Pin(), PurgeMark: w.mark, To: w.Info.Size,
 		OnlyStored: !w.IsFetched, NoReadAhead: true,
 	})
 	if err != nil {

@@ -36,7 +36,7 @@ func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Re
 // open opens the leading bytes of a part from a relay or from the disk, and returns the offset at which they end.
 func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body io.ReadCloser, end int64, err error) {
 	stored := *p
-	stored.To, stored.OnlyStored = s.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, p.To), true
+	stored.To, stored.OnlyStored = s.flights.StoredEnd(p.Key, p.Pin, p.PurgeMark, p.From, p.To), true
 	r, whyNone := s.attach(ctx, p, isChild, stored.To == p.From && s.mayBeReferred(p.Key))
 	switch {
 	case r != nil && !isChild && r.isFarAhead():
@@ -92,7 +92,7 @@ func (s *relays) attach(ctx context.Context, p *flight.Part, isChild, mayWait bo
 // shorter relay is not the one that the referral means. A child would have to ask again for the rest, and could then
 // wait for a relay that is below itself. The caller holds mu.
 func (r *relay) maySupply(p *flight.Part) bool {
-	return r.offers(p.From) && p.To <= r.to && !purge.DeadUnder(r.part.Floor, p.Floor)
+	return r.offers(p.From) && p.To <= r.to && !purge.DeadUnder(r.part.PurgeMark, p.PurgeMark)
 }
 
 // awaitStart waits until the relay of r has received its first bytes, and returns r. If a relay that can replace it

@@ -75,7 +75,7 @@ func TestWhichOfTwoRelaysServesAChild(t *testing.T) {
 			part := flight.Part{Pin: object.Pin{Size: long.to}, From: c.older.from, To: c.older.to}
 			older := startRelay(t, all, part, c.parent)
 			time.Sleep(c.lead)
-			part.From, part.To, part.Floor.Applied = c.newer.from, c.newer.to, c.purges
+			part.From, part.To, part.PurgeMark.Applied = c.newer.from, c.newer.to, c.purges
 			newer := startRelay(t, all, part, lateParent(newerNeeds))
 			want, most := older, 60*ms
 			if c.wantNewer {

@@ -60,7 +60,7 @@ func (c *cursor) earn(credit time.Duration) {
 type relay struct {
 	span // the relay's range, in whole blocks
 	all  *relays
-	// part provides the object's key, the version to read (Pin) and the purge mark (Floor). The bytes that the relay
+	// part provides the object's key, the version to read (Pin) and the purge mark. The bytes that the relay
 	// receives count as fetched after that purge.
 	part   *flight.Part
 	cancel context.CancelFunc

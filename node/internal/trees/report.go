@@ -70,7 +70,7 @@ func (r *relay) takeProgress() (lacking span, starved time.Duration) {
 // ShouldLeave records a progress report: a request with the role object.TreeReport. p is the range that the sender has
 // yet to receive. ShouldLeave reports whether the sender should leave its parent.
 func (t *Trees) ShouldLeave(req *object.ReadRequest, p *flight.Part) bool {
-	storedEnd := t.relays.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, min(p.To, p.From+leastLead))
+	storedEnd := t.relays.flights.StoredEnd(p.Key, p.Pin, p.PurgeMark, p.From, min(p.To, p.From+leastLead))
 	in := t.treeOf(extentOf(p.Key, p.Pin.Version, p.From))
 	r := &report{
 		node: req.Asker, reached: p.From, at: t.Now(),

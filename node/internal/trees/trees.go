@@ -93,7 +93,7 @@ func New(h host.Host, v *validity.Rules, flights *flight.Table, r *remote.Nodes,
 // Ask returns the value of ReadRequest.Tree for a client's read. A node joins distribution trees only while it holds a
 // lease, which is the leader's permission to serve cached data. The same rule applies to serving copies.
 func (t *Trees) Ask(req *object.ReadRequest) object.TreeRequest {
-	mayKeep := req.Wish == nil || !req.Wish.NoStore
+	mayKeep := req.CacheControl == nil || !req.CacheControl.NoStore
 	if req.HeadOnly || req.OnlyStored() || req.Key.Variant != "" || !mayKeep || t.remote.IsAlone() ||
 		!t.validity.IsLeased(req.Key) {
 		return object.TreeRequest{}

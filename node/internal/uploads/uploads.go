@@ -33,14 +33,14 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Byt
 func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []object.Field, body []byte) error {
 	size := int64(len(body))
 	info := &object.Info{
-		Version: object.VersionOf(etag, size), Size: size, ETag: etag, Header: header, Note: u.validity.PurgeIndex(),
+		Version: object.VersionOf(etag, size), Size: size, ETag: etag, Header: header, PurgeIndex: u.validity.PurgeIndex(),
 	}
 	if !u.savesGet(key, info) {
 		return nil
 	}
 	for chunk := range object.Chunks(size) {
 		from := chunk * object.ChunkBytes
-		err := u.Store.PutChunk(key, info.Version, size, chunk, info.Note, body[from:object.ChunkEnd(from, size)])
+		err := u.Store.PutChunk(key, info.Version, size, chunk, info.PurgeIndex, body[from:object.ChunkEnd(from, size)])
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return fmt.Errorf("store an upload: %w", err)
 		}

@@ -73,7 +73,7 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 	if s.IsSuspect || req.Suspect == s.Info.Version || needsCompletion {
 		return object.UseNot
 	}
-	use := s.Life.For(s.Age, req.Wish)
+	use := s.Life.For(s.Age, req.CacheControl)
 	if use == object.UseWhileRevalidating && MayMixVersions(req, s.Info.Size) {
 		return object.UseNot // do not serve a stale range: the client's next range might be from a newer version
 	}
@@ -82,7 +82,7 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 
 // IsFreshButRefused reports whether only a client's cache directives make the node revalidate the info.
 func (s *Stored) IsFreshButRefused(req *object.ReadRequest) bool {
-	return s.Age < s.Life.Fresh && req.Wish.Strict() && !req.Wish.Confirms
+	return s.Age < s.Life.Fresh && req.CacheControl.Strict() && !req.CacheControl.Confirms
 }
 
 // UsedAs returns the lookup's result for an info that is served without a revalidation. The outcome is object.Stale
@@ -117,10 +117,10 @@ func (s *Stored) isUsableInOutage(req *object.ReadRequest) bool {
 	switch {
 	case req.Suspect == s.Info.Version, s.Age >= s.Life.Fresh+s.Life.StaleIfError:
 		return false
-	case req.Wish.IsConfirming():
+	case req.CacheControl.IsConfirming():
 		return s.Age < s.rules.ChosenStaleIfError()
 	}
-	return req.Wish == nil || !req.Wish.NoCache
+	return req.CacheControl == nil || !req.CacheControl.NoCache
 }
 
 // notRevalidated returns the error for an object that may have been purged and that S3 could not revalidate. It turns

@@ -72,7 +72,7 @@ func newFixture(t *testing.T, steps ...step) *fixture {
 	f.req = &object.ReadRequest{Key: f.key}
 	f.info = &object.Info{
 		Version: object.VersionOf(`"1"`, size), Size: size, ETag: `"1"`,
-		Header: []object.Field{{Name: tagHeader, Value: "t"}}, Validated: start, Note: index(100),
+		Header: []object.Field{{Name: tagHeader, Value: "t"}}, Validated: start, PurgeIndex: index(100),
 	}
 
 	now := func() time.Time { return start.Add(time.Duration(f.elapsed.Load())) }
@@ -159,10 +159,12 @@ func softPurged(s purge.Scope) step {
 }
 
 func applied(o *purge.Order) step {
-	return func(f *fixture) { f.Purges.Apply(f.Purges.Note().Applied+1, o) }
+	return func(f *fixture) { f.Purges.Apply(f.Purges.PurgeIndex().Applied+1, o) }
 }
 
-func marksMerged(f *fixture) { f.Purges.Trim(f.Purges.Note().Applied+1, "b", purge.ConfirmAll) }
+func marksMerged(f *fixture) {
+	f.Purges.MergeMarks(f.Purges.PurgeIndex().Applied+1, "b", purge.ConfirmAll)
+}
 
 func noLease(f *fixture) { f.Purges.Revoke() }
 
@@ -186,9 +188,9 @@ func header(name, value string) step {
 func cacheControl(value string) step { return header("Cache-Control", value) }
 
 // confirmed is a revalidation at the current time and purge index.
-func confirmed(f *fixture) { f.info.Validated, f.info.Note = f.Now(), f.Purges.Note() }
+func confirmed(f *fixture) { f.info.Validated, f.info.PurgeIndex = f.Now(), f.Purges.PurgeIndex() }
 
-func fromOtherCouncil(f *fixture) { f.info.Note.Council = otherCouncil }
+func fromOtherCouncil(f *fixture) { f.info.PurgeIndex.Council = otherCouncil }
 func markedSuspect(f *fixture)    { f.info.Validated = time.Time{} }
 func partialInfo(f *fixture)      { f.info.Partial = true }
 func bytesMissing(f *fixture)     { f.isWhole = false }
@@ -213,8 +215,8 @@ func byteRange(first, last int64) step {
 }
 
 func (f *fixture) directives() *object.CacheControl {
-	if f.req.Wish == nil {
-		f.req.Wish = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	if f.req.CacheControl == nil {
+		f.req.CacheControl = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	}
-	return f.req.Wish
+	return f.req.CacheControl
 }

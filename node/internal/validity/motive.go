@@ -35,13 +35,13 @@ func (v *Rules) CauseOfRevalidation(
 		return object.CauseExpired
 	case !isLeased:
 		return object.CauseNoLease
-	case s.Life.For(s.Age, req.Wish) == object.UseNot && !req.Wish.IsConfirming():
+	case s.Life.For(s.Age, req.CacheControl) == object.UseNot && !req.CacheControl.IsConfirming():
 		return object.CauseRequested
 	case !req.Accepts(s.Info): // the request needs the object's checksums, which a partial info lacks
 		return object.CauseUncached
 	case req.Purpose == object.ToOpen && req.Range.Kind != object.Whole:
 		return object.CauseConfirmed
-	case req.Wish.IsConfirming() && !v.ConfirmsOpen(req, s.Info, s.Life, s.Age, isWhole):
+	case req.CacheControl.IsConfirming() && !v.ConfirmsOpen(req, s.Info, s.Life, s.Age, isWhole):
 		return object.CauseConfirmed
 	}
 	return object.CauseHead

@@ -24,7 +24,7 @@ func (v *Rules) IsLeasedAt(now time.Time, key object.Key) bool {
 }
 
 // PurgeIndex returns this node's position in the purge log.
-func (v *Rules) PurgeIndex() object.PurgeIndex { return v.Purges.Note() }
+func (v *Rules) PurgeIndex() object.PurgeIndex { return v.Purges.PurgeIndex() }
 
 // CheckKey checks whether a purge covers a cache entry that has no tags, such as a cached 404. The parameter since is
 // the entry's position in the purge log, and only later purges count.
@@ -39,14 +39,14 @@ func (v *Rules) CheckPurgesFrom(key object.Key, info *object.Info, since object.
 
 // CheckPurges checks an info against the purges that this node has applied.
 func (v *Rules) CheckPurges(key object.Key, info *object.Info) purge.Validity {
-	return v.Purges.Judge(key, v.tags(key, info), info.Note)
+	return v.Purges.Judge(key, v.tags(key, info), info.PurgeIndex)
 }
 
 // CheckPurgesSince is like CheckPurges, but lets a reader ignore the purges that came after the reader arrived. arrival
 // is this node's position in the purge log at that moment. An info that was fetched at or after that position is always
 // accepted. If later purges counted too, a steady stream of purges would restart the read again and again.
 func (v *Rules) CheckPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Validity {
-	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
+	if info.PurgeIndex.Council == arrival.Council && info.PurgeIndex.Applied >= arrival.Applied {
 		return purge.Alive
 	}
 	return v.CheckPurges(key, info)
@@ -72,9 +72,9 @@ func (v *Rules) IsAlive(key object.Key, hot *store.HotObject) bool {
 // info is nil, purges by tag are ignored.
 func (v *Rules) PurgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	if info == nil {
-		return v.Purges.Floor(key, nil)
+		return v.Purges.PurgeMark(key, nil)
 	}
-	return v.Purges.Floor(key, v.tags(key, info))
+	return v.Purges.PurgeMark(key, v.tags(key, info))
 }
 
 // tags returns an iterator over an object's tags. Most objects have no tags, and for these objects it returns nil to
@@ -106,7 +106,7 @@ func (v *Rules) AwaitPurge(ctx context.Context, mark object.PurgeIndex) error {
 
 // IsUnpurged reports whether a cache hit is still valid: no purge may cover its info or its bytes.
 func (v *Rules) IsUnpurged(key object.Key, o *store.Hit) bool {
-	return v.CheckPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, v.PurgeMark(key, &o.Info))
+	return v.CheckPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.PurgeIndex, v.PurgeMark(key, &o.Info))
 }
 
 // IsTrusted reports whether an info from an external cache tier may be treated as if this cluster had cached it. An
@@ -131,5 +131,5 @@ func (v *Rules) IsLater(purgeIndex, other object.PurgeIndex) bool {
 // bytes whose purge index is below the mark. The mark is capped at the info's own purge index. A later purge would
 // invalidate the info itself, and the info is checked separately.
 func (v *Rules) ReaderMark(key object.Key, info *object.Info) object.PurgeIndex {
-	return purge.Lower(v.PurgeMark(key, info), info.Note)
+	return purge.Lower(v.PurgeMark(key, info), info.PurgeIndex)
 }

@@ -68,7 +68,7 @@ func TestAReaderIgnoresPurgesAfterItsArrival(t *testing.T) {
 	// The reader arrives after the steps of each rule. Then the object is purged.
 	rules[purge.Validity]{
 		"an info with the index of the arrival is alive": {nil, purge.Alive},
-		"an info with a later index is alive":            {given{func(f *fixture) { f.info.Note.Applied++ }}, purge.Alive},
+		"an info with a later index is alive":            {given{func(f *fixture) { f.info.PurgeIndex.Applied++ }}, purge.Alive},
 		"an info from before the arrival is checked":     {given{purged(another)}, purge.Dead},
 		"an info from another council is checked":        {given{fromOtherCouncil}, purge.Suspect},
 	}.check(t, func(f *fixture) purge.Validity {
@@ -111,7 +111,7 @@ func TestWhichDiskHitsAreUnpurged(t *testing.T) {
 		"a new info does not revive bytes purged by name":  {given{purged(byName), confirmed}, false},
 		"a new info does not revive bytes purged by tag":   {given{purged(byTag), confirmed}, false},
 		"a new info makes bytes usable after a soft purge": {given{softPurged(byName), confirmed}, true},
-	}.check(t, func(f *fixture) bool { return f.IsUnpurged(f.key, &store.Hit{Info: *f.info, Note: index(100)}) })
+	}.check(t, func(f *fixture) bool { return f.IsUnpurged(f.key, &store.Hit{Info: *f.info, PurgeIndex: index(100)}) })
 }
 
 func TestWhichPurgeSetsTheMarkOfAnObject(t *testing.T) {

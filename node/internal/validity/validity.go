@@ -30,17 +30,17 @@ func (v *Rules) Bucket(key object.Key) *buckets.Bucket { return v.Buckets.Load()
 
 // BucketOfRead returns the bucket's settings as they were when the read began, even if the configuration has been
 // reloaded since. For a read from another node, it returns the bucket of the current configuration. It returns nil if
-// no bucket matches both the key's bucket name and its origin ID (Key.Place, which identifies the bucket at S3).
+// no bucket matches both the key's bucket name and its origin ID (Key.OriginID, which identifies the bucket at S3).
 func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucket {
 	b := buckets.Of(ctx)
-	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.Place == key.Place {
+	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.OriginID == key.OriginID {
 		return b
 	}
 	b = v.Buckets.Load().Configured(key.Bucket)
 	switch {
 	case b == nil:
 		return nil
-	case b.Place == key.Place:
+	case b.OriginID == key.OriginID:
 		return b
 	}
 	b.WarnOriginID.Do(func() {
@@ -89,7 +89,7 @@ func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Ti
 	if !life.Keep || req.Suspect == info.Version {
 		return 0
 	}
-	if req.Wish.Strict() && life.For(life.Fresh-ttl, req.Wish) != object.UseFresh {
+	if req.CacheControl.Strict() && life.For(life.Fresh-ttl, req.CacheControl) != object.UseFresh {
 		return 0
 	}
 	if req.Purpose == object.ToOpen && v.ConfirmsOpen(req, info, life, life.Fresh-ttl, isWhole) {

@@ -18,14 +18,14 @@ func TestWhichBucketAReadUses(t *testing.T) {
 	reloaded := func(name string, originID uint64) step {
 		return func(f *fixture) {
 			b := *f.bucket
-			b.Name, b.Place = name, originID
+			b.Name, b.OriginID = name, originID
 			f.Buckets.Store(&buckets.Set{name: &b})
 		}
 	}
 	wildcard := func(f *fixture) { f.bucket.Name = object.Every }
 	otherName := func(f *fixture) { f.bucket.Name = "other" }
 	otherNode := func(f *fixture) { f.bucket.Home = host.NewTasks() }
-	newOriginID := func(f *fixture) { f.key.Place = 7 }
+	newOriginID := func(f *fixture) { f.key.OriginID = 7 }
 	removed := func(f *fixture) { f.bucket.IsRemoved = true }
 	describe := func(f *fixture, b *buckets.Bucket) string {
 		switch b {
@@ -58,7 +58,7 @@ func TestWhichBucketAReadUses(t *testing.T) {
 
 func TestAnotherOriginIDIsLoggedOnce(t *testing.T) {
 	f := newFixture(t)
-	f.key.Place++
+	f.key.OriginID++
 	for range 3 {
 		f.BucketOfRead(t.Context(), f.key)
 	}

@@ -48,7 +48,7 @@ func (v *Reader) openStored(
 ) error {
 	key, from, to := req.Key, res.Offset, res.Offset+res.Length
 	stored, err := v.flights.Open(ctx, flight.Part{
-		Key: key, Pin: res.Info.Pin(), Floor: mark, From: from, To: to, OnlyStored: true,
+		Key: key, Pin: res.Info.Pin(), PurgeMark: mark, From: from, To: to, OnlyStored: true,
 	})
 	switch {
 	case err != nil:

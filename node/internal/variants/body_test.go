@@ -16,8 +16,8 @@ func (o *owner) openPinned(ctx context.Context, req *object.ReadRequest) (*objec
 	if err != nil {
 		return nil, err
 	}
-	return o.ReadPinned(ctx, req, o.purges.Floor(req.Key, nil), &object.Result{
-		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note},
+	return o.ReadPinned(ctx, req, o.purges.PurgeMark(req.Key, nil), &object.Result{
+		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, PurgeIndex: pin.PurgeIndex},
 		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
 	})
 }

@@ -162,11 +162,11 @@ func field(name, value string) object.Field { return object.Field{Name: name, Va
 func (o *owner) pass(d time.Duration) { o.elapsed.Add(int64(d)) }
 
 func (o *owner) purge(scope purge.Scope) {
-	o.purges.Apply(o.purges.Note().Applied+1, &purge.Order{Scopes: []purge.Scope{scope}})
+	o.purges.Apply(o.purges.PurgeIndex().Applied+1, &purge.Order{Scopes: []purge.Scope{scope}})
 }
 
 func (o *owner) purgeSoftly() {
-	o.purges.Apply(o.purges.Note().Applied+1, &purge.Order{Scopes: []purge.Scope{sourceOnly}, Soft: true})
+	o.purges.Apply(o.purges.PurgeIndex().Applied+1, &purge.Order{Scopes: []purge.Scope{sourceOnly}, Soft: true})
 }
 
 // loseChunk makes a stored chunk count as missing, by giving it a purge index from before the first purge.
@@ -189,7 +189,7 @@ func (o *owner) route(ctx context.Context, _ *buckets.Bucket, req *object.ReadRe
 		return nil, o.sourceErr
 	}
 	res := &object.Result{Info: o.info, Outcome: object.Miss, Source: object.SourceOrigin, Stored: true}
-	res.Info.Version, res.Info.Validated, res.Info.Note = object.VersionOf(o.info.ETag, o.info.Size), o.Now(), o.purges.Note()
+	res.Info.Version, res.Info.Validated, res.Info.PurgeIndex = object.VersionOf(o.info.ETag, o.info.Size), o.Now(), o.purges.PurgeIndex()
 	if !o.info.Strong() {
 		res.Info.Version = object.OnlyVersion()
 	}
@@ -326,7 +326,7 @@ func variant(size int64) *object.ReadRequest {
 
 func wishing(req *object.ReadRequest, c *object.CacheControl) *object.ReadRequest {
 	with := *req
-	with.Wish = c
+	with.CacheControl = c
 	return &with
 }
 

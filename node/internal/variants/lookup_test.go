@@ -59,7 +59,7 @@ func TestTheSourcesInfoConfirmsAVariantThatCannotBeTrusted(t *testing.T) {
 		"after its lifetime":      func(o *owner, _ *object.ReadRequest) { o.pass(freshFor) },
 		"after a soft purge":      func(o *owner, _ *object.ReadRequest) { o.purgeSoftly() },
 		"without a lease":         func(o *owner, _ *object.ReadRequest) { o.purges.Revoke() },
-		"for a client's no-cache": func(_ *owner, req *object.ReadRequest) { req.Wish = noCache },
+		"for a client's no-cache": func(_ *owner, req *object.ReadRequest) { req.CacheControl = noCache },
 		"if a reader suspects it": func(o *owner, req *object.ReadRequest) { req.Suspect = o.read(req).Info.Version },
 	}, func(t *testing.T, o *owner, distrust func(*owner, *object.ReadRequest)) {
 		req := variant(100)
@@ -110,7 +110,7 @@ func TestAVariantIsServedStaleWhileS3Fails(t *testing.T) {
 	forRules(t, map[string]rule{
 		"within stale-if-error":   {func(*owner, *object.ReadRequest) {}, 0},
 		"but not after it":        {func(o *owner, _ *object.ReadRequest) { o.pass(whileFailing) }, http.StatusInternalServerError},
-		"but not for no-cache":    {func(_ *owner, req *object.ReadRequest) { req.Wish = noCache }, http.StatusInternalServerError},
+		"but not for no-cache":    {func(_ *owner, req *object.ReadRequest) { req.CacheControl = noCache }, http.StatusInternalServerError},
 		"but not without a lease": {func(o *owner, _ *object.ReadRequest) { o.purges.Revoke() }, http.StatusServiceUnavailable},
 	}, func(t *testing.T, o *owner, r rule) {
 		req := variant(100)
@@ -145,7 +145,7 @@ func TestAVariantEndsWhenS3RefusesItsSource(t *testing.T) {
 func TestOnlyIfCachedGetsTheCached404OfTheSource(t *testing.T) {
 	withOwner(t, func(t *testing.T, o *owner) {
 		o.sourceErr = errMissing
-		o.entries.Negative.Put(sourceKey, errMissing, o.purges.Note(), time.Minute)
+		o.entries.Negative.Put(sourceKey, errMissing, o.purges.PurgeIndex(), time.Minute)
 		expectError(t, o.read(wishing(variant(100), onlyIfCached)).err, errMissing)
 	})
 }

@@ -130,7 +130,7 @@ func (v *Reader) enter(req *object.ReadRequest, s *source, when occasion, cancel
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	j = v.jobs[id]
-	joined = j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.Note, mark)
+	joined = j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.PurgeIndex, mark)
 	if when == withoutReader && (joined || !id.stores) {
 		return nil, false
 	}
@@ -160,5 +160,5 @@ func (v *Reader) Readers() (readers int) {
 
 // allowsStoring reports whether the request allows its variant to be stored.
 func allowsStoring(req *object.ReadRequest) bool {
-	return !req.Transient && (req.Wish == nil || !req.Wish.NoStore)
+	return !req.Transient && (req.CacheControl == nil || !req.CacheControl.NoStore)
 }

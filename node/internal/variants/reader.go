@@ -95,7 +95,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if res, err = v.readUnchanged(ctx, b, req, res, suspect); err != nil {
 			return nil, err
 		}
-		hasOtherHeaders := req.Wish.IsConfirming() && !modified.Equal(res.Info.LastModified)
+		hasOtherHeaders := req.CacheControl.IsConfirming() && !modified.Equal(res.Info.LastModified)
 		if marker == markerVersion(&res.Info) && !hasOtherHeaders {
 			return res, nil
 		}
@@ -152,9 +152,9 @@ func (v *Reader) readUnchanged(
 	// Read the marker's fields now, because reading the source may overwrite the marker's memory.
 	source, isMade, outcome := *req, marker.Made, marker.Outcome
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
-	isConfirmed := req.Wish.IsConfirming() && req.Wish.NoCache && outcome != object.Stale
+	isConfirmed := req.CacheControl.IsConfirming() && req.CacheControl.NoCache && outcome != object.Stale
 	if isConfirmed { // S3 has confirmed the source for the marker, and Open compares the two
-		source.Wish, source.Purpose = req.Wish.AfterConfirmation(), object.ToRead
+		source.CacheControl, source.Purpose = req.CacheControl.AfterConfirmation(), object.ToRead
 	}
 	res, err := v.read(ctx, b, &source)
 	if err != nil {

@@ -18,12 +18,12 @@ import (
 // cache directives. Some variants are made from only a few ranges of their source (see object.SpreadVariant). For such
 // a variant, the returned request asks only for the source's info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
-	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
+	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, CacheControl: req.CacheControl, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
 		source.HeadOnly, source.NoReadAhead = true, true
 	}
 	if req.Suspect != (object.Version{}) {
-		source.Wish = req.Wish.WithNoCache()
+		source.CacheControl = req.CacheControl.WithNoCache()
 	}
 	return source
 }
@@ -99,7 +99,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
-	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge}
+	req.CacheControl = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge}
 	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
 	case err != nil:
@@ -174,11 +174,11 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 	if req.Purpose == object.ToOpen {
 		source.Purpose = object.ToOpen
 	}
-	if source.Wish == nil && validity.MayMixVersions(req, variant.Size) {
+	if source.CacheControl == nil && validity.MayMixVersions(req, variant.Size) {
 		// The client reads a range without naming a version, so it would not notice if its ranges came from different
 		// versions. It must therefore not get a stale info while the info is revalidated. Any max-age in the request
 		// rules that out, so set a very high one.
-		source.Wish = &object.CacheControl{MaxAge: object.AnyAge, MaxStale: object.NoLimit}
+		source.CacheControl = &object.CacheControl{MaxAge: object.AnyAge, MaxStale: object.NoLimit}
 	}
 	return source
 }

@@ -34,7 +34,7 @@ func TestOneReadWithTheReadersDirectivesBringsTheWholeSource(t *testing.T) {
 		req := wishing(ranged(variant(100), 10, 19), noCache)
 		req.RequestID = "r"
 		o.get(req, object.Miss)
-		want := object.ReadRequest{Key: sourceKey, AcceptsPartial: true, Wish: noCache, RequestID: "r"}
+		want := object.ReadRequest{Key: sourceKey, AcceptsPartial: true, CacheControl: noCache, RequestID: "r"}
 		if reads := o.sourceReads(); len(reads) != 1 || reads[0] != want {
 			t.Errorf("got these reads of the source: %+v, want only %+v", reads, want)
 		}
@@ -88,7 +88,7 @@ func TestAFurtherReadOfTheSourceAcceptsAnyAgeAndKeepsNoStore(t *testing.T) {
 		o.opens(func() {}, object.Range{}, someBytes)
 		testkit.Must(t, o.read(wishing(variant(0), c)).err)
 		want := object.CacheControl{NoStore: c.NoStore, MaxAge: object.NoLimit, MaxStale: object.AnyAge}
-		expect(t, "the directives", *o.sourceReads()[1].Wish, want)
+		expect(t, "the directives", *o.sourceReads()[1].CacheControl, want)
 	})
 }
 
@@ -134,7 +134,7 @@ func TestTheConfirmationOfAVariantAsksForWhatItsReaderNeeds(t *testing.T) {
 		o.sourceReads()
 		o.pass(freshFor + time.Second)
 		o.get(req, object.Revalidated)
-		got := o.sourceReads()[0].Wish
+		got := o.sourceReads()[0].CacheControl
 		if got != r.want && (got == nil || r.want == nil || *got != *r.want) {
 			t.Errorf("got the directives %+v, want %+v", got, r.want)
 		}

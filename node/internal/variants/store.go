@@ -31,7 +31,7 @@ func (v *Reader) renew(key object.Key, source *object.Info) *object.Info {
 func (v *Reader) put(key object.Key, info *object.Info, body []byte) bool {
 	isStored := v.putInfo(key, info)
 	if isStored {
-		if err := v.putChunks(key, info, info.Note, bytes.NewReader(body)); err != nil {
+		if err := v.putChunks(key, info, info.PurgeIndex, bytes.NewReader(body)); err != nil {
 			v.Log.Debug("cannot store a variant", "key", key.String(), "err", err)
 			isStored = false
 		}
@@ -100,7 +100,7 @@ func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 func (v *Reader) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
 	if info.Size > 0 {
 		mark := v.validity.ReaderMark(key, info)
-		get := v.remote.OpenBytes(ctx, &flight.Part{Key: key, Pin: info.Pin(), Floor: mark, To: info.Size})
+		get := v.remote.OpenBytes(ctx, &flight.Part{Key: key, Pin: info.Pin(), PurgeMark: mark, To: info.Size})
 		if get == nil {
 			return false
 		}

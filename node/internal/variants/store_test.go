@@ -64,7 +64,7 @@ func (f formerOwner) Open(ctx context.Context, _ string, req *object.ReadRequest
 	switch {
 	case req.Pin == nil:
 		return f.ReadCurrent(ctx, req)
-	case !f.entries.IsStored(req.Key, *req.Pin, 0, req.Pin.Size, req.Floor):
+	case !f.entries.IsStored(req.Key, *req.Pin, 0, req.Pin.Size, req.PurgeMark):
 		return nil, object.ErrNotHeld
 	}
 	return f.openPinned(ctx, req)
@@ -74,9 +74,9 @@ func TestANewOwnerCopiesAVariantFromTheFormerOne(t *testing.T) {
 	members := ring.Build([]string{"former", "new"})
 	req := variant(mib + 5)
 	for name, r := range map[string]struct {
-		change func(former, o *owner)
-		wish   *object.CacheControl
-		want   object.Outcome
+		change  func(former, o *owner)
+		control *object.CacheControl
+		want    object.Outcome
 	}{
 		"instead of making it":           {func(_, _ *owner) {}, nil, object.Hit},
 		"with its age":                   {func(former, o *owner) { former.pass(expired); o.pass(expired) }, nil, object.Revalidated},
@@ -92,7 +92,7 @@ func TestANewOwnerCopiesAVariantFromTheFormerOne(t *testing.T) {
 				o := newOwner(t, "new", owners, formerOwner{former})
 				testkit.Must(t, former.read(req).err)
 				r.change(former, o)
-				isCopied := !o.get(wishing(req, r.wish), r.want).Made
+				isCopied := !o.get(wishing(req, r.control), r.want).Made
 				expect(t, "all bytes are counted as handed over", o.bucket.Count.FormerBytes.Get() == mib+5, isCopied)
 				former.expectJobs(1)
 			})

@@ -1,4 +1,4 @@
-package facade
+package yatagarasu
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package facade
+package yatagarasu
 
 var imageMetrics = []metric{
 	{"yatagarasu_image_processing_total", counter, "images that this node made", sum("rookery_image_jobs_total", nil)},

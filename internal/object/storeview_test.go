@@ -28,11 +28,11 @@ func TestStoreOf(t *testing.T) {
 }
 
 // placesOf reads places such as "name=store/bucket/prefix/". Names with the same first letter have one origin.
-func placesOf(text string) (all Places) {
+func placesOf(text string) (all StoreViews) {
 	for field := range strings.FieldsSeq(text) {
 		name, at, _ := strings.Cut(field, "=")
 		parts := append(strings.SplitN(at, "/", 3), "")
-		all = append(all, Place{View{Name: name, Bucket: parts[1], Prefix: parts[2]}, parts[0], uint64(name[0])})
+		all = append(all, StoreView{View{Name: name, Bucket: parts[1], Prefix: parts[2]}, parts[0], uint64(name[0])})
 	}
 	return all
 }

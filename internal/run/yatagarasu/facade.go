@@ -1,8 +1,8 @@
-// Package facade answers what Yatagarasu answered on its clients' port besides reads: probes, its admin API, and
+// Package yatagarasu answers what Yatagarasu answered on its clients' port besides reads: probes, its admin API, and
 // its metrics. It translates the responses of Rookery's own admin API, and the values of Rookery's metrics.
 //
 // The package checks no tokens: each call of the admin API goes to Rookery's, which does.
-package facade
+package yatagarasu
 
 import (
 	"net/http"

@@ -41,19 +41,19 @@ func isS3OfAWS(host string) bool {
 	})
 }
 
-// Place is a view with its store.
-type Place struct {
+// StoreView is a view with its store.
+type StoreView struct {
 	View
 	Store  string // from StoreOf
 	Origin uint64 // the configured bucket's origin ID
 }
 
-// mayHave reports whether the place stands for its store's bucket of that name.
-func (p *Place) mayHave(s3Bucket string) bool { return p.Bucket == s3Bucket || p.Name == Every }
+// mayHave reports whether the view stands for its store's bucket of that name.
+func (p *StoreView) mayHave(s3Bucket string) bool { return p.Bucket == s3Bucket || p.Name == Every }
 
-// Places are the places of all configured buckets, with one for each replica. They tell whether a notification, which
+// StoreViews are those of all configured buckets, with one for each replica. They tell whether a notification, which
 // names a bucket at S3 but no store, is about the objects of a configured bucket.
-type Places []Place
+type StoreViews []StoreView
 
 // Notice is what a notification says about its object.
 type Notice struct {
@@ -73,7 +73,7 @@ const (
 
 // Relate returns the relation of a notice to a bucket that Views.Shown has returned for it, and its origin ID.
 // Without places there is only one store.
-func (all Places) Relate(n Notice, bucket string) (Relation, uint64) {
+func (all StoreViews) Relate(n Notice, bucket string) (Relation, uint64) {
 	named := all.named(bucket)
 	if len(named) == 0 {
 		return Own, 0
@@ -93,11 +93,11 @@ func (all Places) Relate(n Notice, bucket string) (Relation, uint64) {
 }
 
 // relateStore is Relate for a notice with a store.
-func (all Places) relateStore(named, own Places, n Notice) Relation {
+func (all StoreViews) relateStore(named, own StoreViews, n Notice) Relation {
 	switch {
 	case own.at(n.Store):
 		return Own
-	case slices.ContainsFunc(all, func(p Place) bool { return p.Store == n.Store && p.mayHave(n.Bucket) }):
+	case slices.ContainsFunc(all, func(p StoreView) bool { return p.Store == n.Store && p.mayHave(n.Bucket) }):
 		return Foreign
 	case named.at(n.Store): // the store of one replica stands for the others
 		return Own
@@ -108,10 +108,10 @@ func (all Places) relateStore(named, own Places, n Notice) Relation {
 }
 
 // IsAmbiguous reports whether a notice without a store may be Uncertain for a configured bucket.
-func (all Places) IsAmbiguous(bucket string) bool {
+func (all StoreViews) IsAmbiguous(bucket string) bool {
 	named := all.named(bucket)
-	return slices.ContainsFunc(all, func(p Place) bool {
-		if !slices.ContainsFunc(named, func(own Place) bool { return own.mayHave(p.Bucket) }) {
+	return slices.ContainsFunc(all, func(p StoreView) bool {
+		if !slices.ContainsFunc(named, func(own StoreView) bool { return own.mayHave(p.Bucket) }) {
 			return false
 		}
 		relation, _ := all.Relate(Notice{Bucket: p.Bucket, Key: named[0].Prefix}, bucket)
@@ -121,15 +121,15 @@ func (all Places) IsAmbiguous(bucket string) bool {
 
 // SharesStore reports whether another configured bucket certainly reads from a bucket's store. Without places there
 // is only one store.
-func (all Places) SharesStore(bucket, other string) bool {
+func (all StoreViews) SharesStore(bucket, other string) bool {
 	own := all.named(bucket)
-	return len(own) == 0 || slices.ContainsFunc(all.named(other), func(p Place) bool {
+	return len(own) == 0 || slices.ContainsFunc(all.named(other), func(p StoreView) bool {
 		return p.Store == own[0].Store || p.Origin == own[0].Origin
 	})
 }
 
 // named returns the places of the bucket that clients know by a name.
-func (all Places) named(bucket string) (named Places) {
+func (all StoreViews) named(bucket string) (named StoreViews) {
 	for _, p := range all {
 		if p.Name == bucket {
 			named = append(named, p)
@@ -143,8 +143,8 @@ func (all Places) named(bucket string) (named Places) {
 
 // copies returns the places at which the notice's bucket and key are the same object as in a configured bucket: its
 // own, and those that some bucket's replicas or a shared identity connect with them.
-func (all Places) copies(named Places, n Notice) Places {
-	own := slices.DeleteFunc(slices.Clone(named), func(p Place) bool { return !p.mayHave(n.Bucket) })
+func (all StoreViews) copies(named StoreViews, n Notice) StoreViews {
+	own := slices.DeleteFunc(slices.Clone(named), func(p StoreView) bool { return !p.mayHave(n.Bucket) })
 	for i := 0; i < len(own); i++ {
 		for _, p := range all {
 			isConnected := p.Store == own[i].Store || p.Origin == own[i].Origin
@@ -156,6 +156,6 @@ func (all Places) copies(named Places, n Notice) Places {
 	return own
 }
 
-func (all Places) at(store string) bool {
-	return slices.ContainsFunc(all, func(p Place) bool { return p.Store == store })
+func (all StoreViews) at(store string) bool {
+	return slices.ContainsFunc(all, func(p StoreView) bool { return p.Store == store })
 }
