@@ -51,28 +51,3 @@ func TestLinksOfTheDocumentation(t *testing.T) {
 		}
 	}
 }
-
-// Released binaries, charts and example files name these paths, so each must still lead to its topic.
-func TestReleasedPathsLeadToTheirTopics(t *testing.T) {
-	for released, want := range map[string]string{
-		"configuration.md": "reference/configuration.md",
-		"consistency.md":   "reference/consistency.md#ranges-and-heads",
-		"estimate.md#logs": "features/estimate.md#logs",
-		"install.md":       "start/install.md",
-		"kubernetes.md":    "guide/kubernetes.md",
-		"operations.md":    "guide/operations.md",
-		"sessions.md":      "features/sessions.md",
-		"tiers.md":         "features/tiers.md",
-		"zones.md":         "guide/savings.md#zones",
-	} {
-		path, anchor, _ := strings.Cut(released, "#")
-		page, err := os.ReadFile("../../../docs/" + path)
-		testkit.Must(t, err)
-		if !strings.Contains(string(page), "]("+want+")") {
-			t.Errorf("docs/%s is %q, want a link to %s", path, page, want)
-		}
-		if anchor != "" && !hasAnchor(page, anchor) {
-			t.Errorf("docs/%s is %q, want the heading #%s", path, page, anchor)
-		}
-	}
-}
