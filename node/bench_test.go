@@ -4,11 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"syscall"
 	"testing"
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/origin"
 	"rookery/internal/purge"
 	"rookery/internal/testkit"
 	"rookery/node"
@@ -136,6 +140,32 @@ func BenchmarkDiskOpen1M(b *testing.B) {
 	measureCPU(b, func() {
 		if open(false) != o.Size {
 			b.Fatal("some bytes are not in a file")
+		}
+	})
+}
+
+// BenchmarkMiss2K reads a new object each time, through the origin's protections and the S3 client. Its figures include
+// the HTTP server that stands for S3.
+func BenchmarkMiss2K(b *testing.B) {
+	body := make([]byte, 2<<10)
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("ETag", `"x"`)
+		_, _ = w.Write(body)
+	}))
+	b.Cleanup(s3.Close)
+	source, err := origin.Open(context.Background(), origin.Protection{MaxRequests: 50}, origin.Options{
+		Name: bucket, Bucket: bucket, Endpoint: s3.URL, PathStyle: true, Anonymous: true,
+	})
+	testkit.Must(b, err)
+	b.Cleanup(source.Close)
+	n, misses := newSingleNode(b, source), 0
+	measureCPU(b, func() {
+		misses++
+		res, err := n.Open(context.Background(), get(strconv.Itoa(misses)))
+		testkit.Must(b, err)
+		defer res.Body.Close()
+		if got, err := io.Copy(io.Discard, res.Body); got != int64(len(body)) || res.Outcome != object.Miss {
+			b.Fatalf("got a %v with %d bytes and %v, want a miss with %d", res.Outcome, got, err, len(body))
 		}
 	})
 }
