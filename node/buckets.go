@@ -1,12 +1,10 @@
 package node
 
 import (
-	"context"
 	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
@@ -16,58 +14,20 @@ import (
 	"rookery/node/internal/variants"
 )
 
-// Bucket is the part of a bucket's configuration that a node needs.
-type Bucket struct {
-	Origin Origin
-	// OriginID identifies the bucket at S3; see object.Key. Keys with different origin IDs
-	// never share cached data or requests in progress.
-	OriginID  uint64
-	Freshness object.Freshness
-	// Rules override Freshness for the object names that the rules match.
-	Rules object.FreshnessRules
-	Retry Retry
-	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
-	Parallel int
-	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
-	IsSparse bool
-	// HasVariants says that the nodes may derive variants from the bucket's objects.
-	HasVariants bool
-	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
-	TagHeaders []string
-	// StaleWithoutLease lets the node serve stored objects while it has no lease from the cluster's leader. The node
-	// may then have missed a purge, and so may serve purged objects.
-	StaleWithoutLease bool
-	// Lists is how long the node caches a listing of object names. 0 means that listings are not cached.
-	Lists time.Duration
-	// Tier is an external cache, or nil. The node looks there before it asks S3, and stores there the objects that S3
-	// sends.
-	Tier Tier
-	// Tiers says which storage (memory, disk or Redis) may cache the objects. If Tiers excludes the disk, an object
-	// that is too large for the remaining storage is not cached.
-	Tiers object.Tiers
-	// Writes says how the cache uses the objects that clients write to S3 through the cluster.
-	Writes object.WritePolicy
-}
+// Bucket is one bucket of a node. The caller sets its settings, and Node.Prepare sets the other fields.
+type Bucket = buckets.Bucket
+
+// Origin is a bucket's S3.
+type Origin = buckets.Origin
+
+// Tier is a store outside the cluster that outlives its nodes, such as Redis.
+type Tier = buckets.Tier
 
 // Retry is a bucket's policy for requests to S3 that failed temporarily.
 type Retry = flight.Retry
 
 // DefaultStallLimit is the default of Retry.StallLimit.
 const DefaultStallLimit = flight.DefaultStallLimit
-
-// Tier is a store outside the cluster that outlives its nodes, such as Redis. It holds one opaque record for each key.
-// The tier may lose records or return outdated ones, because the node checks each record against the purges that the
-// node has applied. Get and Put must limit their own duration, and fail at once while the store is known to be down.
-// Safe for concurrent use.
-type Tier interface {
-	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
-	Get(ctx context.Context, key object.Key) (record []byte, err error)
-	// Put replaces the key's record. It does not keep record.
-	Put(ctx context.Context, key object.Key, record []byte) error
-	// MaxSize returns the size of the largest object that the tier accepts. A record is up to RecordOverhead bytes
-	// longer than its object.
-	MaxSize() int64
-}
 
 // RecordOverhead is the maximum number of bytes that a record in a Tier adds to the object's size.
 const RecordOverhead = tiers.Overhead
@@ -98,32 +58,25 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	return &Buckets{set: next, router: n.router, variants: n.variants, lists: n.lists}
 }
 
-// newBucket builds the internal form of a configured bucket. The argument before is the bucket's previous form, or nil.
-// The new bucket keeps the previous retry state if the retry policy is unchanged.
-func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket) *buckets.Bucket {
+// newBucket completes a configured bucket. before is the same bucket in the previous configuration, or nil. The new
+// bucket keeps the previous retry state if the retry policy is unchanged.
+func (n *Node) newBucket(name string, configured Bucket, before *Bucket) *Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
-	own := &buckets.Bucket{
-		Name: name, Origin: b.Origin, OriginID: b.OriginID, Freshness: b.Freshness, Rules: b.Rules, Retry: b.Retry,
-		Parallel: b.Parallel, TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists,
-		Tier: b.Tier, Tiers: b.Tiers, Writes: b.Writes, HasVariants: b.HasVariants,
-		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
-		HasDateless304s: new(atomic.Bool),
-	}
+	b.Name, b.Home, b.Count = name, h.Tasks, buckets.NewCounters(h.Metrics, name)
+	b.WarnOriginID, b.HasDateless304s = new(sync.Once), new(atomic.Bool)
 	if before != nil && before.OriginID == b.OriginID {
-		own.HasDateless304s = before.HasDateless304s
+		b.HasDateless304s = before.HasDateless304s
 	}
-	own.S3 = &flight.S3{
-		Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes, IsSparse: b.IsSparse,
-	}
+	b.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: b.Count.FormerBytes, IsSparse: b.IsSparse}
 	if before == nil || before.Retry != b.Retry {
-		own.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
+		b.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
 	} else {
-		own.S3.Retries = before.S3.Retries
+		b.S3.Retries = before.S3.Retries
 	}
 	if configured.Tier != nil {
-		own.TierCount = buckets.NewTierCounters(h.Metrics, name)
+		b.TierCount = buckets.NewTierCounters(h.Metrics, name)
 	}
-	return own
+	return &b
 }
 
 // limitedToTiers adjusts the bucket's settings so that an object is not cacheable if it fits in none of the storage

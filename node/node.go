@@ -20,18 +20,6 @@ import (
 	"rookery/store"
 )
 
-// Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has the requested version),
-// object.ErrBroken, or the context's error. The Origin must apply its own timeouts to every wait for S3. Safe for
-// concurrent use.
-type Origin interface {
-	// Head returns the object's info. This package does not use ifNoneMatch.
-	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
-	// Get starts one GET. The caller closes the response's Body, which returns exactly Length bytes or an error.
-	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
-	// Query returns a document, such as a list of names.
-	Query(ctx context.Context, q object.Query) (*object.Document, error)
-}
-
 // Peers reads from other nodes. An error that matches object.ErrUnreachable means that the other node did not answer,
 // and the caller may ask a different node. Safe for concurrent use.
 type Peers interface {
@@ -100,8 +88,6 @@ type Options struct {
 	// that version. Changed is not called if the version has merely reached the expiration date that S3 had announced.
 	// If old is zero, the node had cached a 404. Changed must not block, and may be nil.
 	Changed func(key object.Key, old object.Version)
-	// Deprecated: Renewed is never called.
-	Renewed func(object.Key)
 	Buckets map[string]Bucket
 	// Deriver makes variants, such as resized images. If it is nil, other nodes make the variants.
 	Deriver Deriver

@@ -117,9 +117,9 @@ func (f *flightNode) KeepHot(key object.Key, info *object.Info, body []byte, cha
 	}
 }
 
-// FormerOwner implements flight.Node. It returns the bytes from the first source that has any. It tries no source for a
-// version without a strong ETag, because no source could prove that its bytes belong to that version.
-func (f *flightNode) FormerOwner(
+// OpenWithoutS3 implements flight.Node. It returns the bytes from the first source that has any. It tries no source for
+// a version without a strong ETag, because no source could prove that its bytes belong to that version.
+func (f *flightNode) OpenWithoutS3(
 	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 ) (*flight.Get, int64) {
 	if !pin.Strong() {

@@ -81,8 +81,7 @@ type Body struct {
 	// openedBy records whether the reader started or joined the fetch of its first bytes. confirmedBy records whether
 	// the reader started or joined the last fetch that Confirm used.
 	openedBy, confirmedBy entry
-	// onClose is the function that OnClose has registered, or nil. It is a pointer so that Body stays comparable.
-	onClose *func()
+	onClose               func() // the function that OnClose has registered, or nil
 }
 
 // Open returns a body when its first bytes are available. If the reader has read the preceding ranges of the version in
@@ -370,7 +369,7 @@ func (b *Body) release() {
 }
 
 // OnClose registers f to be called when the body is first closed.
-func (b *Body) OnClose(f func()) { b.onClose = &f }
+func (b *Body) OnClose(f func()) { b.onClose = f }
 
 // Offset returns the offset in the object of the body's next byte.
 func (b *Body) Offset() int64 { return b.pos }
@@ -380,14 +379,14 @@ func (b *Body) Offset() int64 { return b.pos }
 func (b *Body) Close() error {
 	b.release()
 	if b.endsBeforeGap && b.pos == b.part.To {
-		for _, f := range b.window.fetches() {
+		for _, f := range b.window.fetches {
 			f.holdForLater(b.arrived)
 		}
 	}
 	b.window.close()
 	if f := b.onClose; f != nil {
 		b.onClose = nil
-		(*f)()
+		f()
 	}
 	return nil
 }

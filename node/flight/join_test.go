@@ -47,7 +47,7 @@ func (testNode) PurgeMark(object.Key, *object.Info) object.PurgeIndex { return o
 func (testNode) EndDamaged(object.Key, object.Version, object.Field)  {}
 func (testNode) DropInfo(object.Key, object.Version)                  {}
 func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64)     {}
-func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.PurgeIndex, int64, int64) (*Get, int64) {
+func (testNode) OpenWithoutS3(context.Context, object.Key, object.Pin, object.PurgeIndex, int64, int64) (*Get, int64) {
 	return nil, 0
 }
 

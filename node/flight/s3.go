@@ -60,8 +60,7 @@ func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info,
 // Get is a GET in progress. The caller closes it.
 type Get struct {
 	*object.Fetched
-	// FromTier applies to a Get that Node.FormerOwner has returned. It is true if the bytes come from the external
-	// cache (a tier), and false if they come from another node.
+	// FromTier is true if Node.OpenWithoutS3 has found the bytes in the external cache, and not at another node.
 	FromTier bool
 	cancel   func()
 }
@@ -69,7 +68,7 @@ type Get struct {
 // NewGet returns a Get that calls cancel when it is closed.
 func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{Fetched: f, cancel: cancel} }
 
-// supplier returns the source of a Get that Node.FormerOwner has returned: the external cache or another node.
+// supplier returns the source of a Get that Node.OpenWithoutS3 has returned: the external cache or another node.
 func (g *Get) supplier() object.Source {
 	if g.FromTier {
 		return object.SourceRedis

@@ -144,7 +144,7 @@ func (s *stream) open() error {
 		s.end = f.ask()
 		if !s.hasAskedFormer {
 			s.hasAskedFormer = true
-			if body, end := t.node.FormerOwner(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
+			if body, end := t.node.OpenWithoutS3(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
 				s.end = end
 				s.use(body, body.supplier(), time.Time{})
 				return nil

@@ -38,10 +38,10 @@ type Node interface {
 	// KeepHot offers a complete small object to the hot set (the cache in memory), which then owns body. The argument
 	// changes is the key's change count when the info was stored; see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
-	// FormerOwner opens the bytes [from, end) at a node that used to own them, or in the external cache. The returned
-	// end is at most the argument to. FormerOwner ignores bytes that the purge identified by mark has invalidated. get
-	// is nil if no source has the bytes. ctx is only used for tracing.
-	FormerOwner(
+	// OpenWithoutS3 opens the bytes [from, end) at a source that is tried before S3, such as a former owner or the
+	// external cache. end is at most to. Bytes from before the purge mark are ignored. get is nil if no source has the
+	// bytes. ctx is only used for tracing.
+	OpenWithoutS3(
 		ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 	) (get *Get, end int64)
 }
@@ -85,8 +85,6 @@ type Table struct {
 	transitions *machine.Counts // counts the state transitions of fetches, for tests; may be nil
 	work        sync.WaitGroup  // the goroutines of fetches
 
-	smallBodies, largeBodies share // the shares of the memory that HoldBody reserves from
-
 	mu       sync.Mutex // guards the fields below, and the fields of ChunkFetch that name Table.mu as their guard
 	closed   bool
 	byKey    map[object.Hash]requests
@@ -104,11 +102,9 @@ type Table struct {
 // New returns an empty table. Close it before its store.
 func New(o Options) *Table {
 	fetchStates.List(o.Transitions)
-	budget := NewBudget(o.Bytes, object.ChunkBytes)
 	return &Table{
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
-		budget: budget, smallBodies: budget.newShare("/bodies", 8), largeBodies: budget.newShare("/bodies", 2),
-		unstored: newUnstored(o.Bytes), finishBytes: o.FinishBytes,
+		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: newUnstored(o.Bytes), finishBytes: o.FinishBytes,
 		herds:       cache.LRU[versionKey, time.Time]{Max: maxHerds},
 		skipped:     cache.LRU[position, skip]{Max: maxSkipped},
 		sequences:   sequences{reads: cache.LRU[position, int]{Max: maxSequences}},

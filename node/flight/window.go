@@ -25,9 +25,7 @@ const (
 
 // window holds the fetches that a Body has joined, and how far the Body needs them to run.
 type window struct {
-	// joined lists the fetches that the Body has joined, and is nil until the first. It is a pointer because a slice
-	// field would make Body incomparable, and Body is comparable in the released API.
-	joined *[]*ChunkFetch
+	fetches []*ChunkFetch
 	// isOpen is true once the reader has needed a fetch. Until then nothing is fetched ahead, because the reader may
 	// disconnect before it reaches any missing bytes.
 	isOpen bool
@@ -40,31 +38,21 @@ type window struct {
 	kept     *store.Window
 }
 
-func (w *window) fetches() []*ChunkFetch {
-	if w.joined == nil {
-		return nil
-	}
-	return *w.joined
-}
-
 // addFetch records a fetch that the reader has joined, and reports whether the reader had not joined that fetch before.
 func (b *Body) addFetch(f *ChunkFetch) bool {
 	w := &b.window
-	if slices.Contains(w.fetches(), f) {
+	if slices.Contains(w.fetches, f) {
 		f.Leave()
 		return false
 	}
 	f.arrive(b.pos, b.part.To)
-	w.joined, w.hasParts, w.moveAt = new(append(w.fetches(), f)), w.hasParts || f.readAhead, 0
+	w.fetches, w.hasParts, w.moveAt = append(w.fetches, f), w.hasParts || f.readAhead, 0
 	return true
 }
 
 // leaveBefore removes the reader from the fetches that end at or before pos.
 func (w *window) leaveBefore(pos int64) {
-	if w.joined == nil {
-		return
-	}
-	*w.joined = slices.DeleteFunc(*w.joined, func(f *ChunkFetch) bool {
+	w.fetches = slices.DeleteFunc(w.fetches, func(f *ChunkFetch) bool {
 		isPassed := f.lastEnd() <= pos
 		if isPassed {
 			f.Leave()
@@ -74,11 +62,11 @@ func (w *window) leaveBefore(pos int64) {
 }
 
 func (w *window) close() {
-	for _, f := range w.fetches() {
+	for _, f := range w.fetches {
 		f.Leave()
 	}
 	w.kept.Close()
-	w.joined, w.kept, w.isOpen = nil, nil, false
+	w.fetches, w.kept, w.isOpen = nil, nil, false
 }
 
 // hesitate waits briefly before the body fetches its first missing bytes. It does so if the reader has asked for all
@@ -157,7 +145,7 @@ func (b *Body) want(bytes, end, rest int64) {
 
 // fetchAt returns the joined fetch that has delivered or will deliver the byte at offset, or nil.
 func (b *Body) fetchAt(offset int64) *ChunkFetch {
-	for _, f := range b.window.fetches() {
+	for _, f := range b.window.fetches {
 		if f.first <= offset && offset < f.lastEnd() {
 			return f
 		}
@@ -186,7 +174,7 @@ func (b *Body) joinGap(at int64) *ChunkFetch {
 	if f := b.fetchAt(at); f != nil {
 		return f
 	}
-	if w.hasParts || len(w.fetches()) >= maxGaps || !t.HalfFree() || !t.store.Accepts(b.part.Key, b.part.Pin.Size) {
+	if w.hasParts || len(w.fetches) >= maxGaps || !t.HalfFree() || !t.store.Accepts(b.part.Key, b.part.Pin.Size) {
 		return nil
 	}
 	m := b.missingFrom(at)

@@ -13,38 +13,68 @@ import (
 	"rookery/node/internal/host"
 )
 
-// Origin sends requests to the S3 behind a bucket. node.Origin documents the methods.
+// Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has the requested version),
+// object.ErrBroken, or the context's error. The Origin must apply its own timeouts to every wait for S3. Safe for
+// concurrent use.
 type Origin interface {
-	flight.Getter
+	// Head returns the object's info. This package does not use ifNoneMatch.
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
+	// Get starts one GET. The caller closes the response's Body, which returns exactly Length bytes or an error.
+	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
+	// Query returns a document, such as a list of names.
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
 }
 
-// Tier is an external cache, such as Redis, that stores a bucket's objects as records. node.Tier documents the methods.
+// Tier is a store outside the cluster that outlives its nodes, such as Redis. It holds one opaque record for each key.
+// The tier may lose records or return outdated ones, because the node checks each record against the purges that the
+// node has applied. Get and Put must limit their own duration, and fail at once while the store is known to be down.
+// Safe for concurrent use.
 type Tier interface {
+	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
 	Get(ctx context.Context, key object.Key) (record []byte, err error)
+	// Put replaces the key's record. It does not keep record.
 	Put(ctx context.Context, key object.Key, record []byte) error
+	// MaxSize returns the size of the largest object that the tier accepts. A record is up to node.RecordOverhead
+	// bytes longer than its object.
 	MaxSize() int64
 }
 
-// Bucket is the internal form of a node.Bucket; see that type for the meaning of the settings. A Bucket is immutable,
-// except for its counters and HasDateless304s.
+// Bucket is one bucket in one configuration of a node. Once node.Node.Prepare has returned it, only its counters and
+// HasDateless304s change.
 type Bucket struct {
-	Name              string
-	Origin            Origin
-	OriginID          uint64
-	Freshness         object.Freshness
-	Rules             object.FreshnessRules
-	Retry             flight.Retry
-	Parallel          int
-	HasVariants       bool
-	TagHeaders        []string
+	Origin Origin
+	// OriginID identifies the bucket at S3; see object.Key. Keys with different origin IDs
+	// never share cached data or requests in progress.
+	OriginID  uint64
+	Freshness object.Freshness
+	// Rules override Freshness for the object names that the rules match.
+	Rules object.FreshnessRules
+	Retry flight.Retry
+	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
+	Parallel int
+	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
+	IsSparse bool
+	// HasVariants says that the nodes may derive variants from the bucket's objects.
+	HasVariants bool
+	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
+	TagHeaders []string
+	// StaleWithoutLease lets the node serve stored objects while it has no lease from the cluster's leader. The node
+	// may then have missed a purge, and so may serve purged objects.
 	StaleWithoutLease bool
-	Lists             time.Duration
-	Tier              Tier
-	Tiers             object.Tiers
-	Writes            object.WritePolicy
+	// Lists is how long the node caches a listing of object names. 0 means that listings are not cached.
+	Lists time.Duration
+	// Tier is an external cache, or nil. The node looks there before it asks S3, and stores there the objects that S3
+	// sends.
+	Tier Tier
+	// Tiers says which storage (memory, disk or Redis) may cache the objects. If Tiers excludes the disk, an object
+	// that is too large for the remaining storage is not cached.
+	Tiers object.Tiers
+	// Writes says how the cache uses the objects that clients write to S3 through the cluster.
+	Writes object.WritePolicy
 
+	// The node sets the following fields.
+
+	Name string
 	// Home identifies the node that this bucket belongs to. Several nodes in one process may pass contexts to each
 	// other, so a bucket found in a context may belong to another node.
 	Home      *host.Tasks
