@@ -97,16 +97,16 @@ func TestReadRefusesWhatWasNotAuthorised(t *testing.T) {
 			x.Bucket = &other
 		}, 500},
 		{"a permission although S3 does not decide", "/b/key", false, func(x *exchange) {
-			_ = serve.AccessOf(x).Permit(serve.Permission{Who: new(auth.Identity)})
+			_ = x.Access().Permit(serve.Permission{Who: new(auth.Identity)})
 		}, 500},
 		{"a look into the cache although S3 does not decide", "/b/key", false, func(x *exchange) {
-			serve.ObjectsOf(x).CachedInfo(x.Context())
+			x.Objects().CachedResponse(x.Context())
 		}, 500},
 	}
 	for _, c := range cases {
 		a, calls := getThrough(t, c.target, routeWith(func(ctx context.Context, x *exchange, _ serve.Handler) error {
 			if c.authorises {
-				if _, err := serve.AccessOf(x).Authorize(ctx, nil); err != nil {
+				if _, err := x.Access().Authorize(ctx, nil); err != nil {
 					return err
 				}
 			}

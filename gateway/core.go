@@ -31,9 +31,6 @@ type Options struct {
 	Writer Writer
 	// MemoryBytes limits the memory for the bodies that are read whole and the responses that are built. 0: no limit.
 	MemoryBytes int64
-	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to MemoryBytes. It waits until
-	// ctx ends.
-	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
 	// SpoolDir is the folder for the forms and parts that find no memory; "" is the system's temporary folder.
 	SpoolDir string
 	// Audit records every refused read, and all reads of buckets with AuditReads.
@@ -106,7 +103,7 @@ type Core struct {
 // New returns an error if SetPolicy does.
 func New(o Options) (*Core, error) {
 	o.setDefaults()
-	sender := &upload.Sender{Writer: o.Writer, HoldBody: o.HoldBody, SpoolDir: o.SpoolDir, Log: o.Log}
+	sender := &upload.Sender{Writer: o.Writer, SpoolDir: o.SpoolDir, Log: o.Log}
 	outputs := &observe.Options{
 		Log: o.Log, Metrics: o.Metrics, AccessLog: o.AccessLog, Audit: o.Audit, Ledger: o.Ledger,
 		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed, Further: o.Observers,

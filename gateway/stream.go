@@ -115,7 +115,7 @@ func (s *stream) onCancel(f func()) (stop func()) {
 
 func (s *stream) count(bytes int) {
 	s.sent.Add(int64(bytes))
-	serve.LimitsOf(s.x).ChargeStream(bytes)
+	s.x.Limits().ChargeStream(bytes)
 }
 
 // headOf returns the head of a response whose body ends with its connection (RFC 9112 §6.3).

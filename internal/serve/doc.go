@@ -17,12 +17,12 @@
 // only parts that come before it in this list:
 //
 //   - [Response] owns the status, the header and the body. The formatter makes their text.
-//   - [Limits], from [LimitsOf], owns what the request has taken of the rates, of the requests under way, and of
+//   - [Limits] owns what the request has taken of the rates, of the requests under way, and of
 //     the memory for requests (memory.go).
-//   - [Access], from [AccessOf], owns the grant, and records refusals. Its method mayRead (readright.go) decides about
+//   - [Access] owns the grant, and records refusals. Its method mayRead (readright.go) decides about
 //     every name besides the request's own: the source of a copy, an error page, the prefix of a stream.
-//   - [UncheckedReader], from [Unchecked], reads from the node and authorises nothing.
-//   - [Objects], from [ObjectsOf], owns the read from the node, and refuses one that the grant does not cover.
+//   - [UncheckedReader] reads from the node and authorises nothing.
+//   - [Objects] owns the read from the node, and refuses one that the grant does not cover.
 //
 // An exchange belongs to one goroutine, so the parts have no locks. [Caller], [ListRight] and [MayReadSource] make
 // further exchanges for the same client.

@@ -17,7 +17,7 @@ import (
 // Core.Serve and Send. It is not safe for concurrent use.
 //
 // The exchange describes the request, and takes it from its arrival to the observers. Its parts do all other work: see
-// Response, LimitsOf, AccessOf, ObjectsOf and TrialsOf.
+// Response, Limits, Access, Objects and Trials.
 type Exchange struct {
 	Request Request
 	// Early is nil if the server cannot begin a response before Core.Serve returns.
@@ -37,14 +37,12 @@ type Exchange struct {
 	// that an earlier one has named.
 	Variant Variant
 
-	// Response is embedded because other modules use its fields as those of the exchange.
 	Response
 	// Event is what the observers get. Handlers add what only they can tell.
 	Event Event
 
 	context requestContext
-	// The parts are values, so that they cost no allocation. Other modules can reach an Exchange through Route, so
-	// functions return the parts, and no exported field or method does.
+	// The parts are values, so that they cost no allocation.
 	facts     facts
 	formatter formatter
 	limits    Limits
@@ -75,23 +73,23 @@ func (x *Exchange) connectWithin(outer *facts) {
 	x.facts.reader, x.facts.confirmer = outer.reader, outer.confirmer
 }
 
-// LimitsOf returns the part of an exchange that counts its request against the limits.
-func LimitsOf(x *Exchange) *Limits { return &x.limits }
+// Limits returns the part of the exchange that counts its request against the limits.
+func (x *Exchange) Limits() *Limits { return &x.limits }
 
-// AccessOf returns the part of an exchange that decides what its client may do. The exchange may be one that no Core
+// Access returns the part of the exchange that decides what its client may do. The exchange may be one that no Core
 // serves.
-func AccessOf(x *Exchange) *Access {
+func (x *Exchange) Access() *Access {
 	if x.access.facts == nil {
 		x.connect(nil, nil, nil)
 	}
 	return &x.access
 }
 
-// ObjectsOf returns the part of an exchange that reads from the node what its client may read.
-func ObjectsOf(x *Exchange) *Objects { return &x.objects }
+// Objects returns the part of the exchange that reads from the node what its client may read.
+func (x *Exchange) Objects() *Objects { return &x.objects }
 
-// Unchecked returns the part of an exchange that reads from the node and authorises nothing.
-func Unchecked(x *Exchange) *UncheckedReader { return &x.unchecked }
+// Unchecked returns the part of the exchange that reads from the node and authorises nothing.
+func (x *Exchange) Unchecked() *UncheckedReader { return &x.unchecked }
 
 // Now returns the time of the Core's clock.
 func (x *Exchange) Now() time.Time { return x.facts.core.now() }

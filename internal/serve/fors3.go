@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 
@@ -20,14 +19,8 @@ type Filler interface {
 	MayHaveByte(ctx context.Context, key object.Key, info *object.Info, offset int64) bool
 }
 
-// CachedInfo returns the info of the object's cached version, fresh or stale; nil if there is none. isCached is also
-// true if another response of S3 is cached, such as a 404.
-func (o *Objects) CachedInfo(ctx context.Context) (info *object.Info, isCached bool) {
-	info, err := o.CachedResponse(ctx)
-	return info, !errors.Is(err, object.ErrNotHeld)
-}
-
-// CachedResponse is like CachedInfo, but returns the cached error, or object.ErrNotHeld.
+// CachedResponse returns the info of the object's cached version, fresh or stale. If an error of S3 is cached, such as
+// a 404, it returns that error. If nothing is cached, it returns object.ErrNotHeld.
 func (o *Objects) CachedResponse(ctx context.Context) (*object.Info, error) {
 	if !o.isReadForS3() {
 		return nil, object.ErrNotHeld
@@ -37,7 +30,7 @@ func (o *Objects) CachedResponse(ctx context.Context) (*object.Info, error) {
 	return o.storedInfo(ctx, key)
 }
 
-// HasCachedByte reports whether the byte at an offset of the object is cached. info is from CachedInfo.
+// HasCachedByte reports whether the byte at an offset of the object is cached. info is from CachedResponse.
 func (o *Objects) HasCachedByte(ctx context.Context, info *object.Info, offset int64) bool {
 	if !o.isReadForS3() {
 		return false

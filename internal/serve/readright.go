@@ -88,6 +88,7 @@ func (a *Access) allowsOther(ctx context.Context, name string) bool {
 // The caller checks for a withheld original. No client has sent r, so a refusal is not recorded, and the hooks mark a
 // response that is thrown away. It is safe for concurrent use.
 func AllowsSignedRead(ctx context.Context, b *Bucket, r *auth.Request) bool {
-	_, err := AccessOf(&Exchange{Bucket: b}).mayRead(ctx, readCheck{bucket: b, request: r, originals: originalsIgnored})
+	x := &Exchange{Bucket: b}
+	_, err := x.Access().mayRead(ctx, readCheck{bucket: b, request: r, originals: originalsIgnored})
 	return err == nil
 }

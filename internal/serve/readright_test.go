@@ -51,7 +51,7 @@ func (r rules) Middleware(next Handler) Handler {
 	return HandlerFunc(func(ctx context.Context, x *Exchange) error {
 		err := r.CheckRead(x, &auth.Request{Name: x.Op.Name}, nil)
 		if denied, ok := errors.AsType[*auth.Denied](err); ok {
-			return AccessOf(x).Deny(denied)
+			return x.Access().Deny(denied)
 		} else if err != nil {
 			return err
 		}
@@ -101,17 +101,17 @@ var waysToRead = [...]struct {
 		return x.Bucket.Hooks.Middleware(new(Chain).handler()).Serve(ctx, x)
 	}},
 	{"the source of a copy", "/other/copy", func(ctx context.Context, x *Exchange) error {
-		_, err := AccessOf(x).CopySource(ctx, []string{"/b/secret"})
+		_, err := x.Access().CopySource(ctx, []string{"/b/secret"})
 		return err
 	}},
 	{"the source of a copy that S3 verifies", "/delegated/copy", func(ctx context.Context, x *Exchange) error {
-		if err := AccessOf(x).RefuseDeniedSource(ctx, []string{"/b/secret"}); err != nil {
+		if err := x.Access().RefuseDeniedSource(ctx, []string{"/b/secret"}); err != nil {
 			return err
 		}
-		return AccessOf(x).RefuseWithheldSource(ctx, []string{"/b/secret"})
+		return x.Access().RefuseWithheldSource(ctx, []string{"/b/secret"})
 	}},
 	{"an error page or an index", "/b/missing", func(ctx context.Context, x *Exchange) error {
-		return silentUnless(ObjectsOf(x).OpenOther(ctx, &object.ReadRequest{Key: object.Key{Name: "secret"}}) != nil)
+		return silentUnless(x.Objects().OpenOther(ctx, &object.ReadRequest{Key: object.Key{Name: "secret"}}) != nil)
 	}},
 	{"the source of a variant", "/b/secret?w=1", func(ctx context.Context, x *Exchange) error {
 		x.access.grant.Who, _ = rules{}.Identify(ctx, nil) // the client may read the variant

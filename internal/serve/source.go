@@ -18,7 +18,7 @@ func MayReadSource(ctx context.Context, x *Exchange) bool {
 	}
 	plain := withoutParameters(x)
 	isAllowed := mayReadPlain(ctx, plain, x) && hooksLeadTo(ctx, plain, x.Op.Name)
-	TrialsOf(x).markLike(&plain.Response)
+	x.Trials().markLike(&plain.Response)
 	who := plain.access.client()
 	if isAllowed && who.Scheme != x.access.client().Scheme && !who.Anonymous() {
 		x.ForcePrivate()

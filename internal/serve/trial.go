@@ -41,8 +41,8 @@ type Trials struct {
 	unchecked *UncheckedReader
 }
 
-// TrialsOf returns the trials of an exchange.
-func TrialsOf(x *Exchange) Trials { return Trials{&x.facts, &x.Response, &x.objects, &x.unchecked} }
+// Trials returns the trials of the exchange.
+func (x *Exchange) Trials() Trials { return Trials{&x.facts, &x.Response, &x.objects, &x.unchecked} }
 
 // TryOther returns what the client would get if its request had another name. The hooks, the guard and the rules for
 // originals apply, and the object is looked up only if they allow it. A fallback does not count, and a refusal is not
@@ -120,7 +120,7 @@ func lookAhead(ctx context.Context, t *Exchange, originals originalsRule) (Prosp
 	}
 	t.access.grant.Who, p.signsQuery = who, who.SignsQuery()
 	t.access.keepPrivateFor(t.Bucket, c.request, who)
-	switch p.Info, err = TrialsOf(t).lookUp(ctx, p.Key); {
+	switch p.Info, err = t.Trials().lookUp(ctx, p.Key); {
 	case err == nil:
 		p.Outcome = Found
 	case isAbsence(err):

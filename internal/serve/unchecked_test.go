@@ -20,8 +20,8 @@ func TestOnlyKnownFeaturesReadUnchecked(t *testing.T) {
 				return err
 			}
 			text, err := fs.ReadFile(module, name)
-			if bytes.Contains(text, []byte("serve.Unchecked(")) && !slices.Contains(known, path.Dir(name)) {
-				t.Errorf("%s reads without authorisation: use serve.ObjectsOf, or add the package to this test", name)
+			if bytes.Contains(text, []byte(".Unchecked()")) && !slices.Contains(known, path.Dir(name)) {
+				t.Errorf("%s reads without authorisation: use Exchange.Objects, or add the package to this test", name)
 			}
 			return err
 		})

@@ -60,18 +60,13 @@ func (o *Objects) IsVariantStored(ctx context.Context) bool {
 // IsUnchanged reports whether the read of Exchange.Variant has got the source in its place.
 func (o *Objects) IsUnchanged() bool { return o.response.found != nil && o.response.found.Unchanged }
 
-// WithEdit calls serve, whose read then responds with a changed copy of Exchange.Variant. The response is private, and
-// its length, ranges and ETag are those of the copy. The variant must be small enough for memory.
-func (o *Objects) WithEdit(edit func([]byte) ([]byte, error), serve func() error) error {
-	o.response.ForcePrivate()
-	return o.WithSharedEdit(func(_ *[]object.Field, body []byte) ([]byte, error) { return edit(body) }, serve)
-}
-
 // Edit returns a changed copy of a body. It may change the header, which is its own copy. The request holds memory for
 // the body and for a copy of twice its size, so an Edit that needs more calls Limits.Hold.
 type Edit func(header *[]object.Field, body []byte) ([]byte, error)
 
-// WithSharedEdit is WithEdit for a copy that shared caches may store, unless the caller marks the response.
+// WithSharedEdit calls serve, whose read then responds with a changed copy of Exchange.Variant. The length, ranges and
+// ETag of the response are those of the copy. Shared caches may store it, unless the caller marks it as private. The
+// variant must be small enough for memory.
 func (o *Objects) WithSharedEdit(edit Edit, serve func() error) error {
 	unedited := o.reader
 	o.reader = &editor{Reader: unedited, variant: o.variant.Description, edit: edit, limits: o.access.limits}

@@ -161,7 +161,7 @@ func (t *trial) watchRequest(next serve.Handler) serve.Handler {
 	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
 		t.bucket, t.sent, t.isParsed = x.Bucket.Bucket, x.Op, true
 		err := next.Serve(ctx, x)
-		t.final, t.who, t.variant = x.Op, serve.AccessOf(x).Identity(), x.Variant
+		t.final, t.who, t.variant = x.Op, x.Access().Identity(), x.Variant
 		return err
 	})
 }

@@ -61,14 +61,14 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if description == "" || x.Event.Outcome == object.Bypass { // a second read would be a second GET
 		return err
 	}
-	serve.ObjectsOf(x).Discard()
+	x.Objects().Discard()
 	return h.serveVariant(ctx, x, description)
 }
 
 // isNegotiable reports whether Accept-Encoding can have an effect on the resource. S3 clients expect
 // the stored bytes.
 func isNegotiable(x *serve.Exchange) bool {
-	return x.Variant.Description == "" && !serve.AccessOf(x).IsWithheld() && x.Op.Part == 0 && !x.IsSignedForAWS() &&
+	return x.Variant.Description == "" && !x.Access().IsWithheld() && x.Op.Part == 0 && !x.IsSignedForAWS() &&
 		!slices.ContainsFunc(x.Op.Overrides, func(f object.Field) bool { return f.Name == "Content-Encoding" })
 }
 
@@ -90,7 +90,7 @@ func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange, descripti
 	if _, isRefused := errors.AsType[*object.DeriveError](err); !isRefused && !errors.Is(err, object.ErrCannotDerive) {
 		return err
 	}
-	serve.ObjectsOf(x).Discard()
+	x.Objects().Discard()
 	x.Variant = serve.Variant{}
 	return h.next.Serve(ctx, x)
 }

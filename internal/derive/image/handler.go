@@ -79,12 +79,12 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if x.Variant.Description != "" {
 		return h.next.Serve(ctx, x)
 	}
-	isMarked := serve.AccessOf(x).IsWithheld()
+	isMarked := x.Access().IsWithheld()
 	if !isMarked && x.Target.Query == "" {
 		return h.next.Serve(ctx, x)
 	}
 	if isMarked && (x.IsSignedForAWS() || x.Op.Part != 0) { // S3 clients would take the marked bytes for the object's
-		return serve.AccessOf(x).DenyOriginal()
+		return x.Access().DenyOriginal()
 	}
 	isCounted, err := h.nameVariant(ctx, x, isMarked)
 	switch {
@@ -145,9 +145,9 @@ func (h *handler) permit(x *serve.Exchange, r *request, isMarked bool) (isCounte
 		return false, nil
 	case h.Allow != AllowSigned && h.Allow != AllowAny:
 		return false, errOnlyPresets
-	case serve.AccessOf(x).SignsParameters(x.RequestedName()):
+	case x.Access().SignsParameters(x.RequestedName()):
 		if x.Request.First("Authorization") != "" { // others may be refused the same address
-			serve.AccessOf(x).VaryOnKeys()
+			x.Access().VaryOnKeys()
 		}
 		return false, nil
 	case h.Allow != AllowAny:

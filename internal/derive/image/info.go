@@ -81,13 +81,13 @@ func (h *infoHandler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if !ok || refusal.Code != codeNoImage || !mayPassUnchanged(ctx, x, subject) {
 		return err
 	}
-	serve.ObjectsOf(x).Discard()
+	x.Objects().Discard()
 	return h.next.Serve(ctx, x)
 }
 
 // mayPassUnchanged reports whether a request for the info of an object that is no image gets the subject itself.
 // GraphQL does not, and the holder of a link gets no more than it would without the link.
 func mayPassUnchanged(ctx context.Context, x *serve.Exchange, subject string) bool {
-	isAllowed := subject != "" && !serve.AccessOf(x).HoldsLink() // the other handlers have permitted that variant
+	isAllowed := subject != "" && !x.Access().HoldsLink() // the other handlers have permitted that variant
 	return !x.IsInner && (isAllowed || serve.MayReadSource(ctx, x))
 }

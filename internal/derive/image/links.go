@@ -17,7 +17,7 @@ var errImagesOff = &s3api.Error{
 // variant, which would otherwise give the whole source. A hook may still lead such a link to another object.
 func RefuseLinks(next serve.Handler) serve.Handler {
 	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-		isLink := x.Target.Query != "" && serve.AccessOf(x).HoldsLink()
+		isLink := x.Target.Query != "" && x.Access().HoldsLink()
 		getsSource := x.Variant.Description == "" && x.Op.Name == x.RequestedName()
 		if isLink && getsSource && asksForImage(x.Target.Query) && !serve.MayReadSource(ctx, x) {
 			return errImagesOff

@@ -32,7 +32,7 @@ func (s *storedVariants) slot(x *serve.Exchange) (*atomic.Uint64, uint64) {
 func (h *handler) serveLimited(ctx context.Context, x *serve.Exchange, needsVariant bool) error {
 	slot, hash := h.stored.slot(x)
 	isKnown := slot.Load() == hash
-	if x.Variant.Transient || !isKnown && !serve.ObjectsOf(x).IsVariantStored(ctx) {
+	if x.Variant.Transient || !isKnown && !x.Objects().IsVariantStored(ctx) {
 		if err := h.countNew(x); err != nil {
 			return h.refuse(ctx, x, err, needsVariant)
 		}
@@ -54,7 +54,7 @@ func wasStored(e *serve.Event) bool {
 // countNew counts a new variant against the client's subject, or against its address if it has no subject of its own.
 func (h *handler) countNew(x *serve.Exchange) error {
 	var refusal *limit.Refusal
-	if who := serve.AccessOf(x).Identity(); who.Subject == "" || who.Bearer() {
+	if who := x.Access().Identity(); who.Subject == "" || who.Bearer() {
 		refusal = h.NewVariants.Arrive(x.Event.Started, x.ClientAddress())
 	} else {
 		subject := limit.Who{Scheme: who.SchemeOfRights(), Issuer: who.Issuer, Subject: who.Subject}
@@ -63,7 +63,7 @@ func (h *handler) countNew(x *serve.Exchange) error {
 	if refusal == nil {
 		return nil
 	}
-	serve.LimitsOf(x).CountLimitHit("new_variants")
+	x.Limits().CountLimitHit("new_variants")
 	return &s3api.Error{
 		Status: http.StatusTooManyRequests, Code: "SlowDown",
 		Message:    "Please ask for fewer new images (images.new_variants).",

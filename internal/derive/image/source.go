@@ -14,8 +14,8 @@ import (
 // serveVariant serves x.Variant. If that is the source, a client that may read only variants gets the strict one.
 func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange) error {
 	err := h.next.Serve(ctx, x)
-	if serve.ObjectsOf(x).IsUnchanged() && !serve.MayReadSource(ctx, x) {
-		serve.ObjectsOf(x).Discard()
+	if x.Objects().IsUnchanged() && !serve.MayReadSource(ctx, x) {
+		x.Objects().Discard()
 		x.Variant.Description = strictPrefix + x.Variant.Description
 		err = h.next.Serve(ctx, x)
 	}
@@ -29,7 +29,7 @@ func (h *handler) refuse(ctx context.Context, x *serve.Exchange, refusal error, 
 	if isMarked {
 		return refusal
 	}
-	info, err := serve.ObjectsOf(x).SourceInfo(ctx)
+	info, err := x.Objects().SourceInfo(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,9 +42,9 @@ func (h *handler) refuse(ctx context.Context, x *serve.Exchange, refusal error, 
 	}
 	x.Variant = serve.Variant{}
 	err = h.next.Serve(ctx, x)
-	isSource := x.Variant.Description == "" || serve.ObjectsOf(x).IsUnchanged() || isInfo(&x.Variant)
+	isSource := x.Variant.Description == "" || x.Objects().IsUnchanged() || isInfo(&x.Variant)
 	if served := x.ObjectInfo(); served != nil && isSource && served.ETag != etag && !serve.MayReadSource(ctx, x) {
-		serve.ObjectsOf(x).Discard() // an image may have replaced the object
+		x.Objects().Discard() // an image may have replaced the object
 		return object.ErrGone
 	}
 	return err
@@ -59,7 +59,7 @@ func isImageFor(ctx context.Context, x *serve.Exchange, info *object.Info) (bool
 	case info.Size == 0, mediaType(info) == "text/html" && serve.MayReadSource(ctx, x): // pages need no further read
 		return false, nil
 	}
-	start, err := serve.ObjectsOf(x).FirstBytes(ctx, magicBytes)
+	start, err := x.Objects().FirstBytes(ctx, magicBytes)
 	if err != nil {
 		return false, err
 	}

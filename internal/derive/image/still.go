@@ -34,14 +34,14 @@ func NewStills(s Settings, m *Metrics) (*Stills, error) {
 
 // Check returns an error unless the client may have stills with the request's parameters. It reads nothing.
 func (s *Stills) Check(x *serve.Exchange) error {
-	_, _, err := s.permit(x, serve.AccessOf(x).IsWithheld())
+	_, _, err := s.permit(x, x.Access().IsWithheld())
 	return err
 }
 
 func (s *Stills) permit(x *serve.Exchange, isMarked bool) (r *request, isCounted bool, err error) {
 	h := &s.handler
 	if isMarked && (h.Watermarks == nil || !h.Watermarks.Withholds(x.Op.Name)) { // another rule withholds it
-		return nil, false, serve.AccessOf(x).DenyOriginal()
+		return nil, false, x.Access().DenyOriginal()
 	}
 	if r, err = h.requests.of(x.Target.Query); err != nil {
 		return nil, false, err
@@ -52,13 +52,13 @@ func (s *Stills) permit(x *serve.Exchange, isMarked bool) (r *request, isCounted
 
 // Serve sets x.Variant, and calls next.
 func (s *Stills) Serve(ctx context.Context, x *serve.Exchange, still Still, next serve.Handler) error {
-	h, isMarked := s.handler, serve.AccessOf(x).IsWithheld()
+	h, isMarked := s.handler, x.Access().IsWithheld()
 	h.next = next
 	r, isCounted, err := s.permit(x, isMarked)
 	if err != nil {
 		return err
 	}
-	isCounted = isCounted || still.IsChosen && !serve.AccessOf(x).Identity().ApprovesQuery()
+	isCounted = isCounted || still.IsChosen && !x.Access().Identity().ApprovesQuery()
 	if err := h.describe(ctx, x, r, isCounted, isMarked); err != nil {
 		return err
 	}

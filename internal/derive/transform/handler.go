@@ -84,12 +84,12 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 		return err
 	case enforced == "" && chosen == "":
 		return h.plain.Serve(ctx, x)
-	case serve.AccessOf(x).IsWithheldBy(h.others): // the service's result would have no watermark
-		return serve.AccessOf(x).DenyOriginal()
+	case x.Access().IsWithheldBy(h.others): // the service's result would have no watermark
+		return x.Access().DenyOriginal()
 	case enforced == "":
 		x.Variant = serve.Variant{Description: chosen}
 	case chosen != "" && chosen != enforced:
-		return serve.AccessOf(x).DenyOriginal()
+		return x.Access().DenyOriginal()
 	default:
 		x.Variant = serve.Variant{Description: enforced, Conceals: true}
 	}
@@ -104,10 +104,10 @@ func (h *handler) enforcedFor(x *serve.Exchange) (string, error) {
 	}
 	if serve.ShortestName(name) != name { // the hooks derive Vary and private only for the name as it is spelled
 		x.ForcePrivate()
-		serve.AccessOf(x).VaryOnClaims()
+		x.Access().VaryOnClaims()
 	}
 	request := x.Request.ForGuard(x.Bucket, s3api.Right{Action: auth.Read, Name: name})
-	transform, err := h.enforced.transform(request, serve.AccessOf(x).Identity())
+	transform, err := h.enforced.transform(request, x.Access().Identity())
 	if err != nil || transform == "" {
 		return "", err
 	}

@@ -21,7 +21,7 @@ func Alias(ladder []string) serve.Middleware {
 		return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
 			if query, ok := aliasQuery(x); ok {
 				isFilm := func(name string) bool { return hasRung(ctx, x, name, ladder) }
-				serve.TrialsOf(x).UseAlias(ctx,
+				x.Trials().UseAlias(ctx,
 					serve.Alias{Suffix: "/" + aliasName, Query: query, StandsForOthers: isFilm})
 			}
 			return next.Serve(ctx, x)
@@ -32,7 +32,7 @@ func Alias(ladder []string) serve.Middleware {
 // hasRung reports whether the client may read a file of the ladder of a name.
 func hasRung(ctx context.Context, x *serve.Exchange, name string, ladder []string) bool {
 	return slices.ContainsFunc(ladder, func(suffix string) bool {
-		return serve.TrialsOf(x).TryOther(ctx, withSuffix(name, suffix)).Outcome == serve.Found
+		return x.Trials().TryOther(ctx, withSuffix(name, suffix)).Outcome == serve.Found
 	})
 }
 

@@ -38,7 +38,7 @@ func (h *handler) servePlaylist(ctx context.Context, x *serve.Exchange, d *descr
 	edit := func(header *[]object.Field, stored []byte) ([]byte, error) {
 		stored = withTarget(stored, x.Target.Query)
 		size := l.sizeOf(stored)
-		if err := serve.LimitsOf(x).Hold(ctx, int64(2*len(stored)+size)); err != nil {
+		if err := x.Limits().Hold(ctx, int64(2*len(stored)+size)); err != nil {
 			return nil, err
 		}
 		text, err := l.complete(make([]byte, 0, size), stored)
@@ -53,7 +53,7 @@ func (h *handler) servePlaylist(ctx context.Context, x *serve.Exchange, d *descr
 		}
 		return text, nil
 	}
-	return serve.ObjectsOf(x).WithSharedEdit(edit, func() error { return h.next.Serve(ctx, x) })
+	return x.Objects().WithSharedEdit(edit, func() error { return h.next.Serve(ctx, x) })
 }
 
 // revalidated returns the header of a master playlist, given that of its source. The playlist names a version, so a

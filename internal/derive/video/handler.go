@@ -47,7 +47,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 		return h.next.Serve(ctx, x)
 	}
 	source := &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true, CacheControl: control(x)}
-	info, err := serve.Unchecked(x).LookUp(ctx, source)
+	info, err := x.Unchecked().LookUp(ctx, source)
 	switch {
 	case err == nil && isPage(ctx, x, info): // the query belongs to the page
 		return h.next.Serve(ctx, x)
@@ -93,7 +93,7 @@ func (h *handler) serveMaster(ctx context.Context, x *serve.Exchange, info *obje
 
 // wish returns those of the client's cache directives that apply to the handler's own reads too.
 func control(x *serve.Exchange) *object.CacheControl {
-	c := serve.ObjectsOf(x).CacheControl()
+	c := x.Objects().CacheControl()
 	if c == nil {
 		return nil
 	}
@@ -105,8 +105,8 @@ func control(x *serve.Exchange) *object.CacheControl {
 // permit returns an error unless the client may have what it asks for.
 func (h *handler) permit(x *serve.Exchange, a address) error {
 	switch {
-	case a.part != partPoster && serve.AccessOf(x).IsWithheld():
-		return serve.AccessOf(x).DenyOriginal()
+	case a.part != partPoster && x.Access().IsWithheld():
+		return x.Access().DenyOriginal()
 	case a.part != partPoster:
 		return nil
 	case h.program == nil:
@@ -137,7 +137,7 @@ func (h *handler) serveCurrent(ctx context.Context, x *serve.Exchange, a address
 	if !isReplaced(err) {
 		return err
 	}
-	serve.ObjectsOf(x).Discard()
+	x.Objects().Discard()
 	if info, err = confirm(ctx, x, x.Key()); err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func confirm(ctx context.Context, x *serve.Exchange, source object.Key) (*object
 	if read.CacheControl = control(x); read.OnlyStored() {
 		return nil, object.ErrNotHeld
 	}
-	return serve.Unchecked(x).LookUp(ctx, read)
+	return x.Unchecked().LookUp(ctx, read)
 }
 
 // serveVersion serves an address whose version is that of the source.
@@ -191,7 +191,7 @@ func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address
 	for a.number < last {
 		a.number++
 		ahead := peerop.MakeAhead{Key: h.keyOf(x.Key(), a), CacheControl: control(x)}.Request()
-		_, _ = serve.Unchecked(x).LookUp(ctx, ahead) // the player's own request will get the error
+		_, _ = x.Unchecked().LookUp(ctx, ahead) // the player's own request will get the error
 	}
 	return nil
 }

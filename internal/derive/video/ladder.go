@@ -38,10 +38,10 @@ func (h *handler) findRungs(ctx context.Context, x *serve.Exchange) (rungs []run
 	if x.Op.Version != "" || name == "" || strings.HasSuffix(name, "/") {
 		return nil, nil
 	}
-	who, hidden := serve.AccessOf(x).Identity(), serve.HiddenNamesOf(&x.Bucket.Route)
-	isSignedForOne := serve.AccessOf(x).HoldsLink()
+	who, hidden := x.Access().Identity(), serve.HiddenNamesOf(&x.Bucket.Route)
+	isSignedForOne := x.Access().HoldsLink()
 	for _, suffix := range h.Ladder {
-		p := serve.TrialsOf(x).TryOther(ctx, withSuffix(name, suffix))
+		p := x.Trials().TryOther(ctx, withSuffix(name, suffix))
 		switch {
 		case p.Outcome == serve.Failed:
 			return nil, p.Err
@@ -49,9 +49,9 @@ func (h *handler) findRungs(ctx context.Context, x *serve.Exchange) (rungs []run
 		case p.Outcome == serve.Found && !isSignedForOne:
 			rungs = append(rungs, rung{suffix: suffix, key: p.Key, info: p.Info})
 		case p.Outcome == serve.Found,
-			p.Outcome == serve.Refused && !hidden.Has(p.Key.Name) && serve.TrialsOf(x).MayExist(ctx, p.Key):
+			p.Outcome == serve.Refused && !hidden.Has(p.Key.Name) && x.Trials().MayExist(ctx, p.Key):
 			denied := &auth.Denied{Reason: auth.NoRight, Who: who}
-			return nil, serve.AccessOf(x).DenyRight(denied, s3api.Right{Action: auth.Read, Name: p.Key.Name})
+			return nil, x.Access().DenyRight(denied, s3api.Right{Action: auth.Read, Name: p.Key.Name})
 		}
 	}
 	return rungs, nil
@@ -115,7 +115,7 @@ func ladderOf(x *serve.Exchange, rungs []rung, l links) (text []byte, err error)
 	for _, r := range rungs {
 		target = max(target, r.outline.Target)
 	}
-	if serve.TrialsOf(x).IsAliased() {
+	if x.Trials().IsAliased() {
 		folder = "../"
 	}
 	link := func(r rung, track string) string {

@@ -26,16 +26,16 @@ type links struct {
 
 // linksOf returns the links for an authorised request.
 func (d *Delivery) linksOf(x *serve.Exchange) (l links, err error) {
-	if access := serve.AccessOf(x); access.Identity().Scheme == authn.SchemeS3 && access.HoldsLink() {
+	if access := x.Access(); access.Identity().Scheme == authn.SchemeS3 && access.HoldsLink() {
 		return l, errSignedForS3
 	}
-	if l.credentials, err = serve.AccessOf(x).Delegate(); err != nil {
+	if l.credentials, err = x.Access().Delegate(); err != nil {
 		return l, err
 	}
 	l.kept = d.keptParameters(x)
 	switch name := lastSegment(x); {
 	case d.OnlyQueries, name == ".", name == "..": // players would take these names for folders
-	case serve.TrialsOf(x).IsAliased():
+	case x.Trials().IsAliased():
 		l.path = "./" + aliasName
 	default:
 		l.path = "./" + s3api.Escape(name)

@@ -18,6 +18,6 @@ func isPage(ctx context.Context, x *serve.Exchange, info *object.Info) bool {
 	if info.Size == 0 || info.Get("Content-Encoding") == "gzip" || serve.MayReadSource(ctx, x) {
 		return true
 	}
-	start, err := serve.ObjectsOf(x).FirstBytes(ctx, 512)
+	start, err := x.Objects().FirstBytes(ctx, 512)
 	return err == nil && strings.HasPrefix(http.DetectContentType(start), "text/")
 }

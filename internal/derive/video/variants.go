@@ -39,7 +39,7 @@ func (h *handler) keyOf(source object.Key, a address) object.Key {
 
 // read returns a variant that the handler needs itself. The client must have the right to its source.
 func (h *handler) read(ctx context.Context, x *serve.Exchange, source object.Key, a address) ([]byte, error) {
-	return serve.Unchecked(x).ReadWhole(ctx, &object.ReadRequest{Key: h.keyOf(source, a), CacheControl: control(x)})
+	return x.Unchecked().ReadWhole(ctx, &object.ReadRequest{Key: h.keyOf(source, a), CacheControl: control(x)})
 }
 
 // outlineOf reads the outline of a version of a source.

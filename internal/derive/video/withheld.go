@@ -13,8 +13,8 @@ func RefuseWithheld(marks serve.Originals) serve.Middleware {
 	return func(next serve.Handler) serve.Handler {
 		return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
 			_, isNamed, err := addressOf(x.Target.Query)
-			if isNamed && err == nil && serve.AccessOf(x).IsWithheld() && !serve.AccessOf(x).IsWithheldBy(marks) {
-				return serve.AccessOf(x).DenyOriginal()
+			if isNamed && err == nil && x.Access().IsWithheld() && !x.Access().IsWithheldBy(marks) {
+				return x.Access().DenyOriginal()
 			}
 			return next.Serve(ctx, x)
 		})

@@ -20,7 +20,7 @@ func (h *handler) checkAddress(ctx context.Context, x *serve.Exchange, q *signed
 	t := &x.Target
 	a, ok := h.access.AddressOf(t, x.Bucket.Bucket, t.Path[len(t.Path)-len(x.Op.Name):])
 	if !ok || slices.ContainsFunc(q.write.Header, q.redirects) {
-		return serve.AccessOf(x).Deny(&auth.Denied{Reason: sigv4.OtherEndpoint})
+		return x.Access().Deny(&auth.Denied{Reason: sigv4.OtherEndpoint})
 	}
 	if h.access.CheckAddress == nil {
 		return nil
@@ -30,7 +30,7 @@ func (h *handler) checkAddress(ctx context.Context, x *serve.Exchange, q *signed
 	if !ok {
 		return err
 	}
-	_ = serve.AccessOf(x).Deny(&auth.Denied{Reason: sigv4.OtherEndpoint}) // the client gets the cause instead
+	_ = x.Access().Deny(&auth.Denied{Reason: sigv4.OtherEndpoint}) // the client gets the cause instead
 	return &s3api.Error{
 		Status: http.StatusForbidden, Code: "AccessDenied",
 		Message: "The cache refuses this address, since " + unproved.Error() + ".",

@@ -92,7 +92,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 
 // check refuses a request that S3 must not get, whatever its operation.
 func (h *handler) check(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
-	err := serve.AccessOf(x).CheckNames()
+	err := x.Access().CheckNames()
 	if err == nil {
 		err = checkCustomerKey(x, q)
 	}
@@ -136,7 +136,7 @@ func (h *handler) parse(x *serve.Exchange) (*signedRequest, error) {
 		signed, err = sigv4.ReadForS3(&request)
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		return nil, serve.AccessOf(x).Deny(denied)
+		return nil, x.Access().Deny(denied)
 	}
 	if err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func refusedClient(x *serve.Exchange, err error) error {
 		return err
 	}
 	if refused.Status == http.StatusForbidden || refused.Status == http.StatusUnauthorized {
-		_ = serve.AccessOf(x).Deny(&auth.Denied{Reason: sigv4.RefusedByS3}) // the client gets S3's error instead
+		_ = x.Access().Deny(&auth.Denied{Reason: sigv4.RefusedByS3}) // the client gets S3's error instead
 	}
 	p := *s3api.ErrorOfOrigin(refused)
 	if refused.Code != "" {

@@ -14,7 +14,6 @@ import (
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
-	"rookery/internal/serve"
 )
 
 const (
@@ -71,7 +70,7 @@ func (o *ownReader) isShortMiss(ctx context.Context, stored *object.Info) bool {
 	x := o.exchange
 	from, to, err := o.wanted.Resolve(stored.Size)
 	isShort := err == nil && x.Op.Part == 0 && from < to && to-from <= maxOwnBytes
-	return isShort && !serve.ObjectsOf(x).HasCachedByte(ctx, stored, to-1)
+	return isShort && !x.Objects().HasCachedByte(ctx, stored, to-1)
 }
 
 // getsRangeOfKMS reports whether S3 must send the client's whole range to check its right to a KMS key.
@@ -130,7 +129,7 @@ func (o *ownReader) bringsCachedRange(ctx context.Context) bool {
 	if o.entry == nil || !o.hasOwnRange() || o.bodyBytes() == 0 {
 		return false
 	}
-	return serve.ObjectsOf(o.exchange).HasCachedByte(ctx, got.Info, got.Offset+got.Length-1)
+	return o.exchange.Objects().HasCachedByte(ctx, got.Info, got.Offset+got.Length-1)
 }
 
 func (o *ownReader) bodyBytes() int64 {
@@ -142,7 +141,7 @@ func (o *ownReader) bodyBytes() int64 {
 
 // fillCache reads the response's body into memory, which frees its slot. It caches what other clients may have.
 func (o *ownReader) fillCache(ctx context.Context) (object.Filled, error) {
-	got, limits := o.response.Object, serve.LimitsOf(o.exchange)
+	got, limits := o.response.Object, o.exchange.Limits()
 	if !limits.HoldIfPlenty(o.bodyBytes()) {
 		return object.Filled{IsCacheable: true}, nil
 	}
@@ -162,7 +161,7 @@ func (o *ownReader) fillCache(ctx context.Context) (object.Filled, error) {
 	info.Partial = info.Partial || !strings.EqualFold(o.exchange.Request.First("X-Amz-Checksum-Mode"), "ENABLED")
 	filled := o.fill(ctx, &info, got.Offset, body)
 	if filled.IsComplete { // the owner may have kept another info, which only the node's own request replaces
-		now, err := serve.ObjectsOf(o.exchange).CachedResponse(ctx)
+		now, err := o.exchange.Objects().CachedResponse(ctx)
 		filled.IsComplete = err == nil && now.Version == info.Version
 		if filled.IsComplete && now.Validated.Equal(info.Validated) {
 			o.entry = now
@@ -178,7 +177,7 @@ func (o *ownReader) fillCache(ctx context.Context) (object.Filled, error) {
 // the node, because a later HEAD would not show whether it may decrypt them.
 func (o *ownReader) mayFill() bool {
 	x := o.exchange
-	control := serve.ObjectsOf(x).CacheControl()
+	control := x.Objects().CacheControl()
 	forbidsStoring := control != nil && control.NoStore
 	isRangedHead := x.Request.Method == http.MethodHead && o.request.signs("Range")
 	isPlain := x.Op.Overrides == nil && x.Op.Part == 0 && !isRangedHead && o.request.hasOnlyUsualFields()

@@ -45,7 +45,7 @@ func (o *ownReader) send(ctx context.Context, r object.Range) (_ *object.Permiss
 	if o.exchange.Op.Part != 0 {
 		r = object.Range{}
 	}
-	o.fill = serve.ObjectsOf(o.exchange).BeginFill()
+	o.fill = o.exchange.Objects().BeginFill()
 	o.result = object.Result{Source: object.SourceOrigin, Outcome: object.Bypass}
 	o.response, err = o.ask(ctx, request, r, "")
 	return o.response, err
@@ -133,7 +133,7 @@ func (o *ownReader) openVariant(ctx context.Context, req *object.ReadRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	objects := serve.ObjectsOf(o.exchange)
+	objects := o.exchange.Objects()
 	source, err := objects.CachedResponse(ctx)
 	if err != nil {
 		source, err = objects.SourceInfo(ctx)

@@ -26,7 +26,7 @@ func (h *handler) readPermitted(ctx context.Context, x *serve.Exchange, q *signe
 	if !own.isRemembered && !isChanged {
 		terms.Confirmed = own.entry
 	}
-	if err := serve.AccessOf(x).Permit(terms); err != nil { // a 304 is audited and limited too
+	if err := x.Access().Permit(terms); err != nil { // a 304 is audited and limited too
 		return err
 	}
 	if isUnchanged {
@@ -38,7 +38,7 @@ func (h *handler) readPermitted(ctx context.Context, x *serve.Exchange, q *signe
 	}
 	err = serve.Read(ctx, x)
 	if unchanged, ok := errors.AsType[*notModified](err); ok { // the read has sent the client's request again
-		serve.ObjectsOf(x).ForgetRead()
+		x.Objects().ForgetRead()
 		return unchanged.respond(x)
 	}
 	return err
@@ -51,10 +51,10 @@ func (h *handler) permit(ctx context.Context, x *serve.Exchange, own *ownReader)
 		return false, own.sendUncached(ctx)
 	}
 	// A remembered permission would save nothing if S3 must confirm the read, because the client's request does both.
-	if !serve.ObjectsOf(x).NeedsConfirmation() && own.recall() {
+	if !x.Objects().NeedsConfirmation() && own.recall() {
 		return false, nil
 	}
-	stored, cachedErr := serve.ObjectsOf(x).CachedResponse(ctx)
+	stored, cachedErr := x.Objects().CachedResponse(ctx)
 	own.entry, own.isOnlyWay = stored, refusesNode(cachedErr)
 	var answer *object.Permission
 	if own.isOnlyWay || h.misses.isForClient(ctx, own, stored) {

@@ -45,7 +45,7 @@ func (h *handler) checkV2(ctx context.Context, x *serve.Exchange, q *signedReque
 	case err != nil && (!ok || refused.Temporary()):
 		return err
 	}
-	_ = serve.AccessOf(x).Deny(&auth.Denied{Reason: sigv4.Unsupported}) // the client gets the cause instead
+	_ = x.Access().Deny(&auth.Denied{Reason: sigv4.Unsupported}) // the client gets the cause instead
 	return errV2Unverified
 }
 

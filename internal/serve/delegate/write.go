@@ -26,13 +26,13 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 		return err
 	}
 	if x.Request.BodyBytes != 0 {
-		end, err := serve.LimitsOf(x).BeginUpload()
+		end, err := x.Limits().BeginUpload()
 		if err != nil {
 			return err
 		}
 		defer end()
 		q.write.Length = body.Sent
-		q.write.Body = serve.LimitsOf(x).ChargeBody(body.Checked(x.Request.Body), body.Length)
+		q.write.Body = x.Limits().ChargeBody(body.Checked(x.Request.Body), body.Length)
 	}
 	// S3 gets unknown parameters, and may do another operation.
 	if x.Op.Name != "" && (x.Op.Changes || x.Op.HasUnknown) {
@@ -41,9 +41,7 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 	}
 	switch {
 	case x.Op.Kind == s3api.DeleteObjects:
-		free, err := h.sender.ReadDeletes(ctx, x, &q.write)
-		defer free()
-		if err != nil {
+		if err := upload.ReadDeletes(ctx, x, &q.write); err != nil {
 			return upload.BodyError(x, err)
 		}
 	// Nobody else would read the body, and see whether it is really empty.
@@ -119,10 +117,10 @@ func refuseSource(ctx context.Context, x *serve.Exchange, sources []string) erro
 			return s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
 		}
 	}
-	if err := serve.AccessOf(x).RefuseDeniedSource(ctx, sources); err != nil {
+	if err := x.Access().RefuseDeniedSource(ctx, sources); err != nil {
 		return err
 	}
-	return serve.AccessOf(x).RefuseWithheldSource(ctx, sources)
+	return x.Access().RefuseWithheldSource(ctx, sources)
 }
 
 // passOn sends a client's own request to S3, and passes the response on. Nothing is cached: what a list shows may
@@ -130,7 +128,7 @@ func refuseSource(ctx context.Context, x *serve.Exchange, sources []string) erro
 func (h *handler) passOn(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
 	x.LiftTimeLimit()
 	x.CORS.AddFields(ctx, x, false)
-	if err := serve.AccessOf(x).RefuseWithheld(); err != nil {
+	if err := x.Access().RefuseWithheld(); err != nil {
 		return err
 	}
 	if serve.IsWrite(x.Request.Method) || x.Bucket.AuditReads {

@@ -141,7 +141,7 @@ func (e *endpoint) serve(ctx context.Context, x *serve.Exchange, next serve.Hand
 	if relay != nil {
 		relay.who, relay.request, relay.answer = caller.Who, r, a
 		if a != nil {
-			serve.LimitsOf(x).Keep(2 * int64(len(a.json))) // the socket's message is a copy
+			x.Limits().Keep(2 * int64(len(a.json))) // the socket's message is a copy
 		}
 		x.Respond(http.StatusNoContent, "")
 		return nil

@@ -49,7 +49,7 @@ func (e *endpoint) execute(ctx context.Context, x *serve.Exchange, caller *serve
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	q := &query{exchange: x, caller: caller, lookups: map[string]*lookup{}}
-	q.budget = budget{limits: &e.Options, plan: p, count: caller.Count, memory: serve.LimitsOf(x), ctx: ctx, stop: stop}
+	q.budget = budget{limits: &e.Options, plan: p, count: caller.Count, memory: x.Limits(), ctx: ctx, stop: stop}
 	response := e.schema.Exec(context.WithValue(ctx, queryKey{}, q), r.Query, r.OperationName, r.Variables)
 	e.points.Add(q.points)
 	response.Extensions = map[string]any{"cost": q.points}

@@ -53,7 +53,7 @@ func badRequest(message string) *s3api.Error {
 // holder would get lists, and URLs that outlast it.
 func readRequest(x *serve.Exchange, who *auth.Identity) (*request, error) {
 	if auth.IsLink(x.Request.Target, who) {
-		return nil, serve.AccessOf(x).Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
+		return nil, x.Access().Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
 	}
 	if x.Request.Method == http.MethodGet {
 		return parseQuery(x.Target.Query)
@@ -65,7 +65,7 @@ func readRequest(x *serve.Exchange, who *auth.Identity) (*request, error) {
 	x.KeepAlive = true
 	if who.SignsQuery() {
 		if sum := sha256.Sum256(body); x.Request.List("X-Amz-Content-Sha256") != hex.EncodeToString(sum[:]) {
-			return nil, serve.AccessOf(x).Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
+			return nil, x.Access().Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
 		}
 	}
 	return parseBody(bytes.TrimPrefix(body, []byte("\ufeff"))) // as an editor may have saved it (RFC 8259 §8.1)

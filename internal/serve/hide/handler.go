@@ -52,13 +52,13 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if isList { // before the node has the page, which would otherwise take the memory for documents during a wait
 		room = serve.ListBytes
 	}
-	if err := serve.LimitsOf(x).HoldAround(ctx, room, func() error { return h.next.Serve(ctx, x) }); err != nil {
+	if err := x.Limits().HoldAround(ctx, room, func() error { return h.next.Serve(ctx, x) }); err != nil {
 		return err
 	}
 	if isList && x.Op.Err != nil { // with auth.s3, S3 may have allowed another prefix than the one in x.Op
 		return x.Op.Err
 	}
-	text, err := serve.ObjectsOf(x).TakeBody()
+	text, err := x.Objects().TakeBody()
 	switch {
 	case err != nil:
 		return err
@@ -72,7 +72,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 
 // respondWithout replaces the response by its list without the hidden names.
 func (h *handler) respondWithout(ctx context.Context, x *serve.Exchange, text string) error {
-	if err := serve.LimitsOf(x).Hold(ctx, 3*int64(len(text))); err != nil { // a further page, and the result
+	if err := x.Limits().Hold(ctx, 3*int64(len(text))); err != nil { // a further page, and the result
 		return err
 	}
 	s := newSource(x, h.writer)

@@ -95,7 +95,7 @@ func (s *source) fetch(ctx context.Context, r request) (*page, error) {
 func (s *source) objects(ctx context.Context, r request) (string, error) {
 	l := s.x.Op.List
 	l.Prefix, l.Delimiter, l.After, l.Token, l.MaxKeys = r.prefix, r.delimiter, r.from.after, r.from.token, r.most
-	return serve.ObjectsOf(s.x).FurtherPage(ctx, l)
+	return s.x.Objects().FurtherPage(ctx, l)
 }
 
 func (s *source) versionsOrUploads(ctx context.Context, r request) (string, error) {

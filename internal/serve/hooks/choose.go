@@ -20,7 +20,7 @@ func markFor(x *serve.Exchange, c *condition) {
 		x.Vary(name)
 	}
 	if c.reads.Claims {
-		serve.AccessOf(x).VaryOnClaims()
+		x.Access().VaryOnClaims()
 	}
 	if c.reads.Claims || c.reads.Address || c.reads.Cookies {
 		x.ForcePrivate()

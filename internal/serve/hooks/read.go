@@ -59,7 +59,7 @@ func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, 
 	}
 	var who *auth.Identity
 	if x.Bucket.S3Access == nil {
-		if who, err = serve.AccessOf(x).Identify(ctx); err != nil {
+		if who, err = x.Access().Identify(ctx); err != nil {
 			return d, err
 		}
 	}
@@ -99,7 +99,7 @@ func isOther(page, sent string) bool { return page != sent || serve.ShortestName
 // refusal records an *auth.Denied and returns the client's error for it. Other errors stay as they are.
 func refusal(x *serve.Exchange, err error, right s3api.Right) error {
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		return serve.AccessOf(x).DenyRight(denied, right)
+		return x.Access().DenyRight(denied, right)
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func (h *Hooks) effectsOn(x *serve.Exchange, name string) effect {
 		}
 	}
 	for range h.candidates(name, effects&(rewrite|redirect|fallback), false) { // a key turns these off
-		serve.AccessOf(x).VaryOnKeys()
+		x.Access().VaryOnKeys()
 		break
 	}
 	if x.Bucket.S3Access == nil && !x.IsSignedForAWS() {
@@ -155,12 +155,12 @@ func (h *Hooks) serveWithFallback(ctx context.Context, x *serve.Exchange, next s
 	}
 	right := s3api.Right{Action: auth.Read, Name: d.target}
 	request := x.Request.ForGuard(x.Bucket, right)
-	if err := h.CheckRead(x, &request, serve.AccessOf(x).Identity()); err != nil {
+	if err := h.CheckRead(x, &request, x.Access().Identity()); err != nil {
 		return refusal(x, err, right)
 	}
 	d.hook.applied.Inc()
 	x.ExtraHeader = x.ExtraHeader[:fields]
-	serve.ObjectsOf(x).ForgetRead()
+	x.Objects().ForgetRead()
 	rename(x, d.target)
 	return next.Serve(ctx, x)
 }
@@ -178,7 +178,7 @@ func (h *Hooks) isFolder(ctx context.Context, x *serve.Exchange) bool {
 		return false
 	}
 	key := object.Key{Name: x.Op.Name + "/" + h.index}
-	index := serve.ObjectsOf(x).OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
+	index := x.Objects().OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
 	if index != nil && index.Body != nil {
 		_ = index.Body.Close() // its error does not matter
 	}

@@ -24,7 +24,7 @@ func (h *Hooks) Respond(x *serve.Exchange) error {
 	}
 	in := newInput(x, right.Action, key)
 	defer release(in)
-	who := serve.AccessOf(x).Identity()
+	who := x.Access().Identity()
 	in.Status, in.Claims, in.Unverified = x.Status, claimsOf(who), who == nil
 	if x.Status < http.StatusBadRequest && !x.Event.IsDocument {
 		in.Object = x.ObjectInfo()

@@ -62,7 +62,7 @@ func (h *Hooks) checkWriter(x *serve.Exchange) error {
 	}
 	in := newInput(x, auth.Write, op.Name)
 	defer release(in)
-	who := serve.AccessOf(x).Identity()
+	who := x.Access().Identity()
 	in.Claims, in.Method = claimsOf(who), http.MethodPut
 	return refusal(x, h.check(in, who), s3api.Right{Action: auth.Write, Name: op.Name})
 }
@@ -81,7 +81,7 @@ func (h *Hooks) checkUpload(ctx context.Context, x *serve.Exchange, w *object.Wr
 	case !errors.Is(err, expr.ErrUnknownType):
 		return err
 	}
-	access := serve.AccessOf(x)
+	access := x.Access()
 	_ = access.Deny(&auth.Denied{Reason: deniedReason, Who: access.Identity()}) // the client gets the cause instead
 	return told
 }
@@ -89,7 +89,7 @@ func (h *Hooks) checkUpload(ctx context.Context, x *serve.Exchange, w *object.Wr
 func (h *Hooks) checkChange(x *serve.Exchange, right s3api.Right, u expr.Upload) error {
 	in := newInput(x, right.Action, right.Name)
 	defer release(in)
-	who := serve.AccessOf(x).Identity()
+	who := x.Access().Identity()
 	in.Claims, in.Upload = claimsOf(who), u
 	return refusal(x, h.check(in, who), right)
 }
@@ -98,7 +98,7 @@ func (h *Hooks) checkChange(x *serve.Exchange, right s3api.Right, u expr.Upload)
 func (h *Hooks) checkCopy(ctx context.Context, x *serve.Exchange, w *object.Write, u expr.Upload) error {
 	const pin = "X-Amz-Copy-Source-If-Match"
 	now := &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	source, err := serve.Unchecked(x).LookUp(ctx, &object.ReadRequest{Key: *w.Source, HeadOnly: true, CacheControl: now})
+	source, err := x.Unchecked().LookUp(ctx, &object.ReadRequest{Key: *w.Source, HeadOnly: true, CacheControl: now})
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (q *request) serve(ctx context.Context, repos []string) error {
 		return q.whoAmI(ctx)
 	}
 	if err := q.parse(route, repos); err != nil { // only a client of the bucket may learn what is wrong
-		if _, denied := serve.AccessOf(q.x).Identify(ctx); denied != nil {
+		if _, denied := q.x.Access().Identify(ctx); denied != nil {
 			return denied
 		}
 		return err
@@ -180,7 +180,7 @@ func (q *request) read(ctx context.Context) error {
 	}
 	err := q.next.Serve(ctx, x)
 	if refusal := hubname.RefusalOf(x.ObjectInfo()); refusal != nil {
-		serve.ObjectsOf(x).Discard()
+		x.Objects().Discard()
 		return refusal
 	}
 	if err != nil {

@@ -47,7 +47,7 @@ func (q *request) pathsInfo(ctx context.Context, in *inner) error {
 		return err
 	}
 	var lists []string
-	list := boundedBuffer{ctx: ctx, limits: serve.LimitsOf(q.x)}
+	list := boundedBuffer{ctx: ctx, limits: q.x.Limits()}
 	for _, name := range names {
 		list.text = list.text[:0]
 		if _, err := in.read(ctx, name, &list); err != nil {

@@ -1,9 +1,8 @@
 package upload_test
 
 import (
-	"context"
 	"fmt"
-	"net/http"
+	"io"
 	"os"
 	"strings"
 	"sync"
@@ -80,52 +79,60 @@ func TestDeletesAreReadAfterAllOtherChecks(t *testing.T) {
 }
 
 func TestHeldBodiesAreInTheBudget(t *testing.T) {
-	var held, most atomic.Int64
-	var isFull atomic.Bool
-	spool := t.TempDir()
-	f, w := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
-		o.SpoolDir = spool
-		o.HoldBody = func(_ context.Context, bytes int64) (func(), error) {
-			if isFull.Load() {
-				return nil, context.DeadlineExceeded
-			}
-			most.Store(held.Add(bytes))
-			return func() { held.Add(-bytes) }, nil
-		}
-	})
-	deletes := func() gatewaytest.Response {
-		return f.SendSigned(writer, "POST", "/written?delete=", gatewaytest.TwoObjects, nil)
-	}
-	if got := deletes(); got.Status != 200 || most.Load() != int64(len(gatewaytest.TwoObjects)) || held.Load() != 0 {
-		t.Errorf("DeleteObjects: %d; %d bytes were reserved, %d still are", got.Status, most.Load(), held.Load())
-	}
 	form := gatewaytest.ValidForm(func(u *gatewaytest.Form) {
-		u.File, u.After = strings.Repeat("x", 300_000), []string{"submit", "Upload"}
+		u.File, u.After = strings.Repeat("x", 100_000), []string{"submit", "Upload"}
 	})
-	want := fmt.Sprintf(`PUT user/a? %q changes ["user/a"]`, form.File)
-	if got := f.Post(&form); got.Status != 204 || w.Received[1] != want || most.Load() < 300_000 || held.Load() != 0 {
-		t.Errorf("a form: %d %s; %d bytes were reserved, %d still are", got.Status, got.Body, most.Load(), held.Load())
+	post := func(f *gatewaytest.Gateway) gatewaytest.Response { return f.Post(&form) }
+	list := "<Delete>" + strings.Repeat("<Object><Key>user/"+strings.Repeat("k", 200)+"</Key></Object>", 500) + "</Delete>"
+	deletes := func(f *gatewaytest.Gateway) gatewaytest.Response {
+		return f.SendSigned(writer, "POST", "/written?delete=", list, nil)
 	}
-	isFull.Store(true)
-	if got := deletes(); got.Status != http.StatusServiceUnavailable {
-		t.Errorf("DeleteObjects without memory: %d %s", got.Status, got.Body)
-	}
-	if got := f.Post(&form); got.Status != 204 || len(w.Received) != 3 || w.Received[2] != want {
-		t.Errorf("a form without memory: %d %s", got.Status, got.Body)
-	}
-	if left, err := os.ReadDir(spool); err != nil || len(left) > 0 {
-		t.Errorf("files are left: %v, %v", left, err)
+	for _, c := range []struct {
+		name     string
+		send     func(*gatewaytest.Gateway) gatewaytest.Response
+		budget   int64
+		inMemory bool
+	}{
+		{"DeleteObjects", deletes, 10 << 20, true},
+		{"a form", post, 10 << 20, true},
+		{"a form with little memory", post, littleMemory, false},
+	} {
+		var held atomic.Int64
+		spool := t.TempDir()
+		f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+			o.SpoolDir, o.MemoryBytes = spool, c.budget
+			o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
+				held.Store(int64(o.Metrics.GetOrCreateGauge("rookery_request_memory_bytes", nil).Get()))
+				if w.Deletes != nil {
+					return nil
+				}
+				if got, err := io.ReadAll(w.Body); string(got) != form.File {
+					t.Errorf("%s: S3 got %d bytes and %v, want the file", c.name, len(got), err)
+				}
+				return nil
+			})
+		})
+		if got := c.send(f); got.Status >= 300 || (held.Load() >= 100_000) != c.inMemory {
+			t.Errorf("%s: got %d %s with %d bytes held, want the body in memory: %t", c.name, got.Status, got.Body, held.Load(), c.inMemory)
+		}
+		if left, err := os.ReadDir(spool); err != nil || len(left) > 0 {
+			t.Errorf("%s: files are left: %v, %v", c.name, left, err)
+		}
 	}
 }
 
 func TestFormOfABucketWithoutDiskIsNotSpooled(t *testing.T) {
-	f, w := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+	var held atomic.Int64
+	f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
 		o.Policy.Routes[len(o.Policy.Routes)-1].NoDisk = true
-		o.SpoolDir = t.TempDir()
-		o.HoldBody = func(context.Context, int64) (func(), error) { return nil, context.DeadlineExceeded }
+		o.SpoolDir, o.MemoryBytes = t.TempDir(), littleMemory
+		o.Writer = gatewaytest.WriteFunc(func(*object.Write) error {
+			held.Store(int64(o.Metrics.GetOrCreateGauge("rookery_request_memory_bytes", nil).Get()))
+			return nil
+		})
 	})
 	form := gatewaytest.ValidForm(func(u *gatewaytest.Form) { u.File = strings.Repeat("x", 100_000) })
-	if got := f.Post(&form); got.Status != http.StatusServiceUnavailable || len(w.Received) > 0 {
-		t.Errorf("a form without memory: %d %s", got.Status, got.Body)
+	if got := f.Post(&form); got.Status >= 300 || held.Load() < 100_000 {
+		t.Errorf("got %d %s with %d bytes held, want a success with the file in memory", got.Status, got.Body, held.Load())
 	}
 }

@@ -38,7 +38,7 @@ var bodyErrors = []struct{ is, response error }{
 // BodyError returns the error for the client if its body is at fault, and err otherwise.
 func BodyError(x *serve.Exchange, err error) error {
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		return serve.AccessOf(x).DenyBody(denied)
+		return x.Access().DenyBody(denied)
 	}
 	if slow := slowUpload(x, err); slow != nil {
 		return slow
@@ -64,6 +64,6 @@ func slowUpload(x *serve.Exchange, err error) error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) || !errors.Is(err, object.ErrUpload) && !errors.Is(err, sigv4.ErrBody) {
 		return nil
 	}
-	serve.LimitsOf(x).CountLimitHit("upload_rate")
+	x.Limits().CountLimitHit("upload_rate")
 	return fmt.Errorf("%w (%w)", uploadTooSlow, err)
 }

@@ -46,7 +46,7 @@ func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *ob
 	if err != nil {
 		return release, err
 	}
-	w.Body = serve.LimitsOf(x).ChargeBody(body, w.Length)
+	w.Body = x.Limits().ChargeBody(body, w.Length)
 	if w.Length == 0 {
 		w.Hash = sigv4.EmptyPayload
 	}

@@ -34,11 +34,7 @@ func (s *Sender) offerHold(ctx context.Context, x *serve.Exchange, w *object.Wri
 		body, _, err = r.fill(body, func(err error) error { return fmt.Errorf("%w: %w", object.ErrUpload, err) })
 		return body, err
 	}
-	return func() {
-		if held.release != nil {
-			held.release()
-		}
-	}
+	return func() { held.release() }
 }
 
 func checkHeldSize(b *serve.Bucket, size int64) error {

@@ -1,14 +1,12 @@
 package upload_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"rookery/gateway"
@@ -16,40 +14,38 @@ import (
 	"rookery/internal/testkit/gatewaytest"
 )
 
+// littleMemory is a budget for requests in which a body of 100,000 bytes fits, but only if it has no other way.
+const littleMemory = 240_000
+
 func TestPartsAreHeldWithinTheLimits(t *testing.T) {
 	content := strings.Repeat("0123456789", 10_000)
 	body := fmt.Sprintf("%x\r\n%s\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n", len(content), content)
 	for _, c := range []struct {
-		name                      string
-		noMemory, noDisk, noSpool bool
-		declared                  int64
-		want                      string // the status or code of the error, or the type of the copy
+		name                          string
+		littleMemory, noDisk, noSpool bool
+		declared                      int64
+		want                          string // the status or code of the error, or the type of the copy
 	}{
 		{name: "in memory", declared: 100_000, want: "*bytes.Buffer"},
-		{name: "in a file", noMemory: true, declared: 100_000, want: "*io.SectionReader"},
+		{name: "in a file", littleMemory: true, declared: 100_000, want: "*io.SectionReader"},
 		{name: "without the disk", noDisk: true, declared: 100_000, want: "*bytes.Buffer"},
-		{name: "without the disk and memory", noDisk: true, noMemory: true, declared: 100_000, want: "503"},
-		{name: "with a broken disk", noMemory: true, noSpool: true, declared: 100_000, want: "503"},
+		{name: "without the disk, in little memory", noDisk: true, littleMemory: true, declared: 100_000, want: "*bytes.Buffer"},
+		{name: "with a broken disk", littleMemory: true, noSpool: true, declared: 100_000, want: "503"},
 		{name: "short, in memory", declared: 100_001, want: "400"},
-		{name: "short, in a file", noMemory: true, declared: 100_001, want: "400"},
+		{name: "short, in a file", littleMemory: true, declared: 100_001, want: "400"},
 		{name: "long", declared: 99_999, want: "400"},
 		{name: "too large for memory", noDisk: true, declared: 64<<20 + 1, want: "EntityTooLarge"},
 		{name: "too large for a file", declared: 5<<30 + 1, want: "EntityTooLarge"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var reserved atomic.Int64
 			copies, dir := make(chan string, 1), t.TempDir()
 			f, _ := newForRoles(t, func(o *gateway.Options, b *gateway.Route) {
 				b.NoDisk, o.SpoolDir = c.noDisk, dir
 				if c.noSpool {
 					o.SpoolDir = filepath.Join(dir, "missing")
 				}
-				o.HoldBody = func(_ context.Context, size int64) (func(), error) {
-					if c.noMemory {
-						return nil, context.DeadlineExceeded
-					}
-					reserved.Add(size)
-					return func() { reserved.Add(-size) }, nil
+				if c.littleMemory {
+					o.MemoryBytes = littleMemory
 				}
 				o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
 					held, err := w.Hold(w.Body)
@@ -76,8 +72,8 @@ func TestPartsAreHeldWithinTheLimits(t *testing.T) {
 			if !strings.Contains(got, c.want) {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
-			if files, _ := os.ReadDir(dir); len(files) > 0 || reserved.Load() != 0 {
-				t.Errorf("%d files and %d reserved bytes are left, want none", len(files), reserved.Load())
+			if files, _ := os.ReadDir(dir); len(files) > 0 {
+				t.Errorf("%d files are left, want none", len(files))
 			}
 		})
 	}

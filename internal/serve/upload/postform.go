@@ -42,7 +42,7 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 	if err = cmp.Or(checkFormKey(name), err, serve.RefuseInWrite(x.Bucket, header)); err != nil {
 		return err
 	}
-	end, err := serve.LimitsOf(x).BeginUpload()
+	end, err := x.Limits().BeginUpload()
 	if err != nil {
 		return err
 	}

@@ -8,45 +8,41 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/serve"
 )
 
-// waitBeforeDisk is how long a body waits for Sender.HoldBody before it goes to the disk.
-const waitBeforeDisk = 50 * time.Millisecond
-
 var errNoSpool = fmt.Errorf("spool a body: %w", object.ErrBusy)
 
 // room is the place for a body that the node reads to its end before S3 gets it.
 type room struct {
-	size    int64    // an upper bound for the body
-	file    *os.File // nil for memory
-	release func()
+	size int64    // an upper bound for the body
+	file *os.File // nil for memory
 }
 
 // roomFor returns memory, or a file without a name if memory is not plentiful. In a bucket without the disk it waits
 // for memory instead. Unless there is an error, the caller calls release when S3 has answered.
 func (s *Sender) roomFor(ctx context.Context, x *serve.Exchange, size int64) (room, error) {
 	if x.Bucket.NoDisk {
-		if err := serve.LimitsOf(x).Hold(ctx, size); err != nil {
-			return room{}, err
-		}
-		free, err := s.holdBody(ctx, size, waitForMemory)
-		return room{size: size, release: free}, err
+		return room{size: size}, x.Limits().Hold(ctx, size)
 	}
-	if serve.LimitsOf(x).HoldIfPlenty(size) {
-		if free, err := s.holdBody(ctx, size, waitBeforeDisk); err == nil {
-			return room{size: size, release: free}, nil
-		}
+	if x.Limits().HoldIfPlenty(size) {
+		return room{size: size}, nil
 	}
 	file, err := os.CreateTemp(s.SpoolDir, "body-")
 	if err != nil {
 		return room{}, fmt.Errorf("%w: %w", errNoSpool, err)
 	}
 	_ = os.Remove(file.Name()) // it was just created
-	return room{size: size, file: file, release: func() { file.Close() }}, nil
+	return room{size: size, file: file}, nil
+}
+
+// release closes the file, if there is one. Memory is released when the request ends.
+func (r room) release() {
+	if r.file != nil {
+		r.file.Close()
+	}
 }
 
 // fill reads a body to its end, and returns the copy and its length. It passes the body's own errors through blame.

@@ -56,7 +56,7 @@ func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) e
 	x.CORS.AfterWrite(x, written.Header)
 	respond(x, written)
 	if x.Length() < 0 && x.Request.LacksChunks {
-		_, err = serve.ObjectsOf(x).TakeBody() // which gives the response a length
+		_, err = x.Objects().TakeBody() // which gives the response a length
 	}
 	return err
 }
@@ -102,7 +102,7 @@ func (s *Sender) callWriter(ctx context.Context, x *serve.Exchange, w *object.Wr
 	case x.Op.Name != "" && x.Op.Kind != s3api.ListParts:
 		return s.Writer.Write(ctx, w)
 	}
-	limits := serve.LimitsOf(x)
+	limits := x.Limits()
 	withRoom := object.WithDocumentRoom(ctx, func() error { return limits.Hold(ctx, serve.ListBytes) })
 	var list *object.Written
 	err := limits.HoldAround(ctx, serve.ListBytes, func() (err error) {

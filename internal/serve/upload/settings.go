@@ -54,7 +54,7 @@ func (s *Sender) serveSetting(ctx context.Context, x *serve.Exchange) error {
 		return err
 	}
 	// A store that does not know the sub-resource sends the object, or a list that the client may have no right to.
-	text, err := serve.ObjectsOf(x).TakeBody()
+	text, err := x.Objects().TakeBody()
 	if err == nil && text != "" && !slices.Contains(roots, rootOf(text)) {
 		return s3api.ErrNotImplemented
 	}

@@ -25,9 +25,6 @@ type Writer interface {
 // Sender sends the requests of all buckets to S3. It is safe for concurrent use.
 type Sender struct {
 	Writer Writer
-	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to the budget for requests. It
-	// waits until ctx ends, and may be nil.
-	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
 	// SpoolDir is the folder for the forms and parts that find no memory; "" is the system's temporary folder.
 	SpoolDir string
 	Log      *slog.Logger
@@ -104,7 +101,7 @@ func (s *Sender) serveWrite(ctx context.Context, x *serve.Exchange) error {
 
 // passOn applies the rules for originals and the hooks to a request that the guard has allowed, and sends it to S3.
 func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
-	if err := serve.AccessOf(x).RefuseWithheld(); err != nil {
+	if err := x.Access().RefuseWithheld(); err != nil {
 		return err
 	}
 	x.Event.Key = x.Key()
@@ -113,7 +110,7 @@ func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
 		return err
 	}
 	if x.Request.BodyBytes != 0 {
-		end, err := serve.LimitsOf(x).BeginUpload()
+		end, err := x.Limits().BeginUpload()
 		if err != nil {
 			return err
 		}
@@ -123,9 +120,7 @@ func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
 		return err
 	}
 	if x.Op.Kind == s3api.DeleteObjects {
-		free, err := s.ReadDeletes(ctx, x, write)
-		defer free()
-		if err != nil {
+		if err := ReadDeletes(ctx, x, write); err != nil {
 			return BodyError(x, err)
 		}
 		if err := authorizeDeletes(ctx, x, write); err != nil {
@@ -145,14 +140,14 @@ func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
 // authorize calls the bucket's guard for each right that the operation needs. It returns a fault in the request only
 // to clients that may send it.
 func authorize(ctx context.Context, x *serve.Exchange, form auth.Form) error {
-	who, err := serve.AccessOf(x).Authorize(ctx, form)
+	who, err := x.Access().Authorize(ctx, form)
 	if err != nil {
 		return err
 	}
 	right := x.Op.Right
 	for _, action := range x.Op.Also {
 		also := s3api.Right{Action: action, Name: right.Name}
-		if err := serve.AccessOf(x).AuthorizeAlso(ctx, also, x.Op.Version); err != nil {
+		if err := x.Access().AuthorizeAlso(ctx, also, x.Op.Version); err != nil {
 			return err
 		}
 	}
@@ -177,7 +172,7 @@ func writeOf(ctx context.Context, x *serve.Exchange) (*object.Write, error) {
 		write.Changes = []string{x.Op.Name}
 	}
 	if values := header.Values("X-Amz-Copy-Source"); len(values) > 0 {
-		write.Source, err = serve.AccessOf(x).CopySource(ctx, values)
+		write.Source, err = x.Access().CopySource(ctx, values)
 	}
 	return write, err
 }
@@ -188,7 +183,7 @@ func readPayload(ctx context.Context, x *serve.Exchange, w *object.Write) error 
 		w.Hash = sigv4.EmptyPayload
 		return nil
 	}
-	p, err := serve.AccessOf(x).Payload(ctx)
+	p, err := x.Access().Payload(ctx)
 	if err != nil {
 		return BodyError(x, err)
 	}
@@ -198,7 +193,7 @@ func readPayload(ctx context.Context, x *serve.Exchange, w *object.Write) error 
 		}
 	}
 	w.Length, w.Hash, w.Trailer, w.TrailerValue = p.Length, p.Hash, p.Trailer, p.TrailerValue
-	w.Body = serve.LimitsOf(x).ChargeBody(p.Body, p.Length)
+	w.Body = x.Limits().ChargeBody(p.Body, p.Length)
 	if p.Length == 0 { // nobody else would read the body, and see whether it is really empty
 		if _, err := io.Copy(io.Discard, p.Body); err != nil {
 			return BodyError(x, fmt.Errorf("%w: %w", object.ErrUpload, err))

@@ -32,7 +32,7 @@ type site struct {
 
 func (s *site) Serve(ctx context.Context, x *serve.Exchange) error {
 	if s.index != "" && isFolder(x.Op.Name) { // S3 clients get a list or the folder's own object
-		serve.AccessOf(x).VaryOnKeys()
+		x.Access().VaryOnKeys()
 	}
 	if !s.isForBrowser(x) {
 		return s.next.Serve(ctx, x)
@@ -88,7 +88,7 @@ func (s *site) servePage(ctx context.Context, x *serve.Exchange) error {
 	}
 	if err != nil && s.errorPage != "" && isAbsent(s3api.ErrorOf(ctx, err).Status) {
 		page := &object.ReadRequest{Key: object.Key{Name: s.errorPage}, HeadOnly: x.Request.Method == http.MethodHead}
-		x.SetErrorPage(serve.ObjectsOf(x).OpenOther(ctx, page))
+		x.SetErrorPage(x.Objects().OpenOther(ctx, page))
 	}
 	return err
 }
@@ -110,13 +110,13 @@ func (s *site) readAsPage(x *serve.Exchange, isFolder bool) {
 // the bucket.
 func (s *site) isFolderWithIndex(ctx context.Context, x *serve.Exchange) bool {
 	return s.index != "" && (s.hasIndex(ctx, x, x.Op.Name) ||
-		x.IsRenamed() && serve.TrialsOf(x).TryFolder(ctx, s.index).Outcome == serve.Found)
+		x.IsRenamed() && x.Trials().TryFolder(ctx, s.index).Outcome == serve.Found)
 }
 
 // hasIndex reports whether a folder has an index document that the client may read.
 func (s *site) hasIndex(ctx context.Context, x *serve.Exchange, folder string) bool {
 	key := object.Key{Name: folder + "/" + s.index}
-	index := serve.ObjectsOf(x).OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
+	index := x.Objects().OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
 	if index != nil && index.Body != nil {
 		_ = index.Body.Close() // its error does not matter
 	}

@@ -60,7 +60,7 @@ func (all *Rules) version(ctx context.Context, x *serve.Exchange, source string)
 		return file.version, nil
 	}
 	// Unlike a HEAD, a GET leaves a small object of another node in this node's memory.
-	info, err := serve.Unchecked(x).LookUp(ctx, &object.ReadRequest{Key: key, AcceptsPartial: true})
+	info, err := x.Unchecked().LookUp(ctx, &object.ReadRequest{Key: key, AcceptsPartial: true})
 	if err != nil {
 		return "", Unavailable(source, err)
 	}

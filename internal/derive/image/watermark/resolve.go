@@ -48,7 +48,7 @@ func (all *Rules) Resolve(ctx context.Context, x *serve.Exchange) (Resolved, err
 		marks = append(marks, m)
 	}
 	if len(marks) == 0 {
-		return Resolved{}, serve.AccessOf(x).DenyOriginal()
+		return Resolved{}, x.Access().DenyOriginal()
 	}
 	text, err := r.encode(marks)
 	return Resolved{Text: text, IsPrivate: r.isPrivate}, err

@@ -44,8 +44,8 @@ func variable(name string) piece {
 	}
 	if claim, ok := strings.CutPrefix(name, "jwt."); ok {
 		return private(func(x *serve.Exchange) string {
-			serve.AccessOf(x).VaryOnClaims()
-			return claimText(serve.AccessOf(x).Identity(), claim)
+			x.Access().VaryOnClaims()
+			return claimText(x.Access().Identity(), claim)
 		})
 	}
 	if field, ok := strings.CutPrefix(name, "header."); ok {
