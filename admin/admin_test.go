@@ -122,8 +122,8 @@ func TestAnswers(t *testing.T) {
 		{"/health", `{"state":"ok","reasons":[],"node":"rook-0","version":"v1"}`},
 		{"/ready", `{"ready":true,"reasons":[]}`},
 		{"/admin/cluster", `{"members":[` +
-			`{"name":"rook-0","state":"ready","zone":"a","peer_address":"127.0.0.1:7947","version":"v1","weight":null},` +
-			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0","weight":null,` +
+			`{"name":"rook-0","state":"ready","zone":"a","peer_address":"127.0.0.1:7947","version":"v1","weight":0},` +
+			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0","weight":0,` +
 			`"unfit":"another ring scheme"}],"fingerprint":"f1",` +
 			noCouncil + `}`},
 		{"/admin/ring?key=public:a%2Fb", `{"key":"public:a/b","extent":0,"owner":"rook-0","successors":["rook-1"]}`},

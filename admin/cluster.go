@@ -28,8 +28,8 @@ type Member struct {
 	Zone        string `json:"zone"`
 	PeerAddress string `json:"peer_address"`
 	Version     string `json:"version"`
-	// Weight is the member's cluster.weight; null in the response of an older release.
-	Weight *float64 `json:"weight"`
+	// Weight is the member's cluster.weight.
+	Weight float64 `json:"weight"`
 	// Unfit says why the answering node does not read from this member.
 	Unfit string `json:"unfit,omitempty"`
 }

@@ -73,14 +73,14 @@ type Traffic struct {
 	Origin uint64 `json:"origin"` // with bytes that S3 sent
 	Other  uint64 `json:"other"`  // writes, errors and other responses without the cache
 	Redis  uint64 `json:"redis,omitempty"`
-	// SentBytes are those of the bodies. It is 0 for a node of 0.5.0 or before.
+	// SentBytes are those of the bodies.
 	SentBytes uint64 `json:"sent_bytes"`
 	// Seconds are the upper bounds of the durations that Counts counts. Counts has one element more,
 	// for longer ones.
 	Seconds []float64 `json:"seconds"`
 	Counts  []uint64  `json:"counts"`
 
-	Details *TrafficDetails `json:"details,omitempty"` // nil for a node of 0.4.0 or before
+	Details TrafficDetails `json:"details"`
 }
 
 // NewLease returns the view of a lease that ends or ended at a time; zero if there never was one.

@@ -19,11 +19,10 @@ const leastErrors = 20
 // BucketResponses counts one node's responses for a bucket in the last five minutes.
 type BucketResponses struct {
 	// Bucket is the configured name. "" stands for the requests that were refused before they reached a bucket.
-	Bucket    string         `json:"bucket"`
-	Responses uint64         `json:"responses"`
-	Errors    map[int]uint64 `json:"errors"` // by status, as TrafficDetails.Errors counts them
-	// DeniedByS3 is nil for a node of 0.5.0.
-	DeniedByS3 *S3Denials `json:"denied_by_s3,omitempty"`
+	Bucket     string         `json:"bucket"`
+	Responses  uint64         `json:"responses"`
+	Errors     map[int]uint64 `json:"errors"` // by status, as TrafficDetails.Errors counts them
+	DeniedByS3 S3Denials      `json:"denied_by_s3"`
 }
 
 // S3Denials counts the responses with 401 or 403 that S3 has decided on. The node itself has refused the others.
@@ -42,7 +41,7 @@ type Refusing struct {
 	Text      string `json:"text"`   // all this for people, and what to look at
 }
 
-// refusingBuckets adds up the recent responses of all nodes. Nodes of 0.4.0 send none, so they change no share.
+// refusingBuckets adds up the recent responses of all nodes.
 func refusingBuckets(nodes []NodeView) (refusing []Refusing) {
 	var all uint64
 	responses, errors := map[string]uint64{}, map[string]map[int]uint64{}
@@ -91,7 +90,7 @@ func (r *Refusing) describe(nodes []NodeView) string {
 	case r.Bucket == "":
 		subject, hint = "The nodes refuse most requests before they reach a bucket", unroutedHintFor(r.Status)
 	case r.Status == http.StatusUnauthorized, r.Status == http.StatusForbidden:
-		hint = cmp.Or(r.denialHint(nodes), hint)
+		hint = r.denialHint(nodes)
 	case r.Status == http.StatusBadGateway, r.Status == http.StatusServiceUnavailable:
 		hint = cmp.Or(r.credentialsHint(nodes), hint)
 	}
@@ -99,8 +98,7 @@ func (r *Refusing) describe(nodes []NodeView) string {
 		subject, r.Errors, r.Responses, history.RecentSpan.Minutes(), r.Status, hint)
 }
 
-// denialHint says whether S3 or the nodes have decided on most responses with 401 and 403. It returns "" if only nodes
-// of 0.5.0 have sent such responses.
+// denialHint says whether S3 or the nodes have decided on most responses with 401 and 403.
 func (r *Refusing) denialHint(nodes []NodeView) string {
 	var all, ofNode, ofClients uint64
 	for _, n := range nodes {
@@ -108,7 +106,7 @@ func (r *Refusing) denialHint(nodes []NodeView) string {
 			continue
 		}
 		for _, b := range n.Status.RecentResponses {
-			if b.Bucket == r.Bucket && b.DeniedByS3 != nil {
+			if b.Bucket == r.Bucket {
 				all += b.Errors[http.StatusUnauthorized] + b.Errors[http.StatusForbidden]
 				ofNode += b.DeniedByS3.Node
 				ofClients += b.DeniedByS3.Clients
@@ -118,8 +116,6 @@ func (r *Refusing) denialHint(nodes []NodeView) string {
 	byNodes := all - min(all, ofNode+ofClients)
 	tail := fmt.Sprintf("`rookery tail --status %d`", r.Status)
 	switch max(byNodes, ofNode, ofClients) {
-	case 0:
-		return ""
 	case ofNode:
 		return "S3 denies the nodes' own requests, so check their rights with `rookery check --connect`, and read " +
 			"S3's message in " + tail + ". Without s3:ListBucket, S3 also denies reads of missing objects"
@@ -150,9 +146,8 @@ func (r *Refusing) credentialsHint(nodes []NodeView) string {
 // hintFor says what an operator looks at if a bucket answers with a status.
 func hintFor(status int) string {
 	switch status {
-	case http.StatusUnauthorized, http.StatusForbidden:
-		return "find the clients and the reason in the audit log, and check their credentials and the bucket's " +
-			"access rules. If rookery_denied_total does not rise, S3 refuses the node: run `rookery check --connect`"
+	case http.StatusUnauthorized:
+		return "find the clients and the reason in the audit log, and check their credentials"
 	case http.StatusMethodNotAllowed:
 		return "set `writes: true` for the bucket if clients may change it"
 	case http.StatusNotImplemented:

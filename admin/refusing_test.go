@@ -34,7 +34,7 @@ func TestBucketsThatRefuseMostRequests(t *testing.T) {
 	} {
 		o := fixture()
 		o.Nodes = func(context.Context) []admin.NodeView {
-			all := []admin.NodeView{{Reason: "silent"}, {Status: &admin.NodeStatus{}}} // the second is of 0.4.0
+			all := []admin.NodeView{{Reason: "silent"}, {Status: &admin.NodeStatus{}}}
 			for _, b := range c.nodes {
 				all = append(all, admin.NodeView{Status: &admin.NodeStatus{RecentResponses: nodes{b}}})
 			}
@@ -58,13 +58,12 @@ func TestBucketsThatRefuseMostRequests(t *testing.T) {
 func TestARefusingBucketSaysWhoRefuses(t *testing.T) {
 	for want, c := range map[string]struct {
 		status int
-		byS3   *admin.S3Denials
+		byS3   admin.S3Denials
 		s3     admin.S3Bucket
 	}{
-		"the nodes refuse these clients":          {status: 403, byS3: &admin.S3Denials{Node: 9, Clients: 9}},
-		"S3 denies the nodes' own requests":       {status: 403, byS3: &admin.S3Denials{Node: 31}}, // counted a moment later
-		"S3 refuses the clients' own":             {status: 401, byS3: &admin.S3Denials{Node: 1, Clients: 20}},
-		"If rookery_denied_total does not rise":   {status: 403}, // a node of 0.5.0
+		"the nodes refuse these clients":          {status: 403, byS3: admin.S3Denials{Node: 9, Clients: 9}},
+		"S3 denies the nodes' own requests":       {status: 403, byS3: admin.S3Denials{Node: 31}}, // counted a moment later
+		"S3 refuses the clients' own":             {status: 401, byS3: admin.S3Denials{Node: 1, Clients: 20}},
 		"credentials of rook-1 with ExpiredToken": {status: 503, s3: admin.S3Bucket{Bucket: "a", Refused: "ExpiredToken"}},
 		"check the nodes' health":                 {status: 503, s3: admin.S3Bucket{Bucket: "other", Refused: "ExpiredToken"}},
 	} {
@@ -72,7 +71,7 @@ func TestARefusingBucketSaysWhoRefuses(t *testing.T) {
 		o.Nodes = func(context.Context) []admin.NodeView {
 			status := &admin.NodeStatus{S3: []admin.S3Bucket{c.s3}, RecentResponses: []admin.BucketResponses{
 				{Bucket: "a", Responses: 30, Errors: map[int]uint64{c.status: 30}, DeniedByS3: c.byS3},
-				{Bucket: "other", Responses: 1000, Errors: map[int]uint64{403: 99}, DeniedByS3: &admin.S3Denials{Node: 99}},
+				{Bucket: "other", Responses: 1000, Errors: map[int]uint64{403: 99}, DeniedByS3: admin.S3Denials{Node: 99}},
 			}}
 			return []admin.NodeView{{Reason: "silent"}, {Member: admin.Member{Name: "rook-1"}, Status: status}}
 		}

@@ -11,8 +11,6 @@ import (
 type RecentTraffic struct {
 	Series  history.Series
 	Missing []NodeFault
-	// WithoutDetails names the nodes that sent no history.Details.
-	WithoutDetails []string
 }
 
 // TrafficHistory is the answer of GET /admin/traffic.
@@ -20,8 +18,6 @@ type TrafficHistory struct {
 	StepSeconds float64       `json:"step_seconds"`
 	Steps       []TrafficStep `json:"steps"`   // the oldest first; a time in which no node ran has none
 	Missing     []NodeFault   `json:"missing"` // whose answers are not counted
-	// WithoutDetails names the nodes of 0.4.0 or before. Their responses count in the sources, but not in the details.
-	WithoutDetails []string `json:"without_details,omitempty"`
 }
 
 // TrafficStep counts the answers to clients in a short time. The sources are those of Traffic.
@@ -80,7 +76,6 @@ func (h *handler) traffic(w http.ResponseWriter, r *http.Request) {
 	}
 	v := TrafficHistory{
 		StepSeconds: history.StepLength.Seconds(), Steps: []TrafficStep{}, Missing: listed(recent.Missing),
-		WithoutDetails: recent.WithoutDetails,
 	}
 	for _, s := range recent.Series.Steps {
 		quantile := func(part float64) *float64 {

@@ -12,7 +12,7 @@ func TestTrafficHistory(t *testing.T) {
 	o := fixture()
 	o.RecentTraffic = func(context.Context) admin.RecentTraffic {
 		return admin.RecentTraffic{
-			Missing: []admin.NodeFault{{Node: "rook-1", Reason: "down"}}, WithoutDetails: []string{"rook-2"},
+			Missing: []admin.NodeFault{{Node: "rook-1", Reason: "down"}},
 			Series: history.Series{Bounds: []float64{1}, Steps: []history.Step{
 				{
 					Start: noon.Unix(), Seconds: 15,
@@ -32,7 +32,7 @@ func TestTrafficHistory(t *testing.T) {
 		`{"time":"2026-03-04T12:00:15Z","seconds":2,"hot":0,"disk":0,"peer":0,"origin":0,"other":0,` +
 		`"median_seconds":null,"p99_seconds":null,` +
 		`"details":{"confirmed":{"hot":0,"disk":0,"peer":0,"redis":0},"lists":0,"writes":0,"errors":0,"unrouted":0}}],` +
-		`"missing":[{"node":"rook-1","reason":"down"}],"without_details":["rook-2"]}`
+		`"missing":[{"node":"rook-1","reason":"down"}]}`
 	if _, body := request(t, "GET", listen(t, o).URL+"/admin/traffic", "Bearer "+token); compact(t, body) != want {
 		t.Error(body)
 	}

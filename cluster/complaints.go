@@ -6,15 +6,12 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Complaints are the faults that a node announces, so that the others can work around them. Nodes up to 0.5.0 announce
-// none.
+// Complaints are the faults that a node announces, so that the others can work around them.
 type Complaints struct {
 	Buckets NameSet // those whose S3 the node cannot use
 	Nodes   NameSet // those that it passes over because they are slow
 	// Offered has the buckets that another node cannot use, and whose S3 has responded to this node since.
 	Offered NameSet
-
-	// Nodes up to 0.6.0 announce none of the fields below.
 
 	Delayed NameSet       // the buckets whose S3 responds late to the node
 	Delay   time.Duration // a lower bound on the time of those responses

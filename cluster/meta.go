@@ -28,12 +28,10 @@ type meta struct {
 	peerAddress string
 	fingerprint string
 	disk        [16]byte // zero if the node does not send it
-	// Nodes of 0.4.0 neither send nor read the fields below.
-	flags  flags
-	weight float64
-	since  int64 // as ring.Member.Since
-	// Nodes of 0.5.0 neither send nor read complaints.
-	complaints Complaints
+	flags       flags
+	weight      float64
+	since       int64 // as ring.Member.Since
+	complaints  Complaints
 }
 
 // flags are the bits of one byte of the metadata.
@@ -42,10 +40,9 @@ type flags uint8
 const (
 	noVote flags = 1 << iota
 	refusesWrites
-	// readyOutside is only on the wire. A ready node with weight 0 sends it with the state Joining, so that
-	// nodes of 0.4.0 keep it out of their rings.
+	// readyOutside is only received. With the state Joining, it stands for a ready node with weight 0.
 	readyOutside
-	// obeysHorizons is set by every node since 0.7.0.
+	// obeysHorizons is always sent. Writes are not covered while a member lacks it.
 	obeysHorizons
 )
 
@@ -65,25 +62,21 @@ const metaFixedBytes = 1 + 1 + 2 + 2 + 16
 // weightBytes is the length of the fields weight and since.
 const weightBytes = 8 + 8
 
-// complaintsBytes is the length of the complaints that nodes of 0.6.0 read, and delaysBytes that of the others.
+// complaintsBytes is the length of the first three complaints, and delaysBytes that of those about delays.
 const complaintsBytes, delaysBytes = 3 * 8, 3 * 8
 
 // encode encodes the metadata. It stays within the limit that Start has checked: the strings never change, and
 // complaints are left out if they are empty or do not fit. A later field needs them in any case.
 func (m *meta) encode() []byte {
 	b := make([]byte, 0, 256)
-	state, flags := m.state, m.flags
-	if state == Ready && m.weight == 0 {
-		state, flags = Joining, flags|readyOutside
-	}
-	b = append(b, metaFormat, byte(state))
+	b = append(b, metaFormat, byte(m.state))
 	b = binary.LittleEndian.AppendUint16(b, m.protocol)
 	b = binary.LittleEndian.AppendUint16(b, m.protocolMin)
 	b = append(b, m.council[:]...)
 	for _, s := range [...]string{m.zone, m.version, m.peerAddress, m.fingerprint} {
 		b = wire.AppendText(b, s)
 	}
-	b = append(append(b, m.disk[:]...), byte(flags))
+	b = append(append(b, m.disk[:]...), byte(m.flags))
 	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(m.weight))
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.since))
 	if m.complaints == (Complaints{}) || len(b)+complaintsBytes > memberlist.MetaMaxSize {
@@ -100,7 +93,8 @@ func (m *meta) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Prompt))
 }
 
-// decodeMeta decodes metadata from another node. It accepts any input.
+// decodeMeta decodes metadata from another node. It accepts any input. The fields after the strings are optional, so
+// that an outdated node becomes a member, and package peer refuses it with a message that names the way to upgrade.
 func decodeMeta(b []byte) (meta, error) {
 	if len(b) == 0 || len(b) > memberlist.MetaMaxSize {
 		return meta{}, errMeta
@@ -123,7 +117,7 @@ func decodeMeta(b []byte) (meta, error) {
 	if r.Failed() || len(rest) > 0 && len(rest) < len(m.disk) {
 		return meta{}, errMeta
 	}
-	copy(m.disk[:], rest) // missing from nodes of early releases
+	copy(m.disk[:], rest)
 	if err := m.decodeAdditions(rest[min(len(rest), len(m.disk)):]); err != nil {
 		return meta{}, err
 	}

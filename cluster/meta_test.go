@@ -57,14 +57,11 @@ func TestMetaGolden(t *testing.T) {
 	}
 }
 
-// Nodes of 0.4.0 read only the state, and put each ready member into their rings.
-func TestANodeThatOwnsNothingIsJoiningForOlderNodes(t *testing.T) {
+// Nodes of 0.9.0 send this form.
+func TestJoiningWithReadyOutsideIsAReadyNodeThatOwnsNothing(t *testing.T) {
 	m := sampleMeta()
-	m.weight = 0
+	m.weight, m.state, m.flags = 0, Joining, readyOutside
 	encoded := m.encode()
-	if got := State(encoded[1]); got != Joining {
-		t.Errorf("got the state %v on the wire, want joining", got)
-	}
 	if got := readMember(&m, "gpu", sighting{meta: encoded}); got.State != Ready || got.owns() {
 		t.Errorf("got %+v, want a ready member that owns nothing", got)
 	}

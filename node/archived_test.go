@@ -80,17 +80,6 @@ func TestHeadOfAnArchivedObject(t *testing.T) {
 	})
 }
 
-// An owner of 0.2.0 answers a HEAD with the refusal that it has cached for GETs.
-func TestHeadOfAnArchivedObjectAtAnOldOwner(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newCluster(t, []string{"a", "b"})
-		o := c.put(ownedBy(c, "a"), "1", 100, s3test.Meta{})
-		c.nodes["b"].peers.refuse("a", errArchived)
-		c.nodes["b"].expectHead(t, o.Key, o.Size)
-		c.nodes["b"].expectArchived(t, get(o.Key))
-	})
-}
-
 func TestHeadThatJoinsTheGetOfAnArchivedObject(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		o := testObject("k", "1", 100)

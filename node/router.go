@@ -140,10 +140,6 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 		switch {
 		case c.IfShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
-		case refusesOnlyBytes(req, err):
-			// A node of release 0.2.0 answers a request for only the info with its cached error from a GET of an
-			// archived object. Ask the next node instead.
-			continue
 		case errors.Is(err, object.ErrCannotDerive):
 			continue
 		case remote.ShouldSkip(ctx, err):

@@ -120,7 +120,6 @@ interface TrafficHistory {
   step_seconds: number;
   steps: TrafficStep[];
   missing: NodeFault[];
-  without_details?: string[];
 }
 
 interface TrafficStep extends Sources {

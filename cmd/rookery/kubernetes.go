@@ -11,9 +11,8 @@ import (
 
 // kubernetesCmd has the commands of the Helm chart's init container and Jobs.
 type kubernetesCmd struct {
-	Zone    kubernetesZoneCmd    `cmd:"" help:"Write the zone of a machine into a file for node.zone_file."`
-	Roll    kubernetesRollCmd    `cmd:"" help:"Evict the outdated pods of StatefulSets one by one."`
-	Prepare kubernetesPrepareCmd `cmd:"" help:"Let StatefulSets change their updateStrategy to OnDelete."`
+	Zone kubernetesZoneCmd `cmd:"" help:"Write the zone of a machine into a file for node.zone_file."`
+	Roll kubernetesRollCmd `cmd:"" help:"Evict the outdated pods of StatefulSets one by one."`
 }
 
 type kubernetesFlags struct {
@@ -50,27 +49,11 @@ func (c *kubernetesZoneCmd) Run(ctx context.Context, p *process) error {
 	return os.WriteFile(c.File, []byte(zone+"\n"), 0o644)
 }
 
-type statefulSetFlags struct {
+type kubernetesRollCmd struct {
 	kubernetesFlags
 	Namespace string   `required:"" help:"The namespace of the StatefulSets."`
 	Sets      []string `arg:"" help:"The names of the StatefulSets."`
-}
-
-// with calls do with a rollout of the StatefulSets.
-func (f *statefulSetFlags) with(p *process, do func(*kubernetes.Rollout) error) error {
-	client, err := kubernetes.InCluster(p.getenv, f.Account)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	return do(&kubernetes.Rollout{
-		Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Timeout, Progress: p.stdout,
-	})
-}
-
-type kubernetesRollCmd struct {
-	statefulSetFlags
-	Selector string `required:"" help:"The labels of all pods of the StatefulSets." placeholder:"LABELS"`
+	Selector  string   `required:"" help:"The labels of all pods of the StatefulSets." placeholder:"LABELS"`
 }
 
 // Help returns the last part of the --help text.
@@ -82,21 +65,13 @@ func (kubernetesRollCmd) Help() string {
 
 // Run replaces the outdated pods.
 func (c *kubernetesRollCmd) Run(ctx context.Context, p *process) error {
-	return c.with(p, func(r *kubernetes.Rollout) error {
-		r.Selector = c.Selector
-		return r.Run(ctx)
-	})
-}
-
-type kubernetesPrepareCmd struct{ statefulSetFlags }
-
-// Help returns the last part of the --help text.
-func (kubernetesPrepareCmd) Help() string {
-	return "It removes updateStrategy.rollingUpdate, which a server-side apply would keep. No pod restarts.\n\n" +
-		"Example:\n\n\trookery kubernetes prepare --namespace cache rookery-a rookery-b\n"
-}
-
-// Run prepares the StatefulSets.
-func (c *kubernetesPrepareCmd) Run(ctx context.Context, p *process) error {
-	return c.with(p, func(r *kubernetes.Rollout) error { return r.Prepare(ctx) })
+	client, err := kubernetes.InCluster(p.getenv, c.Account)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	rollout := kubernetes.Rollout{
+		Client: client, Namespace: c.Namespace, Sets: c.Sets, Selector: c.Selector, Timeout: c.Timeout, Progress: p.stdout,
+	}
+	return rollout.Run(ctx)
 }

@@ -195,7 +195,7 @@ func (s *status) cacheTable(w io.Writer) {
 // confirmedRow prints how many hits have needed S3, unless the node's release does not count them.
 func (s *status) confirmedRow(w io.Writer) {
 	for _, n := range s.Nodes {
-		if n.Name == s.Health.Node && n.Status != nil && n.Status.Traffic.Details != nil {
+		if n.Name == s.Health.Node && n.Status != nil {
 			c := n.Status.Traffic.Details.Confirmed
 			fmt.Fprintf(w, "confirmed\t%d of its clients' hits needed a request to S3\n", c.Hot+c.Disk+c.Peer+c.Redis)
 		}
@@ -244,8 +244,8 @@ func memberState(m admin.Member) string {
 	switch {
 	case m.Unfit != "":
 		return m.State + " (unfit: " + m.Unfit + ")"
-	case m.Weight != nil && *m.Weight != 1:
-		return fmt.Sprintf("%s (weight %g)", m.State, *m.Weight)
+	case m.Weight != 1:
+		return fmt.Sprintf("%s (weight %g)", m.State, m.Weight)
 	}
 	return m.State
 }

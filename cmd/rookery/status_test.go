@@ -77,7 +77,7 @@ func TestStatusWorksWhileTheFileHasAFault(t *testing.T) {
 }
 
 func TestStatusShowsRefusingBucketsAndConfirmedHits(t *testing.T) {
-	own := &admin.NodeStatus{Traffic: admin.Traffic{Details: &admin.TrafficDetails{Confirmed: admin.ConfirmedHits{Hot: 2, Disk: 5}}}}
+	own := &admin.NodeStatus{Traffic: admin.Traffic{Details: admin.TrafficDetails{Confirmed: admin.ConfirmedHits{Hot: 2, Disk: 5}}}}
 	s := status{
 		Health: admin.Health{Node: "rook-1"}, Refusing: []admin.Refusing{{Text: "Bucket b refuses most requests"}},
 		Nodes: []admin.NodeView{{Member: admin.Member{Name: "rook-1"}, Status: own}},

@@ -194,15 +194,11 @@ func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*ad
 	body := map[string]any{
 		"bucket": *c.Bucket, "requests_per_second": limits.Requests,
 		"bytes_per_second": limits.Bytes, "concurrency": limits.Concurrency,
+		"check": c.Check, "all_zones": c.AllZones,
 	}
 	for name, patterns := range map[string][]string{"include": c.Include, "exclude": c.Exclude} {
-		if len(patterns) > 0 { // older nodes refuse these names
+		if len(patterns) > 0 { // the node refuses null
 			body[name] = patterns
-		}
-	}
-	for name, isSet := range map[string]bool{"check": c.Check, "all_zones": c.AllZones} {
-		if isSet { // as above
-			body[name] = true
 		}
 	}
 	switch {

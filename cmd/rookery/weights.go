@@ -19,12 +19,12 @@ func weightAdvice(nodes []admin.NodeView) string {
 	var owners []admin.NodeView
 	smallest, least, most := math.Inf(1), math.Inf(1), 0.0
 	for _, n := range nodes {
-		if n.Status == nil || n.Weight == nil || *n.Weight == 0 || n.Status.Disk.CapacityBytes <= 0 {
+		if n.Status == nil || n.Weight == 0 || n.Status.Disk.CapacityBytes <= 0 {
 			continue
 		}
 		disk := float64(n.Status.Disk.CapacityBytes)
 		owners, smallest = append(owners, n), min(smallest, disk)
-		least, most = min(least, disk / *n.Weight), max(most, disk / *n.Weight)
+		least, most = min(least, disk/n.Weight), max(most, disk/n.Weight)
 	}
 	if most <= unevenFrom*least {
 		return ""
@@ -34,6 +34,6 @@ func weightAdvice(nodes []admin.NodeView) string {
 		weight := math.Round(10*float64(n.Status.Disk.CapacityBytes)/smallest) / 10
 		weights = append(weights, strconv.FormatFloat(weight, 'f', -1, 64)+" on "+n.Name)
 	}
-	return fmt.Sprintf("the nodes' shares do not fit their disks, so some evict while others have room. "+
-		"Once all nodes have 0.5.0, set cluster.weight to %s", strings.Join(weights, ", "))
+	return fmt.Sprintf("the nodes' shares do not fit their disks, so some evict while others have room: "+
+		"set cluster.weight to %s", strings.Join(weights, ", "))
 }

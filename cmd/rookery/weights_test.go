@@ -20,9 +20,9 @@ func TestWeightAdvice(t *testing.T) {
 		{[]float64{1, 1, 500}, []float64{1, 1, 0}, ""},
 		{nil, nil, ""},
 	} {
-		nodes := []admin.NodeView{{Member: admin.Member{Name: "silent", Weight: new(1.0)}}}
+		nodes := []admin.NodeView{{Member: admin.Member{Name: "silent", Weight: 1}}}
 		for i, gib := range c.gib {
-			n := admin.NodeView{Member: admin.Member{Name: fmt.Sprint("n", i), Weight: &c.weights[i]}, Status: new(admin.NodeStatus)}
+			n := admin.NodeView{Member: admin.Member{Name: fmt.Sprint("n", i), Weight: c.weights[i]}, Status: new(admin.NodeStatus)}
 			n.Status.Disk.CapacityBytes = int64(gib * (1 << 30))
 			nodes = append(nodes, n)
 		}

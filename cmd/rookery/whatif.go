@@ -21,7 +21,7 @@ func (c *savingsCmd) runWhatIf(ctx context.Context, p *process) error {
 	}
 	node := c.client()
 	defer node.close()
-	var body json.RawMessage // printed as it is, so that an amount which an older node lacks does not appear as 0
+	var body json.RawMessage // printed as the node has sent it
 	if err := node.get(ctx, "/admin/savings/what-if", &body); err != nil {
 		return err
 	}
@@ -71,10 +71,10 @@ func whatIfText(v *admin.WhatIf) string {
 }
 
 // savedColumns returns the titles and the format of the columns with savings. The saving after nodes is left out if
-// nodes have no price, or if the response is from release 0.5.0, where it is 0 in all rows.
+// nodes have no price.
 func savedColumns(v *admin.WhatIf) (titles string, cells func(saved, afterNodes float64) string) {
 	hasNodePrice := slices.ContainsFunc(v.Capacities, func(c admin.Capacity) bool {
-		return c.SavedAfterNodesPerMonth != 0 && c.SavedAfterNodesPerMonth != c.SavedPerMonth
+		return c.SavedAfterNodesPerMonth != c.SavedPerMonth
 	})
 	if !hasNodePrice {
 		return "SAVED PER MONTH", func(saved, _ float64) string { return money(saved) }

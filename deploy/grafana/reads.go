@@ -12,12 +12,9 @@ func shareOf(series, part, by, over string) string {
 		`sum%[3]s (rate(%[1]s}[%[4]s]))`, series, part, by, over)
 }
 
-// hits returns the share of the reads of objects that did not wait for S3. Its second half is for clusters of 0.5.0
-// and before, which have neither first bytes nor rookery_origin_access_total.
+// hits returns the share of the reads of objects that did not wait for S3.
 func hits(by, over string) string {
-	return shareOf(`rookery_first_byte_seconds_count{node`, `source!="origin"`, by, over) + "\nor (" +
-		shareOf(`rookery_requests_total{node,outcome!="none"`, `outcome=~"hit|stale"`, by, over) +
-		" unless on () rookery_origin_access_total{node})"
+	return shareOf(`rookery_first_byte_seconds_count{node`, `source!="origin"`, by, over)
 }
 
 // slowest returns the time within which a share of the answers of a histogram have ended.

@@ -135,7 +135,7 @@ func causes() []panel {
 		},
 		{
 			kind: graph, title: "Requests to S3, by cause", width: 12, unit: perSecond,
-			about: "Each request to S3 has one cause. Nodes of releases up to 0.4.0 count none.",
+			about: "Each request to S3 has one cause.",
 			queries: []query{{
 				`sum by (cause) (rate(rookery_origin_cause_requests_total{node}[$__rate_interval]))`, "{{cause}}",
 			}},

@@ -62,7 +62,7 @@ func objects(t *testing.T, values ...string) (map[string][]object, string) {
 	return all, text
 }
 
-// Without a cluster, an upgrade finds no present settings, as in a release of 0.2.0.
+// Without a cluster, an upgrade finds no present settings.
 func TestWherePodsGetTheirZone(t *testing.T) {
 	const old, current, upgrade = "--kube-version=1.34.9-eks-1", "--kube-version=1.35.0-gke.1", "--is-upgrade"
 	const label, file = "metadata.labels['topology.kubernetes.io/zone']", "zone_file: /zone/name"

@@ -31,7 +31,8 @@ func withLength(dst []byte, start int) []byte {
 // appendToBatch appends a request to the payload of a batch. It returns false if the request cannot be encoded or does
 // not fit into the frame.
 func appendToBatch(frame []byte, req *object.ReadRequest) ([]byte, bool) {
-	longer, err := appendRequest(append(frame, 0, 0), request{read: req, partial: true})
+	r := request{read: req}
+	longer, err := r.appendMain(append(frame, 0, 0))
 	if err != nil || len(longer)-headerBytes > maxRequestBytes {
 		return frame, false
 	}

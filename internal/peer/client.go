@@ -252,14 +252,6 @@ func (c *Client) exchange(
 ) (*object.Result, error) {
 	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
-	if !conn.supports(req) {
-		b.finish(true)
-		return nil, object.ErrNotHeld
-	}
-	if req.Key.Variant != "" && !conn.variants {
-		b.finish(true)
-		return nil, object.ErrCannotDerive
-	}
 	h, err := c.roundTrip(ctx, b, req)
 	if err != nil {
 		b.finish(false)
@@ -281,24 +273,12 @@ func (c *Client) exchange(
 
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
-	if req.NoReadAhead && !b.conn.variants { // an older node would reject NoReadAhead, so clear it in a copy
-		plain := *req
-		plain.NoReadAhead, req = false, &plain
-	}
-	r := request{
-		read: req, blocks: c.acceptBlocks(b), partial: b.conn.partial, progress: b.conn.progress, trees: b.conn.trees,
-	}
+	r := request{read: req, blocks: c.acceptBlocks(b), client: payerOf(ctx), observed: observedBy(ctx)}
 	if b.conn.unchecked && req.Relayed {
 		r.uncheckedAbove = c.opts.UncheckedAbove
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))
-	}
-	if b.conn.clients {
-		r.client = payerOf(ctx)
-	}
-	if b.conn.observed {
-		r.observed = observedBy(ctx)
 	}
 	if err := c.sendRequest(b, r); err != nil {
 		return head{}, err

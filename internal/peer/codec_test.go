@@ -69,7 +69,8 @@ func headSamples(t testing.TB) [][]byte {
 // TestTruncatedPayloads checks that decoders reject payloads that are too short or too
 // long.
 func TestTruncatedPayloads(t *testing.T) {
-	self := hello{protocol: 1, name: "n", want: "w", fingerprint: "f"}
+	greeting := (&hello{protocol: 1, name: "n", want: "w", fingerprint: "f"}).append(nil)
+	greeting = greeting[:len(greeting)-2] // a hello without its flags is decoded, and then refused
 	decoders := []struct {
 		name    string
 		samples [][]byte
@@ -78,7 +79,7 @@ func TestTruncatedPayloads(t *testing.T) {
 	}{
 		{"request", requestSamples(t), func(b []byte) error { _, err := decodeRequest(b); return err }, true},
 		{"head", headSamples(t), func(b []byte) error { _, err := decodeHead(b, false); return err }, true},
-		{"hello", [][]byte{self.append(nil)}, func(b []byte) error { _, err := decodeHello(b); return err }, false},
+		{"hello", [][]byte{greeting}, func(b []byte) error { _, err := decodeHello(b); return err }, false},
 	}
 	for _, d := range decoders {
 		for i, sample := range d.samples {

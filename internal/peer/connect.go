@@ -94,9 +94,8 @@ func (c *Client) sayHello(conn *conn) error {
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: c.opts.CouncilID(),
 		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies,
-		unchecked: c.opts.UncheckedAbove > 0,
+		unchecked: c.opts.UncheckedAbove > 0, sealed: canSeal(),
 	}
-	self.supportAll()
 	conn.council = self.council
 	frame := endFrame(self.append(beginFrame(buf[:0], frameHello)), 0)
 	if _, err := conn.Write(frame); err != nil {
@@ -116,9 +115,7 @@ func (c *Client) sayHello(conn *conn) error {
 	if why != accepted {
 		return &refusal{why: why}
 	}
-	conn.observed, conn.maxSize, conn.partial = other.observed, other.maxSize, other.partial
-	conn.variants, conn.progress, conn.trees, conn.batches = other.variants, other.progress, other.trees, other.batches
-	conn.reports, conn.clients = other.reports, other.clients
+	conn.batches = other.batches
 	if !self.clear || !other.clear {
 		conn.clear = nil
 	}

@@ -22,7 +22,7 @@ const councilALPN = "rookery-council/1"
 var errNotServed = errors.New("this node does not serve the protocol")
 
 // httpALPN selects HTTP/1.1 on the peer port, for all traffic between nodes other than reads and the council. A
-// connection begins with the caller's name, as with councilALPN. Older releases refuse the handshake.
+// connection begins with the caller's name, as with councilALPN.
 const httpALPN = "rookery-http/1"
 
 // Dial opens a connection as net.Dialer.DialContext does. A nil Dial uses a default net.Dialer.

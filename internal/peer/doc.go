@@ -28,7 +28,7 @@
 // bytes only after the end frame has confirmed success, so a body is complete or ends with an
 // error.
 //
-// docs/dev/formats.md has the layout of the frames, and what each release supports.
+// docs/dev/formats.md has the layout of the frames.
 //
 // # Small responses
 //

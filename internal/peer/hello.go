@@ -16,19 +16,10 @@ type hello struct {
 	want                  string // the node that the client wants to reach
 	fingerprint           string // a fingerprint of the ring's fixed parameters
 	clear                 bool   // the node wants unencrypted bodies; used only if both nodes set it
-	markers               bool   // the node supports delete markers in errors (failedMarked)
-	observed              bool   // the node supports tracing options (type observed)
-	maxSize               bool   // the node supports object.ReadRequest.MaxSize
-	partial               bool   // the node supports object.Info.Partial, AcceptsPartial, Ahead and Purpose
-	variants              bool   // the node supports keys with a Variant, errors about variants, and NoReadAhead
-	redis                 bool   // the node supports object.SourceRedis
-	progress              bool   // the node supports object.ReadRequest.Consumed and Confirm
 	sealed                bool   // the node supports frameSealed
 	unchecked             bool   // the node wants frameUnchecked; used only if both nodes set it
-	trees                 bool   // the node supports object.TreeRequest, failedReferred and failedIndexed
 	batches               bool   // the node answers frameBatch
-	reports               bool   // the node supports object.TreeReport
-	clients               bool   // the node supports charging a read to a client (type payer)
+	isOutdated            bool   // the node lacks some of helloRequired
 }
 
 const (
@@ -37,20 +28,15 @@ const (
 	maxFingerprintBytes = 256
 )
 
-// flags returns the hello's flags in the order of their bits.
-func (h *hello) flags() []*bool {
-	return []*bool{
-		&h.clear, &h.markers, &h.observed, &h.maxSize, &h.partial, &h.variants, &h.redis, &h.progress,
-		&h.sealed, &h.unchecked, &h.trees, &h.batches, &h.reports, &h.clients,
-	}
-}
-
-// supportAll sets the flags that do not depend on the configuration.
-func (h *hello) supportAll() {
-	h.markers, h.observed, h.maxSize, h.partial = true, true, true, true
-	h.variants, h.redis, h.progress, h.sealed = true, true, true, canSeal()
-	h.trees, h.reports, h.clients = true, true, true
-}
+// The flags of a hello.
+const (
+	helloClear     = 1 << 0
+	helloSealed    = 1 << 8
+	helloUnchecked = 1 << 9
+	helloBatches   = 1 << 11
+	// helloRequired has the bits 1 to 7, 10, 12 and 13. Each announces a part of the protocol that a node must support.
+	helloRequired = 0b11_0100_1111_1110
+)
 
 func (h *hello) append(dst []byte) []byte {
 	dst = append(dst, helloMagic...)
@@ -60,16 +46,10 @@ func (h *hello) append(dst []byte) []byte {
 	dst = appendBytes(dst, h.name)
 	dst = appendBytes(dst, h.want)
 	dst = appendBytes(dst, cut(h.fingerprint, maxFingerprintBytes))
-	var flags uint16
-	for bit, isSet := range h.flags() {
-		if *isSet {
-			flags |= 1 << bit
-		}
-	}
-	for ; flags != 0; flags >>= 8 { // zero bytes at the end are left out
-		dst = append(dst, byte(flags))
-	}
-	return dst
+	flags := flagIf[uint16](h.clear, helloClear) | flagIf[uint16](h.sealed, helloSealed) |
+		flagIf[uint16](h.unchecked, helloUnchecked) | flagIf[uint16](h.batches, helloBatches) |
+		flagIf[uint16](!h.isOutdated, helloRequired)
+	return binary.LittleEndian.AppendUint16(dst, flags)
 }
 
 func decodeHello(b []byte) (hello, error) {
@@ -83,9 +63,12 @@ func decodeHello(b []byte) (hello, error) {
 	if f.Failed() {
 		return hello{}, fmt.Errorf("%w: hello", errFrame)
 	}
-	for bit, isSet := range h.flags() {
-		*isSet = bit/8 < len(f.Rest()) && f.Rest()[bit/8]&(1<<(bit%8)) != 0
-	}
+	var padded [2]byte // missing bytes count as zero
+	copy(padded[:], f.Rest())
+	flags := binary.LittleEndian.Uint16(padded[:])
+	h.clear, h.sealed = flags&helloClear != 0, flags&helloSealed != 0
+	h.unchecked, h.batches = flags&helloUnchecked != 0, flags&helloBatches != 0
+	h.isOutdated = flags&helloRequired != helloRequired
 	return h, nil
 }
 
@@ -133,7 +116,7 @@ func (r reason) String() string {
 // otherwise the reason for the refusal. Both sides call it.
 func checkHello(self, other *hello) reason {
 	switch {
-	case min(self.protocol, other.protocol) < max(self.minProtocol, other.minProtocol):
+	case other.isOutdated, min(self.protocol, other.protocol) < max(self.minProtocol, other.minProtocol):
 		return refusedProtocol
 	case other.fingerprint != self.fingerprint:
 		return refusedFingerprint

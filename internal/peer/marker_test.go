@@ -27,15 +27,7 @@ func TestDeleteMarkersAreSent(t *testing.T) {
 	}
 }
 
-// TestDeleteMarkersNeedSupport checks the flag in the hello. Nodes of 0.1.0
-// reject the failure as unknown.
-func TestDeleteMarkersNeedSupport(t *testing.T) {
-	for _, markers := range []bool{true, false} {
-		h, err := decodeHello((&hello{name: "a", markers: markers}).append(nil))
-		if err != nil || h.markers != markers {
-			t.Errorf("hello with %v: %+v, %v", markers, h, err)
-		}
-	}
+func TestMalformedDeleteMarkersAreRejected(t *testing.T) {
 	for _, bad := range [][]byte{
 		{11},
 		appendMarker(nil, &object.OriginError{DeleteMarker: true}),

@@ -15,7 +15,7 @@ import (
 // overTheWire returns the operation that the receiving node decodes from a request of the node "sender".
 func overTheWire(t *testing.T, req *object.ReadRequest) (peerop.Operation, error) {
 	t.Helper()
-	frame, err := appendRequest(nil, request{read: req, partial: true, progress: true, trees: true})
+	frame, err := appendRequest(nil, request{read: req})
 	testkit.Must(t, err)
 	received, err := decodeRequest(frame)
 	testkit.Must(t, err)
@@ -112,7 +112,7 @@ func TestOperationsKeepTheirFlagsAndArriveUnchanged(t *testing.T) {
 		{peerop.Confirmation{Part: part, MayLeaveEarly: true}, "0509 true"}, // 0.9.0 reads a purpose, and ignores it
 		{peerop.Question{Part: part}, "0701 true"},
 	} {
-		frame, err := appendRequest(nil, request{read: c.op.Request(), partial: true})
+		frame, err := appendRequest(nil, request{read: c.op.Request()})
 		testkit.Must(t, err)
 		if got := fmt.Sprintf("%x %t", frame[:2], c.op.Request().Confirm); got != c.flags {
 			t.Errorf("%+v has the flags %s, want %s", c.op, got, c.flags)

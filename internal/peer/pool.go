@@ -13,14 +13,6 @@ type conn struct {
 	frameConn
 	link        *link // the socket below TLS
 	node        string
-	observed    bool         // the node supports tracing options (type observed)
-	maxSize     bool         // the node supports object.ReadRequest.MaxSize
-	partial     bool         // the node supports object.Info.Partial, AcceptsPartial, Ahead and Purpose
-	variants    bool         // the node supports keys with a Variant
-	progress    bool         // the node supports object.ReadRequest.Consumed and Confirm
-	trees       bool         // the node supports object.TreeRequest
-	reports     bool         // the node supports object.TreeReport
-	clients     bool         // the node supports charging a read to a client (type payer)
 	batches     bool         // the node answers frameBatch
 	unchecked   bool         // both nodes want frames without CRCs outside of TLS
 	council     [16]byte     // the ID of this node's council when the connection was opened

@@ -3,10 +3,12 @@ package peer
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 func TestRefusals(t *testing.T) {
@@ -105,6 +108,45 @@ func TestHellosOfOtherProtocols(t *testing.T) {
 				t.Errorf("welcome %v from %+v (%v), want %v", why, other, err, c.want)
 			}
 		})
+	}
+}
+
+func TestHelloHasTheBitsThatOtherNodesRead(t *testing.T) {
+	for want, h := range map[string]hello{
+		"fe34": {}, "ff34": {clear: true}, "fe35": {sealed: true}, "fe36": {unchecked: true}, "fe3c": {batches: true},
+	} {
+		encoded := h.append(nil)
+		if got := fmt.Sprintf("%x", encoded[len(encoded)-2:]); got != want {
+			t.Errorf("%+v has the flags %s, want %s", h, got, want)
+		}
+		if got, err := decodeHello(encoded); err != nil || got != h {
+			t.Errorf("got %+v and the error %v, want %+v", got, err, h)
+		}
+	}
+}
+
+func TestHelloWithoutARequiredBitIsRefusedWithTheWayToUpgrade(t *testing.T) {
+	self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner"}
+	whole := self.append(nil)
+	withoutFlags := slices.Clip(whole[:len(whole)-2])
+	payloads := [][]byte{withoutFlags, whole[:len(whole)-1]}
+	for _, bit := range []int{1, 2, 3, 4, 5, 6, 7, 10, 12, 13} {
+		payloads = append(payloads, binary.LittleEndian.AppendUint16(withoutFlags, 0x3fff&^(1<<bit)))
+	}
+	for _, payload := range payloads {
+		var log bytes.Buffer
+		s := startServer(t, ServerOptions{Handler: holder(testObject(1)), Log: slog.New(slog.NewTextHandler(&log, nil))})
+		w := hand(t, s)
+		testkit.Must(t, w.send(endFrame(append(beginFrame(nil, frameHello), payload...), 0), time.Minute))
+		welcome, err := w.readFrame(frameWelcome, new(buffer)[:])
+		testkit.Must(t, err)
+		s.Close()
+		why, _, err := decodeWelcome(welcome)
+		namesWay := strings.Contains(log.String(), "upgrade through 0.9.0, or stop all nodes at once")
+		if err != nil || why != refusedProtocol || !namesWay {
+			t.Errorf("the flags %x gave %v, the error %v and the log %q, want a refusal that names the way",
+				payload[len(withoutFlags):], why, err, &log)
+		}
 	}
 }
 

@@ -10,6 +10,10 @@ import (
 // futile handshakes, and short enough that the client soon notices when the node has been upgraded.
 const refusalMemory = 3 * time.Second
 
+// upgradeHint tells the operator what to do about refusedProtocol.
+const upgradeHint = "the releases of the two nodes are too far apart: " +
+	"from an earlier release, upgrade through 0.9.0, or stop all nodes at once"
+
 // refusals records the nodes that this node has refused, or that have refused it. It logs a refusal only once for each
 // combination of node and reason.
 type refusals struct {
@@ -53,9 +57,14 @@ func (r *refusals) record(node string, why *refusal) {
 	logged := n.logged[kind]
 	n.logged[kind] = true
 	r.mu.Unlock()
-	if !logged {
-		r.log.Warn("refused to exchange objects with a peer", "peer", node, "reason", why.why.String())
+	if logged {
+		return
 	}
+	fields := []any{"peer", node, "reason", why.why.String()}
+	if why.why == refusedProtocol {
+		fields = append(fields, "hint", upgradeHint)
+	}
+	r.log.Warn("refused to exchange objects with a peer", fields...)
 }
 
 // forget deletes the record of a node after a successful handshake.

@@ -23,19 +23,18 @@ const (
 	requestOnlyIfHave   = 1 << 1
 	requestPinned       = 1 << 2
 	requestPassedOver   = 1 << 3
-	requestCacheControl = 1 << 4 // older nodes, which lack this flag, reject a request that has it
+	requestCacheControl = 1 << 4
 	requestOffer        = 1 << 5
 	// requestSpare has two meanings. Together with requestOffer, it stands for object.ReadRequest.Spare. Alone, it
-	// stands for Prewarm, which releases up to 0.4.0 ignore.
+	// stands for Prewarm.
 	requestSpare  = 1 << 6
 	requestBlocks = 1 << 7
 
-	// These flags are stored in the same byte as the request's object.RangeKind. They are sent only to nodes whose
-	// hello announces support for them.
+	// These flags are stored in the same byte as the request's object.RangeKind.
 	requestMaxSize = 1 << 7
 	requestPartial = 1 << 6
 	requestAhead   = 1 << 5
-	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead; sent only to nodes that support variants
+	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead
 	// The object.Purpose is stored in the two bits above the object.RangeKind.
 	purposeShift   = 2
 	requestPurpose = 3 << purposeShift
@@ -43,35 +42,28 @@ const (
 
 // request is an object.ReadRequest together with the other fields of its frame.
 type request struct {
-	read    *object.ReadRequest
-	batch   []*object.ReadRequest // the requests of a frameBatch; the other fields are then unused
-	budget  time.Duration         // how long the client waits for the whole response; 0: no limit
-	blocks  bool                  // the response may contain frameBlocks, which the client verifies
-	partial bool                  // the other node supports object.ReadRequest.AcceptsPartial and Purpose
-	// progress is set if the other node supports object.ReadRequest.Consumed and Confirm.
-	progress bool
-	trees    bool // the other node supports object.TreeRequest
+	read   *object.ReadRequest
+	batch  []*object.ReadRequest // the requests of a frameBatch; the other fields are then unused
+	budget time.Duration         // how long the client waits for the whole response; 0: no limit
+	blocks bool                  // the response may contain frameBlocks, which the client verifies
 	// uncheckedAbove is the object size above which the owner may send frames without CRCs; 0 forbids such frames. The
 	// field is sent only to nodes that have enabled such frames.
 	uncheckedAbove int64
-	// client is the S3 client to charge for the read. It is sent only to nodes whose hello announces support for it.
-	client payer
-	// observed holds the tracing options. They are sent only to nodes whose hello announces support for them.
-	observed
-}
-
-// supports reports whether the other node's release understands all flags that a request depends on.
-func (c *conn) supports(req *object.ReadRequest) bool {
-	lacksMaxSize := req.MaxSize != 0 && !c.maxSize
-	lacksPartial := req.Ahead && !c.partial
-	lacksProgress := req.Confirm && !c.progress
-	lacksTrees := req.Tree.Role == object.TreeChild && !c.trees
-	lacksReports := req.Tree.Role == object.TreeReport && !c.reports
-	return !lacksMaxSize && !lacksPartial && !lacksProgress && !lacksTrees && !lacksReports
+	client         payer // the S3 client to charge for the read
+	observed             // the tracing options
 }
 
 // appendRequest encodes a request.
 func appendRequest(dst []byte, r request) ([]byte, error) {
+	dst, err := r.appendMain(dst)
+	if err != nil {
+		return nil, err
+	}
+	return r.observed.append(r.client.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst))))), nil
+}
+
+// appendMain encodes a request without its optional parts.
+func (r *request) appendMain(dst []byte) ([]byte, error) {
 	var flags byte
 	req := r.read
 	if req.HeadOnly {
@@ -123,7 +115,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	if req.MaxSize > 0 {
 		dst = appendInt(dst, req.MaxSize)
 	}
-	return r.observed.append(r.client.append(r.appendTree(r.appendUnchecked(r.appendProgress(dst))))), nil
+	return dst, nil
 }
 
 // Each of these bytes introduces an optional part of a request. In order, the parts are Consumed alone, Consumed with
@@ -137,29 +129,27 @@ const (
 	partClient      = 0x84
 )
 
-// appendProgress encodes the request's fields Confirm and Consumed. It appends nothing if both are zero, or if the
-// other node does not support them.
+// appendProgress encodes the request's fields Confirm and Consumed. It appends nothing if both are zero.
 func (r *request) appendProgress(dst []byte) []byte {
 	switch {
-	case r.progress && r.read.Confirm:
+	case r.read.Confirm:
 		return appendInt(append(dst, progressConfirm), r.read.Consumed)
-	case r.progress && r.read.Consumed > 0:
+	case r.read.Consumed > 0:
 		return appendInt(append(dst, progressOnly), r.read.Consumed)
 	}
 	return dst
 }
 
-// progress decodes the part that appendProgress writes, and reports whether the request has that part.
-func (f *fields) progress(req *object.ReadRequest) bool {
+// progress decodes the part that appendProgress writes, if the request has that part.
+func (f *fields) progress(req *object.ReadRequest) {
 	rest := f.Rest()
 	hasProgress := len(rest) > 0 && (rest[0] == progressOnly || rest[0] == progressConfirm)
 	if !hasProgress {
-		return false
+		return
 	}
 	if req.Confirm, req.Consumed = f.Byte() == progressConfirm, f.size(); !req.Confirm && req.Consumed == 0 {
 		f.Fail()
 	}
-	return true
 }
 
 // appendUnchecked encodes uncheckedAbove, unless it is zero.
@@ -191,15 +181,12 @@ func hasSpareFlag(req *object.ReadRequest) bool {
 
 // kindByte returns the request's second byte, which holds the object.RangeKind and several flags.
 func (r *request) kindByte() byte {
-	kind := byte(r.read.Range.Kind)
+	kind := byte(r.read.Range.Kind) | byte(r.read.Purpose)<<purposeShift
 	if r.read.MaxSize > 0 {
 		kind |= requestMaxSize
 	}
-	if r.read.AcceptsPartial && r.partial {
+	if r.read.AcceptsPartial {
 		kind |= requestPartial
-	}
-	if r.partial {
-		kind |= byte(r.read.Purpose) << purposeShift
 	}
 	if r.read.Ahead {
 		kind |= requestAhead
@@ -245,7 +232,9 @@ func decodeRequest(b []byte) (request, error) {
 			f.Fail()
 		}
 	}
-	progress, uncheckedAbove, trees := f.progress(req), f.uncheckedAbove(), f.tree(req)
+	f.progress(req)
+	uncheckedAbove := f.uncheckedAbove()
+	f.tree(req)
 	client, seen := f.payer(), f.observed()
 	backwards := kind == object.FromTo && req.Range.First > req.Range.Last
 	if err != nil || !f.Done() || kind > object.Suffix || backwards {
@@ -254,7 +243,7 @@ func decodeRequest(b []byte) (request, error) {
 	req.Key = key
 	return request{
 		read: req, budget: budget, blocks: flags&requestBlocks != 0, uncheckedAbove: uncheckedAbove, client: client,
-		partial: kindByte&(requestPartial|requestPurpose) != 0, progress: progress, trees: trees, observed: seen,
+		observed: seen,
 	}, nil
 }
 

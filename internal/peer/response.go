@@ -170,14 +170,6 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if w.times != nil {
 		waited = new(waitsOf(w.times))
 	}
-	// An older node would reject the flag Info.Partial, so clear the flag. Older nodes never ask for partial metadata,
-	// so the flag is set here only if the missing fields could not be fetched from S3.
-	if !w.session.partial {
-		a.Info.Partial = false
-	}
-	if a.Source == object.SourceRedis && !w.session.redis {
-		a.Source = object.SourceDisk
-	}
 	frame, err := appendHead(beginFrame(buf[:0], frameHead), a, w.req.Pin == nil, waited)
 	if err != nil {
 		return true, err
@@ -219,13 +211,7 @@ func (w *reply) fail(err error) bool {
 	if w.left {
 		w.end(err)
 	} else {
-		w.out = beginFrame(w.out, frameHead)
-		if w.session.indexes {
-			w.out = appendIndex(w.out, err)
-		}
-		if w.session.markers {
-			w.out = appendMarker(w.out, err)
-		}
+		w.out = appendMarker(appendIndex(beginFrame(w.out, frameHead), err), err)
 		w.out = endFrame(appendFailure(w.out, err), 0)
 	}
 	return w.flushLast()

@@ -175,8 +175,8 @@ func TestADroppedFrameUsesNoNonce(t *testing.T) {
 	}
 }
 
-// A node of 0.3.0 has only the first byte of flags, and must get no frame that it does not know.
-func TestOlderNodesGetNoSealedFrames(t *testing.T) {
+// A node in FIPS mode does not announce sealed frames, and must get none.
+func TestNodesThatCannotSealGetNoSealedFrames(t *testing.T) {
 	withBodies(t, false)
 	o := testObject(object.ChunkBytes)
 	s := startServer(t, ServerOptions{Handler: holder(o)})
@@ -184,15 +184,15 @@ func TestOlderNodesGetNoSealedFrames(t *testing.T) {
 	testkit.Must(t, err)
 	defer raw.Close()
 	id := identity(t, "asker")
-	old := frameConn{Conn: tls.Client(raw, id.readTLS(id.latest(), "owner")), raw: raw}
-	self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner", redis: true}
+	fips := frameConn{Conn: tls.Client(raw, id.readTLS(id.latest(), "owner")), raw: raw}
+	self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner"}
 	asked, err := appendRequest(beginFrame(nil, frameRequest), request{read: &object.ReadRequest{Key: keyOf(o)}})
-	testkit.Must(t, err, old.send(append(endFrame(self.append(beginFrame(nil, frameHello)), 0), endFrame(asked, 0)...), time.Minute))
+	testkit.Must(t, err, fips.send(append(endFrame(self.append(beginFrame(nil, frameHello)), 0), endFrame(asked, 0)...), time.Minute))
 	for ended := false; !ended; {
-		kind, length, err := old.readHeader()
+		kind, length, err := fips.readHeader()
 		ended = kind == frameEnd
 		testkit.Must(t, err)
-		if _, err := io.CopyN(io.Discard, old, int64(length)); err != nil || kind > frameWait {
+		if _, err := io.CopyN(io.Discard, fips, int64(length)); err != nil || kind > frameWait {
 			t.Fatalf("a frame of type %d: %v", kind, err)
 		}
 	}

@@ -19,21 +19,14 @@ import (
 // session is the server's side of one connection. One goroutine reads the requests and answers them. While a response
 // is blocked, responseContext starts a second goroutine, which reads from the connection to detect a disconnect.
 type session struct {
-	server    *Server
-	frameConn frameConn
-	secure    *tls.Conn
-	below     *sockets.Gatherer
-	link      *link   // the socket under the Gatherer
-	clear     bool    // objects' bytes are sent unencrypted, outside of TLS
-	unchecked bool    // objects' bytes are also sent without CRCs, if a request allows that
-	sealer    *sealer // encrypts objects' bytes for frameSealed; nil if that frame type is not used
-	// partial is set if the client supports object.Info.Partial.
-	partial bool
-	// redis is set if the client supports object.SourceRedis.
-	redis   bool
-	indexes bool // the client supports purge indexes in errors (failedIndexed)
-	// markers is set if the client supports delete markers in errors (failedMarked).
-	markers     bool
+	server      *Server
+	frameConn   frameConn
+	secure      *tls.Conn
+	below       *sockets.Gatherer
+	link        *link        // the socket under the Gatherer
+	clear       bool         // objects' bytes are sent unencrypted, outside of TLS
+	unchecked   bool         // objects' bytes are also sent without CRCs, if a request allows that
+	sealer      *sealer      // encrypts objects' bytes for frameSealed; nil if that frame type is not used
 	peer        string       // the client node's name; "" until the hello
 	credentials *credentials // this node's credentials when the client was last verified
 	// council is the ID of the council that this node belonged to when the connection was opened.
@@ -228,9 +221,8 @@ func (s *session) greet() error {
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: opts.CouncilID(),
 		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies,
-		unchecked: opts.Unchecked, batches: opts.Hit != nil,
+		unchecked: opts.Unchecked, batches: opts.Hit != nil, sealed: canSeal(),
 	}
-	self.supportAll()
 	s.council = self.council
 	other, err := decodeHello(payload)
 	why := refusedMalformed
@@ -246,8 +238,7 @@ func (s *session) greet() error {
 		return fmt.Errorf("%q: %w", other.name, &refusal{why: why})
 	}
 	s.server.refusals.forget(s.peer)
-	s.clear, s.markers, s.partial = self.clear && other.clear, other.markers, other.partial
-	s.redis, s.indexes = other.redis, other.trees
+	s.clear = self.clear && other.clear
 	if self.sealed && other.sealed && !s.clear {
 		s.sealer = newSealer(s.secure)
 	}

@@ -69,14 +69,7 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 	}
 }
 
-// Nodes of 0.1.0 reject a longer request, so they must not get one.
-func TestObservedNeedsSupport(t *testing.T) {
-	for _, supported := range []bool{true, false} {
-		h, err := decodeHello((&hello{name: "a", observed: supported}).append(nil))
-		if err != nil || h.observed != supported {
-			t.Errorf("hello with %v: %+v, %v", supported, h, err)
-		}
-	}
+func TestTracingOptionsEndARequest(t *testing.T) {
 	short, err := appendRequest(nil, request{read: &object.ReadRequest{}})
 	if err != nil {
 		t.Fatal(err)

@@ -6,8 +6,7 @@ import (
 	"rookery/internal/object"
 )
 
-// This file encodes the parts of requests and heads that were added for trees, in which nodes pass an object on to each
-// other. These parts are sent only if the other node's hello has the flag trees.
+// This file encodes the parts of requests and heads that belong to trees, in which nodes pass an object on to each other.
 
 // In a request, the byte after partTree holds the object.TreeRole in its lowest three bits, and the flags below in its
 // other bits.
@@ -24,29 +23,28 @@ const (
 // beyond this length count as the same zone.
 const maxZoneBytes = 128
 
-func flagIf(isSet bool, flag byte) byte {
+func flagIf[T byte | uint16](isSet bool, flag T) T {
 	if isSet {
 		return flag
 	}
 	return 0
 }
 
-// appendTree encodes the request's field Tree. It appends nothing if the request is not part of a tree, or if the other
-// node does not support trees.
+// appendTree encodes the request's field Tree. It appends nothing if the request is not part of a tree.
 func (r *request) appendTree(dst []byte) []byte {
 	t := &r.read.Tree
-	if !r.trees || t.Role == object.NoTree {
+	if t.Role == object.NoTree {
 		return dst
 	}
-	flags := byte(t.Role) | flagIf(t.Keeps, treeKeeps) | flagIf(t.IsLoaded, treeLoaded) |
-		flagIf(t.LeftLacked, treeLeftLacked) | flagIf(t.IsStarved, treeStarved)
+	flags := byte(t.Role) | flagIf[byte](t.Keeps, treeKeeps) | flagIf[byte](t.IsLoaded, treeLoaded) |
+		flagIf[byte](t.LeftLacked, treeLeftLacked) | flagIf[byte](t.IsStarved, treeStarved)
 	return appendBytes(appendBytes(append(dst, partTree, flags), cut(t.Zone, maxZoneBytes)), cut(t.Left, maxNameBytes))
 }
 
-// tree decodes what appendTree has encoded, and reports whether the request has that part.
-func (f *fields) tree(req *object.ReadRequest) bool {
+// tree decodes what appendTree has encoded, if the request has that part.
+func (f *fields) tree(req *object.ReadRequest) {
 	if rest := f.Rest(); len(rest) == 0 || rest[0] != partTree {
-		return false
+		return
 	}
 	f.Byte()
 	flags := f.Byte()
@@ -60,7 +58,6 @@ func (f *fields) tree(req *object.ReadRequest) bool {
 	if !isKnown || lacksPin {
 		f.Fail()
 	}
-	return true
 }
 
 // appendReferral encodes a referral, which names another node from which the client should read the bytes. It appends

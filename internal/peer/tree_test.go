@@ -38,21 +38,6 @@ func TestTreeRequestsAndReferralsArrive(t *testing.T) {
 	}
 }
 
-func TestAnOlderNodeGetsNoTree(t *testing.T) {
-	asking := &object.ReadRequest{Tree: object.TreeRequest{Role: object.TreeAsk, Zone: "z"}}
-	with, _ := appendRequest(nil, request{read: asking})
-	without, _ := appendRequest(nil, request{read: new(object.ReadRequest)})
-	if !reflect.DeepEqual(with, without) {
-		t.Errorf("got the request %x, want %x", with, without)
-	}
-	if child := (&object.ReadRequest{Tree: object.TreeRequest{Role: object.TreeChild}}); new(conn).supports(child) {
-		t.Error("an older node would be asked as a parent, want ErrNotHeld")
-	}
-	if report := (&object.ReadRequest{Tree: object.TreeRequest{Role: object.TreeReport}}); (&conn{trees: true}).supports(report) {
-		t.Error("a node of 0.6.0 would get a report, want ErrNotHeld")
-	}
-}
-
 func TestACachedErrorKeepsItsPurgeIndex(t *testing.T) {
 	index := &object.PurgeIndex{Council: [16]byte{1}, Applied: 7}
 	for _, want := range []*object.OriginError{

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,28 +12,14 @@ import (
 
 var variantKey = object.Key{Bucket: "b", Name: "n", Variant: "image:w=1"}
 
-// A node of 0.2.0 would reject the key and close the connection.
-func TestVariantsNeedSupport(t *testing.T) {
-	var asked atomic.Int64
+func TestVariantsArrive(t *testing.T) {
 	client, _ := startPair(t, func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
-		asked.Add(1)
 		return &object.Result{Info: object.Info{Unchanged: req.Key == variantKey}}, nil
 	})
 	// A marker answers any range.
 	read := &object.ReadRequest{Key: variantKey, Range: object.Range{Kind: object.FromTo, First: 5, Last: 9}}
 	if res, err := client.Open(t.Context(), "owner", read); err != nil || !res.Info.Unchanged {
 		t.Fatalf("got %+v, %v, want a marker", res, err)
-	}
-	client.pool.mu.Lock()
-	for conn := range client.pool.all {
-		conn.variants = false
-	}
-	client.pool.mu.Unlock()
-	offer := &object.ReadRequest{Key: variantKey, Pin: new(object.Pin), Offer: true, HeadOnly: true, OnlyIfHave: true}
-	for _, req := range []*object.ReadRequest{read, offer} {
-		if _, err := client.Open(t.Context(), "owner", req); !errors.Is(err, object.ErrCannotDerive) || asked.Load() != 1 {
-			t.Errorf("an older node got %d requests in all, want 1; the error is %v", asked.Load(), err)
-		}
 	}
 }
 
@@ -56,22 +41,16 @@ func TestErrorsOfVariantsAreSentUnchanged(t *testing.T) {
 	}
 }
 
-// A node of 0.2.0 would reject the flag.
-func TestNoReadAheadIsSentOnlyIfSupported(t *testing.T) {
+func TestNoReadAheadArrives(t *testing.T) {
 	got := make(chan bool, 1)
 	client, _ := startPair(t, func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 		got <- req.NoReadAhead
 		return new(object.Result), nil
 	})
 	for _, want := range []bool{true, false} {
-		_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: variantKey.Source(), HeadOnly: true, NoReadAhead: true})
+		_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: variantKey.Source(), HeadOnly: true, NoReadAhead: want})
 		if err != nil || <-got != want {
 			t.Fatalf("the flag is not %v: %v", want, err)
 		}
-		client.pool.mu.Lock()
-		for conn := range client.pool.all {
-			conn.variants = false
-		}
-		client.pool.mu.Unlock()
 	}
 }

@@ -28,10 +28,8 @@ const (
 	// the same fields as failedOrigin.
 	failedBefore failure = 10
 	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore.
-	// failedMarked is sent only to nodes whose hello announces support for it.
 	failedMarked failure = 11
-	// failedDerive and failedCannotDerive occur only in responses to requests for variants. Older nodes never send such
-	// requests, and so never receive these codes.
+	// failedDerive and failedCannotDerive occur only in responses to requests for variants.
 	failedDerive       failure = 12 // followed by an *object.DeriveError
 	failedCannotDerive failure = 13
 	// failedChanged is the code for errFileChanged. It is sent only after frames without CRCs.

@@ -55,9 +55,6 @@ func (p MeshPeers) request(ctx context.Context, method, node, path string, query
 		return response.Body, nil
 	}
 	response.Body.Close()
-	if response.StatusCode == http.StatusNotFound && path == recordsPath {
-		return nil, ErrOldRelease
-	}
 	return nil, fmt.Errorf("%s of %s: %s", path, node, response.Status)
 }
 

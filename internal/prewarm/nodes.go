@@ -22,9 +22,6 @@ type Peers interface {
 	Nudge(ctx context.Context, node string) error
 }
 
-// ErrOldRelease says that a node does not know prewarming.
-var ErrOldRelease = errors.New("the node's release does not know prewarming")
-
 // Record is what a node tells the others of a task.
 type Record struct {
 	Order  Order  `json:"order"`
@@ -62,7 +59,7 @@ func (t *Tasks) Records() []Record {
 	defer t.mu.Unlock()
 	all := []Record{}
 	for _, one := range t.all {
-		if !one.order.OnlyCheck { // other nodes take no part, and those of 0.5.0 would fetch its objects
+		if !one.order.OnlyCheck { // other nodes take no part
 			r := one.record()
 			r.Absent = slices.Collect(maps.Keys(t.absent))
 			all = append(all, r)
@@ -156,7 +153,7 @@ func (t *Tasks) recordResponse(node string, err error) {
 		delete(t.silent, node)
 		return
 	}
-	if t.silent[node]++; t.absent[node] || t.silent[node] < maxSilent && !errors.Is(err, ErrOldRelease) {
+	if t.silent[node]++; t.absent[node] || t.silent[node] < maxSilent {
 		return
 	}
 	t.absent[node] = true

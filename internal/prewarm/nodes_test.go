@@ -15,7 +15,7 @@ import (
 	"rookery/ring"
 )
 
-// network connects the tasks of several nodes. Nodes without tasks are of 0.1.0.
+// network connects the tasks of several nodes. Nodes without tasks never answer.
 type network struct {
 	names []string
 	tasks map[string]*prewarm.Tasks
@@ -38,7 +38,7 @@ func (l link) to(node string) (*prewarm.Tasks, error) {
 	if t := l.tasks[node]; t != nil {
 		return t, nil
 	}
-	return nil, prewarm.ErrOldRelease
+	return nil, errors.New("no tasks")
 }
 
 func (l link) Records(_ context.Context, node string) ([]prewarm.Record, error) {
@@ -68,13 +68,13 @@ func (l link) Nudge(ctx context.Context, node string) error {
 	return t.Learn(ctx, l.from)
 }
 
-// newNetwork returns nodes a, b and so on, of which the last old ones are of 0.1.0.
-func newNetwork(t *testing.T, nodes, old int, objects ...object.Listed) *network {
+// newNetwork returns nodes a, b and so on, of which the last silent ones never answer.
+func newNetwork(t *testing.T, nodes, silent int, objects ...object.Listed) *network {
 	n := &network{tasks: map[string]*prewarm.Tasks{}, fakes: map[string]*fakeNode{}}
 	for i := range nodes {
 		n.names = append(n.names, string(rune('a'+i)))
 	}
-	for _, name := range n.names[:nodes-old] {
+	for _, name := range n.names[:nodes-silent] {
 		n.tasks[name], n.fakes[name] = newTasksOf(t, name, link{n, name}, objects...)
 		n.fakes[name].ring.Store(ring.Build(n.names))
 	}
@@ -122,17 +122,17 @@ func (n *network) reads() (all int) {
 	return all
 }
 
-func TestNodesOfRelease010AreReplaced(t *testing.T) {
-	for old := range 3 {
-		t.Run(fmt.Sprint(old, " of 3"), func(t *testing.T) {
+func TestNodesThatNeverAnswerAreReplaced(t *testing.T) {
+	for silent := range 3 {
+		t.Run(fmt.Sprint(silent, " of 3"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t, 3, old, many(100, 1000)...)
+				n := newNetwork(t, 3, silent, many(100, 1000)...)
 				if _, err := n.tasks["a"].Start(order("x"), nil); err != nil {
 					t.Fatal(err)
 				}
 				for name := range n.tasks {
 					if v := n.await(name, "x"); v.State != prewarm.Complete ||
-						v.Objects != 100 || v.Fetched != 100 || len(v.Nodes) != 3-old {
+						v.Objects != 100 || v.Fetched != 100 || len(v.Nodes) != 3-silent {
 						t.Errorf("%s: %+v", name, v)
 					}
 				}

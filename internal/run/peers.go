@@ -76,7 +76,7 @@ func (m *membership) otherLiveMembers() (others []listings.Member) {
 	all, _ := m.members.All()
 	for i := range all {
 		if one := &all[i]; one.State != cluster.Failed && one.Name != m.name {
-			others = append(others, listings.Member{Name: one.Name, Version: one.Version, Since: one.Since})
+			others = append(others, listings.Member{Name: one.Name, Since: one.Since})
 		}
 	}
 	return others

@@ -10,8 +10,7 @@ export const answers = /** @type {Answer[]} */ (Object.keys(answerNames));
 const caches = /** @type {const} */ (["hot", "disk", "peer", "redis"]);
 
 /**
- * split takes the hits that S3 had to confirm out of their sources. A node of 0.4.0 sends no details, so all its
- * responses from the cache stay hits.
+ * split takes the hits that S3 had to confirm out of their sources. Missing details count as zero.
  * @param {Sources & {other: number, details?: TrafficDetails}} traffic
  * @returns {Counts}
  */

@@ -21,14 +21,6 @@ export function showWarnings(box, warnings = []) {
 export const missing = (what, nodes) => nodes.map((n) => `The ${what} of ${n.node} are missing: ${n.reason}.`);
 
 /**
- * withoutDetails returns a warning if some nodes are of a release that does not count all that the overview shows.
- * @param {string[]} nodes their names
- */
-export const withoutDetails = (nodes) => (nodes.length > 0
-  ? [`Nodes of an older release count confirmed hits as hits, and do not count lists, writes and errors: ${nodes.join(", ")}.`]
-  : []);
-
-/**
  * showCaveats shows what a reader of savings must know before trusting them.
  * @param {HTMLElement} label is shown if the figures are synthetic
  * @param {HTMLElement} box gets the warnings

@@ -3,7 +3,6 @@ import { answerNames, answers } from "./counts.js";
 import { byId, el, figures, fill, heads, row, withCode } from "./dom.js";
 import { count, decimal, milliseconds, share } from "./format.js";
 import * as headline from "./headline.js";
-import { showWarnings, withoutDetails } from "./notices.js";
 import { latest, quantile, total } from "./traffic.js";
 import { refreshDay, refreshHour } from "./trends.js";
 
@@ -20,7 +19,6 @@ export function enter() {
 // refuse most requests.
 export async function refresh(nodes, refusing) {
   showState(nodes, refusing);
-  showWarnings(byId("now-warnings"), withoutDetails(nodes.filter((n) => n.status && !n.status.traffic.details).map((n) => n.name)));
   const now = latest();
   const all = total();
   showNow(all, now, nodes);

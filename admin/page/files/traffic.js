@@ -27,7 +27,7 @@ export function latest() {
 }
 
 // ratesOf returns a node's requests and sent bytes per second, for the time of latest. It is null before the node's
-// second sample. A node of 0.5.0 reports 0 bytes whatever it has served, so its bytes are null.
+// second sample.
 export function ratesOf(node) {
   const own = samples.filter((s) => samples.at(-1).at - s.at <= 61 && s.counters.has(node));
   if (own.length < 2) {
@@ -35,8 +35,7 @@ export function ratesOf(node) {
   }
   const now = own.at(-1).counters.get(node);
   const { requests, sent, seconds } = between(own[0], { at: own.at(-1).at, counters: new Map([[node, now]]) });
-  const hasBytes = now.sent_bytes > 0 || requests === 0;
-  return { requests: requests / seconds, bytes: hasBytes ? sent / seconds : null };
+  return { requests: requests / seconds, bytes: sent / seconds };
 }
 
 // between subtracts the counters of two samples. Those of a node that has restarted since count from

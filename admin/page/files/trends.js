@@ -5,7 +5,7 @@ import { Chart } from "./chart.js";
 import { answerNames, answers, split } from "./counts.js";
 import { byId } from "./dom.js";
 import { decimal, milliseconds, money, share } from "./format.js";
-import { missing, showWarnings, withoutDetails } from "./notices.js";
+import { missing, showWarnings } from "./notices.js";
 import { period } from "./period.js";
 
 const hour = 3600;
@@ -63,7 +63,7 @@ const settled = (rows, least) => rows.filter((row, i) => row.seconds > 0 && (i =
 export async function refreshHour() {
   /** @type {TrafficHistory} */
   const traffic = await get("admin/traffic");
-  showWarnings(byId("hour-warnings"), [...missing("answers", traffic.missing), ...withoutDetails(traffic.without_details ?? [])]);
+  showWarnings(byId("hour-warnings"), missing("answers", traffic.missing));
   const steps = settled(traffic.steps.map((step) => ({ ...step, ...split(step), at: secondsOf(step.time) })), 5);
   const plot = plotter(steps, { step: traffic.step_seconds, shortest: 120, name: "last hour" });
   plot(charts.requests, "Requests per second",

@@ -31,7 +31,7 @@ func Parse(text string) (*Policy, error) {
 	if version, ok := document["Version"]; ok && version != "2012-10-17" && version != "2008-10-17" {
 		return nil, inElement("Version", errors.New("must be 2012-10-17"))
 	}
-	if _, hasID := document["Id"]; hasID { // it means nothing, and nodes of 0.7.0 would refuse a token with it
+	if _, hasID := document["Id"]; hasID { // it means nothing, and would only lengthen the token
 		delete(document, "Id")
 		source, _ = json.Marshal(document) // it has been parsed
 	}
@@ -40,6 +40,9 @@ func Parse(text string) (*Policy, error) {
 	p := &Policy{text: compact.String()}
 	if p.statements, err = parseEach(document["Statement"], parseStatement); err != nil {
 		return nil, inElement("Statement", err)
+	}
+	if err := p.checkConditions(); err != nil {
+		return nil, err
 	}
 	return p, nil
 }

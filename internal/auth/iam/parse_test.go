@@ -93,7 +93,6 @@ func TestSpellingsOfOnePolicy(t *testing.T) {
 	}
 }
 
-// Nodes of 0.7.0 refuse a token whose policy has an Id.
 func TestTheTextHasNoID(t *testing.T) {
 	const want = `{"Statement":{"Action":"*","Effect":"Allow","Resource":"*"}}`
 	p, err := Parse(`{"Id": "a", ` + want[1:])

@@ -33,9 +33,9 @@ type condition struct {
 // Text returns the policy as compact JSON, without its Id.
 func (p *Policy) Text() string { return p.text }
 
-// CheckConditions refuses a Deny that names an action for which its condition can never be met, because its author
-// would rely on it. It is for new sessions: Parse accepts such a Deny, since tokens of 0.7.0 may have one.
-func (p *Policy) CheckConditions() error {
+// checkConditions refuses a Deny that names an action for which its condition can never be met, because its author
+// would rely on it.
+func (p *Policy) checkConditions() error {
 	for _, s := range p.statements {
 		if s.isDeny && len(s.conditions) > 0 && s.withoutLists != 0 {
 			return fmt.Errorf("a Deny of %s cannot have a Condition, whose keys only lists have",

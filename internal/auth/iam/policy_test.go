@@ -174,10 +174,9 @@ func TestADenyWithAConditionIsEnforcedOrRefused(t *testing.T) {
 		for _, form := range []string{`"s3:%s"`, `["s3:List*", "s3:%s"]`, `["*", "s3:%s*"]`} {
 			rest := `"Action": ` + fmt.Sprintf(form, name) + when
 			deny := `"Effect": "Deny", ` + rest
-			p, err := Parse(policyOf(deny)) // a token of 0.7.0 may have it
-			testkit.Must(t, err)
+			_, err := Parse(policyOf(deny))
 			request, isList := requests[name]
-			if err := p.CheckConditions(); (err == nil) != isList {
+			if (err == nil) != isList {
 				t.Errorf("%s: got %v, want a refusal unless the action is a list", deny, err)
 			}
 			if all := on("Allow", "*", "*"); isList && (allows(t, request+"t/a", all, deny) || !allows(t, request+"u/a", all, deny)) {
@@ -188,9 +187,8 @@ func TestADenyWithAConditionIsEnforcedOrRefused(t *testing.T) {
 					t.Errorf("%s: the prefix %s is allowed, want it denied", deny, spelling)
 				}
 			}
-			p, err = Parse(policyOf(`"Effect": "Allow", ` + rest))
+			_, err = Parse(policyOf(`"Effect": "Allow", ` + rest))
 			testkit.Must(t, err)
-			testkit.Must(t, p.CheckConditions())
 		}
 	}
 }

@@ -109,9 +109,6 @@ func (c *Client) newRequest(ctx context.Context, method, path string, body any) 
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	request.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
-		request.Header.Set("Content-Type", "application/merge-patch+json")
-	}
 	return request, nil
 }
 

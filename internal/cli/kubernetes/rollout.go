@@ -80,22 +80,6 @@ func (r *Rollout) evict(ctx context.Context, pod metadata) error {
 	return nil
 }
 
-// Prepare lets StatefulSets with updateStrategy RollingUpdate change to OnDelete. Kubernetes has given
-// them the field rollingUpdate, refuses OnDelete beside it, and does not remove it in a server-side apply.
-// Prepare leaves the type to Helm: a field that another manager has set would survive a rollback.
-func (r *Rollout) Prepare(ctx context.Context) error {
-	patch := map[string]any{"spec": map[string]any{"updateStrategy": map[string]any{"rollingUpdate": nil}}}
-	for _, name := range r.Sets {
-		err := r.Client.retry(ctx, r.Timeout,
-			func() error { return r.Client.call(ctx, http.MethodPatch, r.setPath(name), patch, nil) })
-		if err != nil {
-			return err
-		}
-		fmt.Fprintln(r.Progress, "prepared", name)
-	}
-	return nil
-}
-
 func (r *Rollout) setPath(name string) string {
 	return "/apis/apps/v1/namespaces/" + url.PathEscape(r.Namespace) + "/statefulsets/" + url.PathEscape(name)
 }

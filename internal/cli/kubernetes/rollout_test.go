@@ -40,7 +40,6 @@ func (z *zones) rollout(t *testing.T, timeout time.Duration) *Rollout {
 	}
 	const set = "/apis/apps/v1/namespaces/n/statefulsets/{name}"
 	handle("GET "+set, func(r *http.Request) (int, any) { return http.StatusOK, newSet(r.PathValue("name"), 1) })
-	handle("PATCH "+set, z.patch)
 	handle("GET /api/v1/namespaces/n/pods", z.list)
 	handle("POST /api/v1/namespaces/n/pods/{name}/eviction", z.evict)
 	return &Rollout{
@@ -83,12 +82,6 @@ func (z *zones) evict(r *http.Request) (int, any) {
 	return http.StatusCreated, nil
 }
 
-func (z *zones) patch(r *http.Request) (int, any) {
-	body, _ := io.ReadAll(r.Body)
-	z.events = append(z.events, fmt.Sprintf("%s %s %s", r.PathValue("name"), r.Header.Get("Content-Type"), body))
-	return http.StatusOK, nil
-}
-
 func (z *zones) history() []string {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -125,14 +118,5 @@ func TestRolloutEndsWithItsContext(t *testing.T) {
 	z := newZones("new ready")
 	if err := z.rollout(t, time.Hour).Run(ctx); err == nil || len(z.history()) > 0 {
 		t.Errorf("%v after %q", err, z.history())
-	}
-}
-
-func TestPrepareRemovesOnlyTheRollingUpdate(t *testing.T) {
-	z := newZones()
-	err := z.rollout(t, time.Minute).Prepare(t.Context())
-	const patch = ` application/merge-patch+json {"spec":{"updateStrategy":{"rollingUpdate":null}}}`
-	if got := z.history(); err != nil || !slices.Equal(got, []string{"a" + patch, "b" + patch, "c" + patch}) {
-		t.Errorf("%v after %q", err, got)
 	}
 }

@@ -72,7 +72,7 @@ func TestPage(t *testing.T) {
 				return [now.hot, m.quantile(now, 0.5), m.quantile(now, 1),
 					m.quantile({counts: [0, 0, 0], bounds: [1, 2]}, 0.5), m.total().hot].join(" ");
 			})`: "17 0.85 2  1117",
-			// S3 has confirmed 6 of the 10 hits of node a. Node b is of 0.4.0, and has no details.
+			// S3 has confirmed 6 of the 10 hits of node a. Node b has no details.
 			`import("/page/traffic.js?mixed").then((m) => {
 				const old = {hot: 10, disk: 0, peer: 0, origin: 1, other: 5};
 				const details = {confirmed: {hot: 6, disk: 0, peer: 0, redis: 0}, lists: 1, writes: 2, errors: 4, unrouted: 3};

@@ -36,7 +36,7 @@ func (c *testCluster) awaitDetails(i int, want admin.TrafficDetails, wantConfirm
 			got.Lists, got.Writes = got.Lists+d.Lists, got.Writes+d.Writes
 			got.Errors, got.Unrouted = got.Errors+d.Errors, got.Unrouted+d.Unrouted
 		}
-		return got == want && confirmed == wantConfirmed && len(v.WithoutDetails) == 0
+		return got == want && confirmed == wantConfirmed
 	})
 }
 

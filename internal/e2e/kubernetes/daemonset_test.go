@@ -152,7 +152,7 @@ func (m machine) isOutsideTheRing(ctx context.Context, t *testing.T) {
 	var s struct{ Cluster admin.Cluster }
 	testkit.Must(t, json.Unmarshal([]byte(text), &s))
 	if !slices.ContainsFunc(s.Cluster.Members, func(one admin.Member) bool {
-		return one.Name == m.name && one.State == "ready" && one.Zone != "" && *one.Weight == 0
+		return one.Name == m.name && one.State == "ready" && one.Zone != "" && one.Weight == 0
 	}) {
 		t.Errorf("the status is\n%s\nwant %s in it, ready, with a zone and the weight 0", text, m.name)
 	}

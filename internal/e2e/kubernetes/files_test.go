@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/releases"
 )
 
 // writeValues writes the chart's values, with the image that make test-k8s builds. drain is server.drain in seconds.
@@ -57,14 +58,15 @@ func chartVersion(t *testing.T) string {
 	return strings.Fields(rest)[0]
 }
 
-// oldChart is the folder with the chart of 0.2.0, after copyOldChart.
+// oldChart is the folder with the chart of the previous release, after copyOldChart.
 const oldChart = "old/deploy/helm/rookery"
 
 func (w *world) copyOldChart(t *testing.T) {
 	t.Helper()
 	root, err := filepath.Abs("../../..")
 	testkit.Must(t, err)
-	w.must(t.Context(), t, fmt.Sprintf("set -o pipefail; git -C '%s' archive --prefix=old/ 9d94ec2 deploy/helm/rookery | tar -x", root))
+	w.must(t.Context(), t, fmt.Sprintf("set -o pipefail; git -C '%s' archive --prefix=old/ %s deploy/helm/rookery | tar -x",
+		root, releases.Previous.Commit))
 }
 
 // replace replaces texts in a file by others.

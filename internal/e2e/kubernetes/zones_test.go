@@ -14,21 +14,22 @@ const (
 	allReady      = "kubectl wait --for=condition=Ready pod -l app=rookery --timeout=5m"
 )
 
-// TestZonesRollOneByOne installs a StatefulSet for each of three zones, first with the chart of 0.2.0.
+// TestZonesRollOneByOne installs a StatefulSet for each of three zones, first with the previous release's chart.
 func TestZonesRollOneByOne(t *testing.T) {
 	ctx := t.Context()
 	w := newWorld(ctx, t, "zones")
 	w.pods = []string{"rookery-a-0", "rookery-b-0", "rookery-c-0"}
 	w.copyOldChart(t)
 	// No machine is in these zones, so the test inverts the pods' affinity.
-	w.replace(t, oldChart+"/templates/statefulset.yaml", "operator: In,", "operator: NotIn,")
+	w.replace(t, oldChart+"/templates/_pods.tpl", `"operator" "In"`, `"operator" "NotIn"`)
 	w.replace(t, "deploy/helm/rookery/templates/_pods.tpl", `"operator" "In"`, `"operator" "NotIn"`)
 	configure := func(drain int, config string) {
 		writeValues(t, w, drain)
 		w.replace(t, "my-values.yaml", "config:\n", "zones: [a, b, c]\nconfig:\n"+config)
 	}
 	w.do(ctx, t, createSecret)
-	configure(5, "")
+	const oneRing = "  cluster: {spread: cluster}\n"
+	configure(5, oneRing)
 	w.must(ctx, t, "helm install rookery "+oldChart+" -f my-values.yaml --wait")
 	w.do(ctx, t, allReady)
 	w.client.find(ctx, t, w)
@@ -43,7 +44,7 @@ func TestZonesRollOneByOne(t *testing.T) {
 		}
 	}
 
-	roll("from-0.2.0", 3, func() { configure(6, ""); w.do(ctx, t, upgrade); w.has(ctx, t, "spread: cluster") })
+	roll("from-previous", 3, func() { configure(6, oneRing); w.do(ctx, t, upgrade); w.has(ctx, t, "spread: cluster") })
 	roll("upgrade", 3, func() {
 		configure(7, "  cluster: {spread: auto}\n")
 		w.do(ctx, t, upgrade)
@@ -65,7 +66,7 @@ func TestZonesRollOneByOne(t *testing.T) {
 	}
 }
 
-// TestPodsGetTheirZone installs one StatefulSet, first with the chart of 0.2.0.
+// TestPodsGetTheirZone installs one StatefulSet, first with the previous release's chart.
 func TestPodsGetTheirZone(t *testing.T) {
 	ctx := t.Context()
 	w := newWorld(ctx, t, "zone")
@@ -73,7 +74,7 @@ func TestPodsGetTheirZone(t *testing.T) {
 	writeValues(t, w, 0)
 	w.replace(t, "my-values.yaml", "config:\n", "replicas: 1\nconfig:\n")
 	w.do(ctx, t, createSecret)
-	w.must(ctx, t, "helm install rookery "+oldChart+" -f my-values.yaml")
+	w.must(ctx, t, "helm install rookery "+oldChart+" -f my-values.yaml --set zoneSource=none")
 	check := func(spread string, hasRole bool) {
 		t.Helper()
 		w.do(ctx, t, rollout)

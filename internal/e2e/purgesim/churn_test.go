@@ -30,8 +30,6 @@ type churnSetting struct {
 	name  string
 	nodes int
 	lasts time.Duration
-	// isMixed makes every second machine look like a node of 0.4.0 on the wire.
-	isMixed bool
 }
 
 // interval is the time between two replacements: one machine in ten is replaced each minute.
@@ -47,7 +45,6 @@ func TestChurnNeedsNoOperator(t *testing.T) {
 	for _, s := range []churnSetting{
 		{name: "5", nodes: 5},
 		{name: "30", nodes: 30},
-		{name: "mixed", nodes: 10, isMixed: true},
 	} {
 		s.lasts = *churnFlag
 		inBubble(t, s.name, seed, func(t *testing.T) { simulateChurn(t, seed, s) })
@@ -60,25 +57,15 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		names[i] = fmt.Sprintf("rook-%d", i)
 	}
 	f := &fleet{random: rand.New(rand.NewPCG(seed, 1)), staying: slices.Clone(names[:s.nodes]), spares: names[s.nodes:]}
-	old := &oldNodes{names: make(map[string]bool)}
-	for i, name := range names {
-		old.names[name] = (uint64(i)+seed)%2 == 0
-	}
 	newCouncil := func(w *world) assembly {
 		o := council.Options{Lease: churnLease, Expect: s.nodes, Elect: true, DefaultFounder: names[0]}
 		f.world, f.council = w, &raftCouncil{w, simkit.NewCouncil(w.network), o}
-		if s.isMixed {
-			f.council.Wrap, f.council.IsOld = old.wrap, func(name string) bool { return old.names[name] }
-		}
 		return f.council
 	}
 	p := &probes{fleet: f}
 	w, v := simulate(t, seed, setting{council: newCouncil, hosts: names[:s.nodes], spares: f.spares}, func(*world) error {
 		return runChurn(seed, s, p)
 	})
-	if s.isMixed {
-		f.leaseWaits += f.leaderFaults
-	}
 	p.check(t, s.lasts)
 	if least := max(len(departures), len(f.spares)-1); f.replaced < least {
 		t.Errorf("only %d machines were replaced, want at least %d", f.replaced, least)
@@ -90,9 +77,6 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		t.Errorf("only %d answers could have been older than a purge allows, want at least %d", v.Newer, least)
 	}
 	checkPurgeCoverage(t, v)
-	if s.isMixed {
-		old.check(t)
-	}
 	if t.Failed() {
 		t.Logf("the last events:\n%s", describeLast(slices.Concat(w.counts.events, p.slowPeriods())))
 	}

@@ -48,9 +48,6 @@
 // 30 s unless its node leaves. The share of the probes through healthy nodes that take more than a second has a limit:
 // each failure and each new slow disk may delay purges for 1.1 leases, or for twice as long if it strikes the leader.
 //
-// In a third run, of 10 nodes, every second machine looks like release 0.4.0: the network removes newer fields from its
-// requests and responses, and renames newer operations. Such a node still runs today's code, and reads today's log.
-//
 // # Changes that nobody reports
 //
 // Other writers overwrite, delete and re-create objects at S3, also with an earlier ETag. The simulation checks the

@@ -61,9 +61,6 @@ type fleet struct {
 	// leaseWaits is how often purges may wait for a lease to end: once for each failure and each slow disk, and once
 	// more if the fault strikes the leader.
 	leaseWaits int
-	// leaderFaults counts the changes of the leader. A slow node of 0.4.0 cannot tell the next one that it lags, so each
-	// may cost a mixed cluster one more wait.
-	leaderFaults int
 
 	mu      sync.Mutex // guards the fields below, and changes of the world's members
 	staying []string   // the hosts that run and have not begun to leave
@@ -136,9 +133,6 @@ func (f *fleet) record(what string, h *host, isOrderly bool) {
 	r := roleOf(h)
 	f.world.countTrouble(fmt.Sprintf("%s %s", what, r))
 	f.world.logEvent(fmt.Sprintf("%s %s %s; the voters are %v", what, r, h.Name, seatOf(h).Status().Voters))
-	if r == leaderRole {
-		f.leaderFaults++
-	}
 	if !isOrderly {
 		f.leaseWaits++
 		if r == leaderRole {

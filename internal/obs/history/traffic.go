@@ -26,7 +26,7 @@ type Answers struct {
 	Details
 }
 
-// Details are the counts that nodes of 0.4.0 lack.
+// Details tell responses apart that the sources count together.
 type Details struct {
 	// Confirmed are those of Answers' hits for which S3 was asked first.
 	Confirmed Hits
@@ -74,7 +74,7 @@ type Step struct {
 type Series struct {
 	Bounds []float64 // the upper bounds of the durations, in seconds
 	Steps  []Step
-	// HasDetails says that one node's steps have Details. Merge does not set it.
+	// HasDetails is always set in one node's series, because nodes of 0.9.0 warn of a node that omits it.
 	HasDetails bool
 }
 

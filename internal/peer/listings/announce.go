@@ -49,7 +49,7 @@ type message struct {
 	bucket   string
 	header   http.Header
 	body     []byte
-	unscoped int           // the length of body without its optional last part, the Listing.Scope
+	path     string        // where body is posted
 	digest   digest        // the SHA-256 of body
 	isRepeat bool          // this node has sent or received the same body recently
 	sent     time.Time     // when the list request was sent to S3
@@ -65,7 +65,10 @@ func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 		return
 	}
 	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
-	m.unscoped, m.body = len(m.body), appendScope(m.body, l.Scope)
+	m.path = entriesPath
+	if l.Scope != nil {
+		m.path, m.body = scopedPath, appendScope(m.body, l.Scope)
+	}
 	m.header = encodePageID(l.Page)
 	encodeClasses(m.header, l.Entries)
 	encodeRequester(m.header, l)
@@ -92,9 +95,6 @@ func (c *Client) startDeliveries(m *message) (started int) {
 	peers, size := c.currentPeers(), int64(len(m.body))+messageOverhead
 	m.ended = make(chan struct{}, len(peers))
 	for _, p := range peers {
-		if p.isOld.Load() {
-			continue
-		}
 		if p.queued.Load()+size > maxQueuedBytes {
 			c.count.dropped.Inc()
 			continue
@@ -122,17 +122,12 @@ func (c *Client) deliver(p *peer, m *message) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if m.isRepeat && !p.lacksDigests.Load() {
+	if m.isRepeat {
 		if isApplied, err := c.sendDigest(ctx, p, m); isApplied || err != nil {
 			return err
 		}
 	}
-	if len(m.body) > m.unscoped {
-		if err := c.send(ctx, p, scopedPath, m, m.body); !errors.Is(err, errOldRelease) {
-			return err
-		}
-	}
-	return c.send(ctx, p, entriesPath, m, m.body[:m.unscoped])
+	return c.send(ctx, p, m.path, m, m.body)
 }
 
 // sendDigest sends a message's digest. It returns false and no error if the node needs the full entries.
@@ -143,8 +138,6 @@ func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied
 		return true, nil
 	case errors.Is(err, errUnknownDigest):
 		c.count.missed.Inc()
-		return false, nil
-	case errors.Is(err, errOldRelease):
 		return false, nil
 	}
 	return false, err
@@ -162,9 +155,6 @@ func (c *Client) send(ctx context.Context, p *peer, path string, m *message, con
 }
 
 func (c *Client) countDelivery(p *peer, m *message, err error) {
-	if errors.Is(err, errOldRelease) {
-		return
-	}
 	switch {
 	case err != nil:
 		c.count.failed.Inc()

@@ -66,19 +66,3 @@ func TestMessagesForASilentNodeAreLimited(t *testing.T) {
 		}
 	})
 }
-
-func TestOldNodesGetOneMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		old := &testNode{isOld: true}
-		c, members := connect(t, old)
-		waited := announce(t, c, 1) + announce(t, c, 1)
-		if requests, _ := old.counts(); waited != 0 || requests != 1 || c.count.failed.Get() != 0 {
-			t.Errorf("waited %v for %d requests, of which %d failed", waited, requests, c.count.failed.Get())
-		}
-		old.isOld, members[0].Version = false, "next"
-		announce(t, c, 1)
-		if _, applied := old.counts(); applied != 1 {
-			t.Error("no message after the upgrade")
-		}
-	})
-}

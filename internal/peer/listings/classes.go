@@ -11,8 +11,7 @@ import (
 
 const (
 	// classesHeader carries the storage classes of a listing's entries, run-length encoded. The value "998: 2:GLACIER"
-	// means 998 entries with an empty class, followed by 2 entries with the class GLACIER. The classes are not in the
-	// body, so that bodies and digests stay compatible with nodes of release 0.5.0.
+	// means 998 entries with an empty class, followed by 2 entries with the class GLACIER.
 	classesHeader = "Rookery-Classes"
 	// maxClassesBytes limits the length of classesHeader, and is enough for a page of 1,000 objects. A longer header is
 	// omitted.

@@ -7,7 +7,6 @@ package listings
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,10 +20,10 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// Member identifies another node. If any field changes, the node may have been restarted with another release.
+// Member identifies another node. If Since changes, the client drops its state of the node.
 type Member struct {
-	Name, Version string
-	Since         time.Time // when the node entered its current state
+	Name  string
+	Since time.Time // when the node entered its current state
 }
 
 // Options are the arguments of NewClient. All are required.
@@ -69,9 +68,6 @@ type peer struct {
 	name   string
 	slots  chan struct{} // a semaphore that limits how many messages are sent at once
 	queued atomic.Int64  // total size of the messages that are being sent or are waiting to be sent
-
-	isOld        atomic.Bool // the node's release serves none of this package's paths
-	lacksDigests atomic.Bool // the node's release does not serve digestPath
 
 	silentUntil atomic.Pointer[time.Time] // after a failure, the node is not asked for pages until this time
 }
@@ -127,8 +123,6 @@ func (c *Client) peer(name string) *peer {
 	return nil
 }
 
-var errOldRelease = errors.New("the node's release does not have this request about lists")
-
 // post sends a POST request whose body is the concatenation of parts. If the status is 200, it returns the response,
 // and the caller closes its body. Any other status is an error.
 func (c *Client) post(
@@ -158,24 +152,8 @@ func (c *Client) post(
 	defer response.Body.Close()
 	// Ignore a read error, because the status is enough. Reading the body also lets net/http reuse the connection.
 	reason, _ := io.ReadAll(io.LimitReader(response.Body, 200))
-	switch response.StatusCode {
-	case http.StatusNotFound:
-		p.markMissing(path)
-		return nil, errOldRelease
-	case statusUnknownDigest:
+	if response.StatusCode == statusUnknownDigest {
 		return nil, errUnknownDigest
 	}
 	return nil, fmt.Errorf("%s: %s", response.Status, reason)
-}
-
-// markMissing records that the node's release does not serve a path. A release without digestPath or scopedPath may
-// still serve the other paths, so the node is not marked as old for lacking one of these two. A missing scopedPath is
-// not recorded at all, because it occurs only rarely: during an upgrade that also changes a bucket's profile.
-func (p *peer) markMissing(path string) {
-	switch path {
-	case digestPath:
-		p.lacksDigests.Store(true)
-	case entriesPath, pagePath:
-		p.isOld.Store(true)
-	}
 }

@@ -95,25 +95,6 @@ func TestSecondRequestDoesNotExtendTheWait(t *testing.T) {
 	})
 }
 
-func TestNodeWithoutDigestsKeepsGettingEntries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		old := &testNode{is040: true}
-		c, members := connect(t, old)
-		expectRequests(t, c, listingOf(3), old, entriesPath)
-		expectRequests(t, c, listingOf(3), old, digestPath, entriesPath)
-		expectRequests(t, c, listingOf(3), old, entriesPath)
-		expectRequests(t, c, listingOf(4), old, entriesPath)
-		page, err := c.OpenList(t.Context(), "0", object.Query{}, false)
-		if err != nil {
-			t.Fatalf("reading a page from the node: %v, want no error", err)
-		}
-		page.Body.Close()
-		old.is040, members[0].Version = false, "next"
-		expectRequests(t, c, listingOf(3), old, digestPath)
-		expectDigests(t, c, 1, 0)
-	})
-}
-
 func TestUnchangedListIsCheapAtEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := make([]*testNode, 48)

@@ -11,7 +11,7 @@ import (
 func TestEmptyPagesTravelInBatchesThatNobodyWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pages = 200
-		nodes := []*testNode{{delay: 100 * time.Millisecond}, {isOld: true}}
+		nodes := []*testNode{{delay: 100 * time.Millisecond}}
 		c, _ := connect(t, nodes...)
 		began := time.Now()
 		for i := range uint64(pages) {
@@ -28,9 +28,6 @@ func TestEmptyPagesTravelInBatchesThatNobodyWaitsFor(t *testing.T) {
 			if page.Content != 1<<63|(page.Request-1) {
 				t.Fatalf("page %v was not sent", page)
 			}
-		}
-		if c.peer("1").isOld.Load() {
-			t.Error("a node of 0.7.0, which lacks only the path for batches, would get no lists any more")
 		}
 	})
 }

@@ -25,8 +25,6 @@ type testNode struct {
 	delay    time.Duration // before it reads a request
 	s3Delay  time.Duration
 	isStuck  bool // s3Delay also applies to its cache
-	isOld    bool // it has none of the paths
-	is040    bool // it has all but digestPath
 	isBusy   bool
 	mu       sync.Mutex
 	requests int
@@ -69,9 +67,7 @@ func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.mu.Unlock()
 	time.Sleep(n.delay)
 	mux := http.NewServeMux()
-	if !n.isOld && (!n.is040 || r.URL.Path != digestPath) {
-		client.Handle(mux, n)
-	}
+	client.Handle(mux, n)
 	mux.ServeHTTP(w, r)
 }
 

@@ -40,8 +40,8 @@ func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err er
 	return now.Add(-age).Add(-transit), r.Rest(), nil
 }
 
-// pageHeader is the HTTP header that carries a listing's Page. Page is kept out of the body for two reasons: older
-// nodes can ignore a header, and the body's digest stays the same when different list requests return the same entries.
+// pageHeader is the HTTP header that carries a listing's Page. Page is kept out of the body, so that the body's digest
+// stays the same when different list requests return the same entries.
 const pageHeader = "Rookery-Page"
 
 func encodePageID(id object.PageID) http.Header {
@@ -72,7 +72,7 @@ func appendListing(dst []byte, l *object.Listing) []byte {
 }
 
 // appendScope appends a listing's scope, which is the prefix and delimiter for which the listing is complete. It
-// appends nothing if s is nil. Older nodes refuse a message that has a scope.
+// appends nothing if s is nil.
 func appendScope(dst []byte, s *object.ListScope) []byte {
 	if s == nil {
 		return dst

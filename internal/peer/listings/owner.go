@@ -23,11 +23,8 @@ var errNoPage = errors.New("the owner has no page to send")
 // OpenList implements node.ListOwners. The error is object.ErrUnreachable if the node does not answer.
 func (c *Client) OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	p, sent := c.peer(node), time.Now()
-	switch {
-	case p == nil, p.isSilent(sent):
+	if p == nil || p.isSilent(sent) {
 		return nil, object.ErrUnreachable
-	case p.isOld.Load():
-		return nil, errOldRelease
 	}
 	bounded, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(c.timeout, cancel)
@@ -58,7 +55,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 // ownerFailed returns the error for a failed request. If the page's owner has not responded, ownerFailed also stops
 // asking that node for pages for a while, so that further list requests do not have to wait for the same timeout.
 func (c *Client) ownerFailed(ctx context.Context, p *peer, err error) error {
-	if ctx.Err() != nil || errors.Is(err, errOldRelease) || errors.Is(err, errNoPage) {
+	if ctx.Err() != nil || errors.Is(err, errNoPage) {
 		return err
 	}
 	until := time.Now().Add(c.timeout)

@@ -17,12 +17,11 @@ func TestOwnersOfLists(t *testing.T) {
 		waited   time.Duration // for two lists
 		requests int
 	}{
-		"healthy":  {&testNode{}, nil, 0, 2},
-		"slow S3":  {&testNode{s3Delay: 29 * time.Second}, nil, 58 * time.Second, 12},
-		"stuck":    {&testNode{s3Delay: time.Minute, isStuck: true}, object.ErrUnreachable, maxPageWait, 2},
-		"silent":   {&testNode{delay: time.Minute}, object.ErrUnreachable, ownerTimeout, 1},
-		"busy":     {&testNode{isBusy: true}, errNoPage, 0, 2},
-		"of 0.2.0": {&testNode{isOld: true}, errOldRelease, 0, 1},
+		"healthy": {&testNode{}, nil, 0, 2},
+		"slow S3": {&testNode{s3Delay: 29 * time.Second}, nil, 58 * time.Second, 12},
+		"stuck":   {&testNode{s3Delay: time.Minute, isStuck: true}, object.ErrUnreachable, maxPageWait, 2},
+		"silent":  {&testNode{delay: time.Minute}, object.ErrUnreachable, ownerTimeout, 1},
+		"busy":    {&testNode{isBusy: true}, errNoPage, 0, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

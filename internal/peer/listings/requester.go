@@ -8,9 +8,8 @@ import (
 
 // requesterHeader says whether a client has requested a list, or a node has requested it for itself (Listing.IsOwn). A
 // node's own list must not extend the freshness of cached objects, although it still invalidates the cached versions
-// that it contradicts. Nodes up to release 0.6.0 extend freshness from every list that lacks the replica flag in its
-// body. To stop them, a node's own list is sent with the replica flag too. Later releases use this header to tell
-// whether the flag means Replica or IsOwn.
+// that it contradicts. A node's own list is sent with the replica flag in its body, and this header tells whether the
+// flag means Replica or IsOwn.
 const (
 	requesterHeader = "Rookery-Requester"
 	byClient        = "client"
@@ -28,8 +27,7 @@ func encodeRequester(to http.Header, l *object.Listing) {
 	}
 }
 
-// decodeRequester sets IsOwn and corrects Replica in a decoded listing. If the header is missing, it sets IsOwn,
-// because older nodes never send the header and may have requested the list for themselves.
+// decodeRequester sets IsOwn and corrects Replica in a decoded listing. If the header is missing, it sets IsOwn.
 func decodeRequester(from http.Header, l *object.Listing) {
 	requester := from.Get(requesterHeader)
 	l.IsOwn = requester != byClient

@@ -29,14 +29,6 @@ func TestRequesterArrivesWithEntriesAndDigests(t *testing.T) {
 	})
 }
 
-// A node of 0.6.0 reads only the body.
-func TestOlderNodesTakeAnOwnListForThatOfAReplica(t *testing.T) {
-	got, err := decode(encode(&object.Listing{IsOwn: true, Sent: now}), now)
-	if err != nil || !got.Replica {
-		t.Errorf("got %+v and %v, want the list of a replica", got, err)
-	}
-}
-
 func TestAListWithoutAKnownRequesterIsANodesOwn(t *testing.T) {
 	for _, header := range []http.Header{{}, {requesterHeader: {"another"}}} {
 		for _, isReplica := range []bool{false, true} {

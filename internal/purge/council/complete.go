@@ -24,9 +24,6 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	defer stop()
 	// Ask the leader to wait for completion, so that the index is tracked only once even if many nodes wait for it.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
-	if errors.Is(err, errEntry) { // a 0.2.0 leader does not support opComplete, so track the index here
-		err = s.awaitComplete(ctx, upTo.Applied)
-	}
 	if err == nil && len(c.inOtherCouncils(s.own.council)) > 0 {
 		return errTwoCouncils
 	}

@@ -79,33 +79,3 @@ func TestAnIdleCouncilCommitsOneTickForEachRenewal(t *testing.T) {
 		}
 	})
 }
-
-// A node of 0.4.0 ignores the request to repeat its response, and as the leader it neither waits nor collects.
-func TestConfirmationsBesideOlderNodes(t *testing.T) {
-	for _, old := range []string{"n-0", "n-1", "n-3"} {
-		t.Run(old, func(t *testing.T) {
-			bubble(t, func(t *testing.T, w *world) {
-				w.tap(func(_, to string, b []byte) []byte {
-					if to != old {
-						return b
-					}
-					b = bytes.ReplaceAll(b, []byte(`"Repeat"`), []byte(`"Xepeat"`))
-					if bytes.Contains(b, []byte(`{"Op":"purge"`)) {
-						b = bytes.ReplaceAll(b, []byte(`"Wait"`), []byte(`"Xait"`))
-					}
-					return bytes.ReplaceAll(b, []byte(`"collect"`), []byte(`"unknown"`))
-				})
-				nodes := w.start(4)
-				w.settle(3)
-				time.Sleep(testLease)
-				for _, n := range nodes {
-					if took := w.timePurge(n); took != 0 {
-						t.Errorf("a purge through %s took %v, want no wait", n.name, took)
-					}
-				}
-				w.freeze(nodes[3])
-				w.timePurge(nodes[2])
-			})
-		})
-	}
-}

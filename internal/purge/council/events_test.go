@@ -207,24 +207,3 @@ func TestEventsOfASingleNode(t *testing.T) {
 		checkWrites(t, all.take(all.open(n, start)), 2)
 	})
 }
-
-// Under a leader of 0.2.0, a follower asks the members itself.
-func TestFollowerAwaitsCompletionItself(t *testing.T) {
-	bubble(t, func(t *testing.T, w *world) {
-		w.start(3)
-		leader := w.settle(3)
-		s, _ := w.others(leader)[0].present()
-		if _, err := s.callLeader(t.Context(), &request{Op: "of a later release"}); !errors.Is(err, errEntry) {
-			t.Fatalf("an unknown operation gives %v", err)
-		}
-		w.freeze(w.others(leader)[1])
-		r, err := leader.Purge(t.Context(), order("a", "a"), 0)
-		if err == nil {
-			err = s.awaitComplete(t.Context(), r.Number)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.checkApplied(r)
-	})
-}

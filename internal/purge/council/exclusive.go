@@ -13,9 +13,6 @@ import (
 	"rookery/internal/purge"
 )
 
-// ErrOldLeader means that the leader runs release 0.5.0 or older, which keeps no records about exclusive buckets.
-var ErrOldLeader = errors.New("the leader is of an older release")
-
 // maxMerges limits how many buckets are marked for revalidation individually in one step, because marking a bucket
 // takes one log entry. Above the limit, a single entry marks all buckets.
 const maxMerges = 64
@@ -34,18 +31,13 @@ type Register struct {
 }
 
 // Claim records that this node may have writes to a bucket in progress. If the node then loses its lease, the leader
-// makes all nodes revalidate the bucket's cached responses with S3. Claim does nothing on a node without peers, or if
-// the leader's release is too old to record claims.
+// makes all nodes revalidate the bucket's cached responses with S3. Claim does nothing on a node without peers.
 func (r Register) Claim(ctx context.Context, bucket string) error {
 	s, err := r.replica()
 	if err != nil || s.o.Alone {
 		return err
 	}
-	err = r.commit(ctx, nil, edit{fact: fact{member: s.id, bucket: bucket}})
-	if errors.Is(err, ErrOldLeader) {
-		return nil
-	}
-	return err
+	return r.commit(ctx, nil, edit{fact: fact{member: s.id, bucket: bucket}})
 }
 
 // Claims returns the buckets that this node has claimed for writing (see Claim), each with the log index of the claim.
@@ -140,9 +132,7 @@ func (r Register) commit(ctx context.Context, merges []string, edits ...edit) er
 		switch {
 		case err == nil:
 			return s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: a.Number})
-		case errors.Is(err, errEntry):
-			return ErrOldLeader
-		case s.ctx.Err() != nil, pause.For(ctx, s.o.Heartbeat/20) != nil:
+		case errors.Is(err, errEntry), s.ctx.Err() != nil, pause.For(ctx, s.o.Heartbeat/20) != nil:
 			return err
 		}
 	}

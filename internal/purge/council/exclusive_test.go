@@ -133,14 +133,13 @@ func TestABucketGetsAMergedMarkWhenItBecomesExclusive(t *testing.T) {
 	})
 }
 
-func TestAnOlderLeaderStopsNoWrite(t *testing.T) {
+func TestARejectedClaimFails(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.tap(func(_, _ string, b []byte) []byte { return bytes.ReplaceAll(b, []byte(opRegister), []byte("unheard!")) })
 		w.start(3)
 		r := w.others(w.settle(3))[0].facts()
-		testkit.Must(t, r.Claim(t.Context(), "b"))
-		if err := r.SetExclusive(t.Context(), map[ExclusiveBucket]bool{{"b", 1}: true}); !errors.Is(err, ErrOldLeader) {
-			t.Errorf("got %v, want ErrOldLeader", err)
+		if err := r.Claim(t.Context(), "b"); !errors.Is(err, errEntry) {
+			t.Errorf("got %v, want %v", err, errEntry)
 		}
 	})
 }

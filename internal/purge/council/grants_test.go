@@ -1,7 +1,6 @@
 package council
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -129,33 +128,6 @@ func TestSnapshotCountsAsATick(t *testing.T) {
 		}
 		if age := time.Since(*s.lastTick.Load()); age != 0 {
 			t.Errorf("the newest tick counts as %v old", age)
-		}
-	})
-}
-
-// TestStandingAcrossVersions reads the standing of a leader of 0.2.0, and sends one to a node of
-// that version.
-func TestStandingAcrossVersions(t *testing.T) {
-	var old standing
-	text := `{"Members":["a/1","b/2"],"Leaseless":["b/2"],"Largest":5000000000,"Applied":7}`
-	if err := json.Unmarshal([]byte(text), &old); err != nil {
-		t.Fatal(err)
-	}
-	if a, b := old.wait("a/1"), old.wait("b/2"); a != 5500*time.Millisecond || b != 0 {
-		t.Errorf("under a leader of 0.2.0 the waits are %v and %v", a, b)
-	}
-	bubble(t, func(t *testing.T, w *world) {
-		nodes := w.start(4)
-		w.settle(3)
-		w.stop(nodes[3])
-		time.Sleep(2 * testLease)
-		s, _ := nodes[1].present()
-		st, err := s.fetchStanding(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(st.Members) != 4 || fmt.Sprint(st.Leaseless) != "["+nodes[3].id+"]" || st.Largest != testLease {
-			t.Errorf("a node of 0.2.0 reads %+v", st)
 		}
 	})
 }

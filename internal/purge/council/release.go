@@ -56,8 +56,8 @@ func (l *ownLease) isReleased() bool {
 }
 
 // Release gives up this node's lease for good and then tells the leader, so that purges do not wait for the node after
-// the node has stopped. Release takes at most one heartbeat. If Release fails, or if the leader runs 0.2.0, purges wait
-// for this node as they would for a failed node.
+// the node has stopped. Release takes at most one heartbeat. If Release fails, purges wait for this node as they
+// would for a failed node.
 //
 // No other Council may be opened on the same disk before Release has returned.
 func (c *Council) Release(ctx context.Context) error {
@@ -84,7 +84,7 @@ func (c *Council) Release(ctx context.Context) error {
 // from an earlier leader.
 func (s *replica) reportRelease(ctx context.Context) error {
 	st, err := s.fetchStanding(ctx)
-	if err != nil || st.Leadership == "" {
+	if err != nil {
 		return err
 	}
 	_, err = s.callLeader(ctx, &request{Op: opRelease, Process: s.process, Leadership: st.Leadership})

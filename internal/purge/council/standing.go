@@ -2,7 +2,6 @@ package council
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,18 +13,13 @@ import (
 type standing struct {
 	Members []string // raft ids
 	// Waits maps each member to the longest time that a purge has to wait for that member. The time counts from when
-	// the standing is received. A leader that runs 0.2.0 does not send this field.
-	Waits map[string]time.Duration `json:",omitempty"`
-	// Leaseless lists the members that hold no lease, and so have 0 in Waits. Nodes that run 0.2.0 read this field
-	// instead of Waits.
-	Leaseless []string
-	Largest   time.Duration // the length of the longest lease that may still be valid
-	Applied   uint64        // the leader's applied index
-	// Leader is the leader's raft id, and Leadership is the id of its period as leader. A leader that runs 0.2.0 sends
-	// neither.
+	// the standing is received.
+	Waits   map[string]time.Duration `json:",omitempty"`
+	Largest time.Duration            // the length of the longest lease that may still be valid
+	Applied uint64                   // the leader's applied index
+	// Leader is the leader's raft id, and Leadership is the id of its period as leader.
 	Leader, Leadership string `json:",omitempty"`
-	// Confirmed holds the highest log index that each member has reported as applied, in the order of Members. A leader
-	// that runs 0.4.0 does not send this field.
+	// Confirmed holds the highest log index that each member has reported as applied, in the order of Members.
 	Confirmed []confirmed `json:",omitempty"`
 }
 
@@ -40,9 +34,6 @@ type confirmed struct {
 func (st *standing) wait(id string) time.Duration {
 	if wait, ok := st.Waits[id]; ok {
 		return wait
-	}
-	if slices.Contains(st.Leaseless, id) {
-		return 0
 	}
 	return margin(st.Largest)
 }
@@ -63,9 +54,7 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	for _, m := range s.members() {
 		id := string(m.ID)
 		st.Members = append(st.Members, id)
-		if st.Waits[id] = f.leaseLeft(id, now, st.Largest); st.Waits[id] == 0 {
-			st.Leaseless = append(st.Leaseless, id)
-		}
+		st.Waits[id] = f.leaseLeft(id, now, st.Largest)
 		var told confirmed
 		if last := f.contacts.confirmation(id); last.number > 0 {
 			told = confirmed{last.number, max(0, now.Sub(last.at).Milliseconds())}

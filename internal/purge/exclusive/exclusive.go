@@ -7,7 +7,6 @@ package exclusive
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"time"
@@ -92,15 +91,12 @@ func (b *Buckets) Record(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitWait)
 	defer cancel()
-	err := b.register.SetExclusive(ctx, b.isNew)
-	if err == nil || errors.Is(err, council.ErrOldLeader) { // an upgrade must not turn off the cache
-		clear(b.distrusted)
-		b.state.Distrust(nil)
-	}
-	if err != nil {
+	if err := b.register.SetExclusive(ctx, b.isNew); err != nil {
 		b.log.Debug("recording the exclusive buckets failed", "err", err)
 		return
 	}
+	clear(b.distrusted)
+	b.state.Distrust(nil)
 	b.recordedIn = id
 	for each := range b.isNew {
 		b.isNew[each] = false

@@ -41,8 +41,7 @@ func TestABucketIsDistrustedUntilTheCouncilHasIt(t *testing.T) {
 		{what: "an equal file", configured: on},
 		{what: "another profile", call: "map[]"},
 		{what: "the profile again", configured: on, err: council.ErrNoCouncil, call: "map[{b 0}:true]", want: purge.Suspect},
-		{what: "an older leader", configured: on, err: council.ErrOldLeader, call: "map[{b 0}:true]"},
-		{what: "a newer leader", configured: on, call: "map[{b 0}:true]"},
+		{what: "the next attempt", configured: on, call: "map[{b 0}:true]"},
 		{what: "afterwards", configured: on},
 	} {
 		r.got, r.err = "", step.err

@@ -39,7 +39,7 @@ func (n *Nodes) Members() (all []admin.Member) {
 	for _, m := range n.Gossip() {
 		all = append(all, admin.Member{
 			Name: m.Name, State: m.State.String(), Zone: m.Zone,
-			PeerAddress: m.PeerAddress, Version: m.Version, Weight: new(m.Weight), Unfit: m.Unfit,
+			PeerAddress: m.PeerAddress, Version: m.Version, Weight: m.Weight, Unfit: m.Unfit,
 		})
 	}
 	return all

@@ -27,7 +27,7 @@ func TestStatusHasSentBytesAndDenials(t *testing.T) {
 	if traffic.SentBytes != 120 || len(buckets) != 1 {
 		t.Fatalf("got %d bytes and %d buckets, want 120 and 1", traffic.SentBytes, len(buckets))
 	}
-	if got, want := *buckets[0].DeniedByS3, (admin.S3Denials{Node: 8, Clients: 2}); got != want {
+	if got, want := buckets[0].DeniedByS3, (admin.S3Denials{Node: 8, Clients: 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -64,12 +64,12 @@ func (t *Traffic) status() (admin.Traffic, []admin.BucketResponses) {
 		r := recent[name]
 		buckets = append(buckets, admin.BucketResponses{
 			Bucket: name, Responses: r.All, Errors: r.Errors,
-			DeniedByS3: &admin.S3Denials{Node: r.NodeDenied, Clients: r.ClientsDenied},
+			DeniedByS3: admin.S3Denials{Node: r.NodeDenied, Clients: r.ClientsDenied},
 		})
 	}
 	return admin.Traffic{
 		Hot: total.Hot, Disk: total.Disk, Peer: total.Peer, Redis: total.Redis, Origin: total.Origin,
-		Other: total.Other, Seconds: total.bounds, Counts: total.Durations, Details: &details,
+		Other: total.Other, Seconds: total.bounds, Counts: total.Durations, Details: details,
 		SentBytes: total.sentBytes,
 	}, buckets
 }
@@ -90,9 +90,6 @@ func sumTraffic(all []mesh.Reply[history.Series]) admin.RecentTraffic {
 	series := make([]history.Series, len(all))
 	for i, a := range all {
 		series[i] = a.Value
-		if a.Err == nil && !a.Value.HasDetails {
-			sum.WithoutDetails = append(sum.WithoutDetails, a.Node)
-		}
 	}
 	sum.Series = history.Merge(series...)
 	return sum

@@ -61,10 +61,7 @@ func parseRole(form url.Values) (role session.Role, refused *refusal) {
 		return role, nil
 	}
 	var err error
-	if role.Policy, err = iam.Parse(form.Get("Policy")); err == nil {
-		err = role.Policy.CheckConditions()
-	}
-	if err != nil {
+	if role.Policy, err = iam.Parse(form.Get("Policy")); err != nil {
 		return role, &refusal{http.StatusBadRequest, "MalformedPolicyDocument", err.Error(), badPolicy}
 	}
 	return role, nil

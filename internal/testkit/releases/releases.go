@@ -29,6 +29,9 @@ var (
 	V090 = Release{"0.9.0", "b65b425e3c742958f8308e6fe28d93173527f4a6"}
 )
 
+// Previous is the release from which a cluster is upgraded to this build, and with which benchmarks compare.
+var Previous = V090
+
 // ErrNoHistory means that the repository lacks a release's commit.
 var ErrNoHistory = errors.New("in a shallow clone, run git fetch --unshallow")
 

@@ -18,10 +18,6 @@ import (
 
 // Council connects the members of the real council, and stands in for gossip. It is safe for concurrent use.
 type Council struct {
-	// Wrap, if set, replaces the caller's end of each new connection. It must be set before the first Open.
-	Wrap func(conn net.Conn, from, to *Machine) net.Conn
-	// IsOld, if set, names the machines that gossip reports as nodes of 0.6.0 or older.
-	IsOld   func(name string) bool
 	network *Network
 
 	mu      sync.Mutex
@@ -131,7 +127,6 @@ func (c *Council) directory(own *Machine) []council.Member {
 		default:
 			s.member.Failed = !now.Before(s.goneAt)
 		}
-		s.member.IgnoresHorizons = c.IsOld != nil && c.IsOld(s.member.Name)
 		all = append(all, s.member)
 	}
 	return all
@@ -152,11 +147,7 @@ func (c *Council) dial(ctx context.Context, from *Machine, name string) (net.Con
 	}
 	here, there := net.Pipe()
 	go c.seatOf(name).open.ServeConn(&wireEnd{Conn: there, wire: w, own: to}, from.Name)
-	end := &wireEnd{Conn: here, wire: w, own: from}
-	if c.Wrap != nil {
-		return c.Wrap(end, from, to), nil
-	}
-	return end, nil
+	return &wireEnd{Conn: here, wire: w, own: from}, nil
 }
 
 // wire is a connection of the council. It breaks when the network is cut or either process ends.

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"errors"
 
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
@@ -41,12 +40,11 @@ func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 	return req
 }
 
-// mayHold reports whether another node has stored the byte range p or is fetching it. It also returns true if that node
-// runs a release that does not support peerop.Question.
+// mayHold reports whether another node has stored the byte range p or is fetching it.
 func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
 	res, cancel, err := r.askStored(ctx, node, peerop.Question{Part: partOf(p, "")}.Request())
 	if err != nil {
-		return errors.Is(err, object.ErrNotHeld) // release 0.3.0 returns this error to every Question
+		return false
 	}
 	cancel()
 	return res.Outcome == object.Hit
@@ -66,9 +64,6 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 // whether that node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
 func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
 	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly})
-	if errors.Is(err, object.ErrNotHeld) { // the node runs release 0.3.0, which has no Confirmation
-		return false, nil
-	}
 	return err == nil && res.Outcome != object.Hit, err
 }
 

@@ -3,7 +3,6 @@ A Job that Helm runs as a hook, with a service account and a role of its own. Th
   root       the root
   name       the end of the objects' names
   hook       when the Job runs
-  temporary  true if the account and the role exist only during the hook
   rules      of the role
   args       of rookery kubernetes
 Its pod lacks the nodes' labels, so that Services and the PodDisruptionBudget do not count it.
@@ -13,7 +12,6 @@ Its pod lacks the nodes' labels, so that Services and the PodDisruptionBudget do
 {{- $labels := include "rookery.labelsWith" (list .root (dict "app" $name "app.kubernetes.io/name" (print "rookery-" .name))) | fromYaml }}
 {{- $hook := dict "helm.sh/hook" .hook "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $rights := dict "name" $name "labels" $labels }}
-{{- if .temporary }}{{ $_ := set $rights "annotations" (merge (dict "helm.sh/hook-weight" "-1") $hook) }}{{ end -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{- toYaml $rights | nindent 2 }}

@@ -3,15 +3,11 @@
 {{- $most := ternary .Values.autoscaling.maxReplicas .Values.replicas .Values.autoscaling.enabled }}
 {{- $sets := list }}
 {{- $pods := list }}
-{{- $rolling := list }}
 {{- range $index, $zone := .Values.zones }}
 {{- $set := include "rookery.set" (dict "root" $ "zone" $zone) }}
 {{- $sets = append $sets $set }}
 {{- range until (include "rookery.part" (dict "root" $ "pods" $most "index" $index) | int) }}
 {{- $pods = append $pods (printf "%s-%d" $set .) }}
-{{- end }}
-{{- if lookup "apps/v1" "StatefulSet" $.Release.Namespace $set | dig "spec" "updateStrategy" "rollingUpdate" nil }}
-{{- $rolling = append $rolling $set }}
 {{- end }}
 {{- end }}
 {{- $patience := printf "%ds" (add (include "rookery.gracePeriod" .) 600) }}
@@ -22,12 +18,4 @@
     (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))
     (dict "apiGroups" (list "") "resources" (list "pods/eviction") "resourceNames" $pods "verbs" (list "create"))))
 }}
-{{- /* The StatefulSets of 0.2.0 have the field rollingUpdate. A server-side apply of OnDelete fails while it is there. */}}
-{{- if $rolling }}
----
-{{ include "rookery.job" (dict "root" . "name" "prepare" "hook" "pre-upgrade,pre-rollback" "temporary" true
-  "args" (concat (list "prepare" "--namespace" .Release.Namespace) $rolling)
-  "rules" (list (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" $rolling "verbs" (list "patch"))))
-}}
-{{- end }}
 {{- end }}
