@@ -205,7 +205,7 @@ test-tutorials: env = ROOKERY_TUTORIALS=$(PROGRAM) ROOKERY_TUTORIALS_TOOLS=$(TOO
 test-tutorials: flags = -exec 'unshare --net'
 
 SUITES += test-compat
-test-compat: build ## Compare with each release: commands, keys, routes, disks, an upgrade and a rollback (RELEASES=newest)
+test-compat: build ## Compare with the previous release, upgrade from it and roll back; open the disks of all releases (RELEASES=newest)
 test-compat: env = ROOKERY_COMPAT=$(PROGRAM) ROOKERY_COMPAT_RELEASES='$(RELEASES)'
 test-compat: limit = 25m
 

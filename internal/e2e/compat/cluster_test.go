@@ -149,8 +149,7 @@ func ownerOf(t *testing.T, all []*node, o pattern.Object) (owner *node) {
 	return owner
 }
 
-// warmAcross prewarms objects from a node of today's build. Nodes of 0.1.0 cannot prewarm, and their
-// objects must be read too.
+// warmAcross prewarms objects from a node of today's build.
 func warmAcross(t *testing.T, s3 *s3test.Server, n *node) {
 	t.Helper()
 	prefix := rand.Text() + "/"

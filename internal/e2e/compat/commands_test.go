@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +70,42 @@ type exit struct {
 }
 
 var exits = []exit{
+	{0, "--version"},
+	{0, "--config DIR/good.yaml --test"},
+	{0, "migrate DIR/good.yaml"},
+	{1, "migrate DIR/none.yaml"},
+	{0, "savings NODE --by day"},
+	{2, "savings NODE --by year"},
+	{0, "warm NODE --bucket kept --prefix a"},
+	{1, "warm NODE --bucket nobucket"},
+	{0, "try --config DIR/good.yaml /b/a"},
+	{0, "try --config DIR/good.yaml --method PUT --json /b/a"},
+	{1, "try --config DIR/bad.yaml /b/a"},
+	{2, "try --config DIR/good.yaml"},
+	{0, "config schema"},
+	{0, "completion bash"},
+	{2, "completion nothing"},
+	{1, "estimate DIR/none"},
+	{2, "estimate"},
+	{1, "watch kept --endpoint http://ADDRESS:8080"}, // the bucket has no events
+	{2, "watch"},
+	{0, "reload NODE"},
+	{0, "help"},
+	{0, "help purge"},
+	{0, "init --bucket acme --dir DIR/one"},
+	{1, "init --bucket acme --dir DIR/one"}, // it replaces no file
+	{0, "init --bucket acme --nodes 192.0.2.1,192.0.2.2,192.0.2.3 --public --disk 20GiB --dir DIR/three"},
+	{2, "init acme"},
+	{2, "sign --key-id web --secret-file DIR/good.yaml --url https://cdn.example.com --bucket kept --key a --size --ip 192.0.2.1"},
+	{0, "init --bucket acme --writes --exclusive --dir DIR/exclusive"},
+	{0, "savings NODE --why"},
+	{2, "report --cpu soon"},
+	{0, "init --bucket acme --memory 2GiB --dir DIR/large"},
+	{0, "savings NODE --by client"},
+	{1, "warm NODE --bucket kept --prefix nothing/ --check"}, // the selection is empty
+	{2, "tail NODE --slower-than soon"},
+	{0, "init --bucket acme --cache-profile lakehouse --dir DIR/lakehouse"},
+	{2, "init --bucket acme --cache-profile nothing --dir DIR/nothing"},
 	{0, "--help"},
 	{2, ""},
 	{2, "nothing"},
@@ -120,60 +155,6 @@ var exits = []exit{
 	{1, "drain NODE"}, // the node has exited
 }
 
-var exitsSince020 = []exit{
-	{0, "--version"},
-	{0, "--config DIR/good.yaml --test"},
-	{0, "migrate DIR/good.yaml"},
-	{1, "migrate DIR/none.yaml"},
-	{0, "savings NODE --by day"},
-	{2, "savings NODE --by year"},
-	{0, "warm NODE --bucket kept --prefix a"},
-	{1, "warm NODE --bucket nobucket"},
-}
-
-var exitsSince030 = []exit{
-	{0, "try --config DIR/good.yaml /b/a"},
-	{0, "try --config DIR/good.yaml --method PUT --json /b/a"},
-	{1, "try --config DIR/bad.yaml /b/a"},
-	{2, "try --config DIR/good.yaml"},
-	{0, "config schema"},
-	{0, "completion bash"},
-	{2, "completion nothing"},
-	{1, "estimate DIR/none"},
-	{2, "estimate"},
-	{1, "watch kept --endpoint http://ADDRESS:8080"}, // the bucket has no events
-	{2, "watch"},
-	{0, "reload NODE"},
-}
-
-var exitsSince040 = []exit{
-	{0, "help"},
-	{0, "help purge"},
-	{0, "init --bucket acme --dir DIR/one"},
-	{1, "init --bucket acme --dir DIR/one"}, // it replaces no file
-	{0, "init --bucket acme --nodes 192.0.2.1,192.0.2.2,192.0.2.3 --public --disk 20GiB --dir DIR/three"},
-	{2, "init acme"},
-	{2, "sign --key-id web --secret-file DIR/good.yaml --url https://cdn.example.com --bucket kept --key a --size --ip 192.0.2.1"},
-}
-
-var exitsSince050 = []exit{
-	{0, "init --bucket acme --writes --exclusive --dir DIR/exclusive"},
-	{0, "savings NODE --why"},
-	{2, "report --cpu soon"},
-}
-
-var exitsSince060 = []exit{
-	{0, "init --bucket acme --memory 2GiB --dir DIR/large"},
-	{0, "savings NODE --by client"},
-	{1, "warm NODE --bucket kept --prefix nothing/ --check"}, // the selection is empty
-	{2, "tail NODE --slower-than soon"},
-}
-
-var exitsSince090 = []exit{
-	{0, "init --bucket acme --cache-profile lakehouse --dir DIR/lakehouse"},
-	{2, "init --bucket acme --cache-profile nothing --dir DIR/nothing"},
-}
-
 // exitCodes runs the commands of each build against nodes of each.
 func (l *lab) exitCodes(t *testing.T) {
 	s3 := s3test.Start(t)
@@ -189,7 +170,7 @@ func (l *lab) exitCodes(t *testing.T) {
 				testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 			}
 			given := strings.NewReplacer("DIR", dir, "ADDRESS", n.address, "NODE", "--admin "+n.operators("")+" --token "+token)
-			for _, e := range slices.Concat(l.of.exits, exits) {
+			for _, e := range exits {
 				if b != of && !strings.Contains(e.line, "NODE") {
 					continue
 				}

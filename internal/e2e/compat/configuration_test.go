@@ -108,7 +108,7 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		}
 		if !there {
 			d.add(file, "%s: the release says %q, today's build nothing", path, value)
-		} else if got != value && l.of.corrected[path] == "" {
+		} else if got != value {
 			d.add(file, "%s: the release says %q, today's build %q", path, value, got)
 		}
 	}
@@ -120,8 +120,7 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		if key, _, isUnused := strings.Cut(line, noEffect); isUnused && strings.Contains(warned, key+noEffect) {
 			continue
 		}
-		const inherited = ": every token of the jwt section may read" // releases up to 0.4.0 allow the same in silence
-		if !strings.Contains(warned, line) && !strings.Contains(line, inherited) {
+		if !strings.Contains(warned, line) {
 			d.add(file, "a new warning: %s", line)
 		}
 	}
@@ -136,7 +135,7 @@ func (l *lab) checkUpgraded(t *testing.T, file string, d *differences) (int, map
 		return code, effective, output
 	}
 	code, effective, output = l.today.check(t, upgraded)
-	if code == 0 && l.of.Number == release090.Number && !slices.Contains(added, "cache.redis.without_secret") {
+	if code == 0 && !slices.Contains(added, "cache.redis.without_secret") {
 		if refused, _, errs := l.release.check(t, upgraded); refused != 0 {
 			d.add(file, "the release refuses the file with %v: %s", added, errs)
 		}
@@ -158,19 +157,13 @@ func (b build) check(t *testing.T, file string) (int, map[string]string, string)
 	return code, flatten(effective), position.ReplaceAllString(strings.ReplaceAll(errs, file, ""), "")
 }
 
-// addedRules are the patterns that the profile lakehouse has gained since 0.6.0.
-var addedRules = []any{"*_delta_log/_trino_meta/*", "*_delta_log/_starburst_meta/*", "<trino-data>", "<iceberg-statistics>"}
-
-// flatten returns the values of a document by their paths, without addedRules. The items of a list share one path.
+// flatten returns the values of a document by their paths. The items of a list share one path.
 func flatten(value any) map[string]string {
 	all := map[string]string{}
 	var walk func(path string, value any)
 	walk = func(path string, value any) {
 		switch value := value.(type) {
 		case map[string]any:
-			if slices.Contains(addedRules, value["match"]) {
-				return
-			}
 			for key, child := range value {
 				walk(strings.TrimPrefix(path+"."+key, "."), child)
 			}
@@ -190,10 +183,10 @@ func flatten(value any) map[string]string {
 // out. It returns the manual's keys and the files.
 func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 	t.Helper()
-	kit := filepath.Join("testdata", l.of.filesKit)
-	testkit.Must(t, os.WriteFile(filepath.Join(l.source, l.of.configPackage, "compat_files_test.go"), []byte(read(t, kit)), 0o600))
+	const kit, configPackage = "testdata/files.go.txt", "internal/config"
+	testkit.Must(t, os.WriteFile(filepath.Join(l.source, configPackage, "compat_files_test.go"), []byte(read(t, kit)), 0o600))
 	t.Setenv("ROOKERY_COMPAT_FILES", dir)
-	inSource(t, l.source, "go", "test", "-vet=off", "-count=1", "-run", "^TestWriteFiles$", "./"+l.of.configPackage)
+	inSource(t, l.source, "go", "test", "-vet=off", "-count=1", "-run", "^TestWriteFiles$", "./"+configPackage)
 	testkit.Must(t, json.Unmarshal([]byte(read(t, filepath.Join(dir, "keys.json"))), &keys))
 	for i, text := range strings.Split(read(t, "testdata/more.yaml"), "---\n") {
 		testkit.Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("more-%d.yaml", i)), []byte(text), 0o600))

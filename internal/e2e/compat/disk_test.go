@@ -19,7 +19,7 @@ const (
 	extentBytes = 64 << 20
 )
 
-// disks passes one disk from build to build, in both directions. Each build must find everything that the earlier
+// disks passes one disk from build to build. Each build must find everything that the earlier
 // ones wrote, without asking S3, and must serve nothing that was purged. Then it adds more.
 func (l *lab) disks(t *testing.T) {
 	l.passOn(t, newDisk(t), func() {})
@@ -36,7 +36,7 @@ func (l *lab) furtherDisks(t *testing.T) {
 // passOn runs the builds in turn on one disk. It calls check when a build has added its objects.
 func (l *lab) passOn(t *testing.T, d *disk, check func()) {
 	n := d.node
-	for round, b := range []build{l.release, l.today, l.release, l.today} {
+	for round, b := range l.turns() {
 		name := fmt.Sprintf("%s begins", b.name)
 		if round > 0 {
 			name = fmt.Sprintf("%s opens what %s wrote", b.name, n.running.name)
@@ -48,7 +48,6 @@ func (l *lab) passOn(t *testing.T, d *disk, check func()) {
 			d.holds()
 			d.fill(round)
 			check()
-			d.rangedHit = b == l.release || l.of.format >= 3
 			n.stop()
 		})
 		if n.t = t; !ok {
@@ -63,10 +62,8 @@ type disk struct {
 	s3    *s3test.Server
 	heads []pattern.Object // objects of which only the metadata is stored
 	kept  []pattern.Object // whole objects
-	// ranged is the object of which the last build has read a range. Before format 3, a release does not
-	// find the range that today's build has stored.
-	ranged    pattern.Object
-	rangedHit bool
+	// ranged is the object of which the last build has read a range.
+	ranged pattern.Object
 	// purged are the objects of which the disk has an older version than S3.
 	purged []pattern.Object
 }
@@ -163,7 +160,7 @@ func (d *disk) holds() {
 		d.read(o, "MISS")
 	}
 	if d.ranged.Key != "" {
-		if got := d.readRange(d.ranged); got == "HIT" != d.rangedHit {
+		if got := d.readRange(d.ranged); got != "HIT" {
 			d.t.Errorf("%s: the range that the last build has read is a %s", d.running.name, got)
 		}
 		d.readWithChecksum(d.ranged)

@@ -12,7 +12,7 @@ import (
 // Other tests compare the manual with the source.
 func (l *lab) documentedMetrics(t *testing.T) {
 	today := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md")))
-	released := metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
+	released := metricsOf(read(t, filepath.Join(l.source, "docs/metrics.md")))
 	if len(released) < 80 {
 		t.Errorf("only %d metrics are found in the release's manual", len(released))
 	}
@@ -54,13 +54,13 @@ var route = regexp.MustCompile("(POST )?`(/admin/[a-z0-9/-]+)")
 // documentedRoutes checks that the requests to both builds cover each route in the release's manual.
 func (l *lab) documentedRoutes(t *testing.T) {
 	count := 0
-	for line := range strings.Lines(read(t, filepath.Join(l.source, l.of.routesPage))) {
+	for line := range strings.Lines(read(t, filepath.Join(l.source, "docs/reference/admin.md"))) {
 		if !strings.HasPrefix(line, "| `/admin/") && !strings.HasPrefix(line, "| POST `/admin/") {
 			continue
 		}
 		for _, found := range route.FindAllStringSubmatch(strings.Split(line, "|")[1], -1) {
 			count++
-			if !slices.ContainsFunc(append(l.adminRequests(), drain), func(q request) bool { return strings.HasPrefix(q.path, found[2]) }) {
+			if !slices.ContainsFunc(append(adminRequests, drain), func(q request) bool { return strings.HasPrefix(q.path, found[2]) }) {
 				t.Errorf("%s is not asked for", found[2])
 			}
 		}

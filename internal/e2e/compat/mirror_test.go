@@ -12,15 +12,8 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// mirror tests a half-finished upgrade that adds a mirror of Hugging Face. A node of the release owns some of the
-// mirror's objects, and does not know the bucket.
-func (l *lab) mirror(t *testing.T) { l.mirrorFrom(t, 1) }
-
-// sharedMirror tests a mirror that nodes of both builds serve.
-func (l *lab) sharedMirror(t *testing.T) { l.mirrorFrom(t, 0) }
-
-// mirrorFrom reads and purges a mirror that the nodes from the index first on have.
-func (l *lab) mirrorFrom(t *testing.T, first int) {
+// sharedMirror reads and purges a mirror that nodes of both builds serve.
+func (l *lab) sharedMirror(t *testing.T) {
 	hub, s3, files := hubtest.Start(t), s3test.Start(t), hubtest.Files{}
 	for i := range 30 {
 		files[fmt.Sprint("file", i)] = hubtest.File{Text: strings.Repeat(fmt.Sprint(i, ","), 1000)}
@@ -31,27 +24,24 @@ func (l *lab) mirrorFrom(t *testing.T, first int) {
 	commit := hub.Commit("models/acme/tiny", "main", files)
 	var all []*node
 	for i := range members {
-		buckets := bucketAt(s3, "b")
-		if i >= first {
-			buckets += fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1h}}\n", hub.URL)
-		}
+		buckets := bucketAt(s3, "b") + fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1h}}\n", hub.URL)
 		all = append(all, newNode(t, i, clusterSections(i, gossipKey), buckets))
 		all[i].start(l.mixedBuild(i))
 	}
 	for _, n := range all {
 		n.serves(members)
 	}
-	for _, n := range all[first:] {
+	for _, n := range all {
 		n.loadsModel(commit, files)
 	}
 	later := hub.Commit("models/acme/tiny", "later", files)
-	for _, n := range all[first:] {
+	for _, n := range all {
 		n.loadsModel(later, files)
 	}
 
 	hub.SetAccess("models/acme/tiny", hubtest.Private)
 	all[1].purge(`{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "30s"}`)
-	for _, n := range all[first:] {
+	for _, n := range all {
 		for path := range files {
 			if status, _ := n.text("/hf/acme/tiny/resolve/" + commit + "/" + path); status != http.StatusUnauthorized {
 				t.Errorf("%s: %s after the purge: %d", n.name, path, status)
@@ -60,14 +50,14 @@ func (l *lab) mirrorFrom(t *testing.T, first int) {
 	}
 }
 
-// upgradedMirror tests that the files which the release has cached serve later commits, and that the release can
-// come back.
+// upgradedMirror tests that the files which the release has cached serve later commits, and that the previous
+// release can come back.
 func (l *lab) upgradedMirror(t *testing.T) {
 	hub := hubtest.Start(t)
 	files := hubtest.Files{"small": {Text: "small"}, "large": {Text: strings.Repeat("x", 1<<20), IsLarge: true}}
 	n := newNode(t, 0, "server: {address: "+address(0)+"}\n",
 		fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1s}}\n", hub.URL))
-	for i, b := range []build{l.release, l.today, l.release} {
+	for _, b := range l.turns() {
 		commit := hub.Commit("models/acme/tiny", "main", files)
 		n.start(b)
 		n.serves(1)
@@ -76,7 +66,7 @@ func (l *lab) upgradedMirror(t *testing.T) {
 			return strings.Contains(body, commit)
 		})
 		n.loadsModel(commit, files)
-		if got := hub.CDNBytes(); i < 2 && got != 1<<20 {
+		if got := hub.CDNBytes(); got != 1<<20 {
 			t.Errorf("%s: the CDN has sent %d bytes, want one copy", b.name, got)
 		}
 		n.stop()

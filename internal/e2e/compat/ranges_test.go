@@ -11,8 +11,8 @@ import (
 	"rookery/internal/testkit/web"
 )
 
-// Today's build stores a cold range as blocks, with an info that lacks the object's checksums. 0.1.0 and
-// 0.2.0 support neither, and must not serve that info as if it were complete.
+// A node stores a cold range as blocks, with an info that lacks the object's checksums. No node may serve that info as
+// if it were complete.
 
 const (
 	rangedBytes        = 2<<20 + 7

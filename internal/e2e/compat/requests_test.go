@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -175,12 +174,28 @@ func (l *lab) signed(t *testing.T) request {
 
 const operator = "Authorization: Bearer " + token
 
-// adminRequests returns requests for each admin route of the release, except the one that ends the node.
-func (l *lab) adminRequests() []request {
-	return slices.Concat(l.of.adminRequests, adminRequestsSince010) // these purge, so they come last
-}
-
-var adminRequestsSince010 = []request{
+// adminRequests has requests for each admin route, except the one that ends the node. Those that purge come last.
+var adminRequests = []request{
+	{method: "GET", path: "/admin/nodes", header: operator},
+	{method: "GET", path: "/admin/cache/copies?key=open:large", header: operator},
+	{method: "GET", path: "/admin/cache/hottest?bucket=open", header: operator},
+	{method: "GET", path: "/admin/savings?by=bucket", header: operator},
+	{method: "GET", path: "/admin/savings?format=csv", header: operator},
+	{method: "GET", path: "/admin/savings?by=nothing", header: operator},
+	{method: "GET", path: "/admin/savings/what-if", header: operator},
+	{method: "GET", path: "/admin/cache/prewarm/tasks", header: operator},
+	{method: "GET", path: "/admin/cache/prewarm/none", header: operator},
+	{method: "DELETE", path: "/admin/cache/prewarm/none", header: operator},
+	{method: "POST", path: "/admin/cache/prewarm", header: operator, body: `{"bucket": "nobucket"}`},
+	{method: "GET", path: "/admin/traffic", header: operator},
+	{method: "GET", path: "/admin/objects?bucket=open&limit=2", header: operator},
+	{method: "GET", path: "/admin/cache/purges?limit=5", header: operator},
+	{method: "GET", path: "/admin/savings/why", header: operator},
+	{method: "GET", path: "/admin/cache/explain?key=open:missing", header: operator},
+	{method: "GET", path: "/admin/tail?viewer=one&bucket=open", header: operator},
+	{method: "GET", path: "/admin/savings?by=client", header: operator},
+	{method: "GET", path: "/admin/objects?bucket=open&limit=2&cached=true", header: operator},
+	{method: "GET", path: "/admin/token", header: operator},
 	{method: "GET", path: "/health"},
 	{method: "GET", path: "/ready"},
 	{method: "HEAD", path: "/ready"},
@@ -217,41 +232,6 @@ var adminRequestsSince010 = []request{
 	{method: "POST", path: "/admin/council/new", header: operator},
 	{method: "GET", path: "/admin/debug/pprof/heap", header: operator},
 	{method: "GET", path: "/admin/debug/pprof/nothing", header: operator},
-}
-
-var adminRequestsSince020 = []request{
-	{method: "GET", path: "/admin/nodes", header: operator},
-	{method: "GET", path: "/admin/cache/copies?key=open:large", header: operator},
-	{method: "GET", path: "/admin/cache/hottest?bucket=open", header: operator},
-	{method: "GET", path: "/admin/savings?by=bucket", header: operator},
-	{method: "GET", path: "/admin/savings?format=csv", header: operator},
-	{method: "GET", path: "/admin/savings?by=nothing", header: operator},
-	{method: "GET", path: "/admin/savings/what-if", header: operator},
-	{method: "GET", path: "/admin/cache/prewarm/tasks", header: operator},
-	{method: "GET", path: "/admin/cache/prewarm/none", header: operator},
-	{method: "DELETE", path: "/admin/cache/prewarm/none", header: operator},
-	{method: "POST", path: "/admin/cache/prewarm", header: operator, body: `{"bucket": "nobucket"}`},
-}
-
-var adminRequestsSince030 = []request{
-	{method: "GET", path: "/admin/traffic", header: operator},
-	{method: "GET", path: "/admin/objects?bucket=open&limit=2", header: operator},
-	{method: "GET", path: "/admin/cache/purges?limit=5", header: operator},
-}
-
-var adminRequestsSince050 = []request{
-	{method: "GET", path: "/admin/savings/why", header: operator},
-	{method: "GET", path: "/admin/cache/explain?key=open:missing", header: operator},
-}
-
-var adminRequestsSince060 = []request{
-	{method: "GET", path: "/admin/tail?viewer=one&bucket=open", header: operator},
-	{method: "GET", path: "/admin/savings?by=client", header: operator},
-	{method: "GET", path: "/admin/objects?bucket=open&limit=2&cached=true", header: operator},
-}
-
-var adminRequestsSince070 = []request{
-	{method: "GET", path: "/admin/token", header: operator},
 }
 
 // drain ends the node.

@@ -51,10 +51,6 @@ type item struct{ of, answer, name string }
 // volatile are headers that differ from answer to answer.
 var volatile = regexp.MustCompile(`^(Date|Age|Cache-Status|X-Request-Id|X-Amz-Request-Id|X-Amz-Id-2|Retry-After)$`)
 
-// cachedList matches the requests for lists that are cached. 0.1.0 and 0.2.0 fetch them once for each node, and
-// today's build once for the cluster, so which of them is a hit differs.
-var cachedList = regexp.MustCompile(`^GET /open[? ]`)
-
 // client records the status, headers and error of an answer to a client.
 func (s seen) client(t *testing.T, q string, response *http.Response) {
 	t.Helper()
@@ -68,9 +64,6 @@ func (s seen) client(t *testing.T, q string, response *http.Response) {
 		value := strings.Join(values, ", ")
 		if volatile.MatchString(name) || name == "Content-Length" && response.StatusCode >= 400 { // an error may say more
 			value = "present"
-		}
-		if name == "X-Cache" && cachedList.MatchString(q) && value == "HIT" {
-			value = "MISS"
 		}
 		s[item{"client", q, "header " + name}] = value
 	}
@@ -150,7 +143,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	var nodes []*node
 	for i := range 2 {
 		nodes = append(nodes, newNode(t, i, pairSections(i), surfaceBuckets(t, s3)))
-		if b.name == l.release.name { // it is the releases' default, and those before 0.5.0 lack the key
+		if b.name == l.release.name { // it is the release's default
 			nodes[i].configure("    anonymous_versions: true\n", "")
 		}
 		nodes[i].start(b)
@@ -177,7 +170,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 			return response.StatusCode == http.StatusTooManyRequests
 		})
 	}
-	for _, q := range l.adminRequests() {
+	for _, q := range adminRequests {
 		all.admin(t, q, q.send(t, nodes[0].operators(q.path)))
 	}
 	for _, n := range nodes {

@@ -25,12 +25,7 @@ func (l *lab) trees(t *testing.T) {
 		n.start(b)
 		all = append(all, n)
 	}
-	if l.of.format < 5 { // such a release lists nodes with the weight 0 as unfit
-		all[0].serves(members)
-	} else {
-		all[0].serves(members + local)
-	}
-	for _, n := range all[1:] {
+	for _, n := range all {
 		n.serves(members + local)
 	}
 	testkit.Until(t, "the release lists all nodes", func() bool {
