@@ -98,7 +98,7 @@ bench-prefetch: build-pgo ## Compare real clients' first reads with prefetching 
 	$(BENCH) prefetch $(ARGS)
 
 .PHONY: bench-wire
-bench-wire: build-pgo ## Compare reads over links with delay and loss with plain downloads and 0.3.0; needs root (ARGS='-only hop')
+bench-wire: build-pgo ## Compare reads over links with delay and loss with plain downloads and the last release; needs root (ARGS='-only hop')
 	$(BENCH) wire $(ARGS)
 
 .PHONY: bench-fleet

@@ -1,6 +1,6 @@
 // Package fleet measures clusters of real processes, in two parts. The part "council" compares the CPU time of idle
-// nodes, and the traffic between nodes for PUTs and lists, with release 0.4.0. In the part "fanout", all nodes read one
-// file at once over links of limited rate.
+// nodes, and the traffic between nodes for PUTs and lists, with the previous release. In the part "fanout", all nodes
+// read one file at once over links of limited rate.
 //
 // The benchmark runs in network namespaces of its own, so it needs Linux, root and ip. The council part also needs nft,
 // and the fan-out part tc and nsenter.
@@ -14,9 +14,10 @@
 // A message is a TCP packet with the flag PSH to a peer port, which is usually one request. Bytes include headers and
 // gossip. The idle cluster's traffic is subtracted, so a figure is too low if the load replaces heartbeats.
 //
-//   - "idle": a round is 4 s without requests. The bar with 48 nodes: the leader uses 0.75 of the CPU time of 0.4.0.
-//   - "one PUT": a round is 96 consecutive PUTs of 100 bytes. The bar with 48 nodes: no more messages than 0.4.0, and
-//     its median time within 5 %.
+//   - "idle": a round is 4 s without requests. The bar with 48 nodes: the leader uses the release's CPU time,
+//     within 10 %.
+//   - "one PUT": a round is 96 consecutive PUTs of 100 bytes. The bar with 48 nodes: the release's messages and
+//     median time, within 5 %.
 //   - "32 PUTs at once": a round is 384 such PUTs. The bar with 48 nodes: 20 messages for each PUT.
 //   - "unchanged list": a round is 10 lists of the same 1,000 uncached objects. The bar with 48 nodes: 0.3 MB between
 //     the nodes for each list.
@@ -54,8 +55,8 @@ import (
 	"rookery/internal/testkit/releases"
 )
 
-// baseline is the release that this build is compared with. Exclusive buckets need a later one.
-var baseline, exclusiveBaseline = releases.V040, releases.V050
+// baseline is the release that this build is compared with.
+var baseline = releases.Previous
 
 // The values of -part.
 const councilPart, fanoutPart = "council", "fanout"
@@ -83,7 +84,7 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	set.IntVar(&o.rounds, "rounds", 5, "council: rounds of each measurement")
 	set.BoolVar(&o.apart, "apart", false, "council: run one cluster at a time, for a small machine; times vary more")
 	set.BoolVar(&o.exclusive, "exclusive", false,
-		"council: write to an exclusive bucket, beside "+exclusiveBaseline.Number+"; only the speed of PUTs has bars")
+		"council: write to an exclusive bucket; only the speed of PUTs has bars")
 	o.fanout.defineFlags(set)
 }
 
@@ -142,14 +143,10 @@ func run(ctx context.Context, o options) (err error) {
 	other := "other"
 	// This precedes Isolate, because the build may download modules.
 	if o.release == "" && (o.runs(councilPart) || o.fanout.compare) {
-		release := baseline
-		if o.exclusive {
-			release = exclusiveBaseline
-		}
-		if o.release, err = release.Program(ctx); err != nil {
+		if o.release, err = baseline.Program(ctx); err != nil {
 			return err
 		}
-		other = release.Number
+		other = baseline.Number
 	}
 	if err := harness.Isolate(ctx); err != nil {
 		return err

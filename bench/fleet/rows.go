@@ -38,10 +38,10 @@ type row struct {
 }
 
 var rows = []row{
-	{figure: leaderCPU, what: "idle leader, % of a core", decimals: 1, bar: bar{most: 0.75, relative: true}},
+	{figure: leaderCPU, what: "idle leader, % of a core", decimals: 1, bar: bar{most: 1.1, relative: true}},
 	{figure: otherCPU, what: "idle other node, % of a core", decimals: 2},
 	{figure: idleMessages, what: "idle cluster: messages a second"},
-	{figure: putMessages, what: "one PUT: messages", decimals: 1, bar: bar{most: 1, relative: true}},
+	{figure: putMessages, what: "one PUT: messages", decimals: 1, bar: bar{most: 1, relative: true, tolerance: 0.05}},
 	{figure: putPackets, what: "one PUT: messages and responses", decimals: 1},
 	{figure: putMillis, what: "one PUT: median ms", decimals: 2, bar: bar{most: 1, relative: true, tolerance: 0.05}},
 	{figure: concurrentMessages, what: "32 PUTs at once: messages each", decimals: 1, bar: bar{most: 20}},

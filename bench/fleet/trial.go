@@ -23,7 +23,7 @@ const trialSettleTime = 2 * time.Second
 // build is a program that the fan-out part measures.
 type build struct {
 	name, program string
-	isRelease     bool // it has no bars, and no weights
+	isRelease     bool // it has no bars
 }
 
 // trial is one line in the table of the fan-out part. It has its own cluster and file.
@@ -71,9 +71,7 @@ func (b testbed) nodeOptions(dir string) nodes.Options {
 	o := nodes.Options{
 		Program: b.build.program, Nodes: b.size, Dir: filepath.Join(dir, "nodes"),
 		MemoryMiB: b.memoryMiB, DiskMiB: b.diskMiB, Buckets: openBuckets(b.s3.URL), Logs: b.logs,
-	}
-	if !b.build.isRelease {
-		o.Weightless = b.weightless
+		Weightless: b.weightless,
 	}
 	for _, h := range b.lan.Hosts {
 		o.Hosts = append(o.Hosts, h.Host)

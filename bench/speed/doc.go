@@ -41,10 +41,11 @@
 //     such setting, so it inherits a listener with "TCP_NOTSENT_LOWAT".
 //   - "cold", "cold-signed": objects of 2 KiB, each read once. In "cold-signed", Rookery alone signs its requests to
 //     S3.
-//   - "cold-far": as "cold-signed", from an origin with TLS that answers after 20 ms, beside 0.4.0.
-//   - "list": uncached pages of 1,000 names, beside 0.4.0.
+//   - "cold-far": as "cold-signed", from an origin with TLS that answers after 20 ms, beside the previous release.
+//   - "list": uncached pages of 1,000 names, beside the previous release.
 //   - "upload": PUTs of 8 MiB with a token, four at a time. nginx relays them through a buffer of 256 KiB.
-//   - "put": PUTs of 2 KiB with a token, 96 at a time through three nodes that sync their disks, beside 0.5.0.
+//   - "put": PUTs of 2 KiB with a token, 96 at a time through three nodes that sync their disks, beside the
+//     previous release.
 //   - "index-cold", "index-range": misses of 2 KiB, or of 16 KiB in large objects. The node has 4 GiB of memory, and
 //     index entries for ten million objects without their segments.
 //   - "open": 4 KiB at 4,000 requests a second, each sent when it is due. The latency includes the wait for a free
@@ -64,8 +65,8 @@
 //
 // # Reads from the disk
 //
-// "8k-disk" fails on tmpfs and overlayfs. "8k-uncached" and "110k-uncached" compare with 0.4.0, and "64m-mixed" and
-// "64m-alone" with 0.5.0.
+// "8k-disk" fails on tmpfs and overlayfs. "8k-uncached", "110k-uncached", "64m-mixed" and "64m-alone" compare with the
+// previous release.
 //
 // "8k-disk" has the objects of "8k". Each round drops the server's files, including Rookery's index, from the page
 // cache, and reads 400 random objects. Directories and inodes stay cached, which helps nginx. The figure is the

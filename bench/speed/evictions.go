@@ -14,9 +14,8 @@ import (
 
 const (
 	evictionRow = "2k-evict"
-	// evictionBar is a multiple of the p99 of 0.4.0. The same build has 0.06 while requests need half of the processor,
-	// and 0.3 on a slower one, where they queue behind compactions.
-	evictionBar = 0.4
+	// evictionBar is a multiple of the previous release's p99.
+	evictionBar = latencyBar
 	// evictionRate is the misses a second. Both builds keep up with it on one processor.
 	evictionRate = 1500
 	// evictionDisk, in MiB, has segments of 16 MiB. It holds evictionHolds MiB, and a small object takes smallBytes.
@@ -25,7 +24,7 @@ const (
 	evictionRound = 5 * time.Second
 )
 
-// compareEvictions compares the p99 of small misses on a full disk with that of 0.4.0, whose readers did the evictions.
+// compareEvictions compares the p99 of small misses on a full disk with that of the previous release.
 // Requests arrive at a fixed rate, so a pause counts for all that it delays.
 func compareEvictions(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	if !isChosen(o.only, evictionRow) || o.profiles != "" {
@@ -34,7 +33,7 @@ func compareEvictions(ctx context.Context, o *options, shared *setup) ([]*result
 	own := *shared
 	own.memoryMiB, own.diskMiB = 128, evictionDisk
 	var err error
-	if own.against, err = releases.V040.Program(ctx); err != nil {
+	if own.against, err = releases.Previous.Program(ctx); err != nil {
 		return nil, err
 	}
 	found := &result{Row: evictionRow, Title: "2 KiB, cold, while segments are evicted", Cost: &cost{Bar: evictionBar}}
@@ -44,7 +43,7 @@ func compareEvictions(ctx context.Context, o *options, shared *setup) ([]*result
 	if err != nil {
 		return nil, err
 	}
-	printCosts(o.out, "p99, as a multiple of that of 0.4.0", found)
+	printCosts(o.out, "p99, as a multiple of that of "+releases.Previous.Number, found)
 	return []*result{found}, nil
 }
 
@@ -67,7 +66,7 @@ func measureEvictions(ctx context.Context, o *options, servers []*server, found 
 	}
 	own, other := rounds.Median(p99[0]), rounds.Median(p99[1])
 	found.Figure = own / other
-	found.Details = fmt.Sprintf("%.1f ms (%.1f–%.1f), 0.4.0 %.1f ms (%.1f–%.1f)",
+	found.Details = fmt.Sprintf("%.1f ms (%.1f–%.1f), the release %.1f ms (%.1f–%.1f)",
 		own, slices.Min(p99[0]), slices.Max(p99[0]), other, slices.Min(p99[1]), slices.Max(p99[1]))
 	return nil
 }

@@ -19,11 +19,15 @@ import (
 // farDelay is how long the origin with TLS takes to answer.
 const farDelay = 20 * time.Millisecond
 
-// releaseRows returns the rows whose bars are multiples of 0.4.0, because nginx neither signs requests nor reads lists.
+// releaseBar is the share of the previous release's speed that this build must reach. It leaves room for noise.
+const releaseBar = 0.87
+
+// releaseRows returns the rows that compare with the previous release, because nginx neither signs requests nor reads
+// lists.
 func releaseRows() []row {
 	return []row{
-		{name: "cold-far", title: "2 KiB, cold, TLS and 20 ms", bar: 0.87, contenders: eachCold("far/"), misses: true},
-		{name: "list", title: "a list of 1,000 names", bar: 1.7, contenders: eachLists, misses: true},
+		{name: "cold-far", title: "2 KiB, cold, TLS and 20 ms", bar: releaseBar, contenders: eachCold("far/"), misses: true},
+		{name: "list", title: "a list of 1,000 names", bar: releaseBar, contenders: eachLists, misses: true},
 	}
 }
 
@@ -60,15 +64,15 @@ func compareWithRelease(ctx context.Context, o *options, shared *setup) (_ []*re
 	return compareServers(ctx, o, &own, rows, startRookery, startRelease)
 }
 
-// startRelease starts a single node of 0.4.0.
+// startRelease starts a single node of the previous release.
 func startRelease(ctx context.Context, shared *setup) (_ *server, err error) {
 	own := *shared
-	if own.against, err = releases.V040.Program(ctx); err != nil {
+	if own.against, err = releases.Previous.Program(ctx); err != nil {
 		return nil, err
 	}
 	s, err := startOtherBuild(ctx, &own)
 	if s != nil {
-		s.name = releases.V040.Number
+		s.name = releases.Previous.Number
 	}
 	return s, err
 }

@@ -23,7 +23,7 @@ const readyBucket = `
     s3: {bucket: %[1]s, region: us-east-1, endpoint: "http://%[2]s", anonymous: true, path_style: true}
 `
 
-// compareSmallPuts compares small uploads through three nodes with those of 0.5.0.
+// compareSmallPuts compares small uploads through three nodes with those of the previous release.
 func compareSmallPuts(ctx context.Context, o *options, shared *setup) (_ []*result, err error) {
 	if !isChosen(o.only, smallPutRow) {
 		return nil, nil
@@ -32,8 +32,8 @@ func compareSmallPuts(ctx context.Context, o *options, shared *setup) (_ []*resu
 	if o.profiles != "" {
 		programs = programs[:1]
 	} else if shared.against == "" {
-		names[1] = releases.V050.Number
-		programs[1], err = releases.V050.Program(ctx)
+		names[1] = releases.Previous.Number
+		programs[1], err = releases.Previous.Program(ctx)
 	}
 	var all []*contender
 	for i := 0; i < len(programs) && err == nil; i++ {
@@ -49,7 +49,7 @@ func compareSmallPuts(ctx context.Context, o *options, shared *setup) (_ []*resu
 		return nil, err
 	}
 	open := func(ctx context.Context, _ []*server, _ int) ([]*contender, error) { return openPuts(ctx, all) }
-	r := row{name: smallPutRow, title: "PUTs of 2 KiB, three nodes", bar: 1.8, contenders: open, misses: true}
+	r := row{name: smallPutRow, title: "PUTs of 2 KiB, three nodes", bar: releaseBar, contenders: open, misses: true}
 	return measureAll(ctx, o, []row{r}, nil)
 }
 

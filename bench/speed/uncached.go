@@ -14,12 +14,11 @@ import (
 	"rookery/internal/testkit/releases"
 )
 
-// uncachedRow compares hits that are not in the page cache with those of a release.
+// uncachedRow compares hits that are not in the page cache with those of the previous release.
 type uncachedRow struct {
 	name, title, kind string
 	objects, fillers  int // fillers is how many of the objects are fetched at once
 	hits              int // in a round
-	release           releases.Release
 	// The bars are for the CPU time and the requests to the device as multiples of the release's, and for the bytes
 	// that are read for each one that is sent. 0 is no bar.
 	cpuBar, requestsBar, bytesBar float64
@@ -32,19 +31,19 @@ func uncachedRows() []uncachedRow {
 	return []uncachedRow{
 		{
 			name: "8k-uncached", title: "8 KiB", kind: "8k", objects: 30_000, fillers: 8, hits: 2000,
-			release: releases.V040, cpuBar: 1.3,
+			cpuBar: 1.3,
 		},
 		{
 			name: "110k-uncached", title: "110 KB", kind: "110k", objects: 4000, fillers: 8, hits: 500,
-			release: releases.V040, cpuBar: 1.3, requestsBar: 1.1,
+			cpuBar: 1.3, requestsBar: 1.1,
 		},
 		{
 			name: "64m-mixed", title: "64 MiB, filled together", kind: "64m", objects: 8, fillers: 8, hits: 1,
-			release: releases.V050, requestsBar: 1.1, bytesBar: 1.25,
+			requestsBar: 1.1, bytesBar: 1.25,
 		},
 		{
 			name: "64m-alone", title: "64 MiB, filled alone", kind: "64m", objects: 3, fillers: 1, hits: 1,
-			release: releases.V050, requestsBar: 1.1, bytesBar: 1.25,
+			requestsBar: 1.1, bytesBar: 1.25,
 		},
 	}
 }
@@ -56,7 +55,7 @@ func compareUncached(ctx context.Context, o *options, shared *setup) (all []*res
 		}
 		own, err := shared.inDirectory(r.name)
 		if err == nil && own.against == "" {
-			own.against, err = r.release.Program(ctx)
+			own.against, err = releases.Previous.Program(ctx)
 		}
 		if err != nil {
 			return nil, err
@@ -119,7 +118,7 @@ func (r *uncachedRow) result(o *options, what string, bar float64, own, other []
 	for i := range own {
 		ratios = append(ratios, own[i]/other[i])
 	}
-	reference := r.release.Number
+	reference := releases.Previous.Number
 	if o.against != "" {
 		reference = "the " + otherBuild
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // baseline is the release that this build is compared with.
-var baseline = releases.V030
+var baseline = releases.Previous
 
 type options struct {
 	binary, release, only string
@@ -110,7 +110,6 @@ func (b *bench) trial(ctx context.Context, r row, firstRound int, dir string) (s
 		current:  {site: site{row: r, program: b.binary}},
 		release:  {site: site{row: r, program: b.release}},
 	}
-	ways[release].hop = min(r.hop, clearHop) // the baseline has no unchecked hop
 	defer func() {
 		for _, w := range ways {
 			err = errors.Join(err, w.close())

@@ -1,13 +1,13 @@
 // Package wire measures reads and uploads over a link with delay and loss, where TCP's windows decide the speed. Each
-// row compares three ways side by side: a plain transfer, this build, and release 0.3.0.
+// row compares three ways side by side: a plain transfer, this build, and the previous release.
 //
 // A link is a TUN device with two addresses. Servers listen at the near one. The kernel hands the link each packet for
 // the far one; the link delays it, swaps its addresses, and hands it back. So both ends are the kernel's own TCP, and
 // no netem is needed.
 //
 // In each round, one client transfers 17 MiB in two objects in three ways: directly, through this build, and through
-// 0.3.0. A small object and one round warm up the connections first. Losses are seeded, so each way loses the same data
-// packets, counted from the round's start. The rows *-loss drop 0.1 % in each direction.
+// the release. A small object and one round warm up the connections first. Losses are seeded, so each way loses the
+// same data packets, counted from the round's start. The rows *-loss drop 0.1 % in each direction.
 //
 // A trial has five rounds, or three for large. It gives each way a new link and new nodes, because BBR remembers the
 // shortest round trip. TCP has the machine's settings, plus tcp_no_metrics_save. With CUBIC, the rows with loss take
@@ -22,7 +22,7 @@
 // # Rows
 //
 // A link has a round trip of 30 ms and packets of 1,500 bytes, unless the row says otherwise, as "cold-2ms-9001" does.
-// With 10 and 50 ms the bar is 0.8 of a direct transfer's speed, and otherwise the speed of 0.3.0. A median within 5 %
+// With 10 and 50 ms the bar is 0.8 of a direct transfer's speed, and otherwise the release's speed. A median within 5 %
 // of its bar passes.
 //
 //   - "cold-*", "tls", "large", "upload": misses; misses with TLS; a miss of 192 MiB; PUTs. The link is between the
