@@ -13,10 +13,10 @@ func TestOutcome(t *testing.T) {
 		current []float64
 		want    string
 	}{
-		{48, leaderCPU, []float64{75, 150, 900}, "met"},
-		{48, leaderCPU, []float64{76, 10, 304}, "missed"},
+		{48, leaderCPU, []float64{110, 220, 900}, "met"},
+		{48, leaderCPU, []float64{111, 10, 444}, "missed"},
 		{48, putMessages, []float64{100, 200, 400}, "met"},
-		{48, putMessages, []float64{101, 202, 404}, "missed"},
+		{48, putMessages, []float64{106, 212, 424}, "missed"},
 		{48, putMillis, []float64{100, 200, 400}, "met"},
 		{48, putMillis, []float64{104, 208, 416}, "within 5 %"},
 		{48, putMillis, []float64{106, 212, 424}, "missed"},
