@@ -58,7 +58,7 @@ func TestEveryMetricIsDescribed(t *testing.T) {
 			t.Errorf("%s is a %q, want %s", name, types[name], want)
 		}
 	}
-	if want := "# HELP rookery_requests_total answers to clients\n# TYPE rookery_requests_total counter\n" +
+	if want := "# HELP rookery_requests_total responses to clients\n# TYPE rookery_requests_total counter\n" +
 		"rookery_requests_total{bucket=\"a\"} 1\nrookery_requests_total{bucket=\"b\"} 1\n"; !strings.Contains(page, want) {
 		t.Errorf("not on the page: %s", want)
 	}
