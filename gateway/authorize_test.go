@@ -5,14 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // An unauthorised request is refused before the lookup, and its answer reveals nothing.
 func TestRefusedReadsLookNothingUp(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(false, []auth.Scheme{gatewaytest.NameScheme{}}, []auth.Rule{gatewaytest.OwnFolders{}})
 	})
 	f.Node.Hold(gatewaytest.Key("ann/o"), "v", 10)

@@ -10,17 +10,17 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth/limit"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // hotNode answers every read with the same bytes from memory, like the hot set.
 type hotNode struct {
-	gateway.Reader // Query is not called
-	info           object.Info
-	body           []byte
+	serve.Reader // Query is not called
+	info         object.Info
+	body         []byte
 }
 
 func (n *hotNode) Open(context.Context, *object.ReadRequest) (*object.Result, error) {
@@ -35,7 +35,7 @@ type hotBody struct{ bytes.Reader }
 
 func (*hotBody) Close() error { return nil }
 
-func benchmarkSizes(b *testing.B, run func(b *testing.B, core *gateway.Core)) {
+func benchmarkSizes(b *testing.B, run func(b *testing.B, core *gatewaytest.Core)) {
 	for _, size := range []int{4 << 10, 64 << 10, 1 << 20} {
 		b.Run(strconv.Itoa(size>>10)+"K", func(b *testing.B) {
 			node := &hotNode{body: make([]byte, size), info: object.Info{
@@ -46,8 +46,8 @@ func benchmarkSizes(b *testing.B, run func(b *testing.B, core *gateway.Core)) {
 					{Name: "X-Amz-Version-Id", Value: "1"},
 				},
 			}}
-			core, err := gateway.New(gateway.Options{
-				Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}},
+			core, err := gatewaytest.NewCore(gatewaytest.Options{
+				Reader: node, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "public", PathPrefix: "/public"}}},
 			})
 			if err != nil {
 				b.Fatal(err)
@@ -61,8 +61,8 @@ func benchmarkSizes(b *testing.B, run func(b *testing.B, core *gateway.Core)) {
 
 // BenchmarkHitCore is a hit through the core without an engine.
 func BenchmarkHitCore(b *testing.B) {
-	benchmarkSizes(b, func(b *testing.B, core *gateway.Core) {
-		r := gateway.Request{Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Header: http.Header{}}
+	benchmarkSizes(b, func(b *testing.B, core *gatewaytest.Core) {
+		r := serve.Request{Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Header: http.Header{}}
 		for b.Loop() {
 			if err := core.Serve(b.Context(), &r).Send(b.Context(), io.Discard); err != nil {
 				b.Fatal(err)
@@ -73,7 +73,7 @@ func BenchmarkHitCore(b *testing.B) {
 
 // BenchmarkHitHTTP is a hit over loopback: client, net/http and core in one.
 func BenchmarkHitHTTP(b *testing.B) {
-	benchmarkSizes(b, func(b *testing.B, core *gateway.Core) {
+	benchmarkSizes(b, func(b *testing.B, core *gatewaytest.Core) {
 		server := httptest.NewServer(core.Handler())
 		defer server.Close()
 		transport := &http.Transport{DisableCompression: true}
@@ -103,7 +103,7 @@ func (*nullWriter) SetWriteDeadline(time.Time) error { return nil }
 // BenchmarkHitEngine is a hit through the core and its net/http engine, without the cost of net/http
 // itself.
 func BenchmarkHitEngine(b *testing.B) {
-	benchmarkSizes(b, func(b *testing.B, core *gateway.Core) {
+	benchmarkSizes(b, func(b *testing.B, core *gatewaytest.Core) {
 		handler := core.Handler()
 		r := httptest.NewRequest(http.MethodGet, "/public/a/b/c.png", nil)
 		w := &nullWriter{header: http.Header{}}
@@ -124,13 +124,13 @@ func BenchmarkHitLimited(b *testing.B) {
 			node := &hotNode{
 				body: make([]byte, 4<<10), info: object.Info{Size: 4 << 10, ETag: `"e"`, LastModified: gatewaytest.Modified, Validated: time.Now()},
 			}
-			core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{
-				Rates: rates, Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public", Rates: rates}},
+			core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: node, Policy: serve.Policy{
+				Rates: rates, Routes: []serve.Route{{Bucket: "public", PathPrefix: "/public", Rates: rates}},
 			}})
 			if err != nil {
 				b.Fatal(err)
 			}
-			r := gateway.Request{
+			r := serve.Request{
 				Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Header: http.Header{}, Remote: "192.0.2.1:5000",
 			}
 			b.ReportAllocs()

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -53,7 +52,7 @@ func TestBodiesAreRefused(t *testing.T) {
 	for _, c := range bodies {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.MaxBodyBytes = 1000 })
+			f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.MaxBodyBytes = 1000 })
 			f.Node.Hold(gatewaytest.Key("o"), "v", 7)
 			f.Node.Hold(gatewaytest.Key("second"), "v", 8)
 			got := f.Raw(c.head + "\r\nHost: h\r\n\r\n" + c.body + second)
@@ -161,7 +160,7 @@ func TestARefusalIsNotFollowedByAResetAtOnce(t *testing.T) {
 
 // In HTTP/2 only the stream ends, not the connection.
 func TestBodiesOfStreams(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.MaxBodyBytes = 1 << 20 })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.MaxBodyBytes = 1 << 20 })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 7)
 	_, h2 := f.Secure()
 	send := func(body io.Reader, length int64) gatewaytest.Response {

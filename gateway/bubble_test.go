@@ -12,6 +12,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/gateway"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/gatewaytest"
@@ -28,7 +29,7 @@ type site struct {
 
 // inBubbles runs a test once for each protocol, with a simulated clock. net/http serves the requests, because a Front
 // needs real sockets. The gateway has the open bucket "public", and change edits its options.
-func inBubbles(t *testing.T, change func(*gateway.Options), test func(*testing.T, *site)) {
+func inBubbles(t *testing.T, change func(*gatewaytest.Options), test func(*testing.T, *site)) {
 	for _, protocol := range []string{"in clear", "TLS", "HTTP2"} {
 		t.Run(protocol, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, simulate(t, protocol, change)) })
@@ -36,19 +37,19 @@ func inBubbles(t *testing.T, change func(*gateway.Options), test func(*testing.T
 	}
 }
 
-func simulate(t *testing.T, protocol string, change func(*gateway.Options)) *site {
+func simulate(t *testing.T, protocol string, change func(*gatewaytest.Options)) *site {
 	const address = "127.0.0.1:8080"
 	network := memnet.New()
 	transport := &http.Transport{DialContext: network.Dial, DisableCompression: true, ForceAttemptHTTP2: protocol == "HTTP2"}
 	s := &site{
 		node: gatewaytest.NewNode(), metrics: metrics.NewSet(), client: &http.Client{Transport: transport}, url: "http://" + address,
 	}
-	o := gateway.Options{
+	o := gatewaytest.Options{
 		Reader: s.node, Metrics: s.metrics, Log: slog.New(slog.DiscardHandler),
-		Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}},
+		Policy: serve.Policy{Routes: []serve.Route{{Bucket: "public", PathPrefix: "/public"}}},
 	}
 	change(&o)
-	core, err := gateway.New(o)
+	core, err := gatewaytest.NewCore(o)
 	testkit.Must(t, err)
 	options := gateway.ServerOptions{Timeouts: o.Timeouts, Uploads: o.Writer != nil}
 	if protocol != "in clear" {

@@ -4,14 +4,18 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"net"
 	"net/http/httptest"
 	"slices"
 	"strconv"
 	"testing"
 
+	"github.com/VictoriaMetrics/metrics"
+
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 )
 
 // bundlePair holds both ends of a connection.
@@ -92,9 +96,9 @@ func TestBundleReadFrom(t *testing.T) {
 
 // spy is a Reader that inspects the connection on which it answers.
 type spy struct {
-	Reader // Query is not called
-	t      *testing.T
-	held   []bool // for each body, when it was complete but not yet sent
+	serve.Reader // Query is not called
+	t            *testing.T
+	held         []bool // for each body, when it was complete but not yet sent
 }
 
 func (s *spy) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
@@ -128,12 +132,16 @@ func (b *spiedBody) Close() error {
 // next answer on its connection.
 func TestSmallAnswersLeaveAtOnce(t *testing.T) {
 	reader := &spy{t: t}
-	core, err := New(Options{Reader: reader, Policy: Policy{Routes: []Route{{Bucket: "b", PathPrefix: "/b"}}}})
-	if err != nil {
+	core := serve.New(serve.Options{
+		Reader: reader, Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
+		Chain:     func(*serve.Route) serve.Chain { return serve.Chain{} },
+		Observers: func(*serve.Policy, *serve.Route) []serve.Observer { return nil },
+	})
+	if err := core.SetPolicy(serve.Policy{Routes: []serve.Route{{Bucket: "b", PathPrefix: "/b"}}}); err != nil {
 		t.Fatal(err)
 	}
 	server := httptest.NewUnstartedServer(nil)
-	server.Config = NewServer(core.Handler(), ServerOptions{})
+	server.Config = NewServer(New(core, Options{}).Handler(), ServerOptions{})
 	server.Listener = Listener(server.Listener)
 	server.Start()
 	defer server.Close()

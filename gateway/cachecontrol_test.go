@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 func TestClientCacheControl(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].ClientCacheControl = true
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "deaf"})
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "deaf"})
 	})
 	f.Node.Hold(gatewaytest.Key("o"), "v", 1)
 	f.Node.Hold(object.Key{Bucket: "deaf", Name: "o"}, "v", 1)

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -22,7 +22,7 @@ import (
 // key, version and part.
 
 // identityRoutes: path style for all, prefixes for two, virtual hosts below s3.test. All are buckets at AWS.
-var identityRoutes = []gateway.Route{
+var identityRoutes = []serve.Route{
 	{Bucket: "public", PathPrefix: "/public", LiteralNames: true},
 	{Bucket: "deep", PathPrefix: "/public/deep", LiteralNames: true},
 	{Bucket: "rest", PathPrefix: "/", LiteralNames: true},
@@ -143,16 +143,16 @@ func (noHeader) Values(string) []string { return nil }
 
 // identities is a gateway that returns the cache key of a request.
 type identities struct {
-	core *gateway.Core
+	core *gatewaytest.Core
 	node recorder
 }
 
 func newIdentities(t testing.TB) *identities {
 	i := new(identities)
 	var err error
-	i.core, err = gateway.New(gateway.Options{
+	i.core, err = gatewaytest.NewCore(gatewaytest.Options{
 		Reader: &i.node,
-		Policy: gateway.Policy{Routes: identityRoutes, Domain: identityDomain}, NewRequestID: func() string { return "id" },
+		Policy: serve.Policy{Routes: identityRoutes, Domain: identityDomain}, NewRequestID: func() string { return "id" },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func newIdentities(t testing.TB) *identities {
 // of returns the key of a request; the zero Key if the node was not called.
 func (i *identities) of(raw, host string) object.Key {
 	i.node.key, i.node.asked = object.Key{}, false
-	i.core.Serve(context.Background(), &gateway.Request{Method: http.MethodHead, Target: raw, Host: host, Header: noHeader{}})
+	i.core.Serve(context.Background(), &serve.Request{Method: http.MethodHead, Target: raw, Host: host, Header: noHeader{}})
 	return i.node.key
 }
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
+	"rookery/internal/testkit/gatewaytest"
 )
 
 // countingNode has every object and list but "missing", and counts its calls.
@@ -34,15 +34,15 @@ func (n *countingNode) Query(context.Context, object.Query, *object.CacheControl
 
 // getThrough sends a GET to an open bucket "b" with the route's middleware. It also returns how often the node was
 // called. The object's bytes must arrive only with a 200.
-func getThrough(t *testing.T, target string, route gateway.Route) (*gateway.Answer, int) {
+func getThrough(t *testing.T, target string, route serve.Route) (*gatewaytest.Answer, int) {
 	t.Helper()
 	node := new(countingNode)
 	route.Bucket, route.AnonymousLists = "b", true
-	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{route}}})
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: node, Policy: serve.Policy{Routes: []serve.Route{route}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := core.Serve(t.Context(), &gateway.Request{Method: "GET", Target: target, Host: "localhost", Header: http.Header{}})
+	a := core.Serve(t.Context(), &serve.Request{Method: "GET", Target: target, Host: "localhost", Header: http.Header{}})
 	var body strings.Builder
 	if err := a.Send(t.Context(), &body); err != nil || a.Status != 200 && strings.Contains(body.String(), "secret") {
 		t.Fatalf("%d with %q, %v", a.Status, body.String(), err)
@@ -60,7 +60,7 @@ func TestMiddlewareOfARoute(t *testing.T) {
 		}
 	}
 	for target, status := range map[string]int{"/b/key": 200, "/b": 200, "/b/missing": 404} {
-		a, _ := getThrough(t, target, gateway.Route{Middleware: []serve.Middleware{adds("first"), nil, adds("second")}})
+		a, _ := getThrough(t, target, serve.Route{Middleware: []serve.Middleware{adds("first"), nil, adds("second")}})
 		var added []string
 		for _, f := range a.Header {
 			if f.Name == "X-Added" {
@@ -120,8 +120,8 @@ func TestReadRefusesWhatWasNotAuthorised(t *testing.T) {
 }
 
 // routeWith returns a route with one further handler.
-func routeWith(handle func(ctx context.Context, x *serve.Exchange, next serve.Handler) error) gateway.Route {
-	return gateway.Route{Middleware: []serve.Middleware{func(next serve.Handler) serve.Handler {
+func routeWith(handle func(ctx context.Context, x *serve.Exchange, next serve.Handler) error) serve.Route {
+	return serve.Route{Middleware: []serve.Middleware{func(next serve.Handler) serve.Handler {
 		return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error { return handle(ctx, x, next) })
 	}}}
 }
@@ -140,12 +140,12 @@ func TestHandlersThatChangeTheName(t *testing.T) {
 	cases := []struct {
 		name   string
 		change func(x *serve.Exchange)
-		access *gateway.S3Access
+		access *serve.S3Access
 		status int
 	}{
 		{"the whole operation", whole, nil, 200},
 		{"the name without the right", func(x *serve.Exchange) { x.Op.Name = "new" }, nil, 500},
-		{"a name that was signed for S3", whole, new(gateway.S3Access), 500},
+		{"a name that was signed for S3", whole, new(serve.S3Access), 500},
 	}
 	for _, c := range cases {
 		route := routeWith(func(ctx context.Context, x *serve.Exchange, next serve.Handler) error {

@@ -72,9 +72,9 @@ func (c *Connections) Bound(b ConnectionBounds) {
 	c.bounds = b
 }
 
-// SpareSlowest lets core end the answer with the slowest client when all connections are busy and
-// a new one arrives.
-func (c *Connections) SpareSlowest(core *Core) { c.makeRoom.Store(core.EndSlowest) }
+// SpareSlowest lets g abort the response with the slowest client when all connections are busy and another one
+// arrives.
+func (c *Connections) SpareSlowest(g *Gateway) { c.makeRoom.Store(g.endSlowest) }
 
 // Listener returns ln with counted connections. It belongs between ProxyListener and Listener, and
 // its server must be one of NewServer.

@@ -17,6 +17,7 @@ import (
 	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 	"rookery/internal/testkit/gatewaytest"
@@ -24,14 +25,14 @@ import (
 
 // door is a server with limited connections. It answers /held when the test releases it.
 type door struct {
-	gateway.Reader // Query is not called
-	t              *testing.T
-	set            *metrics.Set
-	connections    *gateway.Connections
-	address        string
-	trusted        *tls.Config // nil without TLS
-	held           chan struct{}
-	letGo          chan struct{}
+	serve.Reader // Query is not called
+	t            *testing.T
+	set          *metrics.Set
+	connections  *gateway.Connections
+	address      string
+	trusted      *tls.Config // nil without TLS
+	held         chan struct{}
+	letGo        chan struct{}
 }
 
 func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
@@ -42,7 +43,7 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 		files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 		o.TLS, d.trusted = gatewaytest.Certified(t, &files), &tls.Config{RootCAs: files.Pool(t)}
 	}
-	core, err := gateway.New(gateway.Options{Reader: d, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/"}}}})
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: d, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "b", PathPrefix: "/"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +68,7 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 	return d
 }
 
-// Open implements gateway.Reader.
+// Open implements serve.Reader.
 func (d *door) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Name == "held" {
 		select {

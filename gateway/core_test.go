@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -71,7 +71,7 @@ var longName = strings.Repeat("k", object.MaxNameBytes)
 
 func TestPathsWithParentsAreRefusedIfAsked(t *testing.T) {
 	for refuse, want := range map[bool]string{false: "HTTP/1.1 200 ", true: "HTTP/1.1 400 "} {
-		f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.RefuseParents = refuse })
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.RefuseParents = refuse })
 		f.Node.Hold(gatewaytest.Key("a/../b"), "v", 7)
 		for _, path := range []string{"/public/a/../b", "/public/a/%2e%2E%2fb"} {
 			if got := f.Raw("GET " + path + " HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"); !strings.HasPrefix(got, want) {
@@ -82,9 +82,9 @@ func TestPathsWithParentsAreRefusedIfAsked(t *testing.T) {
 }
 
 func TestOddTargets(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Domain, o.Policy.Routes[0].LiteralNames = "s3.test", true
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "rest", PathPrefix: "/"})
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "rest", PathPrefix: "/"})
 	})
 	for _, name := range []string{
 		"/a", "../x", "./x", "a/../b", "a//b", "a+b", "a b", "a/b", "a%2Fb", "\u20ac", "a/", longName, "nul\x00",
@@ -150,9 +150,9 @@ func TestErrorsOnTheWire(t *testing.T) {
 
 func TestProbes(t *testing.T) {
 	ready, health := false, true
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Ready, o.Health = func() bool { return ready }, func() bool { return health }
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "rest", PathPrefix: "/"})
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "rest", PathPrefix: "/"})
 	})
 	check := func(path string, status int, body string) {
 		t.Helper()
@@ -186,12 +186,12 @@ func TestProbes(t *testing.T) {
 // After the probes have moved, objects of these names can be read.
 func TestProbesMove(t *testing.T) {
 	f := gatewaytest.Start(t, nil)
-	routes := []gateway.Route{{Bucket: "rest", PathPrefix: "/"}}
+	routes := []serve.Route{{Bucket: "rest", PathPrefix: "/"}}
 	for _, name := range []string{"health", "ready", "-/health"} {
 		f.Node.Hold(object.Key{Bucket: "rest", Name: name}, "v", 10)
 	}
 	for directory, probe := range map[string][3]bool{"": {true, true, false}, "/": {true, true, false}, "/-/": {false, false, true}} {
-		if err := f.Core.SetPolicy(gateway.Policy{Routes: routes, Probes: directory}); err != nil {
+		if err := f.Core.SetPolicy(serve.Policy{Routes: routes, Probes: directory}); err != nil {
 			t.Fatal(err)
 		}
 		for i, path := range []string{"/health", "/ready", "/-/health"} {
@@ -204,11 +204,11 @@ func TestProbesMove(t *testing.T) {
 
 // Headers that the cache cannot pass on to S3 cause an error, and are never silently ignored.
 func TestHeadersThatAreNotPassedOn(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes = append(o.Policy.Routes,
-			gateway.Route{Bucket: "owned", AnonymousLists: true, OwnedBy: func(_ context.Context, _, account string) (bool, error) {
+			serve.Route{Bucket: "owned", AnonymousLists: true, OwnedBy: func(_ context.Context, _, account string) (bool, error) {
 				if account == "000000000000" {
-					return false, gateway.ErrOwnerUnknown
+					return false, serve.ErrOwnerUnknown
 				}
 				return account == "111122223333", nil
 			}})
@@ -349,7 +349,7 @@ func TestCacheStatus(t *testing.T) {
 }
 
 func TestRequestIDs(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.NewRequestID = func() string { return "made" } })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.NewRequestID = func() string { return "made" } })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 1)
 	for in, want := range map[string]string{
 		"": "made", "a.B-9_": "a.B-9_", strings.Repeat("x", 128): strings.Repeat("x", 128), strings.Repeat("x", 129): "made",

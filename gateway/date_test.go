@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // Shared caches need the origin's Date, and SDKs the current time.
 func TestDateOfAnswers(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "signed", Guard: clientKeys(t)})
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "signed", Guard: clientKeys(t)})
 	})
 	of := func(answer object.Result, header ...object.Field) object.Result {
 		answer.Info.Header = header

@@ -24,9 +24,9 @@ const blankEvery = time.Second
 //
 // The blanks have a goroutine of their own: a client that reads nothing must not delay the purge.
 type earlyAnswer struct {
-	core *Core
-	w    http.ResponseWriter
-	r    *http.Request
+	gateway *Gateway
+	w       http.ResponseWriter
+	r       *http.Request
 
 	reader  serve.SlowReader
 	cancel  context.CancelFunc // nil until the answer has begun
@@ -39,14 +39,14 @@ func (e *earlyAnswer) HasBegun() bool { return e != nil && e.cancel != nil }
 
 // Begin sends a 200 with the header of x, and starts the blanks.
 func (e *earlyAnswer) Begin(x *serve.Exchange) {
-	e.core.prepareHeader(e.w, e.r, x)
+	e.gateway.prepareHeader(e.w, e.r, x)
 	e.w.WriteHeader(http.StatusOK)
 	ctx, cancel := context.WithCancel(e.r.Context())
 	e.cancel = cancel
 	control := http.NewResponseController(e.w)
 	e.reader.Reset(x, func() { _ = control.SetWriteDeadline(time.Unix(1, 0)) }) // fails only on a dead connection
 	e.reader.Conn = connOf(e.r)
-	limit := e.core.timeouts.slack()
+	limit := e.gateway.timeouts.slack()
 	e.sending.Go(func() { e.sendBlanks(ctx, limit) })
 }
 
@@ -68,7 +68,7 @@ func (e *earlyAnswer) write(text string, limit time.Duration) error {
 	control := http.NewResponseController(e.w)
 	_ = control.SetWriteDeadline(time.Now().Add(limit)) // fails only on a dead connection
 	defer func() { _ = control.SetWriteDeadline(time.Time{}) }()
-	slow := e.core.inner.SlowReaders()
+	slow := e.gateway.core.SlowReaders()
 	slow.Enter(&e.reader)
 	defer slow.Leave(&e.reader)
 	n, err := io.WriteString(e.w, text)

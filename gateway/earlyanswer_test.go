@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -54,15 +54,15 @@ func after200(code, message string) error {
 	return fmt.Errorf("%w: %w", object.ErrAfter200, &object.OriginError{Status: 500, Code: code, Message: message})
 }
 
-func newSlowFront(t *testing.T, s *slowWriter, change func(*gateway.Options)) *gatewaytest.Gateway {
+func newSlowFront(t *testing.T, s *slowWriter, change func(*gatewaytest.Options)) *gatewaytest.Gateway {
 	t.Helper()
 	keys, err := sigv4.New([]sigv4.Key{gatewaytest.KeyOf(gatewaytest.Writer, auth.Read, auth.Write)}, s.now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return gatewaytest.Start(t, func(o *gateway.Options) {
+	return gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Writer, o.Now = s, s.now
-		o.Policy.Routes = []gateway.Route{{Bucket: "written", Writes: true, Guard: auth.NewGuard(false, []auth.Scheme{keys}, nil)}}
+		o.Policy.Routes = []serve.Route{{Bucket: "written", Writes: true, Guard: auth.NewGuard(false, []auth.Scheme{keys}, nil)}}
 		if change != nil {
 			change(o)
 		}
@@ -141,7 +141,7 @@ func TestFormsAreNotAnsweredEarly(t *testing.T) {
 
 func TestAClientsOwnCopyIsAnsweredEarly(t *testing.T) {
 	s := &slowWriter{blankAfter: time.Minute, err: after200("AccessDenied", "User: arn:aws:iam::1:user/alice")}
-	f, _ := gatewaytest.StartDelegated(t, func(o *gateway.Options) { o.Writer, o.Now = s, s.now }, nil)
+	f, _ := gatewaytest.StartDelegated(t, func(o *gatewaytest.Options) { o.Writer, o.Now = s, s.now }, nil)
 	r := f.NewRequest(http.MethodPut, "/acme/k", "", http.Header{"X-Amz-Copy-Source": {"acme/from"}})
 	r.Host = "s3.test"
 	alice := gatewaytest.Alice

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -24,11 +24,11 @@ func (ofNews) Allow(_ context.Context, r *auth.Request, _ *auth.Identity) error 
 // The configured buckets come first, and access rules get the real names.
 func TestRoutesOfEveryBucket(t *testing.T) {
 	var failed error
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Domain = "s3.test"
 		o.Policy.Routes = append(o.Policy.Routes,
-			gateway.Route{Bucket: "hidden", PathPrefix: "/shown", PrefixOnly: true},
-			gateway.Route{
+			serve.Route{Bucket: "hidden", PathPrefix: "/shown", PrefixOnly: true},
+			serve.Route{
 				Bucket: object.Every, Guard: auth.NewGuard(true, nil, []auth.Rule{ofNews{}}),
 				Buckets: func(context.Context) ([]string, error) { return []string{"hidden", "news", "public", "secret"}, failed },
 			})

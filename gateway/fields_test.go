@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/testkit/gatewaytest"
@@ -147,7 +146,7 @@ func TestNamesAsS3WritesThem(t *testing.T) {
 
 // Each kind of client gets its own header from an object in memory, also after the others have read it.
 func TestPreparedLinesKeepChecksumsAndPrivacyApart(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)
 	})
 	h := f.Node.Hold(gatewaytest.Key("o"), "v1", 5)

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -14,9 +14,9 @@ import (
 // Otherwise a URL signed for one bucket could open another.
 func TestForwardedHostRoutesAndVerifiesSignatures(t *testing.T) {
 	for _, trusted := range []bool{true, false} {
-		f := gatewaytest.Start(t, func(o *gateway.Options) {
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Policy.Domain = "s3.test"
-			o.Policy.Routes = []gateway.Route{{Bucket: "public", Guard: clientKeys(t)}, {Bucket: "secret", Guard: clientKeys(t)}}
+			o.Policy.Routes = []serve.Route{{Bucket: "public", Guard: clientKeys(t)}, {Bucket: "secret", Guard: clientKeys(t)}}
 			if trusted {
 				o.Policy.TrustedProxies = auth.NewNetworks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")})
 			}

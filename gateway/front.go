@@ -16,9 +16,9 @@ import (
 
 // Front is the lean HTTP engine. It answers plain reads over HTTP/1.1 (see http1) at less cost than
 // net/http. At any other request it hands the connection over to net/http, together with the bytes that it has read,
-// and gets it back after a write. HTTP/2 connections stay with net/http. Both engines serve the same Core.
+// and gets it back after a write. HTTP/2 connections stay with net/http. Both engines serve the same Gateway.
 type Front struct {
-	core     *Core
+	gateway  *Gateway
 	server   *http.Server
 	listener net.Listener
 	tls      *tls.Config // nil in clear
@@ -37,11 +37,11 @@ type Front struct {
 }
 
 // NewFront returns a Front that accepts from ln and hands over to s, a server of NewServer with the
-// Core's Handler. The Front uses the server's TLSConfig. ln must be a TCP listener, a ProxyListener
+// Gateway's Handler. The Front uses the server's TLSConfig. ln must be a TCP listener, a ProxyListener
 // or a Connections.Listener; connections of other types all go to net/http.
-func NewFront(c *Core, s *http.Server, ln net.Listener) *Front {
+func NewFront(g *Gateway, s *http.Server, ln net.Listener) *Front {
 	f := &Front{
-		core: c, server: s, listener: ln, timeouts: c.timeouts, log: c.log, began: time.Now(),
+		gateway: g, server: s, listener: ln, timeouts: g.timeouts, log: g.log, began: time.Now(),
 		open: make(map[*frontConn]struct{}),
 	}
 	if s.TLSConfig != nil {
@@ -53,12 +53,12 @@ func NewFront(c *Core, s *http.Server, ln net.Listener) *Front {
 }
 
 // Leave leaves the targets for which is returns true to the server's handler, which may answer them instead of
-// the Core. It must be called before Serve.
+// the Gateway. It must be called before Serve.
 func (f *Front) Leave(is func(target string) bool) { f.leaves = is }
 
 // isForServer reports whether net/http must answer a plain request.
 func (f *Front) isForServer(target string) bool {
-	return f.leaves != nil && f.leaves(target) || f.core.inner.MayStream(target)
+	return f.leaves != nil && f.leaves(target) || f.gateway.core.MayStream(target)
 }
 
 // Serve answers requests until the Front is shut down, and then returns http.ErrServerClosed.

@@ -18,6 +18,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -43,11 +44,11 @@ func TestAHitAllocatesTwice(t *testing.T) {
 	if testkit.RaceEnabled {
 		t.Skip("the race detector allocates too")
 	}
-	listed := func(p *gateway.Policy) {
+	listed := func(p *serve.Policy) {
 		p.Addresses = auth.NewAddresses([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, nil)
 	}
 	guard := gatewaytest.GuardWithKeys(t, gatewaytest.KeyOf(gatewaytest.Reader))
-	withKeys := func(p *gateway.Policy) { p.Routes[0].Guard = guard }
+	withKeys := func(p *serve.Policy) { p.Routes[0].Guard = guard }
 	for name, once := range map[string]func(){
 		"signed":  gatewaytest.Hits(t, 4<<10, signedHead(t), withKeys),
 		"private": gatewaytest.Hits(t, 4<<10, "", listed), "private 304": gatewaytest.Hits(t, 4<<10, "If-None-Match: \"e\"\r\n", listed),
@@ -68,8 +69,8 @@ func TestAFrontLeavesTargets(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var answered []string
-	core, err := gateway.New(gateway.Options{
-		Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b"}}},
+	core, err := gatewaytest.NewCore(gatewaytest.Options{
+		Reader: node, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "b"}}},
 		Answered: func(bucket, method string, status int, failure string) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -86,7 +87,7 @@ func TestAFrontLeavesTargets(t *testing.T) {
 		}
 		core.Handler().ServeHTTP(w, r)
 	})
-	front := gateway.NewFront(core, gateway.NewServer(handler, gateway.ServerOptions{}), gatewaytest.Listen(t))
+	front := gateway.NewFront(core.Gateway, gateway.NewServer(handler, gateway.ServerOptions{}), gatewaytest.Listen(t))
 	front.Leave(func(target string) bool { return target == "/left" })
 	done := make(chan struct{})
 	go func() { defer close(done); _ = front.Serve() }()

@@ -150,17 +150,17 @@ func (c *frontConn) answer(n int) bool {
 	if c.counted != nil {
 		c.counted.setState(busy)
 	}
-	x, core := c.exchange, c.front.core
+	x, core := c.exchange, c.front.gateway.core
 	x.held, x.scanned = copy(x.in[:], x.in[n:x.held]), 0
 	c.readsRange.Store(x.head.Values("Range") != nil)
 	served := &x.served
-	served.Request = Request{
+	served.Request = serve.Request{
 		Method: x.head.Method, Target: x.head.Target, Host: x.head.Host, Header: &x.head, HeaderBytes: x.head.Size,
 		Remote: c.remote, RemoteAddr: c.address, Secure: c.secure != nil, Handshake: c.hello, Watch: c.watch,
 		SendsSpans: c.secure == nil,
 	}
-	core.inner.Serve(context.Background(), served)
-	last := x.head.Close || !core.ready() || c.front.closing.Load() || served.Status == s3api.StatusClientGone
+	core.Serve(context.Background(), served)
+	last := x.head.Close || !core.IsReady() || c.front.closing.Load() || served.Status == s3api.StatusClientGone
 	x.writer.begin(c, served, last)
 	err := x.writer.sendBody(served) // Send logs the error
 	if err != nil {

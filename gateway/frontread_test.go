@@ -26,7 +26,7 @@ func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 	t.Parallel()
 	timeouts := gateway.DefaultTimeouts
 	timeouts.Idle = gateway.FirstIdle + 2*time.Second
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Timeouts = timeouts })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Timeouts = timeouts })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 	var clients sync.WaitGroup

@@ -112,7 +112,7 @@ func (c *frontConn) handshake() connAction {
 	c.Conn, c.secure = secure, &secureConn{secure, under, &c.front.bundles}
 	switch state := secure.ConnectionState(); state.NegotiatedProtocol {
 	case "h2":
-		under.Conn = newGatheringConn(under.Conn, &c.front.core.records)
+		under.Conn = newGatheringConn(under.Conn, &c.front.gateway.records)
 		return handOn
 	case "", "http/1.1", "http/1.0":
 		c.hello = auth.NewHandshake(&state)

@@ -21,7 +21,7 @@ type writer struct {
 // begin builds the head of an answer. last closes the connection after it.
 func (w *writer) begin(c *frontConn, x *serve.Exchange, last bool) {
 	w.conn, w.buffer = c, c.front.bundles.get()
-	c.out.start(c.front.core, x, c.out.cut)
+	c.out.start(c.front.gateway, x, c.out.cut)
 	head := x.AppendHeader(appendStatus(w.buffer[:0], x.Status), c.front.date.at(x.MadeAt()))
 	if last {
 		head = append(head, "Connection: close\r\n"...)
@@ -78,7 +78,7 @@ func (w *writer) Write(b []byte) (int, error) {
 	}
 	most := len(b) // without TLS, the socket shortens a piece only if it has to wait
 	if w.conn.secure != nil && len(b) > serve.SmallBufferBytes {
-		records := &w.conn.front.core.records
+		records := &w.conn.front.gateway.records
 		most = records.enter()
 		defer records.leave()
 	}

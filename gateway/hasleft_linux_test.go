@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
@@ -32,7 +31,7 @@ func TestAWaitingWriteNoticesThatItsClientHasLeft(t *testing.T) {
 		for _, body := range []string{"", "unread"} {
 			t.Run(proto+" "+body, func(t *testing.T) {
 				s := stalledWriter{make(chan *object.Write, 1), t.Context().Done()}
-				f := newSlowFront(t, &slowWriter{}, func(o *gateway.Options) { o.Writer = s })
+				f := newSlowFront(t, &slowWriter{}, func(o *gatewaytest.Options) { o.Writer = s })
 				r := f.NewRequest(http.MethodPut, "/written/k", body, nil)
 				gatewaytest.Writer.Sign(r)
 				client, h2 := f.Secure()
@@ -61,7 +60,7 @@ func TestAWriteWhoseClientHasLeftIsLoggedAs499(t *testing.T) {
 		for _, isAtEnd := range []bool{false, true} {
 			var access testkit.Log
 			arrived := make(chan struct{})
-			f := newSlowFront(t, &slowWriter{}, func(o *gateway.Options) {
+			f := newSlowFront(t, &slowWriter{}, func(o *gatewaytest.Options) {
 				o.AccessLog = slog.New(slog.NewTextHandler(&access, nil))
 				o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
 					close(arrived)

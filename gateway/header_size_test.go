@@ -14,7 +14,7 @@ import (
 // is one byte too long is refused before anything is looked up.
 func TestHeadersAreBounded(t *testing.T) {
 	const most = 2000
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.MaxHeaderBytes = most })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.MaxHeaderBytes = most })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	h1, h2 := f.Secure()
 	clear := &http.Client{Transport: &http.Transport{DisableCompression: true}}
@@ -46,7 +46,7 @@ func TestHeadersAreBounded(t *testing.T) {
 // Even larger headers are not read; net/http answers them itself.
 func TestHugeHeadersAreNotRead(t *testing.T) {
 	const most = 16 << 10
-	f := gatewaytest.StartBehind(t, gateway.ServerOptions{MaxHeaderBytes: most}, func(o *gateway.Options) { o.Policy.MaxHeaderBytes = most })
+	f := gatewaytest.StartBehind(t, gateway.ServerOptions{MaxHeaderBytes: most}, func(o *gatewaytest.Options) { o.Policy.MaxHeaderBytes = most })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	_, h2 := f.Secure()
 	head := "GET /public/o HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX-Pad: "
@@ -77,7 +77,7 @@ func TestHugeHeadersAreNotRead(t *testing.T) {
 
 func TestURIsAreBounded(t *testing.T) {
 	const most = 300
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.MaxURIBytes = most })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.MaxURIBytes = most })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	_, h2 := f.Secure()
 	for name, by := range map[string]struct {

@@ -9,10 +9,10 @@ import (
 
 	gojwt "github.com/golang-jwt/jwt/v5"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/jwt"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -45,13 +45,13 @@ func BenchmarkHitIdentity(b *testing.B) {
 		"anonymous": nil,
 		"token":     auth.NewGuard(false, []auth.Scheme{verifier}, []auth.Rule{auth.Claims{role, own}}),
 	} {
-		core, err := gateway.New(gateway.Options{
-			Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", Guard: guard}}},
+		core, err := gatewaytest.NewCore(gatewaytest.Options{
+			Reader: node, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "public", Guard: guard}}},
 		})
 		if err != nil {
 			b.Fatal(err)
 		}
-		r := gateway.Request{Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Remote: "127.0.0.1:1234", Header: http.Header{}}
+		r := serve.Request{Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Remote: "127.0.0.1:1234", Header: http.Header{}}
 		if guard != nil {
 			r.Header = http.Header{"Authorization": {"Bearer " + token}}
 		}

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/limit"
 	"rookery/internal/config"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -30,8 +30,8 @@ func TestBucketsWhoseNamesDifferInCase(t *testing.T) {
 	if _, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false }); err != nil {
 		t.Fatalf("the configuration is refused: %v", err)
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy = gateway.Policy{MaxRequests: 3, Routes: []gateway.Route{{Bucket: "Images", MaxRequests: 5}, {Bucket: "images"}}}
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy = serve.Policy{MaxRequests: 3, Routes: []serve.Route{{Bucket: "Images", MaxRequests: 5}, {Bucket: "images"}}}
 	})
 	f.Node.Hold(object.Key{Bucket: "Images", Name: "o"}, "v", 10)
 	f.Node.Hold(object.Key{Bucket: "images", Name: "o"}, "v", 10)
@@ -106,7 +106,7 @@ func TestSignedURLsAreLimitedSeparately(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(false, []auth.Scheme{urls}, nil)
 		o.Policy.TrustedProxies = auth.NewNetworks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")})
 		o.Policy.Rates.PerSubject = limit.Rate{Requests: 2}

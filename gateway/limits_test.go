@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/limit"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -16,23 +16,23 @@ import (
 // which SDKs back off. Probes are never limited.
 func TestRateLimits(t *testing.T) {
 	two := limit.Rate{Requests: 1, Burst: 2}
-	for name, set := range map[string]func(*gateway.Policy){
-		"total_requests":          func(p *gateway.Policy) { p.Rates.Total = two },
-		"address_requests":        func(p *gateway.Policy) { p.Rates.PerAddress = two },
-		"subject_requests":        func(p *gateway.Policy) { p.Rates.PerSubject = two },
-		"bucket_total_requests":   func(p *gateway.Policy) { p.Routes[0].Rates.Total = two },
-		"bucket_address_requests": func(p *gateway.Policy) { p.Routes[0].Rates.PerAddress = two },
-		"bucket_subject_requests": func(p *gateway.Policy) { p.Routes[0].Rates.PerSubject = two },
-		"total_bytes":             func(p *gateway.Policy) { p.Rates.Total.Bytes = 750 },
-		"address_bytes":           func(p *gateway.Policy) { p.Rates.PerAddress.Bytes = 750 },
-		"subject_bytes":           func(p *gateway.Policy) { p.Rates.PerSubject.Bytes = 750 },
-		"bucket_total_bytes":      func(p *gateway.Policy) { p.Routes[0].Rates.Total.Bytes = 750 },
-		"bucket_address_bytes":    func(p *gateway.Policy) { p.Routes[0].Rates.PerAddress.Bytes = 750 },
-		"bucket_subject_bytes":    func(p *gateway.Policy) { p.Routes[0].Rates.PerSubject.Bytes = 750 },
+	for name, set := range map[string]func(*serve.Policy){
+		"total_requests":          func(p *serve.Policy) { p.Rates.Total = two },
+		"address_requests":        func(p *serve.Policy) { p.Rates.PerAddress = two },
+		"subject_requests":        func(p *serve.Policy) { p.Rates.PerSubject = two },
+		"bucket_total_requests":   func(p *serve.Policy) { p.Routes[0].Rates.Total = two },
+		"bucket_address_requests": func(p *serve.Policy) { p.Routes[0].Rates.PerAddress = two },
+		"bucket_subject_requests": func(p *serve.Policy) { p.Routes[0].Rates.PerSubject = two },
+		"total_bytes":             func(p *serve.Policy) { p.Rates.Total.Bytes = 750 },
+		"address_bytes":           func(p *serve.Policy) { p.Rates.PerAddress.Bytes = 750 },
+		"subject_bytes":           func(p *serve.Policy) { p.Rates.PerSubject.Bytes = 750 },
+		"bucket_total_bytes":      func(p *serve.Policy) { p.Routes[0].Rates.Total.Bytes = 750 },
+		"bucket_address_bytes":    func(p *serve.Policy) { p.Routes[0].Rates.PerAddress.Bytes = 750 },
+		"bucket_subject_bytes":    func(p *serve.Policy) { p.Routes[0].Rates.PerSubject.Bytes = 750 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			now := gatewaytest.Clock
-			f := gatewaytest.Start(t, func(o *gateway.Options) {
+			f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 				o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{gatewaytest.NameScheme{}}, nil)
 				o.Now = func() time.Time { return now }
 				set(&o.Policy)
@@ -72,7 +72,7 @@ func TestRateLimits(t *testing.T) {
 
 // Requests of one subject do not count against another subject, or against anonymous clients.
 func TestSubjectsAreLimitedSeparately(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{gatewaytest.NameScheme{}}, nil)
 		o.Policy.Rates.PerSubject = limit.Rate{Requests: 1}
 	})
@@ -93,8 +93,8 @@ func TestSubjectsAreLimitedSeparately(t *testing.T) {
 
 // A reload with the same rates gives clients no new allowance. With changed rates the limits start anew.
 func TestLimitsSurviveAReload(t *testing.T) {
-	var policy gateway.Policy
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	var policy serve.Policy
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Rates.Total = limit.Rate{Requests: 1}
 		policy = o.Policy
 	})
@@ -119,9 +119,9 @@ func TestLimitsSurviveAReload(t *testing.T) {
 
 // A bucket's own limit refuses requests like the node's, and does not affect other buckets.
 func TestRequestsOfABucketAreLimited(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].MaxRequests = 1
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "other"})
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "other"})
 	})
 	f.Node.Hold(gatewaytest.Key("o"), "v", 10)
 	f.Node.Hold(object.Key{Bucket: "other", Name: "o"}, "v", 10)

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -125,8 +125,8 @@ func TestOperations(t *testing.T) {
 		{"GET", "/public?list-type=2", []string{"X-Amz-Optional-Object-Attributes", "Secrets"}, nil, 400, "attribute"},
 		{"GET", "/public/" + strings.Repeat("k", 1025) + "?tagging", nil, nil, 400, "KeyTooLongError"},
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy = gateway.Policy{Domain: "s3.test", Routes: []gateway.Route{
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy = serve.Policy{Domain: "s3.test", Routes: []serve.Route{
 			{Bucket: "public", PathPrefix: "/shop", Region: "eu-7", AnonymousLists: true}, {Bucket: "other", Region: "us-east-1"},
 		}}
 	})
@@ -154,7 +154,7 @@ func TestOperations(t *testing.T) {
 
 // If a bucket has the path prefix "/", GET / lists it and is never ListBuckets.
 func TestRootBucketHidesListBuckets(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Routes[0].PathPrefix = "/" })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.Routes[0].PathPrefix = "/" })
 	f.Node.OnQuery = page
 	for _, target := range []string{"/", "/?list-type=2", "/?x-id=ListBuckets"} {
 		if got := f.Do(http.MethodGet, target); got.Status != 200 || string(got.Body) != "<Page></Page>" {
@@ -165,7 +165,7 @@ func TestRootBucketHidesListBuckets(t *testing.T) {
 
 // The header fields of an answer with a document.
 func TestFieldsOfADocument(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Routes[0].Region = "eu-7" })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.Routes[0].Region = "eu-7" })
 	f.Node.OnQuery = page
 	got := f.Do(http.MethodGet, "/public?prefix=a", "X-Request-Id", "r")
 	for name, want := range map[string]string{
@@ -207,8 +207,8 @@ func TestEachOperationIsAuthorised(t *testing.T) {
 	guard := func() *auth.Guard {
 		return auth.NewGuard(false, []auth.Scheme{gatewaytest.NameScheme{}}, []auth.Rule{within{&actions}})
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = []gateway.Route{{Bucket: "ann", Guard: guard()}, {Bucket: "bob", Guard: guard()}}
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = []serve.Route{{Bucket: "ann", Guard: guard()}, {Bucket: "bob", Guard: guard()}}
 	})
 	f.Node.OnQuery = page
 	cases := []struct {
@@ -265,7 +265,7 @@ func TestEachOperationIsAuthorised(t *testing.T) {
 // clients that may list the prefix. The guard checks each of them.
 func TestListQueriesAreIndependentOfTheClient(t *testing.T) {
 	var actions []string
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{gatewaytest.NameScheme{}}, []auth.Rule{anybody{&actions}})
 	})
 	f.Node.OnQuery = page
@@ -295,8 +295,8 @@ func (a anybody) Allow(_ context.Context, r *auth.Request, _ *auth.Identity) err
 // A bucket can allow anonymous reads and still require credentials for lists.
 func TestListsMayNeedCredentials(t *testing.T) {
 	var actions []string
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = []gateway.Route{
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = []serve.Route{
 			{Bucket: "public"},
 			{Bucket: "shown", AnonymousLists: true},
 			{Bucket: "known", Guard: auth.NewGuard(true, []auth.Scheme{gatewaytest.NameScheme{}}, []auth.Rule{anybody{&actions}})},

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
@@ -69,10 +68,10 @@ func TestListFieldsHaveOneLine(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := gatewaytest.Start(t, func(o *gateway.Options) {
-				o.Policy.Routes = []gateway.Route{{Bucket: "public", Middleware: []serve.Middleware{adding(c.vary, c.extra)}}}
+			f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+				o.Policy.Routes = []serve.Route{{Bucket: "public", Middleware: []serve.Middleware{adding(c.vary, c.extra)}}}
 				if c.cors {
-					o.Policy.Routes[0].CORS = []gateway.CORSRule{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}}
+					o.Policy.Routes[0].CORS = []serve.CORSRule{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}}
 				}
 			})
 			o := f.Node.Hold(gatewaytest.Key("o"), "v1", 10)

@@ -49,7 +49,7 @@ type ServerOptions struct {
 	// HTTP/2 announces 320 bytes more as the largest header list, and counts 32 bytes extra for
 	// each field (RFC 9113 §6.5.2). 0 is 64 KiB.
 	MaxHeaderBytes int64
-	// Timeouts apply to clients, and should equal the Core's; the zero value means DefaultTimeouts.
+	// Timeouts apply to clients, and should equal the Gateway's; the zero value means DefaultTimeouts.
 	Timeouts Timeouts
 	// Uploads says that some bucket accepts writes.
 	Uploads bool
@@ -67,7 +67,7 @@ func (o *ServerOptions) windows() (stream, connection int) {
 	return stream, max(stream, cmp.Or(o.ConnectionWindow, maxStreams*stream))
 }
 
-// NewServer returns a net/http server for a Core's Handler. The caller runs it with Serve on a
+// NewServer returns a net/http server for a Gateway's Handler. The caller runs it with Serve on a
 // listener of Listener, and shuts it down.
 func NewServer(h http.Handler, o ServerOptions) *http.Server {
 	if o.Log == nil {
@@ -122,12 +122,12 @@ func Serve(s *http.Server, ln net.Listener) error {
 // Handler returns the net/http engine. It reads the raw RequestURI and must not be behind a
 // ServeMux, which cleans paths. net/http itself answers invalid targets such as "/%zz", with a
 // plain 400.
-func (c *Core) Handler() http.Handler {
+func (g *Gateway) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor == 2 { // each request has a new goroutine
 			stack.Grow()
 		}
-		if c.serveHTTP(w, r) {
+		if g.serveHTTP(w, r) {
 			returnToFront(w, r)
 		}
 	})
@@ -135,9 +135,9 @@ func (c *Core) Handler() http.Handler {
 
 // serveHTTP answers a request. isDone says that net/http has nothing more to read or write for it, and that an HTTP/1.1
 // connection may carry another one.
-func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
+func (g *Gateway) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	x := httpExchanges.Get().(*serve.Exchange)
-	x.Request = Request{
+	x.Request = serve.Request{
 		Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header,
 		Remote: r.RemoteAddr, Secure: r.TLS != nil, Handshake: handshakeOf(r),
 		HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r), CanStream: true,
@@ -146,21 +146,21 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 	var early *earlyAnswer
 	var body *uploadBody
 	if serve.IsWrite(r.Method) {
-		body = c.uploadOf(w, r, x)
+		body = g.uploadOf(w, r, x)
 		defer body.end()
-		early = &earlyAnswer{core: c, w: w, r: r}
+		early = &earlyAnswer{gateway: g, w: w, r: r}
 		x.Request.Body, x.Early = body, early
 		x.Request.HasLeft = func() bool { return hasLeft(r) }
 	}
-	c.inner.Serve(r.Context(), x)
+	g.core.Serve(r.Context(), x)
 	if x.Stream() != nil {
-		c.serveStream(w, r, x)
+		g.serveStream(w, r, x)
 		return false
 	}
 	// net/http decides with the header whether it closes the connection, so the body must have ended before.
 	isRead := r.ContentLength == 0 || body != nil && body.isRead.Load()
 	x.KeepAlive = x.KeepAlive && isRead // a client that waits for "100 Continue" will never send the rest
-	c.respond(w, r, x, early)
+	g.respond(w, r, x, early)
 	if !isRead {
 		delayClose(w, r)
 	}
@@ -173,16 +173,16 @@ func (c *Core) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool) {
 }
 
 // respond sends the response of an exchange, or the rest of it if early has begun.
-func (c *Core) respond(w http.ResponseWriter, r *http.Request, x *serve.Exchange, early *earlyAnswer) {
+func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, x *serve.Exchange, early *earlyAnswer) {
 	if early.HasBegun() {
 		early.finish(x)
 	} else {
-		c.prepareHeader(w, r, x)
+		g.prepareHeader(w, r, x)
 	}
 	if endsConnection(r, x) {
 		defer leaveBody(w)
 	}
-	out := c.writerOf(w, r, x)
+	out := g.writerOf(w, r, x)
 	out.bundle.hold()
 	if !early.HasBegun() {
 		w.WriteHeader(x.Status)
@@ -205,11 +205,11 @@ func isComplete(h http.Header, status int) bool {
 var httpExchanges = sync.Pool{New: func() any { return new(serve.Exchange) }}
 
 // prepareHeader gives net/http the answer's header, and tells it whether to close the connection afterwards.
-func (c *Core) prepareHeader(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
+func (g *Gateway) prepareHeader(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
 	setHeader(w.Header(), x.HeaderFields())
 	// If the node is not ready, the load balancer should send the next request to another one. Closing an idle
 	// connection later could race with that request. HTTP/2 sends a GOAWAY.
-	if endsConnection(r, x) || !c.ready() {
+	if endsConnection(r, x) || !g.core.IsReady() {
 		w.Header().Set("Connection", "close")
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -17,7 +16,7 @@ import (
 func TestRequestsAreBounded(t *testing.T) {
 	const most = 4
 	ready := true
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.MaxRequests = most
 		o.Ready = func() bool { return ready }
 	})
@@ -72,7 +71,7 @@ func TestRequestsAreBounded(t *testing.T) {
 // A body is copied in small pieces when too many large buffers are in use, and arrives unchanged.
 func TestBuffersBeyondTheBoundAreSmall(t *testing.T) {
 	const large, small = 128 << 10, 16 << 10
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.BufferBytes = large })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.BufferBytes = large })
 	o := f.Node.Hold(gatewaytest.Key("o"), "v", 300_000)
 	var mu sync.Mutex
 	var sizes []int

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/testkit/gatewaytest"
@@ -128,7 +127,7 @@ func TestAPartWithAnETagOfItsOwn(t *testing.T) {
 
 func TestResponseOverrides(t *testing.T) {
 	const query = "?response-content-type=text%2Fplain%3B+charset%3Dutf-8&response-content-disposition=attachment&response-expires=0"
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{gatewaytest.NameScheme{}}, nil)
 	})
 	h := f.Node.Hold(gatewaytest.Key("o"), "v", 10)

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -32,11 +32,11 @@ func (s *secretReader) Query(context.Context, object.Query, *object.CacheControl
 func TestGuardAndReaderAreOfOnePolicy(t *testing.T) {
 	node, secret := gatewaytest.NewNode(), new(secretReader)
 	node.Hold(gatewaytest.Key("o"), "v", 10)
-	route := gateway.Route{Bucket: "public", PathPrefix: "/public"}
-	open := gateway.Policy{Routes: []gateway.Route{route}, Reader: node}
+	route := serve.Route{Bucket: "public", PathPrefix: "/public"}
+	open := serve.Policy{Routes: []serve.Route{route}, Reader: node}
 	route.Guard = auth.NewGuard(false, nil, nil)
-	closed := gateway.Policy{Routes: []gateway.Route{route}, Reader: secret}
-	core, err := gateway.New(gateway.Options{Policy: open})
+	closed := serve.Policy{Routes: []serve.Route{route}, Reader: secret}
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Policy: open})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestGuardAndReaderAreOfOnePolicy(t *testing.T) {
 					return
 				default:
 				}
-				a := core.Serve(t.Context(), &gateway.Request{Method: http.MethodGet, Target: "/public/o", Header: http.Header{}})
+				a := core.Serve(t.Context(), &serve.Request{Method: http.MethodGet, Target: "/public/o", Header: http.Header{}})
 				statuses[a.Status].Add(1)
 				if err := a.Send(t.Context(), io.Discard); err != nil {
 					t.Error(err)
@@ -84,21 +84,21 @@ func TestGuardAndReaderAreOfOnePolicy(t *testing.T) {
 func TestInvalidPolicies(t *testing.T) {
 	node := gatewaytest.NewNode()
 	node.Hold(gatewaytest.Key("o"), "v", 10)
-	good := gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}}
-	core, err := gateway.New(gateway.Options{Policy: good, Reader: node})
+	good := serve.Policy{Routes: []serve.Route{{Bucket: "public", PathPrefix: "/public"}}}
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Policy: good, Reader: node})
 	if err != nil {
 		t.Fatal(err)
 	}
-	bad := gateway.Policy{Routes: []gateway.Route{{Bucket: "a"}, {Bucket: "b", PathPrefix: "/a"}}}
+	bad := serve.Policy{Routes: []serve.Route{{Bucket: "a"}, {Bucket: "b", PathPrefix: "/a"}}}
 	if err := core.SetPolicy(bad); err == nil {
 		t.Error("two buckets share a path")
 	}
-	other, err := core.Prepare(gateway.Policy{Routes: []gateway.Route{{Bucket: "other"}}})
+	other, err := core.Prepare(serve.Policy{Routes: []serve.Route{{Bucket: "other"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	status := func() int {
-		a := core.Serve(t.Context(), &gateway.Request{Method: http.MethodGet, Target: "/public/o", Header: http.Header{}})
+		a := core.Serve(t.Context(), &serve.Request{Method: http.MethodGet, Target: "/public/o", Header: http.Header{}})
 		if err := a.Send(t.Context(), io.Discard); err != nil {
 			t.Error(err)
 		}

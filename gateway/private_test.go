@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -25,7 +25,7 @@ func (tokens) Identify(_ context.Context, r *auth.Request) (*auth.Identity, erro
 // Shared caches cannot tell that an answer depends on a cookie. So such an answer is private,
 // unless the object itself is marked public.
 func TestCookieAuthenticatedAnswersArePrivate(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)
 	})
 	for name, c := range map[string]struct{ has, cookie string }{
@@ -113,7 +113,7 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 		"a token":                            {by("jwt", auth.Claims{}), nil, bearer, false},
 		"nobody":                             {auth.NewGuard(false, nil, nil), nil, "", true},
 	} {
-		f := gatewaytest.Start(t, func(o *gateway.Options) {
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Policy.Routes[0].Guard, o.Policy.Addresses = c.guard, auth.NewAddresses(c.node, nil)
 		})
 		f.Node.Hold(gatewaytest.Key("o"), "v", 10).Result.Info.Header = []object.Field{
@@ -141,8 +141,8 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 
 // nginx reuses responses to requests with Authorization, unless they vary on it.
 func TestResponsesByAuthorizationVaryOnIt(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = []gateway.Route{{Bucket: "public", Guard: auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)}, {Bucket: "open"}}
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = []serve.Route{{Bucket: "public", Guard: auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)}, {Bucket: "open"}}
 	})
 	f.Node.OnQuery = func(object.Query, *object.CacheControl) (string, error) { return "a list", nil }
 	for name, control := range map[string]string{"fresh": "max-age=60", "shared": "s-maxage=60", "public": "max-age=60, Public"} {

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -60,8 +60,8 @@ func TestFailedIfRangeWaitsBrieflyForS3(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := silentRechecks{gatewaytest.NewNode()}
 		node.Hold(gatewaytest.Key("o"), "v1", 100)
-		core, err := gateway.New(gateway.Options{
-			Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}},
+		core, err := gatewaytest.NewCore(gatewaytest.Options{
+			Reader: node, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "public", PathPrefix: "/public"}}},
 		})
 		if err != nil {
 			t.Fatal(err)

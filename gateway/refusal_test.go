@@ -8,7 +8,6 @@ import (
 
 	gojwt "github.com/golang-jwt/jwt/v5"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/jwt"
 	"rookery/internal/auth/sigv4"
@@ -47,7 +46,7 @@ func presigned(target, host string) string {
 // Clients need the reason: SDKs correct their clocks, and people their keys. It does not reveal
 // whether the object exists.
 func TestRefusedSignaturesSayWhy(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Routes[0].Guard = clientKeys(t) })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.Routes[0].Guard = clientKeys(t) })
 	f.Node.Hold(gatewaytest.Key("o"), "v", 10)
 	const host = "cache.test"
 	for name, c := range map[string]struct {
@@ -175,7 +174,7 @@ func TestBearerChallenge(t *testing.T) {
 		{"a token with the right", token("ann", time.Hour, secret), 200, ""},
 	} {
 		for _, on := range []bool{true, false} {
-			f := gatewaytest.Start(t, func(o *gateway.Options) {
+			f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 				o.Policy.Routes[0].BearerChallenge = on
 				o.Policy.Routes[0].Guard = auth.NewGuard(false, []auth.Scheme{tokens}, []auth.Rule{auth.Claims{mayRead}})
 			})

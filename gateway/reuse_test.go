@@ -12,14 +12,15 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // diskNode answers with hits from the disk. For names that begin with "lent" it uses the gateway's memory and lends the
 // body. For the others it keeps the request.
 type diskNode struct {
-	gateway.Reader // Query is not called
-	released       atomic.Int64
+	serve.Reader // Query is not called
+	released     atomic.Int64
 
 	mu   sync.Mutex
 	kept map[string]*object.ReadRequest
@@ -45,13 +46,13 @@ func (n *diskNode) Open(_ context.Context, req *object.ReadRequest) (*object.Res
 // The Front reuses a request's memory after a hit from the disk only if the node has used it for the answer.
 func TestAsksOfDiskHitsStayUnchanged(t *testing.T) {
 	node := &diskNode{kept: make(map[string]*object.ReadRequest)}
-	core, err := gateway.New(gateway.Options{
-		Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}},
+	core, err := gatewaytest.NewCore(gatewaytest.Options{
+		Reader: node, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "b", PathPrefix: "/b"}}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := gateway.NewFront(core, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), gatewaytest.Listen(t))
+	front := gateway.NewFront(core.Gateway, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), gatewaytest.Listen(t))
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = front.Serve() })
 	defer serving.Wait()

@@ -33,7 +33,7 @@ func pauseBy(t *testing.T, f *gatewaytest.Gateway, client *http.Client, url, nam
 	if o.Result.Source = from; strings.HasPrefix(name, "uncacheable") {
 		o.Result.Outcome = object.Bypass
 	}
-	before := f.Core.WaitingForClients()
+	before := f.Core.SlowReaders().Len()
 	res, err := client.Do(requestWith(t.Context(), t, url+"/public/"+name))
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func pauseBy(t *testing.T, f *gatewaytest.Gateway, client *http.Client, url, nam
 	seen, read := 0, int64(0) // the client's kernel still accepts bytes for a while
 	testkit.Until(t, "the node waits for the client", func() bool {
 		now := f.Node.BytesRead.Load()
-		if seen++; f.Core.WaitingForClients() != before+1 || now != read {
+		if seen++; f.Core.SlowReaders().Len() != before+1 || now != read {
 			seen, read = 0, now
 		}
 		return seen == 50
@@ -61,8 +61,8 @@ func (p *pausing) whole() bool {
 }
 
 // newManualClockFront returns a front whose clock only advances with later.
-func newManualClockFront(t *testing.T, change func(*gateway.Options)) (f *gatewaytest.Gateway, later func(time.Duration)) {
-	f = gatewaytest.Start(t, func(o *gateway.Options) {
+func newManualClockFront(t *testing.T, change func(*gatewaytest.Options)) (f *gatewaytest.Gateway, later func(time.Duration)) {
+	f = gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Now, later = manualClock(gatewaytest.Clock)
 		change(o)
 	})
@@ -78,7 +78,7 @@ func manualClock(start time.Time) (now func() time.Time, later func(time.Duratio
 // A client may pause for as long as it likes while no resource runs short.
 func TestClientsMayPause(t *testing.T) {
 	t.Parallel()
-	f, later := newManualClockFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gatewaytest.Options) {})
 	paused := pause(t, f, "a")
 	later(24 * time.Hour)
 	if got := f.Do("GET", "/public/o"); got.Status != 200 || !paused.whole() {
@@ -90,9 +90,9 @@ func TestClientsMayPause(t *testing.T) {
 // just paused.
 func TestSlowestClientMakesRoomForRequests(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(*gateway.Options){
-		"of the node":   func(o *gateway.Options) { o.Policy.MaxRequests = 2 },
-		"of the bucket": func(o *gateway.Options) { o.Policy.Routes[0].MaxRequests = 2 },
+	for name, change := range map[string]func(*gatewaytest.Options){
+		"of the node":   func(o *gatewaytest.Options) { o.Policy.MaxRequests = 2 },
+		"of the bucket": func(o *gatewaytest.Options) { o.Policy.Routes[0].MaxRequests = 2 },
 	} {
 		f, later := newManualClockFront(t, change)
 		first := pause(t, f, "a")
@@ -117,7 +117,7 @@ func TestSlowestClientMakesRoomForRequests(t *testing.T) {
 // Only the slow answer is aborted, with every protocol. Other requests on its connection continue.
 func TestSlowestClientIsAbortedInEveryProtocol(t *testing.T) {
 	t.Parallel()
-	f, later := newManualClockFront(t, func(o *gateway.Options) { o.Policy.MaxRequests = 1 })
+	f, later := newManualClockFront(t, func(o *gatewaytest.Options) { o.Policy.MaxRequests = 1 })
 	h1, h2 := f.Secure()
 	for name, client := range map[string]*http.Client{"HTTP/1.1 over TLS": h1, "HTTP/2": h2} {
 		paused := pauseBy(t, f, client, f.SecureURL, "p", object.SourceDisk)
@@ -126,7 +126,7 @@ func TestSlowestClientIsAbortedInEveryProtocol(t *testing.T) {
 			t.Errorf("%s: %d, or the paused client was not aborted", name, got.Status)
 		}
 		testkit.Until(t, "both requests have ended", func() bool {
-			return f.Core.WaitingForClients() == 0 && f.Metrics.GetOrCreateGauge("rookery_requests_in_flight", nil).Get() == 0
+			return f.Core.SlowReaders().Len() == 0 && f.Metrics.GetOrCreateGauge("rookery_requests_in_flight", nil).Get() == 0
 		})
 	}
 }
@@ -134,9 +134,9 @@ func TestSlowestClientIsAbortedInEveryProtocol(t *testing.T) {
 // The same applies to connections when all are busy, with every protocol.
 func TestSlowestClientMakesRoomForConnections(t *testing.T) {
 	t.Parallel()
-	f, later := newManualClockFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gatewaytest.Options) {})
 	connections := gateway.NewConnections(f.Metrics)
-	connections.SpareSlowest(f.Core)
+	connections.SpareSlowest(f.Core.Gateway)
 	connections.Bound(gateway.ConnectionBounds{Total: 1})
 	ln := connections.Listener(gatewaytest.Listen(t))
 	server := gateway.NewServer(f.Core.Handler(), gateway.ServerOptions{})
@@ -160,7 +160,7 @@ func TestSlowestClientMakesRoomForConnections(t *testing.T) {
 // Uncacheable bodies keep their connections to S3. Paused ones may use at most half of a bucket's connections.
 func TestPausedClientsUseHalfOfTheS3Connections(t *testing.T) {
 	t.Parallel()
-	f, later := newManualClockFront(t, func(o *gateway.Options) { o.Policy.Routes[0].S3Connections = 2 })
+	f, later := newManualClockFront(t, func(o *gatewaytest.Options) { o.Policy.Routes[0].S3Connections = 2 })
 	stored, fetched := pause(t, f, "stored"), pauseAt(t, f, f.Server.URL, "fetched", object.SourceOrigin)
 	later(time.Second)
 	first := pauseAt(t, f, f.Server.URL, "uncacheable-a", object.SourceOrigin)
@@ -175,7 +175,7 @@ func TestPausedClientsUseHalfOfTheS3Connections(t *testing.T) {
 // Bodies from S3 use the memory for fetches. When it is full, the slowest client of such a body is aborted.
 func TestSlowestClientMakesRoomInMemory(t *testing.T) {
 	t.Parallel()
-	f, later := newManualClockFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gatewaytest.Options) {})
 	stored := pause(t, f, "stored")
 	fetched := pauseAt(t, f, f.Server.URL, "fetched", object.SourceOrigin)
 	later(time.Minute)

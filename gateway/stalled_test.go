@@ -20,7 +20,7 @@ const builtBytes = 32 << 20 // more than the buffers of a connection take
 
 // withEndpoints adds an endpoint that reads its request's body, and one that builds a large response. Neither knows of
 // any limit.
-func withEndpoints(o *gateway.Options) {
+func withEndpoints(o *gatewaytest.Options) {
 	respond := func(x *serve.Exchange, text string) {
 		x.Respond(http.StatusOK, text, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(text))})
 	}
@@ -36,11 +36,11 @@ func withEndpoints(o *gateway.Options) {
 }
 
 // inEveryProtocol runs a test with a new gateway for each protocol.
-func inEveryProtocol(t *testing.T, change func(*gateway.Options), test func(*testing.T, *crowded)) {
+func inEveryProtocol(t *testing.T, change func(*gatewaytest.Options), test func(*testing.T, *crowded)) {
 	for _, name := range []string{"in clear", "TLS", "HTTP2"} {
 		t.Run(name, func(t *testing.T) {
 			c := new(crowded)
-			c.Gateway, c.later = newManualClockFront(t, func(o *gateway.Options) { withEndpoints(o); change(o) })
+			c.Gateway, c.later = newManualClockFront(t, func(o *gatewaytest.Options) { withEndpoints(o); change(o) })
 			h1, h2 := c.Secure()
 			c.client, c.url = map[string]*http.Client{"TLS": h1, "HTTP2": h2}[name], c.SecureURL
 			if c.client == nil {
@@ -75,7 +75,7 @@ func stallInBody(t *testing.T, f *gatewaytest.Gateway, client *http.Client, r *h
 	go func() { _, _ = rest.Write(make([]byte, 8<<10)) }() // fills the client's buffer, so that it sends the header
 	seen := 0
 	testkit.Until(t, "the node waits for the body", func() bool {
-		if seen++; f.Core.WaitingForClients() != 1 {
+		if seen++; f.Core.SlowReaders().Len() != 1 {
 			seen = 0
 		}
 		return seen == 20
@@ -96,7 +96,7 @@ func servedOnceStalled(t *testing.T, later func(time.Duration), send func() gate
 
 func TestStalledSenderMakesRoomForRequests(t *testing.T) {
 	t.Parallel()
-	inEveryProtocol(t, func(o *gateway.Options) { o.Policy.MaxRequests = 1 }, func(t *testing.T, c *crowded) {
+	inEveryProtocol(t, func(o *gatewaytest.Options) { o.Policy.MaxRequests = 1 }, func(t *testing.T, c *crowded) {
 		r := requestWith(t.Context(), t, c.url+"/.rookery/reads")
 		r.Method, r.ContentLength = http.MethodPost, 20<<10
 		stallInBody(t, c.Gateway, c.client, r)
@@ -109,7 +109,7 @@ func TestStalledSenderMakesRoomForRequests(t *testing.T) {
 func TestStalledUploadMakesRoomForUploads(t *testing.T) {
 	t.Parallel()
 	var later func(time.Duration)
-	f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+	f, _ := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 		o.Now, later = manualClock(o.Now())
 		o.Policy.Uploads.MaxConcurrent = 1
 	})
@@ -122,7 +122,7 @@ func TestStalledReaderMakesRoomInTheBudget(t *testing.T) {
 	for name, timeouts := range map[string]gateway.Timeouts{
 		"default timeouts": {}, "own timeouts": {Header: time.Hour, Idle: time.Hour, Stall: time.Hour},
 	} {
-		change := func(o *gateway.Options) { o.MemoryBytes, o.Timeouts = builtBytes*3/2, timeouts }
+		change := func(o *gatewaytest.Options) { o.MemoryBytes, o.Timeouts = builtBytes*3/2, timeouts }
 		t.Run(name, func(t *testing.T) {
 			inEveryProtocol(t, change, func(t *testing.T, c *crowded) {
 				stalled, err := c.client.Do(requestWith(t.Context(), t, c.url+"/.rookery/builds"))

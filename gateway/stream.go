@@ -40,32 +40,32 @@ func (s *streams) enter() bool {
 
 // EndStreams ends the long responses and WebSockets, waits for them, and refuses new ones. It belongs before the
 // shutdown of the servers, and takes about a second if a client has stalled.
-func (c *Core) EndStreams() {
-	c.streams.mu.Lock()
-	c.streams.end()
-	c.streams.mu.Unlock()
-	c.streams.running.Wait()
+func (g *Gateway) EndStreams() {
+	g.streams.mu.Lock()
+	g.streams.end()
+	g.streams.mu.Unlock()
+	g.streams.running.Wait()
 }
 
 // stream is a running serve.Stream.
 type stream struct {
-	core   *Core
-	x      *serve.Exchange
-	ctx    context.Context
-	cancel context.CancelFunc
-	sent   atomic.Int64
+	gateway *Gateway
+	x       *serve.Exchange
+	ctx     context.Context
+	cancel  context.CancelFunc
+	sent    atomic.Int64
 }
 
 // serveStream sends a response that is a stream. With HTTP/1 it takes the connection over and continues in a new
 // goroutine, which frees net/http's buffers and the stack that the request has grown.
-func (c *Core) serveStream(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
+func (g *Gateway) serveStream(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
 	x.BeginStream()
-	if !c.streams.enter() {
+	if !g.streams.enter() {
 		x.EndStream(0, nil)
 		panic(http.ErrAbortHandler) // the client tries another node, as after a refused connection
 	}
-	s := &stream{core: c, x: x}
-	s.ctx, s.cancel = context.WithCancel(c.streams.ctx)
+	s := &stream{gateway: g, x: x}
+	s.ctx, s.cancel = context.WithCancel(g.streams.ctx)
 	setHeader(w.Header(), x.HeaderFields())
 	if x.Stream().Socket != nil {
 		s.upgrade(w, r)
@@ -86,15 +86,15 @@ func (c *Core) serveStream(w http.ResponseWriter, r *http.Request, x *serve.Exch
 
 // run calls send, and then ends the stream.
 func (s *stream) run(send func() error) {
-	defer s.core.streams.running.Done()
+	defer s.gateway.streams.running.Done()
 	var client serve.SlowReader
 	client.Reset(s.x, s.cancel)
-	s.core.streams.open.Enter(&client)
-	defer s.core.streams.open.Leave(&client)
+	s.gateway.streams.open.Enter(&client)
+	defer s.gateway.streams.open.Leave(&client)
 	var err error
 	defer func() {
 		if failure := recover(); failure != nil {
-			s.core.log.Error("stream failed", "panic", failure, "stack", string(debug.Stack()))
+			s.gateway.log.Error("stream failed", "panic", failure, "stack", string(debug.Stack()))
 		}
 		s.cancel()
 		s.x.EndStream(s.sent.Load(), err)
@@ -173,7 +173,7 @@ func (b *bodySender) Send(message []byte) error {
 }
 
 func (b *bodySender) write(p []byte) (err error) {
-	until := time.Now().Add(b.core.timeouts.Stall)
+	until := time.Now().Add(b.gateway.timeouts.Stall)
 	_ = b.deadline(until)
 	if err := b.ctx.Err(); err != nil { // after the deadline, which may have replaced that of sendBody
 		return err

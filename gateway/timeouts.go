@@ -75,8 +75,8 @@ type writeTimer struct {
 }
 
 // start resets the timer for an answer. end must abort a blocked write.
-func (p *writeTimer) start(c *Core, x *serve.Exchange, end func()) {
-	p.behind, p.slow = 0, c.inner.SlowReaders()
+func (p *writeTimer) start(g *Gateway, x *serve.Exchange, end func()) {
+	p.behind, p.slow = 0, g.core.SlowReaders()
 	p.reader.Reset(x, end)
 }
 
@@ -143,10 +143,10 @@ type timedWriter struct {
 }
 
 // writerOf returns the writer for the body of a response.
-func (c *Core) writerOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *timedWriter {
+func (g *Gateway) writerOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *timedWriter {
 	out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
-	out.timeouts, out.now = c.timeouts, time.Now
-	out.start(c, x, out.cut)
+	out.timeouts, out.now = g.timeouts, time.Now
+	out.start(g, x, out.cut)
 	if out.cuts {
 		out.reader.Conn = connOf(r)
 	}

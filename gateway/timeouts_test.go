@@ -20,11 +20,11 @@ import (
 // stallOnly has one short timeout. Its MinRate is so high that a client may fall behind by no more than Stall.
 var stallOnly = gateway.Timeouts{Header: testkit.Patience, Idle: testkit.Patience, Stall: 500 * time.Millisecond, MinRate: 4 << 20}
 
-func withStallOnly(o *gateway.Options) { o.Timeouts = stallOnly }
+func withStallOnly(o *gatewaytest.Options) { o.Timeouts = stallOnly }
 
 func startWithTimeouts(t *testing.T, timeouts gateway.Timeouts) *gatewaytest.Gateway {
 	t.Helper()
-	return gatewaytest.StartBehind(t, gateway.ServerOptions{Timeouts: timeouts}, func(o *gateway.Options) { o.Timeouts = timeouts })
+	return gatewaytest.StartBehind(t, gateway.ServerOptions{Timeouts: timeouts}, func(o *gatewaytest.Options) { o.Timeouts = timeouts })
 }
 
 // onBothEngines runs a test with the timeouts stallOnly: with net/http in bubbles, and with a Front on real sockets. A
@@ -160,7 +160,7 @@ func (l *late) Read(p []byte) (int, error) {
 func TestClientsAtTheMinimumRateGetTheWholeBody(t *testing.T) {
 	timeouts := stallOnly
 	timeouts.MinRate = 64 << 10
-	inBubbles(t, func(o *gateway.Options) { o.Timeouts = timeouts }, func(t *testing.T, s *site) {
+	inBubbles(t, func(o *gatewaytest.Options) { o.Timeouts = timeouts }, func(t *testing.T, s *site) {
 		o := s.node.Hold(gatewaytest.Key("o"), "v", 8<<20)
 		res, err := s.client.Do(requestWith(t.Context(), t, s.url+"/public/o"))
 		testkit.Must(t, err)
@@ -208,7 +208,7 @@ func readSteadily(t *testing.T, body io.Reader, o pattern.Object, rate int64) {
 // AnswerWithin does not limit the body, and the context of the body ends after it was sent.
 func TestTimeLimitEndsWithTheFirstByte(t *testing.T) {
 	const within = 300 * time.Millisecond
-	inBubbles(t, func(o *gateway.Options) { o.Policy.AnswerWithin = within }, func(t *testing.T, s *site) {
+	inBubbles(t, func(o *gatewaytest.Options) { o.Policy.AnswerWithin = within }, func(t *testing.T, s *site) {
 		o := s.node.Hold(gatewaytest.Key("o"), "v", 300_000)
 		asked := make(chan context.Context, 1)
 		s.node.Body = func(ctx context.Context, rest io.Reader) io.Reader {

@@ -9,13 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // Answers over TLS are the same as without it, in both protocols.
 func TestOverTLS(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Domain = "s3.test" })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.Domain = "s3.test" })
 	h1, h2 := f.Secure()
 	small, large := f.Node.Hold(gatewaytest.Key("small"), "v", 3000), f.Node.Hold(gatewaytest.Key("large"), "v", 5<<20+7)
 	for proto, client := range map[string]*http.Client{"HTTP/1.1": h1, "HTTP/2.0": h2} {
@@ -68,7 +67,7 @@ func TestUnsupportedProtocols(t *testing.T) {
 // the client's next request to another node.
 func TestUnreadyNodesCloseConnections(t *testing.T) {
 	var ready atomic.Bool
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Ready = ready.Load })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Ready = ready.Load })
 	o := f.Node.Hold(gatewaytest.Key("o"), "v", 300_000)
 	h1, h2 := f.Secure()
 	for name, client := range map[string]*http.Client{"HTTP/1.1": h1, "HTTP/2": h2} {

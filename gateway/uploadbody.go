@@ -33,7 +33,7 @@ type uploadBody struct {
 }
 
 // uploadOf returns the body of a write. The caller calls end before the handler returns.
-func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *uploadBody {
+func (g *Gateway) uploadOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *uploadBody {
 	if len(r.TransferEncoding) > 0 {
 		r.Header["Transfer-Encoding"] = r.TransferEncoding // net/http has removed it, and clients may sign it
 	}
@@ -42,10 +42,10 @@ func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request, x *serve.Exchang
 		// connection.
 		w.WriteHeader(http.StatusContinue)
 	}
-	b := &uploadBody{Reader: r.Body, timeouts: c.timeouts, now: time.Now, control: http.NewResponseController(w)}
+	b := &uploadBody{Reader: r.Body, timeouts: g.timeouts, now: time.Now, control: http.NewResponseController(w)}
 	b.late = time.AfterFunc(time.Hour, b.cut)
 	b.late.Stop()
-	b.slow, b.sender.Conn = c.inner.SlowReaders(), connOf(r)
+	b.slow, b.sender.Conn = g.core.SlowReaders(), connOf(r)
 	b.sender.SetSender(x, b.cut)
 	return b
 }

@@ -13,6 +13,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/auth/limit"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -30,9 +31,9 @@ func put(t *testing.T, url string, body io.Reader, length int64) *http.Request {
 }
 
 func TestUploadsHaveAMaximumSize(t *testing.T) {
-	for name, set := range map[string]func(*gateway.Policy, *gateway.Route){
-		"node":   func(p *gateway.Policy, _ *gateway.Route) { p.Uploads.MaxBytes = 10 },
-		"bucket": func(_ *gateway.Policy, b *gateway.Route) { b.Uploads.MaxBytes = 10 },
+	for name, set := range map[string]func(*serve.Policy, *serve.Route){
+		"node":   func(p *serve.Policy, _ *serve.Route) { p.Uploads.MaxBytes = 10 },
+		"bucket": func(_ *serve.Policy, b *serve.Route) { b.Uploads.MaxBytes = 10 },
 	} {
 		asked := 0
 		f := gatewaytest.StartUploads(t, func(w *object.Write) error { asked++; return gatewaytest.ReadAll(w) }, gateway.Timeouts{}, set)
@@ -48,9 +49,9 @@ func TestUploadsHaveAMaximumSize(t *testing.T) {
 }
 
 func TestConcurrentUploadsAreLimited(t *testing.T) {
-	for name, set := range map[string]func(*gateway.Policy, *gateway.Route){
-		"uploads":        func(p *gateway.Policy, _ *gateway.Route) { p.Uploads.MaxConcurrent = 1 },
-		"bucket_uploads": func(_ *gateway.Policy, b *gateway.Route) { b.Uploads.MaxConcurrent = 1 },
+	for name, set := range map[string]func(*serve.Policy, *serve.Route){
+		"uploads":        func(p *serve.Policy, _ *serve.Route) { p.Uploads.MaxConcurrent = 1 },
+		"bucket_uploads": func(_ *serve.Policy, b *serve.Route) { b.Uploads.MaxConcurrent = 1 },
 	} {
 		arrived, release := make(chan struct{}), make(chan struct{})
 		f := gatewaytest.StartUploads(t, func(w *object.Write) error {
@@ -97,11 +98,11 @@ func (d *dribble) Read(p []byte) (int, error) {
 }
 
 // withUploads gives a simulated gateway the bucket "written", whose uploads go to s3.
-func withUploads(t *testing.T, s3 gatewaytest.WriteFunc) func(*gateway.Options) {
+func withUploads(t *testing.T, s3 gatewaytest.WriteFunc) func(*gatewaytest.Options) {
 	guard := gatewaytest.GuardWithKeys(t, gatewaytest.KeyOf(gatewaytest.Writer, auth.Write))
-	return func(o *gateway.Options) {
+	return func(o *gatewaytest.Options) {
 		o.Writer, o.Timeouts, o.Now = s3, stallOnly, func() time.Time { return gatewaytest.Clock }
-		o.Policy.Routes = []gateway.Route{{Bucket: "written", Writes: true, Guard: guard}}
+		o.Policy.Routes = []serve.Route{{Bucket: "written", Writes: true, Guard: guard}}
 	}
 }
 
@@ -140,7 +141,7 @@ func TestBodyIsReadAfterTheAnswer(t *testing.T) {
 	f := gatewaytest.StartUploads(t, func(w *object.Write) error {
 		go func() { read <- gatewaytest.ReadAll(w) }()
 		return &object.OriginError{Status: http.StatusForbidden, Code: "AccessDenied"}
-	}, gateway.Timeouts{}, func(*gateway.Policy, *gateway.Route) {})
+	}, gateway.Timeouts{}, func(*serve.Policy, *serve.Route) {})
 	_, h2 := f.Secure()
 	body, rest := io.Pipe()
 	if got := gatewaytest.Send(t, h2, put(t, f.SecureURL, body, 10)); got.Status != 403 {
@@ -154,7 +155,7 @@ func TestBodyIsReadAfterTheAnswer(t *testing.T) {
 
 // Uploads count against the limits on bytes, except for bytes that did not arrive.
 func TestUploadedBytesAreLimited(t *testing.T) {
-	f := gatewaytest.StartUploads(t, gatewaytest.ReadAll, gateway.Timeouts{}, func(p *gateway.Policy, _ *gateway.Route) {
+	f := gatewaytest.StartUploads(t, gatewaytest.ReadAll, gateway.Timeouts{}, func(p *serve.Policy, _ *serve.Route) {
 		p.Rates = limit.Rates{PerAddress: limit.Rate{Bytes: 1000}}
 	})
 	r := put(t, f.Server.URL, io.MultiReader(strings.NewReader("text"), breaking{}), 1<<20)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
@@ -26,7 +25,7 @@ func TestOnlyAConcealingVariantOfAWithheldObjectIsServed(t *testing.T) {
 	for variant, status := range map[serve.Variant]int{
 		{}: 403, {Description: "compress:gzip"}: 403, {Conceals: true}: 403, {Description: "image:marked", Conceals: true}: 200,
 	} {
-		route := gateway.Route{Originals: nobodysOriginals{}, Variants: gatewaytest.VariantsBy(func(x *serve.Exchange) { x.Variant = variant })}
+		route := serve.Route{Originals: nobodysOriginals{}, Variants: gatewaytest.VariantsBy(func(x *serve.Exchange) { x.Variant = variant })}
 		if a, calls := getThrough(t, "/b/key", route); a.Status != status || (calls > 0) != (status == 200) {
 			t.Errorf("%+v: %d after %d calls of the node, want %d", variant, a.Status, calls, status)
 		}
@@ -35,16 +34,16 @@ func TestOnlyAConcealingVariantOfAWithheldObjectIsServed(t *testing.T) {
 
 func TestHandlersOfVariantsRunOnlyForTheAuthorisedName(t *testing.T) {
 	renames := gatewaytest.VariantsBy(func(x *serve.Exchange) { x.Op = s3api.ReadOf("other") })
-	if a, calls := getThrough(t, "/b/key", gateway.Route{Variants: renames}); a.Status != 500 || calls != 0 {
+	if a, calls := getThrough(t, "/b/key", serve.Route{Variants: renames}); a.Status != 500 || calls != 0 {
 		t.Errorf("another name: %d after %d calls of the node", a.Status, calls)
 	}
 	fails := gatewaytest.VariantsBy(func(*serve.Exchange) { t.Error("the handler has run") })
-	getThrough(t, "/b/key", gateway.Route{Variants: fails, Guard: auth.NewGuard(false, nil, nil)})
-	getThrough(t, "/b?prefix=a", gateway.Route{Variants: fails})
+	getThrough(t, "/b/key", serve.Route{Variants: fails, Guard: auth.NewGuard(false, nil, nil)})
+	getThrough(t, "/b?prefix=a", serve.Route{Variants: fails})
 }
 
 func TestWithheldObjectsWhereS3Decides(t *testing.T) {
-	f, j := gatewaytest.StartDelegated(t, nil, func(r *gateway.Route) { r.Originals = nobodysOriginals{} })
+	f, j := gatewaytest.StartDelegated(t, nil, func(r *serve.Route) { r.Originals = nobodysOriginals{} })
 	f.HoldInAcme("a")
 	for _, target := range []string{"/acme/a", "/acme/a?torrent"} {
 		if r := f.Do("GET", j.Presign(gatewaytest.Alice, "GET", target), "Host", "s3.test"); r.Status != 403 {

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -45,10 +45,10 @@ func TestListsForAnUnknownVirtualHostNameTheKey(t *testing.T) {
 		{host: "closed.cache.test", target: "/?prefix=p", status: 200, want: buckets},
 		{host: "closed.cache.test", target: "/db/a", status: 404, want: "does not exist.</Message>"},
 	} {
-		f := gatewaytest.Start(t, func(o *gateway.Options) {
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Policy.Domain, o.Policy.AllowedHosts = c.domain, strings.Fields(c.allowed)
-			o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "10"},
-				gateway.Route{Bucket: "closed", PathPrefix: "/c", PrefixOnly: true, Guard: auth.NewGuard(false, nil, nil)})
+			o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "10"},
+				serve.Route{Bucket: "closed", PathPrefix: "/c", PrefixOnly: true, Guard: auth.NewGuard(false, nil, nil)})
 		})
 		if got := f.Do("GET", c.target, "Host", c.host); got.Status != c.status || !strings.Contains(string(got.Body), c.want) {
 			t.Errorf("got %d %s, want %+v", got.Status, got.Body, c)
@@ -57,7 +57,7 @@ func TestListsForAnUnknownVirtualHostNameTheKey(t *testing.T) {
 }
 
 func TestStrangersGetNoHintAboutVirtualHosts(t *testing.T) {
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Routes[0].Guard = auth.NewGuard(false, nil, nil) })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.Policy.Routes[0].Guard = auth.NewGuard(false, nil, nil) })
 	got := f.Do("GET", "/?list-type=2", "Host", "public.cache.test")
 	if got.Status != 403 || strings.Contains(string(got.Body), "server.domain") {
 		t.Errorf("got %d %s, want a plain 403", got.Status, got.Body)

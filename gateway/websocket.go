@@ -86,7 +86,7 @@ func (s *socket) serve() error {
 func (s *socket) Protocol() string { return s.ws.Subprotocol() }
 
 func (s *socket) Send(message []byte) error {
-	until := time.Now().Add(s.core.timeouts.Stall)
+	until := time.Now().Add(s.gateway.timeouts.Stall)
 	ctx, cancel := context.WithDeadline(context.Background(), until)
 	defer cancel()
 	err := s.ws.Write(ctx, websocket.MessageText, message)

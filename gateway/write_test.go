@@ -13,6 +13,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -42,7 +43,7 @@ func TestAFailedWriteEndsItsConnectionOnlyIfItsBodyIsUnread(t *testing.T) {
 					_ = gatewaytest.ReadAll(w) // the client sees a failure as another status
 				}
 				return &object.OriginError{Status: status, Code: map[int]string{412: "PreconditionFailed", 503: "SlowDown"}[status]}
-			}, gateway.Timeouts{}, func(*gateway.Policy, *gateway.Route) {})
+			}, gateway.Timeouts{}, func(*serve.Policy, *serve.Route) {})
 			f.Node.Hold(gatewaytest.Key("o"), "v", 7)
 			for _, size := range []int{0, 1, 200, 20_000, 2 << 20} {
 				for _, expects := range []bool{false, true} {
@@ -112,7 +113,7 @@ func TestETagIsSpelledAsInS3(t *testing.T) {
 func TestPlusIsSpace(t *testing.T) {
 	for plusIsSpace, want := range map[bool]string{false: "a+b+c", true: "a b+c"} {
 		var source object.Key
-		f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+		f, _ := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 			o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error { source = *w.Source; return nil })
 			for i := range o.Policy.Routes {
 				o.Policy.Routes[i].PlusIsSpace = plusIsSpace

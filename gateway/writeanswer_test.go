@@ -17,7 +17,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
 	"rookery/internal/testkit/gatewaytest"
@@ -54,7 +53,7 @@ func TestSlowResultsReachAnSDK(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var audited, access gatewaytest.Log
 			log := audit.New(audit.Options{Outputs: []audit.Output{{To: &audited}}})
-			f := newSlowFront(t, &slowWriter{blankAfter: c.after, err: c.err}, func(o *gateway.Options) {
+			f := newSlowFront(t, &slowWriter{blankAfter: c.after, err: c.err}, func(o *gatewaytest.Options) {
 				o.Audit, o.AccessLog = log, slog.New(slog.NewTextHandler(&access, nil))
 			})
 			wire := &tappedClient{Client: f.Client}

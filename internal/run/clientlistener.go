@@ -13,14 +13,17 @@ import (
 	"rookery/internal/peer/cuts"
 	"rookery/internal/run/yatagarasu"
 	"rookery/internal/serve"
+	"rookery/internal/serve/chain"
+	"rookery/internal/serve/observe"
+	"rookery/internal/serve/upload"
 	"rookery/node"
 )
 
-// gatewayParts are the parts that the gateway calls.
-type gatewayParts struct {
+// coreParts are the parts that the serve.Core calls.
+type coreParts struct {
 	cuts        *cuts.Table
 	cache       *node.Node
-	writer      gateway.Writer
+	writer      upload.Writer
 	gate        *sendgate.Gate
 	telemetry   *telemetry
 	prefetching *prefetching
@@ -28,22 +31,25 @@ type gatewayParts struct {
 	isReady     func() bool        // for the probes of load balancers
 }
 
-// newGateway returns the part that answers the clients' requests.
-func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, error) {
+// newCore returns the part that answers the clients' requests.
+func newCore(e env, policy serve.Policy, p coreParts) (*serve.Core, error) {
 	t, share := p.telemetry, divideMemory(e.cfg.Cache.MemoryBytes)
-	o := gateway.Options{
-		Reader: p.cache, Writer: p.writer, Policy: policy, SpoolDir: e.cfg.Node.DataDir,
-		BufferBytes: share.buffers, MemoryBytes: share.requests, SendGate: p.gate, Timeouts: clientTimeouts(e.cfg),
-		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
-		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
-		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
-		IsWatched: t.watches.IsWatched, Cuts: p.cuts,
-		Observers: func(r *serve.Route) []serve.Observer { return append(t.observers(r), p.prefetching.observer(r)) },
+	outputs := &observe.Options{
+		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Audit: t.outputs.audit,
+		Ledger: readCounter{t.ledger, t.hottest}, Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
+		Further: func(r *serve.Route) []serve.Observer { return append(t.observers(r), p.prefetching.observer(r)) },
 	}
 	if p.facade != nil {
-		o.Answered = p.facade.Answered
+		outputs.Answered = p.facade.Answered
 	}
-	return gateway.New(o)
+	sender := &upload.Sender{Writer: p.writer, SpoolDir: e.cfg.Node.DataDir, Log: e.log}
+	core := serve.New(serve.Options{
+		Reader: p.cache, Writes: p.writer != nil, Chain: chain.With(sender), Observers: outputs.Observers,
+		BufferBytes: share.buffers, MemoryBytes: share.requests, SendGate: p.gate, Cuts: p.cuts,
+		Log: e.log, Metrics: e.metrics, Ready: p.isReady,
+		Audit: t.outputs.audit, Tracer: t.outputs.tracer, IsWatched: t.watches.IsWatched,
+	})
+	return core, core.SetPolicy(policy)
 }
 
 // clients owns the server for clients and the limits of its connections. Safe for concurrent use.
@@ -55,20 +61,24 @@ type clients struct {
 
 // serveClients serves the gateway until the node closes. secure is nil without TLS. The facade, which may be nil,
 // stands before the gateway.
-func serveClients(e env, ln net.Listener, secure *tls.Config, core *gateway.Core, f *yatagarasu.Facade) *clients {
+func serveClients(e env, ln net.Listener, secure *tls.Config, core *serve.Core, f *yatagarasu.Facade) *clients {
 	c := &clients{log: e.log, connections: gateway.NewConnections(e.metrics)}
 	c.follow(e.cfg)
-	c.connections.SpareSlowest(core)
-	handler := core.Handler()
+	g := gateway.New(core, gateway.Options{
+		Log: e.log, Timeouts: clientTimeouts(e.cfg), RecordBytes: divideMemory(e.cfg.Cache.MemoryBytes).buffers,
+	})
+	c.connections.SpareSlowest(g)
+	handler := g.Handler()
 	if f != nil {
 		handler = f.Before(handler)
 	}
 	server := gateway.NewServer(handler, serverOptions(e, secure))
-	c.server = gateway.NewFront(core, server, c.connections.Listener(withProxyProtocol(e, ln)))
+	c.server = gateway.NewFront(g, server, c.connections.Listener(withProxyProtocol(e, ln)))
 	if f != nil {
 		c.server.Leave(f.Has)
 	}
 	e.life.serve("clients", c.server, c.server.Serve)
+	e.life.onStop("streams", g.EndStreams)
 	return c
 }
 

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"rookery/admin"
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/config/reliance"
 	"rookery/internal/cost/savings"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/s3client"
+	"rookery/internal/serve"
 )
 
 // current holds the generation in use. Its methods look a value up at each call, so the callbacks that other packages
@@ -112,7 +112,7 @@ func (c *current) isOwnedBy(ctx context.Context, bucket, account string) (bool, 
 	}
 	is, err := at.OwnedBy(ctx, bucket, account)
 	if errors.Is(err, s3client.ErrOwnerUnknown) {
-		err = fmt.Errorf("%w: %w", gateway.ErrOwnerUnknown, err)
+		err = fmt.Errorf("%w: %w", serve.ErrOwnerUnknown, err)
 	}
 	return is, err
 }

@@ -1,6 +1,7 @@
-// Package run builds a node from its configuration, reloads it and closes it. It has no policy of its own: it converts
-// the configuration into the options of other packages. Several nodes can run in one process. Signals, the memory limit
-// and the exit code belong to main.
+// Package run builds a node from its configuration, reloads it and closes it. It converts the configuration into the
+// options of other packages, and so holds the rules that concern several of them: how the memory is divided, which
+// defaults follow from other settings, and which handlers a bucket gets. Several nodes can run in one process. Signals,
+// the memory limit and the exit code belong to main.
 //
 // # Parts
 //
@@ -17,7 +18,7 @@
 //	origins      opens the S3 clients and Redis of a generation
 //	workers      the worker processes and ffmpeg
 //	media        what the handlers of images and video keep across reloads
-//	routes       turns a configuration into the gateway's policy
+//	routes       turns a configuration into a serve.Policy
 //	views        what the admin listener shows
 //	clients      the clients' server and the limits of its connections
 //	generations  prepares the next generation, puts it into use, and retires the previous one

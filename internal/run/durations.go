@@ -28,7 +28,7 @@ func newDurations(cfg *config.Config) durations {
 	return d
 }
 
-// addRequest implements gateway.Options.Timed.
+// addRequest implements observe.Options.Timed.
 func (d *durations) addRequest(bucket string, took time.Duration) {
 	if bucket != "" {
 		d.toBuckets.Add(took)

@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"rookery/admin"
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/mirror"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/run/access"
+	"rookery/internal/serve"
 	"rookery/internal/tier/redis"
 	"rookery/node"
 )
@@ -102,7 +102,7 @@ type draft struct {
 	next        generation
 	opened      []*origin.Origin // the origins that the draft has opened itself
 	openedRedis *redis.Tier      // nil unless the draft has opened it itself
-	policy      gateway.Policy   // without a Reader
+	policy      serve.Policy     // without a Reader
 }
 
 // newDraft returns a draft that has opened nothing. before is nil for the first generation.

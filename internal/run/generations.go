@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/lib/wholefile"
+	"rookery/internal/serve"
 	"rookery/node"
 )
 
@@ -27,8 +27,8 @@ type generations struct {
 	origins    *origins
 	routes     *routes
 	cache      *node.Node
-	core       *gateway.Core
-	wrapReader func(gateway.Reader) gateway.Reader // Options.WrapReader
+	core       *serve.Core
+	wrapReader func(serve.Reader) serve.Reader // Options.WrapReader
 	// beforeAll gets a new configuration before any part uses it.
 	beforeAll follower
 	// The followers get a new configuration before and after the gateway gets its policy.
@@ -42,7 +42,7 @@ type generations struct {
 type prepared struct {
 	draft   *draft
 	buckets *node.Buckets
-	policy  gateway.Prepared
+	policy  serve.Prepared
 }
 
 // prepare creates the next generation. It fails if one of the noted files was not complete. If it returns an error,
@@ -73,8 +73,8 @@ func (g *generations) complete(ctx context.Context, d *draft) (prepared, error) 
 
 // readerOf returns the reader of a policy. It reads the buckets that the policy's guards were
 // made for, even if a reload replaces them while a guard decides. wrap may be nil.
-func readerOf(b *node.Buckets, g *generation, wrap func(gateway.Reader) gateway.Reader) gateway.Reader {
-	var reader gateway.Reader = b
+func readerOf(b *node.Buckets, g *generation, wrap func(serve.Reader) serve.Reader) serve.Reader {
+	var reader serve.Reader = b
 	if len(g.mirrors) > 0 {
 		reader = &withMirrors{b, g.mirrors}
 	}

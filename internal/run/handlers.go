@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/config"
 	"rookery/internal/derive/transform"
@@ -14,7 +13,7 @@ import (
 )
 
 // addGraphQL gives a route its bucket's GraphQL endpoint.
-func (rs *routes) addGraphQL(r *gateway.Route, b *config.Bucket) {
+func (rs *routes) addGraphQL(r *serve.Route, b *config.Bucket) {
 	if !b.GraphQL.Enabled {
 		return
 	}
@@ -32,7 +31,7 @@ func (rs *routes) addGraphQL(r *gateway.Route, b *config.Bucket) {
 }
 
 // addHooks gives a route its bucket's hooks, and returns them; nil if it has none.
-func (rs *routes) addHooks(r *gateway.Route, b *config.Bucket) (*hooks.Hooks, error) {
+func (rs *routes) addHooks(r *serve.Route, b *config.Bucket) (*hooks.Hooks, error) {
 	o := hooks.Options{Bucket: b.Name, Index: b.IndexDocument, Metrics: rs.metrics, LiteralNames: r.LiteralNames}
 	for _, hook := range b.Hooks.Request {
 		o.Request = append(o.Request, hooks.Request(hook))
@@ -53,7 +52,7 @@ func (rs *routes) addHooks(r *gateway.Route, b *config.Bucket) (*hooks.Hooks, er
 // transformOrElse returns the handler of a bucket's transforms. It passes the requests that get no transform through
 // the other handlers, which must have set the route's Originals already.
 func transformOrElse(
-	r *gateway.Route, b *config.Bucket, hooks transform.Hooks, others ...serve.Middleware,
+	r *serve.Route, b *config.Bucket, hooks transform.Hooks, others ...serve.Middleware,
 ) serve.Middleware {
 	if len(b.Transforms) == 0 {
 		return inOrder(others)

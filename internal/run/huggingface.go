@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/mirror"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/hub"
+	"rookery/internal/serve"
 	servehub "rookery/internal/serve/hub"
 	"rookery/node"
 )
@@ -34,7 +34,7 @@ func useHub(o *origin.Options, p *origin.Protection, h *config.HuggingFace, host
 }
 
 // addMirror gives a route the Hub's API. h is nil for a bucket that is no mirror.
-func addMirror(r *gateway.Route, h *config.HuggingFace) {
+func addMirror(r *serve.Route, h *config.HuggingFace) {
 	if h != nil {
 		servehub.Add(r, h.Repos)
 	}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth/limit"
 	"rookery/internal/config"
 	"rookery/internal/derive/image"
@@ -70,7 +69,7 @@ func (m *media) limiter(bucket string, rate limit.Rate) *limit.Limiter {
 // imageHandlers returns the handlers of a bucket's images and of their infos. Without images, the first only refuses
 // links to variants, and the second is nil. It tells the route about the watermarks and the handlers' query parameters.
 func (m *media) imageHandlers(
-	ctx context.Context, r *gateway.Route, c *config.Images,
+	ctx context.Context, r *serve.Route, c *config.Images,
 ) (images, info serve.Middleware, err error) {
 	if !c.Enabled {
 		return image.RefuseLinks, nil, nil
@@ -128,7 +127,7 @@ func watermarkRules(all []config.Watermark) ([]watermark.Rule, error) {
 // videoHandler returns the handler of a bucket's playlists and posters; nil if it has none. It adds the handler's query
 // parameters to those that imageHandlers has told the route about.
 func (m *media) videoHandler(
-	ctx context.Context, r *gateway.Route, cfg *config.Config, b *config.Bucket,
+	ctx context.Context, r *serve.Route, cfg *config.Config, b *config.Bucket,
 ) (serve.Middleware, error) {
 	if !b.Video.Enabled {
 		return nil, nil

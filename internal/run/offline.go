@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/derive/image"
 	"rookery/internal/derive/image/spec"
 	"rookery/internal/derive/video/ffmpeg"
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
+	"rookery/internal/serve"
 )
 
 // Check performs the parts of Start that use neither the network nor the data directory. It
@@ -47,10 +47,10 @@ func Check(ctx context.Context, cfg *config.Config) error {
 
 // PolicyWithoutNode returns the policy that a node with this configuration would have. It opens no origin and starts
 // no worker. Requests under the policy still reach the policy servers and fetch the images of marks that cfg names.
-func PolicyWithoutNode(ctx context.Context, cfg *config.Config) (gateway.Policy, error) {
+func PolicyWithoutNode(ctx context.Context, cfg *config.Config) (serve.Policy, error) {
 	clientCAs, err := openClientCAs(cfg)
 	if err != nil {
-		return gateway.Policy{}, err
+		return serve.Policy{}, err
 	}
 	d := newDraft(nil, cfg)
 	err = offlineRoutes(offlineEnv(cfg), d, clientCAs).prepare(ctx, d)

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/serve/hooks/expr"
 )
 
-// ignoredParameters returns a bucket's gateway.Route.IgnoresParameter. ofStreams are its route's StreamParameters.
+// ignoredParameters returns a bucket's serve.Route.IgnoresParameter. ofStreams are its route's StreamParameters.
 func ignoredParameters(b *config.Bucket, ofStreams []string) func(name string) bool {
 	if b.HuggingFace != nil { // its API has parameters of its own
 		return nil

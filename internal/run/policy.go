@@ -8,7 +8,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/limit"
 	"rookery/internal/config"
@@ -41,7 +40,7 @@ type routes struct {
 type liveParts struct {
 	feed  *events.Feed // nil if no node runs
 	audit *audit.Log   // nil for none
-	// hasPersonalHeader is as in gateway.S3Access.
+	// hasPersonalHeader is as in serve.S3Access.
 	hasPersonalHeader func(object.Key) bool
 }
 
@@ -102,8 +101,8 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 }
 
 // serverPolicy returns the policy without its routes.
-func serverPolicy(cfg *config.Config) gateway.Policy {
-	return gateway.Policy{
+func serverPolicy(cfg *config.Config) serve.Policy {
+	return serve.Policy{
 		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes,
 		MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
 		AccessFilter:   accessFilter(&cfg.Log.Filter),
@@ -113,13 +112,13 @@ func serverPolicy(cfg *config.Config) gateway.Policy {
 		MaxHeaderBytes: cfg.Server.SecurityLimits.MaxHeaderBytes,
 		MaxURIBytes:    cfg.Server.SecurityLimits.MaxURIBytes, AnswerWithin: cfg.Server.RequestTimeout,
 		MaxBodyBytes:  cfg.Server.SecurityLimits.MaxBodyBytes,
-		RefuseParents: cfg.Server.RefuseParents, Uploads: gateway.UploadLimits(cfg.Server.Uploads),
+		RefuseParents: cfg.Server.RefuseParents, Uploads: serve.UploadLimits(cfg.Server.Uploads),
 	}
 }
 
 // routeOf returns a bucket's route, without its hooks and variants. hidden are the names that "*" must not show.
-func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.Views, hidden []string) gateway.Route {
-	r := gateway.Route{
+func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.Views, hidden []string) serve.Route {
+	r := serve.Route{
 		Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
 		BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, TrustsCDN: b.TrustCDN,
 		ClientCacheControl: b.ClientCacheControl, NoAnonymousVersions: !b.AnonymousVersions,
@@ -131,7 +130,7 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		AuditReads:  b.AuditReads,
 		MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
 		PrefixOnly: !b.NameInPath, Writes: b.Writes, NoDisk: b.Tiers.NoDisk,
-		Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
+		Passthrough: serve.Passthrough(b.Passthrough), Uploads: serve.UploadLimits(b.Uploads),
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 		WebServer: b.S3.WebServer,
 	}
@@ -149,7 +148,7 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 
 // addVariants gives a route the handlers that serve something else in place of an object.
 func (rs *routes) addVariants(
-	ctx context.Context, r *gateway.Route, cfg *config.Config, b *config.Bucket, compiled *hooks.Hooks,
+	ctx context.Context, r *serve.Route, cfg *config.Config, b *config.Bucket, compiled *hooks.Hooks,
 ) error {
 	images, info, err := rs.media.imageHandlers(ctx, r, &b.Images)
 	if err != nil {
@@ -174,21 +173,21 @@ func (rs *routes) addVariants(
 }
 
 // accessFilter returns nil if all requests are logged.
-func accessFilter(f *config.AccessFilter) *gateway.AccessFilter {
+func accessFilter(f *config.AccessFilter) *serve.AccessFilter {
 	if reflect.DeepEqual(*f, config.AccessFilter{Ratio: 1}) {
 		return nil
 	}
-	g := &gateway.AccessFilter{Buckets: f.Buckets, Paths: f.Paths, Except: f.Except, Slower: f.Slower, Share: f.Ratio}
+	g := &serve.AccessFilter{Buckets: f.Buckets, Paths: f.Paths, Except: f.Except, Slower: f.Slower, Share: f.Ratio}
 	for _, r := range f.Statuses {
 		g.Statuses = append(g.Statuses, [2]int{r.First, r.Last})
 	}
 	return g
 }
 
-func corsOf(rules []config.CORSRule) []gateway.CORSRule {
-	all := make([]gateway.CORSRule, len(rules))
+func corsOf(rules []config.CORSRule) []serve.CORSRule {
+	all := make([]serve.CORSRule, len(rules))
 	for i, r := range rules {
-		all[i] = gateway.CORSRule(r)
+		all[i] = serve.CORSRule(r)
 	}
 	return all
 }

@@ -3,10 +3,10 @@ package run
 import (
 	"context"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/run/access"
+	"rookery/internal/serve"
 )
 
 var errOnlyPathStyle = &object.AddressError{
@@ -14,11 +14,11 @@ var errOnlyPathStyle = &object.AddressError{
 }
 
 // s3Access returns how S3 decides about the bucket's clients; nil if the node does.
-func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object.Views) *gateway.S3Access {
+func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object.Views) *serve.S3Access {
 	if !b.Auth.S3.Enabled {
 		return nil
 	}
-	return &gateway.S3Access{
+	return &serve.S3Access{
 		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Permit: rs.live.permittedByS3, Views: views,
 		Addresses: allowed.Addresses, Certificate: allowed.Certificate, OtherBuckets: b.Auth.S3.OtherBuckets,
 		CheckAddress: rs.live.addressCheck(b.Auth.S3.Addressing), Trusts304: rs.live.trusts304,
@@ -26,14 +26,14 @@ func (rs *routes) s3Access(b *config.Bucket, allowed access.Bucket, views object
 	}
 }
 
-// trusts304 implements gateway.S3Access.Trusts304. It follows reloads, as permittedByS3 does.
+// trusts304 implements serve.S3Access.Trusts304. It follows reloads, as permittedByS3 does.
 func (c *current) trusts304(bucket string) bool {
 	g := c.get()
 	b, at := g.cfg.Bucket(bucket), g.origin(bucket)
 	return b != nil && at != nil && at.Trusts304(b.Auth.S3.Trust304)
 }
 
-// addressCheck returns gateway.S3Access.CheckAddress for a setting.
+// addressCheck returns serve.S3Access.CheckAddress for a setting.
 func (c *current) addressCheck(addressing config.Addressing) func(context.Context, object.Address) error {
 	return func(ctx context.Context, a object.Address) error {
 		switch {

@@ -12,7 +12,6 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/cluster"
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/object"
@@ -21,6 +20,8 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/run/reserves"
 	"rookery/internal/run/status"
+	"rookery/internal/serve"
+	"rookery/internal/serve/observe"
 	"rookery/node"
 	"rookery/ring"
 	"rookery/store"
@@ -33,7 +34,7 @@ type Options struct {
 	Stderr io.Writer
 	Log    *slog.Logger
 	// AccessLog receives a line for each request; nil uses Log.
-	AccessLog gateway.AccessLog
+	AccessLog observe.AccessLog
 	// Metrics is the set that the node registers its metrics in; nil creates one.
 	Metrics *metrics.Set
 	// Load reads the configuration for a reload; nil if reloads are not possible.
@@ -56,7 +57,7 @@ type Options struct {
 	// FileInterval replaces the time between checks of certificates and secret files. For tests.
 	FileInterval time.Duration
 	// WrapReader wraps the buckets that the gateway reads from. For tests.
-	WrapReader func(gateway.Reader) gateway.Reader
+	WrapReader func(serve.Reader) serve.Reader
 	// Network replaces the sockets for clients, operators, origins and other nodes, except those of gossip. For tests.
 	Network Network
 	// AdjustGossip and AdjustStore may change the options of these parts, such as the transport and the file system.
@@ -222,7 +223,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	first.policy.Reader = readerOf(cache.Buckets(), &first.next, e.options.WrapReader)
 	first.policy.Filler = cache.Buckets()
-	core, err := newGateway(e, first.policy, gatewayParts{
+	core, err := newCore(e, first.policy, coreParts{
 		cache: cache, writer: writer, gate: gate, telemetry: telemetry, facade: facade, isReady: isReady,
 		prefetching: prefetching, cuts: cutDownloads,
 	})
@@ -234,7 +235,6 @@ func start(ctx context.Context, e env) (*Node, error) {
 		return nil, err
 	}
 	clients := serveClients(e, ports.public, secure, core, facade)
-	e.life.onStop("streams", core.EndStreams)
 	e.life.onStop("readers of events", feed.Drain)
 
 	// Work in the background.

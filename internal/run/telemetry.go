@@ -174,7 +174,7 @@ type readCounter struct {
 	hottest *hottest.Counter
 }
 
-// CountRead implements gateway.Ledger.
+// CountRead implements observe.Ledger.
 func (c readCounter) CountRead(bucket, name string, from object.Source, bytes int64) {
 	c.Ledger.CountRead(bucket, name, from, bytes)
 	c.hottest.Add(bucket, name)

@@ -124,7 +124,7 @@ func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 		r.Target += "?" + in.Query
 	}
 	x.Event = Event{
-		Started: o.core.now(), Method: in.Method, Bucket: o.event.Bucket,
+		Started: o.core.Now(), Method: in.Method, Bucket: o.event.Bucket,
 		RequestID: o.event.RequestID, Remote: o.event.Remote, UserAgent: o.event.UserAgent,
 	}
 	x.context.client, x.context.now, x.context.event = ctx, o.core.options.Now, &x.Event

@@ -21,7 +21,7 @@ import (
 )
 
 // Reader is the Core's view of the node. It must be safe for concurrent use and return the
-// errors of the package object. The Core closes the Body of every Answer.
+// errors of the package object. The Core closes the Body of every Result.
 type Reader interface {
 	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// Query returns one of S3's documents instead of an object. In its Info only the fields that
@@ -49,6 +49,12 @@ type Options struct {
 	Tracer *trace.Tracer
 	// IsWatched reports whether an observer needs the Timing of all requests at the moment; nil for never.
 	IsWatched func() bool
+	// Ready and Health answer the probes; nil always succeeds.
+	Ready, Health func() bool
+	// Now is the clock; nil means time.Now.
+	Now func() time.Time
+	// NewRequestID makes the id of a request that has none or an invalid one; nil means RandomID.
+	NewRequestID func() string
 
 	// The following are required.
 
@@ -60,11 +66,22 @@ type Options struct {
 	// Log gets the failures of the node and of S3.
 	Log     *slog.Logger
 	Metrics *metrics.Set
-	// Ready and Health answer the probes.
-	Ready, Health func() bool
-	Now           func() time.Time
-	// NewRequestID makes the id of a request that has none or an invalid one.
-	NewRequestID func() string
+}
+
+func (o *Options) setDefaults() {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.NewRequestID == nil {
+		o.NewRequestID = RandomID
+	}
+	always := func() bool { return true }
+	if o.Ready == nil {
+		o.Ready = always
+	}
+	if o.Health == nil {
+		o.Health = always
+	}
 }
 
 // Core answers requests. It is safe for concurrent use, starts no goroutines and needs no closing.
@@ -79,8 +96,9 @@ type Core struct {
 	hinted    everyMinute // the log's hint at a refused write
 }
 
-// New returns a Core without a policy. The caller must call Use before Serve.
+// New returns a Core without a policy. The caller must call Use or SetPolicy before Serve.
 func New(o Options) *Core {
+	o.setDefaults()
 	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: NewSlowReaders(o.Now)}
 	c.memory = newMemory(o.MemoryBytes, c.slow, o.Metrics)
 	c.overLimit = o.Metrics.GetOrCreateCounter(`rookery_limits_hit_total{limit="client_requests"}`)
@@ -88,7 +106,11 @@ func New(o Options) *Core {
 	return c
 }
 
-func (c *Core) now() time.Time { return c.options.Now() }
+// Now returns the time of Options.Now.
+func (c *Core) Now() time.Time { return c.options.Now() }
+
+// IsReady reports the result of Options.Ready.
+func (c *Core) IsReady() bool { return c.options.Ready() }
 
 // Serve makes the response to x.Request. The caller must then call x.Send exactly once. ctx must end when the client
 // has left, unless the request has Watch.
@@ -121,7 +143,7 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 	p, r, e := c.policy.Load(), &x.Request, &x.Event
 	x.connect(c, p, p.unrouted)
 	x.CORS = noCORSHooks{}
-	e.Started, e.Method, e.UserAgent = c.now(), r.Method, r.First("User-Agent")
+	e.Started, e.Method, e.UserAgent = c.Now(), r.Method, r.First("User-Agent")
 	r.client, e.Remote, r.Secure = p.sender(r)
 	r.fromProxy = p.isFromProxy(r)
 	r.readHost()

@@ -5,7 +5,7 @@
 //  1. The HTTP server fills in Exchange.Request and calls [Core.Serve] (core.go). The Core finds the bucket, checks the
 //     client's address, applies the limits that need no identity, and parses the operation.
 //  2. The bucket's middleware runs. A feature is a [Middleware] in a package of its own. It may answer the request, or
-//     change the operation.
+//     change the operation. Package chain puts the built-in features in order.
 //  3. The bucket's guard authorises the operation (access.go).
 //  4. [Read] answers it from the node (objects.go). For an object, Route.Variants may first choose a variant.
 //  5. The Core turns an error into S3's document, lets the hooks edit the header, and charges the response's bytes.

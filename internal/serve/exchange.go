@@ -92,7 +92,7 @@ func (x *Exchange) Objects() *Objects { return &x.objects }
 func (x *Exchange) Unchecked() *UncheckedReader { return &x.unchecked }
 
 // Now returns the time of the Core's clock.
-func (x *Exchange) Now() time.Time { return x.facts.core.now() }
+func (x *Exchange) Now() time.Time { return x.facts.core.Now() }
 
 // Context returns the context of the request. It ends when the response has been sent.
 func (x *Exchange) Context() context.Context { return &x.context }
@@ -158,7 +158,7 @@ type EarlyWriter interface {
 
 // BeginEarly sends a 200 with that header through x.Early.
 func (x *Exchange) BeginEarly(header []object.Field) {
-	x.Event.Answered = x.facts.core.now()
+	x.Event.Answered = x.facts.core.Now()
 	x.Status, x.Header = http.StatusOK, header
 	_ = x.hookResponse() // it fails again when the response is complete
 	x.Header = x.formatter.completeHeader(header)

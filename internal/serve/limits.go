@@ -74,7 +74,7 @@ func (l *Limits) countIdentity(who *auth.Identity) error {
 
 // countFurther counts further requests of the same client against all its rates. It is safe for concurrent use.
 func (l *Limits) countFurther(requests int) error {
-	now := l.core.now()
+	now := l.core.Now()
 	for range requests {
 		if err := l.tooMany("", l.ofNode.Arrive(now, l.from)); err != nil {
 			return err
@@ -102,7 +102,7 @@ func (l *Limits) chargeResponse(status int, length int64) {
 }
 
 // ChargeStream counts sent bytes against the client's rates. It is safe for concurrent use.
-func (l *Limits) ChargeStream(bytes int) { l.charge(l.core.now(), int64(bytes)) }
+func (l *Limits) ChargeStream(bytes int) { l.charge(l.core.Now(), int64(bytes)) }
 
 func (l *Limits) charge(now time.Time, bytes int64) {
 	l.ofNode.Charge(now, l.from, l.who, bytes)

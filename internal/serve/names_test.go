@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
@@ -23,16 +22,16 @@ type named struct {
 	s3 *gatewaytest.RecordingS3
 }
 
-func startNamed(t *testing.T, r gateway.Route, rules []auth.Rule, onRequest ...hooks.Request) named {
+func startNamed(t *testing.T, r serve.Route, rules []auth.Rule, onRequest ...hooks.Request) named {
 	t.Helper()
 	always := []auth.Condition{auth.All{}}
-	r.Bucket, r.Writes, r.Passthrough = "b", true, gateway.PassAll
+	r.Bucket, r.Writes, r.Passthrough = "b", true, serve.PassAll
 	r.Guard = auth.NewGuard(false, []auth.Scheme{gatewaytest.RoleScheme{}}, rules).
 		WithRights(auth.Rights{Write: always, Delete: always})
 	if onRequest != nil {
 		r.Hooks = mustHook(t, hooks.Options{Request: onRequest, LiteralNames: r.LiteralNames})
 	}
-	f, s3 := gatewaytest.StartWithRoles(t, func(o *gateway.Options) { o.Policy.Routes = append(o.Policy.Routes, r) })
+	f, s3 := gatewaytest.StartWithRoles(t, func(o *gatewaytest.Options) { o.Policy.Routes = append(o.Policy.Routes, r) })
 	return named{f, t, s3}
 }
 
@@ -80,7 +79,7 @@ func TestNamesStayInTheirBucket(t *testing.T) {
 		`a\b/../c`: 400, ".": 400, "//": 400, "a/..": 400, `\`: 400,
 		"a.versions/v_1": 400, ".uploads/7/0001_x.part": 400, "a.versions/b": 200, ".uploads/a": 200,
 	} {
-		other, aws := startNamed(t, gateway.Route{}, nil), startNamed(t, gateway.Route{LiteralNames: true}, nil)
+		other, aws := startNamed(t, serve.Route{}, nil), startNamed(t, serve.Route{LiteralNames: true}, nil)
 		other.hold(7, name)
 		aws.hold(7, name)
 		for _, kind := range objectKinds {
@@ -91,7 +90,7 @@ func TestNamesStayInTheirBucket(t *testing.T) {
 }
 
 func TestTheKeyOfAMountPointNeitherListsNorDeletes(t *testing.T) {
-	n := startNamed(t, gateway.Route{}, nil)
+	n := startNamed(t, serve.Route{}, nil)
 	n.hold(0, "/")
 	for kind, want := range map[string]int{"HEAD": 200, "PUT": 200, "GET": 400, "DELETE": 400, "deletes": 400, "copy": 400} {
 		n.use(kind, "/", want)
@@ -111,7 +110,7 @@ func TestTheFileOfAVersionIsHiddenWithItsObject(t *testing.T) {
 }
 
 func TestPrefixesStayInTheirBucket(t *testing.T) {
-	n := startNamed(t, gateway.Route{}, nil)
+	n := startNamed(t, serve.Route{}, nil)
 	for prefix, want := range map[string]int{"": 200, ".": 200, "/": 200, "a/../": 200, "../priv/": 400, `a\b/../`: 400} {
 		n.use("versions", prefix, want)
 		for _, list := range []string{"list-type=2", "max-keys=1", "uploads"} {
@@ -123,7 +122,7 @@ func TestPrefixesStayInTheirBucket(t *testing.T) {
 }
 
 func TestIDsHaveNoParents(t *testing.T) {
-	n := startNamed(t, gateway.Route{LiteralNames: true}, nil)
+	n := startNamed(t, serve.Route{LiteralNames: true}, nil)
 	for id, want := range map[string]int{"3/L4kq+x..y": 200, "x/../../other": 400, `x\..\other`: 400, "..": 400} {
 		n.Node.Hold(object.Key{Bucket: "b", Name: "a", Version: id}, "v", 7)
 		e := s3api.Escape(id)
@@ -177,7 +176,7 @@ func TestRulesAllowBothReadings(t *testing.T) {
 		{isSecret, []string{`team/secret\a`, "team//secret/a", "./team/secret/a", "x/../team/secret/a"}},
 	} {
 		rules := []auth.Rule{c.rule}
-		other, aws := startNamed(t, gateway.Route{}, rules), startNamed(t, gateway.Route{LiteralNames: true}, rules)
+		other, aws := startNamed(t, serve.Route{}, rules), startNamed(t, serve.Route{LiteralNames: true}, rules)
 		aws.hold(7, c.names...)
 		for _, name := range c.names {
 			for _, kind := range objectKinds {
@@ -200,17 +199,17 @@ func TestAFormStaysWithinItsPolicy(t *testing.T) {
 
 func TestAFinalSlashGivesNoRefusedFile(t *testing.T) {
 	isBackup := refusing(func(name string) bool { return strings.HasSuffix(name, ".bak") })
-	for _, start := range []func(gateway.Route) named{
-		func(r gateway.Route) named { return startNamed(t, r, []auth.Rule{isBackup}) },
-		func(r gateway.Route) named {
+	for _, start := range []func(serve.Route) named{
+		func(r serve.Route) named { return startNamed(t, r, []auth.Rule{isBackup}) },
+		func(r serve.Route) named {
 			return startNamed(t, r, []auth.Rule{auth.Claims{auth.Not{Condition: pathOf(false, "a.bak")}}})
 		},
-		func(r gateway.Route) named { return startNamed(t, r, nil, hooks.Request{Match: "*.bak", Deny: true}) },
-		func(r gateway.Route) named {
+		func(r serve.Route) named { return startNamed(t, r, nil, hooks.Request{Match: "*.bak", Deny: true}) },
+		func(r serve.Route) named {
 			return startNamed(t, r, nil, hooks.Request{When: "key.endsWith('.bak')", Deny: true})
 		},
 	} {
-		other, aws := start(gateway.Route{}), start(gateway.Route{LiteralNames: true})
+		other, aws := start(serve.Route{}), start(serve.Route{LiteralNames: true})
 		other.hold(7, "a.bak", "a.bak/")
 		aws.hold(7, "a.bak", "a.bak/")
 		for _, kind := range objectKinds {
@@ -222,9 +221,9 @@ func TestAFinalSlashGivesNoRefusedFile(t *testing.T) {
 
 func TestAClientKeepsTheObjectOfItsOwnFolder(t *testing.T) {
 	for _, n := range []named{
-		startNamed(t, gateway.Route{}, []auth.Rule{auth.Claims{pathOf(true, "team")}}),
-		startNamed(t, gateway.Route{}, []auth.Rule{refusing(func(name string) bool { return !strings.HasPrefix(name, "team/") })}),
-		startNamed(t, gateway.Route{}, nil, hooks.Request{When: "!key.startsWith('team/')", Deny: true}),
+		startNamed(t, serve.Route{}, []auth.Rule{auth.Claims{pathOf(true, "team")}}),
+		startNamed(t, serve.Route{}, []auth.Rule{refusing(func(name string) bool { return !strings.HasPrefix(name, "team/") })}),
+		startNamed(t, serve.Route{}, nil, hooks.Request{When: "!key.startsWith('team/')", Deny: true}),
 	} {
 		n.hold(0, "team/")
 		for _, kind := range append(objectKinds, "versions") {
@@ -235,7 +234,7 @@ func TestAClientKeepsTheObjectOfItsOwnFolder(t *testing.T) {
 
 func TestAWebServerShowsNoFolderWithHiddenNames(t *testing.T) {
 	folders := []string{"sub/", "sub/.", "sub//", "sub/./", `sub\`, ".", "/"}
-	server := gateway.Route{WebServer: true}
+	server := serve.Route{WebServer: true}
 	hiding := startNamed(t, server, nil, hooks.Request{Match: "*.bak", Deny: true, Hide: true},
 		hooks.Request{Match: "alias", Rewrite: "'sub/'"})
 	hiding.hold(7, append(folders, "sub/a")...)
@@ -256,7 +255,7 @@ func TestAWebServerShowsNoFolderWithHiddenNames(t *testing.T) {
 }
 
 func TestASignedCopyReadsNoDeniedSource(t *testing.T) {
-	f, _ := gatewaytest.StartDelegated(t, nil, func(r *gateway.Route) {
+	f, _ := gatewaytest.StartDelegated(t, nil, func(r *serve.Route) {
 		r.Hooks = mustHook(t, hooks.Options{Request: []hooks.Request{{Match: "secret/*", Deny: true}, {Match: "*.bak", Deny: true}}})
 	})
 	for source, want := range map[string]int{

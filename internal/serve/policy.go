@@ -198,6 +198,15 @@ func (c *Core) Use(p Prepared) {
 	}
 }
 
+// SetPolicy prepares a policy and uses it. If Prepare fails, the old policy stays.
+func (c *Core) SetPolicy(p Policy) error {
+	prepared, err := c.Prepare(p)
+	if err == nil {
+		c.Use(prepared)
+	}
+	return err
+}
+
 // RecheckStreams has the rights of all streams checked again, as after a reload.
 func (c *Core) RecheckStreams() {
 	former := c.policy.Load()
@@ -215,7 +224,7 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, fmt.Errorf("gateway routes: %w", err)
 	}
-	limits := c.policy.Load().limitsOf(&p, c.now())
+	limits := c.policy.Load().limitsOf(&p, c.Now())
 	for _, b := range routes.all {
 		b.limited = limits[b.Bucket]
 		b.uploads = []uploadLimit{

@@ -88,7 +88,7 @@ func (x *Exchange) EndStream(sent int64, err error) {
 	} else {
 		err = nil // every stream ends by an error
 	}
-	x.Event.Streamed = x.facts.core.now().Sub(x.Event.Answered)
+	x.Event.Streamed = x.facts.core.Now().Sub(x.Event.Answered)
 	x.facts.core.inFlight.Add(1) // finish subtracts it
 	x.finish(context.Background(), sent, err)
 }

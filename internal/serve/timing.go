@@ -60,7 +60,7 @@ func (f *facts) beginTiming() *trace.Scope {
 // setAuthorised must be called when a read is authorised.
 func (f *facts) setAuthorised() {
 	if t := f.event.Timing; t != nil {
-		t.Authorised = f.core.now()
+		t.Authorised = f.core.Now()
 	}
 }
 
@@ -71,7 +71,7 @@ func (f *facts) setAnswered(found *object.Result) {
 		e.Answered = found.At
 	}
 	if e.Answered.IsZero() {
-		e.Answered = f.core.now()
+		e.Answered = f.core.Now()
 	}
 	if t := e.Timing; t != nil {
 		t.Slot, t.Peer = t.times.Of(trace.Slot), t.times.Of(trace.Peer)

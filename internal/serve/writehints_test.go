@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
 )
@@ -16,10 +16,10 @@ func TestRefusedWritesNameTheKey(t *testing.T) {
 	writer, reader := gatewaytest.Writer, gatewaytest.Reader
 	stranger := gatewaytest.Signer(writer.AccessKey, "another secret")
 	for _, othersWrite := range []bool{false, true} {
-		f, w := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+		f, w := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 			written := &o.Policy.Routes[1]
 			written.Writes = othersWrite
-			o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "kept", Guard: written.Guard})
+			o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "kept", Guard: written.Guard})
 		})
 		for _, c := range []struct {
 			by                   sigtest.Signer
@@ -64,7 +64,7 @@ func TestDeniedWritesNameTheRight(t *testing.T) {
 
 func TestWritesToAnOpenBucketAreExplainedInTheLog(t *testing.T) {
 	var log gatewaytest.Log
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelInfo}))
 	})
 	for range 3 {

@@ -120,7 +120,7 @@ func (w *Writer) Close() {
 	w.journal.flush(w.closing) // the next process would purge finished writes again
 }
 
-// Write implements gateway.Writer. ctx must not end when the client leaves.
+// Write implements upload.Writer. ctx must not end when the client leaves.
 func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written, error) {
 	if req.Method == http.MethodGet {
 		return w.o.Send(ctx, req)

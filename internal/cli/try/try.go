@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"encoding/xml"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -17,13 +18,15 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
+	"rookery/internal/serve/chain"
 	"rookery/internal/serve/hooks"
+	"rookery/internal/serve/observe"
+	"rookery/internal/serve/upload"
 )
 
 // Request is a client's request, and what S3 has for it.
@@ -93,25 +96,26 @@ func cloned(h http.Header) http.Header {
 	return h.Clone()
 }
 
-// send sends the request through a new gateway, and returns a report with the response.
+// send sends the request through a new serve.Core, and returns a report with the response.
 func (t *trial) send(ctx context.Context) (*Report, error) {
-	core, err := t.newGateway(ctx)
+	core, err := t.newCore(ctx)
 	if err != nil {
 		return nil, err
 	}
-	request := &gateway.Request{
+	x := new(serve.Exchange)
+	x.Request = serve.Request{
 		Method: t.Method, Target: t.URL.RequestURI(), Host: t.URL.Host, Header: t.Header,
 		Remote: netip.AddrPortFrom(t.Address, 1).String(), Secure: t.URL.Scheme == "https",
 	}
 	if t.Method == http.MethodPut && t.Header.Get("X-Amz-Copy-Source") == "" {
-		request.BodyBytes, request.Body = t.Size, io.LimitReader(zeros{}, t.Size)
+		x.Request.BodyBytes, x.Request.Body = t.Size, io.LimitReader(zeros{}, t.Size)
 	}
-	answer := core.Serve(ctx, request)
-	report := &Report{Status: answer.Status, Hooks: []Hook{}}
-	report.setHeader(answer.Header)
+	core.Serve(ctx, x)
+	report := &Report{Status: x.Status, Hooks: []Hook{}}
+	report.setHeader(x.HeaderFields())
 	var body errorBody
-	_ = answer.Send(ctx, &body) // it fails for a long body, of which nothing is needed
-	if answer.Status >= http.StatusBadRequest {
+	_ = x.Send(ctx, &body) // it fails for a long body, of which nothing is needed
+	if x.Status >= http.StatusBadRequest {
 		var document struct{ Message string }
 		_ = xml.Unmarshal(body.text.Bytes(), &document) // a HEAD and an error page have no message
 		report.Code, report.Message = t.failure, document.Message
@@ -119,7 +123,7 @@ func (t *trial) send(ctx context.Context) (*Report, error) {
 	return report, nil
 }
 
-func (t *trial) newGateway(ctx context.Context) (*gateway.Core, error) {
+func (t *trial) newCore(ctx context.Context) (*serve.Core, error) {
 	policy, err := run.PolicyWithoutNode(ctx, t.offlineConfig())
 	if err != nil {
 		return nil, err
@@ -146,14 +150,20 @@ func (t *trial) newGateway(ctx context.Context) (*gateway.Core, error) {
 			r.Guard = r.Guard.Behind(allowAll{}) // as any rule does, it makes the response private
 		}
 	}
-	return gateway.New(gateway.Options{
-		Reader: t.store, Writer: t.store, Policy: policy, Metrics: t.metrics,
+	log := slog.New(slog.DiscardHandler)
+	outputs := &observe.Options{
+		Log: log, Metrics: t.metrics,
 		Answered: func(bucket, _ string, _ int, failure string) {
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			t.bucket, t.failure = cmp.Or(t.bucket, bucket), failure
 		},
+	}
+	core := serve.New(serve.Options{
+		Reader: t.store, Writes: true, Chain: chain.With(&upload.Sender{Writer: t.store, Log: log}),
+		Observers: outputs.Observers, Log: log, Metrics: t.metrics,
 	})
+	return core, core.SetPolicy(policy)
 }
 
 // watchRequest records the operation before and after the bucket's handlers.

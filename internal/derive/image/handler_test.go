@@ -8,9 +8,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/serve"
+	"rookery/internal/testkit/gatewaytest"
 )
 
 // hotNode has every object and variant in memory.
@@ -30,13 +30,13 @@ func TestAHitOfAVariantCostsNoMoreThanAPlainOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := new(hotNode)
-	route := gateway.Route{Bucket: "b", Variants: []serve.Middleware{handler}}
-	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{route}}})
+	route := serve.Route{Bucket: "b", Variants: []serve.Middleware{handler}}
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: node, Policy: serve.Policy{Routes: []serve.Route{route}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	cost := func(target string) (allocations float64, opens int) {
-		r := &gateway.Request{Method: "GET", Target: target, Host: "localhost", Header: http.Header{"Accept": {"image/webp"}}}
+		r := &serve.Request{Method: "GET", Target: target, Host: "localhost", Header: http.Header{"Accept": {"image/webp"}}}
 		get := func() {
 			if a := core.Serve(t.Context(), r); a.Send(t.Context(), io.Discard) != nil || a.Status != 200 {
 				t.Fatalf("%s: %d", target, a.Status)

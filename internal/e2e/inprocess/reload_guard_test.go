@@ -9,16 +9,16 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/run"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/s3test"
 )
 
 // gatedReader blocks reads that have passed a guard, until it is released.
 type gatedReader struct {
-	gateway.Reader
+	serve.Reader
 	shut   *atomic.Bool
 	passed chan struct{}
 	goOn   chan struct{}
@@ -41,7 +41,7 @@ func TestReloadAppliesGuardAndBucketTogether(t *testing.T) {
 	r.testCluster = newStoppedCluster(t, 1, func(cfg *config.Config, o *run.Options) {
 		started := *cfg
 		o.Load = func() (*config.Config, []config.Warning, error) { return r.load(&started) }
-		o.WrapReader = func(behind gateway.Reader) gateway.Reader { return &gatedReader{behind, shut, passed, goOn} }
+		o.WrapReader = func(behind serve.Reader) serve.Reader { return &gatedReader{behind, shut, passed, goOn} }
 	})
 	r.startAll()
 	open := r.put("k", 3000, s3test.Meta{})

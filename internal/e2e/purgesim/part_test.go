@@ -9,8 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/history"
 )
 
@@ -62,7 +63,7 @@ func (v *version) describePart(info *object.Info, n int) error {
 
 // partReader is a gateway's node for one request. It records the origin ID that the node uses.
 type partReader struct {
-	gateway.Reader
+	serve.Reader
 	route *route
 	get   *history.Get
 }
@@ -76,9 +77,9 @@ func (p *partReader) Open(ctx context.Context, req *object.ReadRequest) (*object
 // requestPart is request for a part. It goes through a gateway, which joins the part's info and the object's bytes.
 func (w *world) requestPart(ctx context.Context, h *host, i *instance, req *object.ReadRequest, g *history.Get) error {
 	reader := &partReader{Reader: i.node, route: &route{nodes: []*instance{i}}, get: g}
-	core, err := gateway.New(gateway.Options{
+	core, err := gatewaytest.NewCore(gatewaytest.Options{
 		Reader: reader, Now: h.Now,
-		Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: g.Key.Bucket, PathPrefix: "/b"}}},
+		Policy: serve.Policy{Routes: []serve.Route{{Bucket: g.Key.Bucket, PathPrefix: "/b"}}},
 	})
 	if err != nil {
 		w.fail(err)

@@ -8,13 +8,14 @@ import (
 	"syscall"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/purge/council"
 	"rookery/internal/run/access"
 	"rookery/internal/run/pools"
+	"rookery/internal/serve"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/writes"
 	"rookery/internal/writes/writethrough"
@@ -125,13 +126,13 @@ func (p *process) openGateway() error {
 	if err != nil {
 		return err
 	}
-	policy := gateway.Policy{NoAccessLog: true, AnswerWithin: cfg.Server.RequestTimeout}
+	policy := serve.Policy{NoAccessLog: true, AnswerWithin: cfg.Server.RequestTimeout}
 	for _, name := range []string{plain, versioned} {
-		policy.Routes = append(policy.Routes, gateway.Route{
+		policy.Routes = append(policy.Routes, serve.Route{
 			Bucket: name, Guard: guards.Bucket(name).Guard, Writes: true, LacksLifetime: cfg.Bucket(name).LacksLifetime,
 		})
 	}
-	p.core, err = gateway.New(gateway.Options{
+	p.core, err = gatewaytest.NewCore(gatewaytest.Options{
 		Reader: p.node, Writer: p.openWriter(), Policy: policy, BufferBytes: 4 * mib, MemoryBytes: 48 * mib,
 		Now: p.Now, Log: discard, Metrics: p.metrics,
 	})

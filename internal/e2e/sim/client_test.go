@@ -12,8 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/purge"
+	"rookery/internal/serve"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/s3test"
 )
@@ -243,8 +244,8 @@ func (w *world) call(p *process, f *file, r *http.Request) (_ http.Header, body 
 }
 
 // serve passes a request to the gateway's core, as an HTTP engine does. The caller sends the answer.
-func (p *process) serve(ctx context.Context, r *http.Request) (*gateway.Answer, http.Header) {
-	answer := p.core.Serve(ctx, &gateway.Request{
+func (p *process) serve(ctx context.Context, r *http.Request) (*gatewaytest.Answer, http.Header) {
+	answer := p.core.Serve(ctx, &serve.Request{
 		Method: r.Method, Target: r.RequestURI, Host: r.Host, Header: r.Header, Remote: r.RemoteAddr,
 		Body: r.Body, BodyBytes: r.ContentLength,
 	})

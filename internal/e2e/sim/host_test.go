@@ -11,13 +11,13 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/purge"
 	"rookery/internal/purge/council"
 	"rookery/internal/run/sicknodes"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/simkit"
 	"rookery/node"
 	"rookery/ring"
@@ -69,7 +69,7 @@ type process struct {
 	store   *store.Store
 	origins map[string]*origin.Origin
 	node    *node.Node
-	core    *gateway.Core
+	core    *gatewaytest.Core
 }
 
 // start runs a node on the host's disk.

@@ -22,7 +22,7 @@ type counts struct {
 	limited map[string]uint64 // by bucket
 }
 
-// Answered counts an answer to a client. It is gateway.Options.Answered.
+// Answered counts an answer to a client. It is observe.Options.Answered.
 func (f *Facade) Answered(bucket, method string, status int, failure string) {
 	c := &f.counts
 	if status >= 0 && status < len(c.statuses) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -15,15 +15,15 @@ const corsVary = gatewaytest.CORSVary
 
 // newCORSFront has a bucket with rules, one that no client may read, and one without rules.
 func newCORSFront(t *testing.T) *gatewaytest.Gateway {
-	rules := []gateway.CORSRule{
+	rules := []serve.CORSRule{
 		{
 			AllowedOrigins: []string{"https://app.example.com", "https://*.example.org", "http://*"}, AllowedMethods: []string{"GET"},
 			AllowedHeaders: []string{"Authorization", "X-Amz-*"}, ExposeHeaders: []string{"ETag", "x-amz-meta-colour"}, MaxAge: time.Hour,
 		},
 		{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"HEAD"}},
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = []gateway.Route{
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = []serve.Route{
 			{Bucket: "public", CORS: rules}, {Bucket: "closed", CORS: rules, Guard: auth.NewGuard(false, nil, nil)}, {Bucket: "plain"},
 		}
 	})

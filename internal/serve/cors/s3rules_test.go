@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -25,8 +25,8 @@ func TestCORSOfS3(t *testing.T) {
 		}
 		return []object.Field{{Name: "Access-Control-Allow-Origin", Value: q.Origin}}
 	}
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Routes = []gateway.Route{
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes = []serve.Route{
 			{Bucket: "public", CORSOfS3: s3}, {Bucket: "closed", CORSOfS3: s3, Guard: auth.NewGuard(false, nil, nil)}, {Bucket: "plain"},
 		}
 	})
@@ -73,7 +73,7 @@ func TestPagesUpload(t *testing.T) {
 		}
 		return []object.Field{{Name: "Access-Control-Allow-Origin", Value: q.Origin}}
 	}
-	f, _ := gatewaytest.StartWritable(t, func(r gateway.Route) gateway.Route {
+	f, _ := gatewaytest.StartWritable(t, func(r serve.Route) serve.Route {
 		r.Bucket, r.CORSOfS3 = "pages", s3
 		return r
 	})
@@ -95,7 +95,7 @@ func TestPagesUpload(t *testing.T) {
 
 // TestPagesReadWhatS3Exposes uses a store that names the exposed fields only in the answer to the write itself.
 func TestPagesReadWhatS3Exposes(t *testing.T) {
-	f, w := gatewaytest.StartWritable(t, func(r gateway.Route) gateway.Route {
+	f, w := gatewaytest.StartWritable(t, func(r serve.Route) serve.Route {
 		r.Bucket, r.CORSOfS3 = "pages", func(_ context.Context, q object.CORSQuery, _ object.Key) []object.Field {
 			if q.Origin != "https://app.test" {
 				return nil

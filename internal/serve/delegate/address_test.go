@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // TestNoRequestGoesToAnUnprovedAddress has a store that is known to read only the path.
 func TestNoRequestGoesToAnUnprovedAddress(t *testing.T) {
 	var checked object.Address
-	f, j := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+	f, j := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 		b.S3Access.CheckAddress = func(_ context.Context, a object.Address) error {
 			if checked = a; a.IsVirtual {
 				return &object.AddressError{Symptom: "the symptom", Cure: "the cure"}

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
 )
@@ -177,7 +177,7 @@ func TestKMSKeysNeedAPermission(t *testing.T) {
 func TestAuditOfS3sDecisions(t *testing.T) {
 	var written gatewaytest.Log
 	log := audit.New(audit.Options{Node: "n", Outputs: []audit.Output{{To: &written}}})
-	f, j := gatewaytest.StartDelegated(t, func(o *gateway.Options) { o.Audit = log }, func(b *gateway.Route) { b.AuditReads = true })
+	f, j := gatewaytest.StartDelegated(t, func(o *gatewaytest.Options) { o.Audit = log }, func(b *serve.Route) { b.AuditReads = true })
 	f.HoldInAcme("k")
 	for _, who := range []sigtest.Signer{alice, bob} {
 		for _, target := range []string{"GET /acme/k", "GET /acme?prefix=a", "DELETE /acme/k"} {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -19,7 +19,7 @@ const tomorrow = "Fri, 01 Jan 2100 00:00:00 GMT"
 // all other requests. It returns a function that gives the conditions of the requests so far.
 func startCareless(t *testing.T, isTrusted bool) (*gatewaytest.Gateway, func() []string) {
 	conditions := make(chan string, 100)
-	f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+	f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 		b.S3Access.Trusts304 = func(string) bool { return isTrusted }
 		b.S3Access.Permit = func(_ context.Context, w *object.Write) (*object.Permission, error) {
 			h := gatewaytest.HeaderOf(w)
@@ -102,7 +102,7 @@ func TestCachedRangesComeFromAnUntrustedStore(t *testing.T) {
 	for _, wanted := range []string{"bytes=10-19", "bytes=10-"} {
 		from, to, _ := object.ParseRange(wanted).Resolve(size)
 		fromStore, requests := strings.Repeat("s", int(to-from)), make(chan struct{}, 10)
-		f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+		f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 			b.S3Access.Trusts304 = nil
 			b.S3Access.Permit = func(context.Context, *object.Write) (*object.Permission, error) {
 				requests <- struct{}{}

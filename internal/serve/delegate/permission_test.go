@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
@@ -117,7 +116,7 @@ func TestOnlyTheAllowedETagIsServed(t *testing.T) {
 		"a 304 without ETag":      {object.Permission{Status: 304}, http.Header{"If-None-Match": {`"own"`}}, 304, ""},
 		"a page of the store":     {object.Permission{Status: 200}, nil, 403, "<Code>AccessDenied</Code>"},
 	} {
-		f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+		f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 			b.S3Access.Permit = func(_ context.Context, w *object.Write) (*object.Permission, error) {
 				answer, size := c.answer, int64(len(own))
 				if w.Signed.WantsObject && answer.Status == http.StatusOK {
@@ -140,7 +139,7 @@ func TestOnlyTheAllowedETagIsServed(t *testing.T) {
 // TestVariantsNeedTheAllowedSource has a handler that serves a variant in place of each object.
 func TestVariantsNeedTheAllowedSource(t *testing.T) {
 	for etag, want := range map[string]int{`"1"`: http.StatusOK, `"own"`: http.StatusServiceUnavailable} {
-		f, j := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+		f, j := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 			b.Variants = []serve.Middleware{func(next serve.Handler) serve.Handler {
 				return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
 					x.Variant.Description = "small"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -24,7 +24,7 @@ func TestRefusalsOfS3AreNoPermission(t *testing.T) {
 		{nil, 416}, // for the node's own range
 	} {
 		for _, asError := range []bool{false, true} {
-			f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+			f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 				b.S3Access.Permit = func(context.Context, *object.Write) (*object.Permission, error) {
 					if asError {
 						return nil, &object.OriginError{Status: c.status}
@@ -45,7 +45,7 @@ func TestRefusalsOfS3AreNoPermission(t *testing.T) {
 // An empty object has no first byte to ask for.
 func TestEmptyObjectsArePermitted(t *testing.T) {
 	var ranges []string
-	f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) {
+	f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) {
 		b.S3Access.Permit = func(_ context.Context, w *object.Write) (*object.Permission, error) {
 			if ranges = append(ranges, gatewaytest.HeaderOf(w).Get("Range")); gatewaytest.HeaderOf(w).Get("Range") != "" {
 				return nil, &object.OriginError{Status: http.StatusRequestedRangeNotSatisfiable}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
 )
@@ -84,7 +84,7 @@ func TestWritesSignedForS3KeepUnsignedConditions(t *testing.T) {
 
 func TestCreateBucketPassesWithOtherBuckets(t *testing.T) {
 	for otherBuckets, want := range map[bool]int{false: 405, true: 200} {
-		f, _ := gatewaytest.StartDelegated(t, nil, func(b *gateway.Route) { b.S3Access.OtherBuckets = otherBuckets })
+		f, _ := gatewaytest.StartDelegated(t, nil, func(b *serve.Route) { b.S3Access.OtherBuckets = otherBuckets })
 		r := f.NewRequest("PUT", "/partner", "", http.Header{})
 		r.Host = "s3.test"
 		alice.Sign(r)

@@ -28,9 +28,11 @@ import (
 	"rookery/internal/purge"
 	"rookery/internal/purge/events"
 	"rookery/internal/run/access"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/memnet"
 )
 
@@ -46,7 +48,7 @@ type site struct {
 	t       *testing.T
 	url     string
 	client  *http.Client
-	core    *gateway.Core
+	core    *gatewaytest.Core
 	streams *Streams
 	feed    *events.Feed
 	state   *purge.State
@@ -78,7 +80,7 @@ func newSite(t *testing.T, o setup, bucket string, more ...string) *site {
 	log := audit.New(audit.Options{Outputs: []audit.Output{{Name: "test", To: &s.audit}}})
 	t.Cleanup(func() { _ = log.Close() })
 	var err error
-	s.core, err = gateway.New(gateway.Options{
+	s.core, err = gatewaytest.NewCore(gatewaytest.Options{
 		Reader: lister{}, Policy: s.policy(bucket, more), Metrics: s.metrics, Timeouts: o.timeouts, Audit: log,
 		Now:       func() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) },
 		AccessLog: slog.New(slog.NewTextHandler(&s.access, nil)),
@@ -121,13 +123,13 @@ func (s *site) listen(o setup) {
 		server.TLS, transport.TLSClientConfig = &tls.Config{Certificates: []tls.Certificate{pair}}, &tls.Config{RootCAs: files.Pool(s.t)}
 		s.url = "https://" + ln.Addr().String()
 	}
-	front := gateway.NewFront(s.core, gateway.NewServer(s.core.Handler(), server), gateway.NewConnections(s.metrics).Listener(ln))
+	front := gateway.NewFront(s.core.Gateway, gateway.NewServer(s.core.Handler(), server), gateway.NewConnections(s.metrics).Listener(ln))
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = front.Serve() })
 	s.t.Cleanup(func() { s.core.EndStreams(); _ = front.Close(); serving.Wait() })
 }
 
-func (s *site) policy(bucket string, more []string) gateway.Policy {
+func (s *site) policy(bucket string, more []string) serve.Policy {
 	s.t.Helper()
 	text := "buckets: [{name: photos, s3: {bucket: photos, region: us-east-1, endpoint: 'http://127.0.0.1:1'}, " +
 		testkit.Stated(bucket) + "}]\n"
@@ -139,26 +141,26 @@ func (s *site) policy(bucket string, more []string) gateway.Policy {
 	guards, err := access.New(s.t.Context(), cfg, access.Options{Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet()})
 	testkit.Must(s.t, err)
 	b := &cfg.Buckets[0]
-	r := gateway.Route{
+	r := serve.Route{
 		Bucket: b.Name, Guard: guards.Bucket(b.Name).Guard, AnonymousLists: b.AnonymousLists, AuditReads: b.AuditReads,
 		MaxRequests: b.MaxConcurrentRequests,
 	}
 	for _, rule := range b.CORS {
-		r.CORS = append(r.CORS, gateway.CORSRule(rule))
+		r.CORS = append(r.CORS, serve.CORSRule(rule))
 	}
 	for _, hook := range b.Hooks.Request {
 		r.Hooks, err = hooks.New(hooks.Options{Request: []hooks.Request{hooks.Request(hook)}})
 		testkit.Must(s.t, err)
 	}
 	if b.Auth.S3.Enabled {
-		r.S3Access = &gateway.S3Access{Hosts: b.Auth.S3.Hosts}
+		r.S3Access = &serve.S3Access{Hosts: b.Auth.S3.Hosts}
 	}
 	if b.Events {
 		s.streams.AddTo(&r)
 	}
 	s.cfg.Store(cfg)
-	return gateway.Policy{
-		Routes: []gateway.Route{r}, MaxRequests: cfg.Server.MaxConcurrentRequests, AnswerWithin: cfg.Server.RequestTimeout,
+	return serve.Policy{
+		Routes: []serve.Route{r}, MaxRequests: cfg.Server.MaxConcurrentRequests, AnswerWithin: cfg.Server.RequestTimeout,
 		Addresses: auth.NewAddresses(cfg.Server.IPFilter.Allow, cfg.Server.IPFilter.Block),
 	}
 }
@@ -326,7 +328,7 @@ func token(t *testing.T, subject string, expires time.Time) string {
 }
 
 // lister answers each list with the same document.
-type lister struct{ gateway.Reader }
+type lister struct{ serve.Reader }
 
 func (lister) Query(context.Context, object.Query, *object.CacheControl) (*object.Result, error) {
 	return &object.Result{Body: io.NopCloser(strings.NewReader("<List/>")), Length: 7}, nil

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/serve"
@@ -38,9 +37,9 @@ type hooked struct {
 }
 
 // newHooked returns a gateway whose bucket "public" has hooks and objects. Each object's ETag is its name.
-func newHooked(t *testing.T, o hooks.Options, change func(*gateway.Route), names ...string) hooked {
+func newHooked(t *testing.T, o hooks.Options, change func(*serve.Route), names ...string) hooked {
 	t.Helper()
-	f := gatewaytest.Start(t, func(options *gateway.Options) {
+	f := gatewaytest.Start(t, func(options *gatewaytest.Options) {
 		r := &options.Policy.Routes[0]
 		if change != nil {
 			change(r)
@@ -66,8 +65,8 @@ func (f hooked) gives(target, want string, header ...string) gatewaytest.Respons
 	return r
 }
 
-func guarded(open bool, rules ...auth.Rule) func(*gateway.Route) {
-	return func(r *gateway.Route) { r.Guard = auth.NewGuard(open, []auth.Scheme{forgeable{}}, rules) }
+func guarded(open bool, rules ...auth.Rule) func(*serve.Route) {
+	return func(r *serve.Route) { r.Guard = auth.NewGuard(open, []auth.Scheme{forgeable{}}, rules) }
 }
 
 // forgeable is token, but the role "forged" is invalid.
@@ -127,10 +126,10 @@ func TestAccessRulesApplyToTheFinalName(t *testing.T) {
 		{Match: "bobs/*", Rewrite: "'users/bob' + key.substring(4)"},
 		{Match: "users/*", IfMissing: "'users/bob/a'"},
 	}}
-	for name, change := range map[string]func(*gateway.Route){
+	for name, change := range map[string]func(*serve.Route){
 		"paths in claims": guarded(false, ownFolder),
 		"a policy server": guarded(false, refusesPrefix("users/bob/"), refusesPrefix("me/")),
-		"a watermark": func(r *gateway.Route) {
+		"a watermark": func(r *serve.Route) {
 			guarded(false)(r)
 			r.Originals = withholdsPrefix("users/bob/")
 		},
@@ -174,7 +173,7 @@ func TestHooksSeeOnlyVerifiedClaims(t *testing.T) {
 	f := newHooked(t, hooks.Options{
 		Request:  onRequest{{Match: "home", Redirect: "'/' + claims.role", Status: 302}, {Match: "open", Redirect: "'/'", Status: 302}},
 		Response: onResponse{{Compute: map[string]string{"X-Who": "claims.role"}}},
-	}, func(r *gateway.Route) {
+	}, func(r *serve.Route) {
 		guarded(false)(r)
 		r.BearerChallenge = true
 	}, "a")
@@ -193,7 +192,7 @@ func TestSignedRequestsAreNotRewrittenButDenied(t *testing.T) {
 		t.Fatal(err)
 	}
 	rules := hooks.Options{Request: onRequest{{Rewrite: "'other'"}, {Match: "secret", Deny: true}}}
-	f := newHooked(t, rules, func(r *gateway.Route) { r.Guard = auth.NewGuard(true, []auth.Scheme{urls}, nil) }, "a", "other", "secret")
+	f := newHooked(t, rules, func(r *serve.Route) { r.Guard = auth.NewGuard(true, []auth.Scheme{urls}, nil) }, "a", "other", "secret")
 	f.gives("secret", "200 other")
 	f.addFields("a", "Cache-Control", "public")
 	f.gives("a", "200 a", "Authorization", "AWS4-HMAC-SHA256 Credential=unchecked").HasFields(t, "Cache-Control", "private")
@@ -229,7 +228,7 @@ func TestHooksOnAWebsite(t *testing.T) {
 		{Match: "latest/*", Rewrite: "'docs/' + key.substring(7)"},
 		{Match: "draft/index.html", Deny: true},
 		{When: "!key.contains('.')", IfMissing: "'index.html'"},
-	}}, func(r *gateway.Route) { r.IndexDocument, r.ErrorDocument = "index.html", "error.html" },
+	}}, func(r *serve.Route) { r.IndexDocument, r.ErrorDocument = "index.html", "error.html" },
 		"index.html", "docs/index.html", "draft/index.html", "error.html")
 	for target, want := range map[string]string{
 		"": "200 index.html", "docs/": "200 docs/index.html", "docs": "302 /public/docs/", "latest/": "200 docs/index.html",
@@ -241,7 +240,7 @@ func TestHooksOnAWebsite(t *testing.T) {
 }
 
 func TestAWebsiteLooksForFoldersOnlyThroughTheHooks(t *testing.T) {
-	withIndex := func(r *gateway.Route) { r.IndexDocument = "index.html" }
+	withIndex := func(r *serve.Route) { r.IndexDocument = "index.html" }
 	objects := []string{"other/index.html", "site/docs/index.html", "site/about.html"}
 	f := newHooked(t, hooks.Options{Request: onRequest{{Rewrite: "'site/' + key"}}}, withIndex, objects...)
 	for target, want := range map[string]string{"other": "404", "other/": "404", "none": "404", "docs": "302 /public/docs/"} {
@@ -259,7 +258,7 @@ func TestAWebsiteLooksForFoldersOnlyThroughTheHooks(t *testing.T) {
 func TestHooksKeepTheCORSFields(t *testing.T) {
 	f := newHooked(t, hooks.Options{Request: onRequest{
 		{Match: "moved", Redirect: "'/'", Status: 302}, {Match: "denied", Deny: true}, {IfMissing: "'a'"},
-	}}, func(r *gateway.Route) {
+	}}, func(r *serve.Route) {
 		r.CORSOfS3 = func(_ context.Context, q object.CORSQuery, _ object.Key) []object.Field {
 			return []object.Field{{Name: "Access-Control-Allow-Origin", Value: q.Origin}}
 		}
@@ -291,7 +290,7 @@ func TestNoHookHidesATransform(t *testing.T) {
 }
 
 func TestAFallbackGetsItsOwnVariant(t *testing.T) {
-	f := newHooked(t, hooks.Options{Request: onRequest{{IfMissing: "'a'"}}}, func(r *gateway.Route) {
+	f := newHooked(t, hooks.Options{Request: onRequest{{IfMissing: "'a'"}}}, func(r *serve.Route) {
 		r.Variants = gatewaytest.VariantsBy(func(x *serve.Exchange) {
 			if x.Vary("Accept"); x.Op.Name == "none" {
 				x.Variant.Description = "v"

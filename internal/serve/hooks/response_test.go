@@ -3,8 +3,8 @@ package hooks_test
 import (
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/gatewaytest"
@@ -43,7 +43,7 @@ func TestResponseHooksApplyToEveryResponse(t *testing.T) {
 	}
 	f.Do("OPTIONS", "/public/a", "Origin", "https://app.test").HasFields(t, "X-All", "1")
 	f.Do("HEAD", "/public/a").HasFields(t, "Content-Type", "a/b", "X-Owner", "ann", "Content-Length", "10")
-	if err := f.Core.SetPolicy(gateway.Policy{Routes: []gateway.Route{{Bucket: "public"}}}); err != nil {
+	if err := f.Core.SetPolicy(serve.Policy{Routes: []serve.Route{{Bucket: "public"}}}); err != nil {
 		t.Fatal(err)
 	}
 	f.gives("a", "200 a").HasFields(t, "X-All", "", "X-Amz-Meta-Owner", "ann", "Content-Type", "text/plain")
@@ -107,8 +107,8 @@ func TestHooksCannotMakeAPrivateResponseCacheable(t *testing.T) {
 }
 
 // withTwoHooks gives the bucket a request hook with that condition, and a fixed response hook.
-func withTwoHooks(t testing.TB, match, when string) func(*gateway.Policy) {
-	return func(p *gateway.Policy) {
+func withTwoHooks(t testing.TB, match, when string) func(*serve.Policy) {
+	return func(p *serve.Policy) {
 		p.Routes[0].Hooks = mustHook(t, hooks.Options{
 			Request:  onRequest{{Match: match, When: when, Deny: true}},
 			Response: onResponse{{Set: byName{"Strict-Transport-Security": "max-age=31536000"}, Remove: []string{"x-amz-meta-*"}}},

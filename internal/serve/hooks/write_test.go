@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
@@ -28,7 +28,7 @@ var uploadRules = hooks.Options{Request: onRequest{
 
 func newValidating(t *testing.T) (*gatewaytest.Gateway, *gatewaytest.RecordingS3) {
 	t.Helper()
-	f, w := gatewaytest.StartWritableWith(t, func(o *gateway.Options) { o.Policy.Routes[1].Hooks = mustHook(t, uploadRules) })
+	f, w := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) { o.Policy.Routes[1].Hooks = mustHook(t, uploadRules) })
 	for name, size := range map[string]int64{"png": 5, "large": 6, "text": 5} {
 		if held := f.Node.Hold(object.Key{Bucket: "written", Name: name}, name, size); name != "text" {
 			held.Result.Info.Header[0].Value = "image/png"
@@ -137,9 +137,9 @@ func TestHooksValidateWrites(t *testing.T) {
 
 func TestHooksValidateWritesThatS3Verifies(t *testing.T) {
 	var sent atomic.Bool
-	f, _ := gatewaytest.StartDelegated(t, func(o *gateway.Options) {
+	f, _ := gatewaytest.StartDelegated(t, func(o *gatewaytest.Options) {
 		o.Writer = gatewaytest.WriteFunc(func(*object.Write) error { sent.Store(true); return nil })
-	}, func(r *gateway.Route) { r.Hooks = mustHook(t, uploadRules) })
+	}, func(r *serve.Route) { r.Hooks = mustHook(t, uploadRules) })
 	for _, c := range append(slices.Clone(hookedWrites),
 		hookedWrite{"PUT", "/user/a", "", copyOf("BUCKET/png"), 403},
 		hookedWrite{"PUT", "/typed/a?Content-Type=text%2Fhtml", "1", ofType("image/png"), 403},
@@ -181,7 +181,7 @@ func TestHooksValidateForms(t *testing.T) {
 func TestHooksSeeTheLengthOfTheContent(t *testing.T) {
 	for _, c := range gatewaytest.BodyLengths {
 		for when, status := range map[string]int{"content_length != 5": 200, "content_length >= 5": 403} {
-			f, w := gatewaytest.StartWithRoles(t, func(o *gateway.Options) {
+			f, w := gatewaytest.StartWithRoles(t, func(o *gatewaytest.Options) {
 				o.Policy.Routes[1].Hooks = mustHook(t, hooks.Options{Request: onRequest{{When: when, Deny: true}}})
 			})
 			head := "PUT /drafts/k HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX-Role: editor\r\nX-Amz-Content-Sha256: " +

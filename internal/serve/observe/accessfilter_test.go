@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -18,27 +18,27 @@ import (
 func TestAccessFilter(t *testing.T) {
 	all := []string{"/public/a/1", "/public/a/none", "/public/b/slow", "/other/1"}
 	for name, c := range map[string]struct {
-		filter *gateway.AccessFilter
+		filter *serve.AccessFilter
 		want   []string
 	}{
 		"none":           {nil, all},
-		"all":            {&gateway.AccessFilter{Share: 1}, all},
-		"bucket":         {&gateway.AccessFilter{Share: 1, Buckets: []string{"other"}}, all[3:]},
-		"paths":          {&gateway.AccessFilter{Share: 1, Paths: []string{"/public/a/n", "/other/"}}, []string{all[1], all[3]}},
-		"except":         {&gateway.AccessFilter{Share: 1, Except: []string{"/public/a"}}, all[2:]},
-		"paths, except":  {&gateway.AccessFilter{Share: 1, Paths: []string{"/public"}, Except: []string{"/public/b"}}, all[:2]},
-		"statuses":       {&gateway.AccessFilter{Share: 1, Statuses: [][2]int{{404, 404}, {500, 599}}}, all[1:2]},
-		"slower":         {&gateway.AccessFilter{Share: 1, Slower: time.Second}, all[2:3]},
-		"only errors":    {&gateway.AccessFilter{}, all[1:2]},
-		"slow errors":    {&gateway.AccessFilter{Slower: time.Second}, nil},
-		"statuses, slow": {&gateway.AccessFilter{Share: 1, Slower: time.Second, Statuses: [][2]int{{404, 404}}}, nil},
+		"all":            {&serve.AccessFilter{Share: 1}, all},
+		"bucket":         {&serve.AccessFilter{Share: 1, Buckets: []string{"other"}}, all[3:]},
+		"paths":          {&serve.AccessFilter{Share: 1, Paths: []string{"/public/a/n", "/other/"}}, []string{all[1], all[3]}},
+		"except":         {&serve.AccessFilter{Share: 1, Except: []string{"/public/a"}}, all[2:]},
+		"paths, except":  {&serve.AccessFilter{Share: 1, Paths: []string{"/public"}, Except: []string{"/public/b"}}, all[:2]},
+		"statuses":       {&serve.AccessFilter{Share: 1, Statuses: [][2]int{{404, 404}, {500, 599}}}, all[1:2]},
+		"slower":         {&serve.AccessFilter{Share: 1, Slower: time.Second}, all[2:3]},
+		"only errors":    {&serve.AccessFilter{}, all[1:2]},
+		"slow errors":    {&serve.AccessFilter{Slower: time.Second}, nil},
+		"statuses, slow": {&serve.AccessFilter{Share: 1, Slower: time.Second, Statuses: [][2]int{{404, 404}}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log gatewaytest.Log
 			var passed atomic.Int64
-			f := gatewaytest.Start(t, func(o *gateway.Options) {
+			f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 				o.AccessLog = slog.New(slog.NewJSONHandler(&log, nil))
-				o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "other"})
+				o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "other"})
 				o.Policy.AccessFilter = c.filter
 				o.Now = func() time.Time { return gatewaytest.Clock.Add(time.Duration(passed.Load())) }
 			})
@@ -73,8 +73,8 @@ func TestAccessFilter(t *testing.T) {
 // A share of the requests is logged.
 func TestAccessFilterShare(t *testing.T) {
 	var log gatewaytest.Log
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.AccessLog, o.Policy.AccessFilter = slog.New(slog.NewJSONHandler(&log, nil)), &gateway.AccessFilter{Share: 0.5}
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
+		o.AccessLog, o.Policy.AccessFilter = slog.New(slog.NewJSONHandler(&log, nil)), &serve.AccessFilter{Share: 0.5}
 	})
 	f.Node.Hold(gatewaytest.Key("o"), "v", 10)
 	const requests = 400

@@ -8,14 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 func TestAccessLogAndMetrics(t *testing.T) {
 	var log gatewaytest.Log
-	f := gatewaytest.Start(t, func(o *gateway.Options) { o.AccessLog = slog.New(slog.NewJSONHandler(&log, nil)) })
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) { o.AccessLog = slog.New(slog.NewJSONHandler(&log, nil)) })
 	h := f.Node.Hold(gatewaytest.Key("o"), "v", 5000)
 	h.Result.Source, h.Result.OwnerSource, h.Result.Owner = object.SourcePeer, object.SourceDisk, "rook-1"
 	f.Do("GET", "/public/o?versionId=none&token=secret", "X-Request-ID", "one")

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/obs/audit"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -16,12 +16,12 @@ import (
 func TestReadsAreAudited(t *testing.T) {
 	var written gatewaytest.Log
 	log := audit.New(audit.Options{Node: "n", Outputs: []audit.Output{{To: &written}}})
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Audit = log
 		guard := auth.NewGuard(false, []auth.Scheme{gatewaytest.NameScheme{}}, []auth.Rule{gatewaytest.OwnFolders{}})
 		o.Policy.Routes[0].Guard = guard
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "watched", Guard: guard, AuditReads: true},
-			gateway.Route{Bucket: "closed", Guard: auth.NewGuard(false, nil, nil)})
+		o.Policy.Routes = append(o.Policy.Routes, serve.Route{Bucket: "watched", Guard: guard, AuditReads: true},
+			serve.Route{Bucket: "closed", Guard: auth.NewGuard(false, nil, nil)})
 	})
 	f.Node.Hold(gatewaytest.Key("ann/o"), "v", 10)
 	watched := gatewaytest.Key("ann/o")
@@ -91,7 +91,7 @@ func TestReadsAreAudited(t *testing.T) {
 func TestRefusedAddressesAreAudited(t *testing.T) {
 	var written gatewaytest.Log
 	log := audit.New(audit.Options{Node: "n", Outputs: []audit.Output{{To: &written}}})
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Audit = log
 		o.Policy.Addresses = auth.NewAddresses(nil, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")})
 	})

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -32,7 +32,7 @@ func (l *ledgerRows) CountOther(bucket, name string, _ int64)  { l.add("other", 
 
 // failingBuckets is a Reader whose reads of some buckets fail.
 type failingBuckets struct {
-	gateway.Reader
+	serve.Reader
 	errors map[string]error
 }
 
@@ -64,7 +64,7 @@ func TestRefusedRequestsAreNotInTheLedger(t *testing.T) {
 		{"OPTIONS", "/made-up/dir/o", 200, nil},
 	} {
 		ledger := new(ledgerRows)
-		f := gatewaytest.Start(t, func(o *gateway.Options) {
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Ledger = ledger
 			o.Reader = failingBuckets{o.Reader, map[string]error{
 				"made-up":      &object.OriginError{Status: 404, Code: "NoSuchBucket"},
@@ -73,10 +73,10 @@ func TestRefusedRequestsAreNotInTheLedger(t *testing.T) {
 			}}
 			nobody := auth.NewGuard(false, nil, nil)
 			o.Policy.Routes = append(o.Policy.Routes,
-				gateway.Route{Bucket: "closed", Guard: nobody},
-				gateway.Route{Bucket: "asks", Guard: nobody, BearerChallenge: true},
-				gateway.Route{
-					Bucket: object.Every, CORS: []gateway.CORSRule{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}},
+				serve.Route{Bucket: "closed", Guard: nobody},
+				serve.Route{Bucket: "asks", Guard: nobody, BearerChallenge: true},
+				serve.Route{
+					Bucket: object.Every, CORS: []serve.CORSRule{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}},
 					Buckets: func(context.Context) ([]string, error) { return []string{"news"}, nil },
 				})
 		})

@@ -21,9 +21,13 @@ type Options struct {
 	AccessLog AccessLog
 	Audit     *audit.Log
 	Ledger    Ledger
-	// Exemplar is called after each traced request to a bucket.
+
+	// The following callbacks must be safe for concurrent use, and must not block. bucket is "" for a request that
+	// matches none.
+
+	// Exemplar is called after each traced request to a bucket, with the source and the duration of its response.
 	Exemplar func(bucket, source string, seconds float64, traceID string)
-	// Answered is called after each request.
+	// Answered is called after each request. failure is the S3 code of an error.
 	Answered func(bucket, method string, status int, failure string)
 	// Timed is called after each request with its duration.
 	Timed func(bucket string, took time.Duration)

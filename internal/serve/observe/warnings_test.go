@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -15,7 +14,7 @@ func TestSlowRequestsAreLogged(t *testing.T) {
 	for tick, want := range map[time.Duration]int{200 * time.Millisecond: 0, 2 * time.Second: 1} {
 		var log gatewaytest.Log
 		now := gatewaytest.Clock
-		f := gatewaytest.Start(t, func(o *gateway.Options) {
+		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Log = slog.New(slog.NewJSONHandler(&log, nil))
 			o.Policy.SlowAfter = time.Second
 			o.Now = func() time.Time { now = now.Add(tick); return now } // time advances with each call

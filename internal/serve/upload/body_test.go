@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -36,13 +36,13 @@ func TestBodiesHaveOneLength(t *testing.T) {
 func TestBodiesSignedForS3HaveOneLength(t *testing.T) {
 	for _, c := range gatewaytest.BodyLengths {
 		var stored atomic.Bool
-		f, _ := gatewaytest.StartDelegated(t, func(o *gateway.Options) {
+		f, _ := gatewaytest.StartDelegated(t, func(o *gatewaytest.Options) {
 			o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
 				err := gatewaytest.ReadAll(w)
 				stored.Store(err == nil)
 				return err
 			})
-		}, func(b *gateway.Route) { b.Uploads.MaxBytes = 6 })
+		}, func(b *serve.Route) { b.Uploads.MaxBytes = 6 })
 		signed, head := "host;x-amz-content-sha256;x-amz-date", ""
 		if c.Decoded != "" {
 			signed, head = signed+";x-amz-decoded-content-length", "X-Amz-Decoded-Content-Length: "+c.Decoded+"\r\n"
@@ -99,7 +99,7 @@ func TestHeldBodiesAreInTheBudget(t *testing.T) {
 	} {
 		var held atomic.Int64
 		spool := t.TempDir()
-		f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+		f, _ := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 			o.SpoolDir, o.MemoryBytes = spool, c.budget
 			o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
 				held.Store(int64(o.Metrics.GetOrCreateGauge("rookery_request_memory_bytes", nil).Get()))
@@ -123,7 +123,7 @@ func TestHeldBodiesAreInTheBudget(t *testing.T) {
 
 func TestFormOfABucketWithoutDiskIsNotSpooled(t *testing.T) {
 	var held atomic.Int64
-	f, _ := gatewaytest.StartWritableWith(t, func(o *gateway.Options) {
+	f, _ := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[len(o.Policy.Routes)-1].NoDisk = true
 		o.SpoolDir, o.MemoryBytes = t.TempDir(), littleMemory
 		o.Writer = gatewaytest.WriteFunc(func(*object.Write) error {

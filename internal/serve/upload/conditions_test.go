@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
 // newPassing returns a gateway whose bucket "written" passes all requests on.
 func newPassing(t *testing.T) (*gatewaytest.Gateway, *gatewaytest.RecordingS3) {
 	t.Helper()
-	return gatewaytest.StartWritableWith(t, func(o *gateway.Options) { o.Policy.Routes[len(o.Policy.Routes)-1].Passthrough = gateway.PassAll })
+	return gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) { o.Policy.Routes[len(o.Policy.Routes)-1].Passthrough = serve.PassAll })
 }
 
 func TestWritesKeepTheirConditions(t *testing.T) {
@@ -128,16 +128,16 @@ func TestPassthroughTakesNoRightAway(t *testing.T) {
 	}
 	guard := gatewaytest.GuardWithKeys(t, keys...)
 	for _, c := range []struct {
-		route          gateway.Route
+		route          serve.Route
 		parts, uploads string // the keys that may list them
 	}{
-		{gateway.Route{Writes: true}, "write", "write"},
-		{gateway.Route{Writes: true, Passthrough: gateway.PassLists}, "read write", "list write"},
-		{gateway.Route{Writes: true, Passthrough: gateway.PassAll}, "read write", "list write"},
-		{gateway.Route{Passthrough: gateway.PassLists}, "", "list"},
-		{gateway.Route{Passthrough: gateway.PassAll}, "read", "list"},
+		{serve.Route{Writes: true}, "write", "write"},
+		{serve.Route{Writes: true, Passthrough: serve.PassLists}, "read write", "list write"},
+		{serve.Route{Writes: true, Passthrough: serve.PassAll}, "read write", "list write"},
+		{serve.Route{Passthrough: serve.PassLists}, "", "list"},
+		{serve.Route{Passthrough: serve.PassAll}, "read", "list"},
 	} {
-		f, _ := gatewaytest.StartWritable(t, func(gateway.Route) gateway.Route {
+		f, _ := gatewaytest.StartWritable(t, func(serve.Route) serve.Route {
 			c.route.Bucket, c.route.Guard = "passed", guard
 			return c.route
 		})

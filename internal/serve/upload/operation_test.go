@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/jwt"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/authtest"
 	"rookery/internal/testkit/gatewaytest"
 )
@@ -27,13 +27,13 @@ func (actionsOfRole) Allow(_ context.Context, r *auth.Request, who *auth.Identit
 }
 
 // newForRoles returns a gateway whose bucket "all" passes everything on.
-func newForRoles(t *testing.T, change func(*gateway.Options, *gateway.Route)) (*gatewaytest.Gateway, *gatewaytest.RecordingS3) {
+func newForRoles(t *testing.T, change func(*gatewaytest.Options, *serve.Route)) (*gatewaytest.Gateway, *gatewaytest.RecordingS3) {
 	t.Helper()
 	always := []auth.Condition{auth.All{}}
 	guard := auth.NewGuard(false, []auth.Scheme{gatewaytest.RoleScheme{}},
 		[]auth.Rule{actionsOfRole{}}).WithRights(auth.Rights{Write: always, Delete: always})
-	return gatewaytest.StartWithRoles(t, func(o *gateway.Options) {
-		b := gateway.Route{Bucket: "all", Writes: true, Passthrough: gateway.PassAll, Guard: guard}
+	return gatewaytest.StartWithRoles(t, func(o *gatewaytest.Options) {
+		b := serve.Route{Bucket: "all", Writes: true, Passthrough: serve.PassAll, Guard: guard}
 		if change != nil {
 			change(o, &b)
 		}
@@ -103,7 +103,7 @@ func TestParentsAreRefusedInEveryName(t *testing.T) {
 		{"GET", "/all?versions&prefix=NAME/", "", ""},
 	} {
 		for name, want := range map[string]int{"..": 400, "...": 200} {
-			f, w := newForRoles(t, func(o *gateway.Options, _ *gateway.Route) { o.Policy.RefuseParents = true })
+			f, w := newForRoles(t, func(o *gatewaytest.Options, _ *serve.Route) { o.Policy.RefuseParents = true })
 			with := strings.NewReplacer("NAME", name).Replace
 			var header []string
 			if c.source != "" {
@@ -115,7 +115,7 @@ func TestParentsAreRefusedInEveryName(t *testing.T) {
 			}
 		}
 	}
-	f, w := gatewaytest.StartWritableWith(t, func(o *gateway.Options) { o.Policy.RefuseParents = true })
+	f, w := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) { o.Policy.RefuseParents = true })
 	u := gatewaytest.ValidForm(func(u *gatewaytest.Form) { u.Fields[1] = "user/../index.html" })
 	if got := f.Post(&u); got.Status != 400 || len(w.Received) > 0 {
 		t.Errorf("a form: %d %s; S3 was asked for %q", got.Status, got.Body, w.Received)
@@ -128,8 +128,8 @@ func presignedPut(f *gatewaytest.Gateway, target string) gatewaytest.Response {
 }
 
 func TestSettingsOfPresignedURLsReachS3(t *testing.T) {
-	f, w := gatewaytest.StartWritable(t, func(written gateway.Route) gateway.Route {
-		return gateway.Route{Bucket: "closed", Guard: auth.NewGuard(false, nil, nil)}
+	f, w := gatewaytest.StartWritable(t, func(written serve.Route) serve.Route {
+		return serve.Route{Bucket: "closed", Guard: auth.NewGuard(false, nil, nil)}
 	})
 	got := presignedPut(f, "/written/k?x-amz-meta-owner=ann&x-amz-storage-class=GLACIER&"+
 		"x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-request-payer=requester&x-id=PutObject")
@@ -164,7 +164,7 @@ func TestTokensDoNotReachS3(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, w := newForRoles(t, func(_ *gateway.Options, b *gateway.Route) {
+	f, w := newForRoles(t, func(_ *gatewaytest.Options, b *serve.Route) {
 		b.Guard = auth.NewGuard(false, []auth.Scheme{tokens}, nil).WithRights(auth.Rights{Write: []auth.Condition{auth.All{}}})
 	})
 	text := authtest.SignRaw(t, "HS256", secret, `{"alg":"HS256"}`, fmt.Sprintf(`{"sub":"ann","exp":%d}`, gatewaytest.Clock.Unix()+60))
@@ -178,7 +178,7 @@ func TestTokensDoNotReachS3(t *testing.T) {
 }
 
 func TestCreateBucketTellsWhetherItExists(t *testing.T) {
-	f, w := gatewaytest.StartWritable(t, func(every gateway.Route) gateway.Route {
+	f, w := gatewaytest.StartWritable(t, func(every serve.Route) serve.Route {
 		every.Bucket, every.Buckets = object.Every, func(context.Context) ([]string, error) { return []string{"there"}, nil }
 		return every
 	})

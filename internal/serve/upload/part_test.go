@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -39,7 +39,7 @@ func TestPartsAreHeldWithinTheLimits(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			copies, dir := make(chan string, 1), t.TempDir()
-			f, _ := newForRoles(t, func(o *gateway.Options, b *gateway.Route) {
+			f, _ := newForRoles(t, func(o *gatewaytest.Options, b *serve.Route) {
 				b.NoDisk, o.SpoolDir = c.noDisk, dir
 				if c.noSpool {
 					o.SpoolDir = filepath.Join(dir, "missing")

@@ -9,6 +9,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -159,7 +160,7 @@ func TestLargeFormsAreStreamed(t *testing.T) {
 			_, err := counted.readFrom(w)
 			sizes <- [2]int64{counted.bytes, w.Length}
 			return err
-		}, gateway.Timeouts{}, func(*gateway.Policy, *gateway.Route) {})
+		}, gateway.Timeouts{}, func(*serve.Policy, *serve.Route) {})
 		u := gatewaytest.ValidForm(c.change)
 		got, size := f.Post(&u), <-sizes
 		if whole := size[0] == size[1]; whole != c.whole || (got.Status == 204) != c.whole || c.whole && size[1] != int64(len(large)) {

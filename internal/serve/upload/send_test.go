@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -46,11 +46,11 @@ func TestWritesSayWhetherTheyMayChangeOnlyHeaders(t *testing.T) {
 	} {
 		for _, hasOwnKeys := range []bool{false, true} {
 			sent := make(chan *object.Write, 1)
-			f, _ := gatewaytest.StartDelegated(t, func(o *gateway.Options) {
+			f, _ := gatewaytest.StartDelegated(t, func(o *gatewaytest.Options) {
 				o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error { sent <- w; return nil })
-			}, func(b *gateway.Route) {
+			}, func(b *serve.Route) {
 				if !hasOwnKeys {
-					b.S3Access, b.Passthrough = nil, gateway.PassAll
+					b.S3Access, b.Passthrough = nil, serve.PassAll
 					b.Guard = gatewaytest.GuardWithKeys(t, gatewaytest.KeyOf(writer, auth.Read, auth.Write, auth.Delete))
 				}
 			})

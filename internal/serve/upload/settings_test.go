@@ -4,9 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/gatewaytest"
 )
 
 const (
@@ -21,10 +22,10 @@ type settingRead struct {
 	atS3         string
 }
 
-func (c settingRead) check(t *testing.T, change func(*gateway.Route)) {
+func (c settingRead) check(t *testing.T, change func(*serve.Route)) {
 	t.Helper()
-	f, w := newForRoles(t, func(_ *gateway.Options, b *gateway.Route) {
-		b.Passthrough = gateway.NoPassthrough
+	f, w := newForRoles(t, func(_ *gatewaytest.Options, b *serve.Route) {
+		b.Passthrough = serve.NoPassthrough
 		change(b)
 	})
 	document := aclDocument
@@ -75,12 +76,12 @@ func TestWritersReadACLsAndVersioning(t *testing.T) {
 		{all, "/all/k?versioning", 501, ""},
 		{all, "/all?policy", 501, ""},
 	} {
-		c.check(t, func(*gateway.Route) {})
+		c.check(t, func(*serve.Route) {})
 	}
 	for _, target := range []string{"/all/k?acl", "/all?versioning"} {
-		settingRead{all, target, 501, ""}.check(t, func(b *gateway.Route) { b.Writes, b.Passthrough = false, gateway.PassLists })
+		settingRead{all, target, 501, ""}.check(t, func(b *serve.Route) { b.Writes, b.Passthrough = false, serve.PassLists })
 	}
-	website := func(b *gateway.Route) { b.IndexDocument = "index.html" }
+	website := func(b *serve.Route) { b.IndexDocument = "index.html" }
 	settingRead{all, "/all/k?acl", 200, "k?acl="}.check(t, website)
 }
 
@@ -91,7 +92,7 @@ func TestPassthroughOnlyAddsRightsToSettings(t *testing.T) {
 		{"list", "/all?versioning", 200, "?versioning="},
 		{"write", "/all?versioning", 200, "?versioning="},
 	} {
-		c.check(t, func(b *gateway.Route) { b.Passthrough = gateway.PassAll })
+		c.check(t, func(b *serve.Route) { b.Passthrough = serve.PassAll })
 	}
 }
 
@@ -112,7 +113,7 @@ func TestHooksDenyACLs(t *testing.T) {
 		{"read+write", "/all/frozen/k?acl", 403, ""},
 		{"write", "/all?versioning", 200, "?versioning="},
 	} {
-		c.check(t, func(b *gateway.Route) { b.Hooks = rules })
+		c.check(t, func(b *serve.Route) { b.Hooks = rules })
 	}
 }
 
@@ -120,7 +121,7 @@ func TestHooksDenyACLs(t *testing.T) {
 func TestSettingsAreNoOtherDocuments(t *testing.T) {
 	for _, body := range []string{"<ListBucketResult><Key>secret</Key></ListBucketResult>", `{"Contents": ["secret"]}`} {
 		for _, target := range []string{"/all/k?acl", "/all?versioning"} {
-			f, w := newForRoles(t, func(_ *gateway.Options, b *gateway.Route) { b.Passthrough = gateway.NoPassthrough })
+			f, w := newForRoles(t, func(_ *gatewaytest.Options, b *serve.Route) { b.Passthrough = serve.NoPassthrough })
 			w.Result.Document = []byte(body)
 			if got := f.As("read+write", "GET", target, ""); got.Status != 501 || strings.Contains(string(got.Body), "secret") {
 				t.Errorf("%s: got %d %s, want 501", target, got.Status, got.Body)

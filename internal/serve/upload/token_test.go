@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
 	"rookery/internal/testkit/gatewaytest"
@@ -69,7 +68,7 @@ func TestTokensWriteWithARight(t *testing.T) {
 func TestWritesAreAudited(t *testing.T) {
 	var written gatewaytest.Log
 	log := audit.New(audit.Options{Node: "n", Outputs: []audit.Output{{To: &written}}})
-	f, w := gatewaytest.StartWithRoles(t, func(o *gateway.Options) { o.Audit = log })
+	f, w := gatewaytest.StartWithRoles(t, func(o *gatewaytest.Options) { o.Audit = log })
 	f.As("editor", "PUT", "/drafts/k", "text")
 	f.As("editor", "PUT", "/drafts/k", "", "X-Amz-Copy-Source", "/watched/a?versionId=v")
 	f.As("editor", "POST", "/drafts?delete=", "<Delete><Object><Key>tmp/a</Key></Object><Object><Key>tmp/b</Key></Object></Delete>")

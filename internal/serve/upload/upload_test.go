@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
 )
@@ -96,15 +96,15 @@ func TestPassthrough(t *testing.T) {
 	all := []operation{versions, uploads, policy, acl, write, remove}
 	for _, c := range []struct {
 		name  string
-		route gateway.Route
+		route serve.Route
 		want  []operation
 	}{
-		{"none", gateway.Route{}, nil},
-		{"lists", gateway.Route{Passthrough: gateway.PassLists}, []operation{versions, uploads}},
-		{"all", gateway.Route{Passthrough: gateway.PassAll}, []operation{versions, uploads, policy, acl}},
-		{"all, with writes", gateway.Route{Passthrough: gateway.PassAll, Writes: true}, []operation{versions, uploads, policy, acl, write}},
+		{"none", serve.Route{}, nil},
+		{"lists", serve.Route{Passthrough: serve.PassLists}, []operation{versions, uploads}},
+		{"all", serve.Route{Passthrough: serve.PassAll}, []operation{versions, uploads, policy, acl}},
+		{"all, with writes", serve.Route{Passthrough: serve.PassAll, Writes: true}, []operation{versions, uploads, policy, acl, write}},
 	} {
-		f, w := gatewaytest.StartWritable(t, func(written gateway.Route) gateway.Route {
+		f, w := gatewaytest.StartWritable(t, func(written serve.Route) serve.Route {
 			c.route.Bucket, c.route.Guard = "passed", written.Guard
 			return c.route
 		})

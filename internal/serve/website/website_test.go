@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
 )
 
@@ -23,8 +23,8 @@ func (belowOpen) Allow(_ context.Context, r *auth.Request, _ *auth.Identity) err
 }
 
 // newWebsite returns a gateway whose objects have their own name as ETag.
-func newWebsite(t *testing.T, change func(*gateway.Route)) *gatewaytest.Gateway {
-	f := gatewaytest.Start(t, func(o *gateway.Options) {
+func newWebsite(t *testing.T, change func(*serve.Route)) *gatewaytest.Gateway {
+	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Domain = "s3.test"
 		b := &o.Policy.Routes[0]
 		b.IndexDocument, b.ErrorDocument = "index.html", "open/error.html"
@@ -102,7 +102,7 @@ func TestWebsite(t *testing.T) {
 
 // A client learns nothing about documents that it may not read.
 func TestWebsiteFollowsAccessRules(t *testing.T) {
-	f := newWebsite(t, func(b *gateway.Route) { b.Guard = auth.NewGuard(true, nil, []auth.Rule{belowOpen{}}) })
+	f := newWebsite(t, func(b *serve.Route) { b.Guard = auth.NewGuard(true, nil, []auth.Rule{belowOpen{}}) })
 	for target, want := range map[string]int{
 		"/public/": 403, "/public/docs/": 403, "/public/docs": 403, "/public/nosuch": 403, "/public/nosuch/": 403,
 		"/public/open/docs/": 200, "/public/open/docs": 302, "/public/open/nosuch": 404,
@@ -117,7 +117,7 @@ func TestWebsiteFollowsAccessRules(t *testing.T) {
 			t.Errorf("%s was looked up", req.Key.Name)
 		}
 	}
-	closed := newWebsite(t, func(b *gateway.Route) {
+	closed := newWebsite(t, func(b *serve.Route) {
 		b.ErrorDocument = "error.html"
 		b.Guard = auth.NewGuard(true, nil, []auth.Rule{belowOpen{}})
 	})
@@ -146,7 +146,7 @@ func TestWebsiteWithoutTheRightToListAtS3(t *testing.T) {
 }
 
 func TestPagesAreServedWhateverTheirQuery(t *testing.T) {
-	f := newWebsite(t, func(b *gateway.Route) { b.AnonymousLists = false })
+	f := newWebsite(t, func(b *serve.Route) { b.AnonymousLists = false })
 	for _, query := range []string{
 		"location=berlin", "session=abc", "select=red&policy=privacy", "website=",
 		"acl", "tagging=new", "partNumber=AB-12", "versionId=", "50%=1&a;b",

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/sigtest"
 )
@@ -35,7 +35,7 @@ type VerifyingS3 struct {
 // StartDelegated adds the bucket "acme" and the bucket "*" to those of Start. S3 decides about the clients of
 // both, who sign for the host s3.test. Either function may be nil.
 func StartDelegated(
-	t *testing.T, change func(*gateway.Options), changeRoute func(*gateway.Route),
+	t *testing.T, change func(*Options), changeRoute func(*serve.Route),
 ) (*Gateway, *VerifyingS3) {
 	t.Helper()
 	j := &VerifyingS3{ETag: `"1"`, now: Clock, Modified: Modified}
@@ -43,11 +43,11 @@ func StartDelegated(
 	var err error
 	j.keys, err = sigv4.New([]sigv4.Key{KeyOf(Alice, auth.Read, auth.Write), KeyOf(Bob, auth.Delete)}, j.clock)
 	testkit.Must(t, err)
-	f := Start(t, func(o *gateway.Options) {
+	f := Start(t, func(o *Options) {
 		o.Writer, o.Now, o.Policy.Domain = j, j.clock, "s3.test"
-		b := gateway.Route{
+		b := serve.Route{
 			Bucket: "acme", Writes: true, Guard: auth.NewGuard(false, nil, nil),
-			S3Access: &gateway.S3Access{
+			S3Access: &serve.S3Access{
 				Hosts: []string{"s3.test"}, Remember: 10 * time.Second, Permit: j.Permit,
 				Trusts304: func(string) bool { return true },
 			},
@@ -153,7 +153,7 @@ func (j *VerifyingS3) Permit(_ context.Context, w *object.Write) (*object.Permis
 	return &object.Permission{Status: http.StatusOK, ETag: j.ETag, LastModified: j.Modified, Shown: shown}, nil
 }
 
-// Write implements gateway.Writer.
+// Write implements upload.Writer.
 func (j *VerifyingS3) Write(_ context.Context, w *object.Write) (*object.Written, error) {
 	j.mu.Lock()
 	j.received = append(j.received, w)

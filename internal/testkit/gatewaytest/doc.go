@@ -2,7 +2,7 @@
 // the tests of the gateway and of its handlers share. A test starts a Gateway, gives its Node objects, and sends
 // requests:
 //
-//	f := gatewaytest.Start(t, func(o *gateway.Options) { o.Policy.Routes[0].IndexDocument = "index.html" })
+//	f := gatewaytest.Start(t, func(o *Options) { o.Policy.Routes[0].IndexDocument = "index.html" })
 //	f.Node.Hold(gatewaytest.Key("index.html"), "v1", 10)
 //	f.Do("GET", "/public/").HasFields(t, "ETag", `"v1"`)
 //

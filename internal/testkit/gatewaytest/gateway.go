@@ -14,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/gateway"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/certtest"
 )
@@ -33,7 +34,7 @@ var OnNetHTTP = os.Getenv("ROOKERY_ENGINE") == "nethttp"
 type Gateway struct {
 	Node      *Node
 	Metrics   *metrics.Set
-	Core      *gateway.Core
+	Core      *Core
 	Server    *httptest.Server
 	Client    *http.Client
 	SecureURL string // the URL over TLS, if there is one
@@ -45,19 +46,19 @@ type Gateway struct {
 
 // Start runs a Gateway with the open bucket "public" until the test ends. change, if not nil, edits its options.
 // The test fails if a body of the Node stays open.
-func Start(t *testing.T, change func(*gateway.Options)) *Gateway {
+func Start(t *testing.T, change func(*Options)) *Gateway {
 	t.Helper()
 	return StartBehind(t, gateway.ServerOptions{}, change)
 }
 
 // StartBehind is Start with the given server options, except TLS: see Secure.
-func StartBehind(t *testing.T, options gateway.ServerOptions, change func(*gateway.Options)) *Gateway {
+func StartBehind(t *testing.T, options gateway.ServerOptions, change func(*Options)) *Gateway {
 	t.Helper()
 	f := &Gateway{t: t, Node: NewNode(), Metrics: metrics.NewSet(), serverOptions: options, Wait: func() {}}
-	public := gateway.Route{Bucket: "public", PathPrefix: "/public", AnonymousLists: true}
-	o := gateway.Options{
+	public := serve.Route{Bucket: "public", PathPrefix: "/public", AnonymousLists: true}
+	o := Options{
 		Reader:  f.Node,
-		Policy:  gateway.Policy{Routes: []gateway.Route{public}},
+		Policy:  serve.Policy{Routes: []serve.Route{public}},
 		Metrics: f.Metrics,
 		Log:     slog.New(slog.DiscardHandler),
 		Now:     func() time.Time { return Clock },
@@ -65,7 +66,7 @@ func StartBehind(t *testing.T, options gateway.ServerOptions, change func(*gatew
 	if change != nil {
 		change(&o)
 	}
-	core, err := gateway.New(o)
+	core, err := NewCore(o)
 	testkit.Must(t, err)
 	f.Core = core
 	f.Server = httptest.NewUnstartedServer(nil)
@@ -73,7 +74,7 @@ func StartBehind(t *testing.T, options gateway.ServerOptions, change func(*gatew
 	if OnNetHTTP {
 		f.Server.Listener = gateway.Listener(f.Server.Listener)
 	} else {
-		front := gateway.NewFront(core, f.Server.Config, f.Server.Listener)
+		front := gateway.NewFront(core.Gateway, f.Server.Config, f.Server.Listener)
 		f.Server.Listener, f.Wait = front.Listener(), front.Wait
 	}
 	f.Server.Start()
@@ -128,11 +129,11 @@ func Listen(t testing.TB) net.Listener {
 }
 
 // ServeOn runs a server with its Core on ln, on the selected engine, until it is closed.
-func ServeOn(core *gateway.Core, s *http.Server, ln net.Listener) error {
+func ServeOn(core *Core, s *http.Server, ln net.Listener) error {
 	if OnNetHTTP {
 		return gateway.Serve(s, gateway.Listener(ln))
 	}
-	return gateway.NewFront(core, s, ln).Serve()
+	return gateway.NewFront(core.Gateway, s, ln).Serve()
 }
 
 // Certified returns a server's TLS configuration with a certificate.

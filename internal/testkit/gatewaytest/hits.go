@@ -10,18 +10,19 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 )
 
 // MemoryNode responds like a node that has the object in memory, and allocates nothing.
 type MemoryNode struct {
-	gateway.Reader // Query is not called
-	Info           object.Info
-	prepared       object.Prepared
-	Body           []byte
+	serve.Reader // Query is not called
+	Info         object.Info
+	prepared     object.Prepared
+	Body         []byte
 }
 
-// Open implements gateway.Reader.
+// Open implements serve.Reader.
 func (n *MemoryNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 	a := req.NewAnswer()
 	a.Info, a.Source, a.Outcome, a.TTL, a.Prepared = n.Info, object.SourceHot, object.Hit, time.Minute, &n.prepared
@@ -33,19 +34,19 @@ func (n *MemoryNode) Open(_ context.Context, req *object.ReadRequest) (*object.R
 
 // Hits returns a function that reads an object of the bucket "b" once, with a client that does not allocate.
 // header has further lines of the request. The engine is always the Front.
-func Hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)) (once func()) {
+func Hits(t testing.TB, size int, header string, change ...func(*serve.Policy)) (once func()) {
 	t.Helper()
 	node := &MemoryNode{Body: make([]byte, size), Info: object.Info{
 		Size: int64(size), ETag: `"e"`, LastModified: Modified, Validated: time.Now(),
 		Header: []object.Field{{Name: "Content-Type", Value: "image/png"}},
 	}}
-	policy := gateway.Policy{AnswerWithin: time.Minute, Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}}
+	policy := serve.Policy{AnswerWithin: time.Minute, Routes: []serve.Route{{Bucket: "b", PathPrefix: "/b"}}}
 	for _, c := range change {
 		c(&policy)
 	}
-	core, err := gateway.New(gateway.Options{Reader: node, Policy: policy})
+	core, err := NewCore(Options{Reader: node, Policy: policy})
 	testkit.Must(t, err)
-	front := gateway.NewFront(core, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), Listen(t))
+	front := gateway.NewFront(core.Gateway, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), Listen(t))
 	done := make(chan struct{})
 	go func() { defer close(done); _ = front.Serve() }()
 	conn, err := net.Dial("tcp", front.Listener().Addr().String())

@@ -13,7 +13,7 @@ import (
 	"rookery/internal/object"
 )
 
-// Node is a gateway.Reader that serves described objects and records what it is asked for. Its methods are safe
+// Node is a serve.Reader that serves described objects and records what it is asked for. Its methods are safe
 // for concurrent use; use its fields only while no request runs.
 type Node struct {
 	// Held has the objects: see Hold.
@@ -71,7 +71,7 @@ func (f *Node) Hold(key object.Key, version string, size int64) *Object {
 	return h
 }
 
-// Open implements gateway.Reader.
+// Open implements serve.Reader.
 func (f *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	f.mu.Lock()
 	f.Reads = append(f.Reads, *req)
@@ -119,7 +119,7 @@ func (f *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 	return &answer, nil
 }
 
-// Query implements gateway.Reader.
+// Query implements serve.Reader.
 func (f *Node) Query(_ context.Context, q object.Query, directives *object.CacheControl) (*object.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/serve"
 	"rookery/internal/testkit"
 )
 
@@ -37,7 +38,7 @@ type RecordingS3 struct {
 	mu sync.Mutex
 }
 
-// Write implements gateway.Writer.
+// Write implements upload.Writer.
 func (w *RecordingS3) Write(_ context.Context, write *object.Write) (*object.Written, error) {
 	body := ""
 	if write.Body != nil {
@@ -64,7 +65,7 @@ func (w *RecordingS3) Write(_ context.Context, write *object.Write) (*object.Wri
 // WriteFunc is an S3 that responds to each write with 200, or with the error of the function.
 type WriteFunc func(*object.Write) error
 
-// Write implements gateway.Writer.
+// Write implements upload.Writer.
 func (f WriteFunc) Write(_ context.Context, w *object.Write) (*object.Written, error) {
 	return &object.Written{Status: http.StatusOK}, f(w)
 }
@@ -82,9 +83,9 @@ func ReadAll(w *object.Write) error {
 
 // StartWritable adds the bucket "written" to those of Start. Writer may change it, and Reader may read it. Each
 // function gets the route of that bucket, and returns the route of a further one.
-func StartWritable(t *testing.T, more ...func(gateway.Route) gateway.Route) (*Gateway, *RecordingS3) {
+func StartWritable(t *testing.T, more ...func(serve.Route) serve.Route) (*Gateway, *RecordingS3) {
 	t.Helper()
-	return StartWritableWith(t, func(o *gateway.Options) {
+	return StartWritableWith(t, func(o *Options) {
 		written := o.Policy.Routes[len(o.Policy.Routes)-1]
 		for _, another := range more {
 			o.Policy.Routes = append(o.Policy.Routes, another(written))
@@ -93,7 +94,7 @@ func StartWritable(t *testing.T, more ...func(gateway.Route) gateway.Route) (*Ga
 }
 
 // StartWritableWith is StartWritable with other options.
-func StartWritableWith(t *testing.T, change func(*gateway.Options)) (*Gateway, *RecordingS3) {
+func StartWritableWith(t *testing.T, change func(*Options)) (*Gateway, *RecordingS3) {
 	t.Helper()
 	guard := GuardWithKeys(t, KeyOf(Writer, auth.Read, auth.Write, auth.Delete), KeyOf(Reader))
 	w := &RecordingS3{Result: object.Written{Status: http.StatusOK, Header: []object.Field{
@@ -101,9 +102,9 @@ func StartWritableWith(t *testing.T, change func(*gateway.Options)) (*Gateway, *
 		{Name: "X-Amz-Id-2", Value: "S3's own"},
 		{Name: "Last-Modified", Value: "today"},
 	}}}
-	return Start(t, func(o *gateway.Options) {
+	return Start(t, func(o *Options) {
 		o.Writer = w
-		written := gateway.Route{Bucket: "written", Writes: true, Guard: guard}
+		written := serve.Route{Bucket: "written", Writes: true, Guard: guard}
 		o.Policy.Routes = append(o.Policy.Routes, written)
 		change(o)
 	}), w
@@ -111,13 +112,13 @@ func StartWritableWith(t *testing.T, change func(*gateway.Options)) (*Gateway, *
 
 // StartUploads returns a gateway whose bucket "written" sends the uploads of Writer to a function.
 func StartUploads(
-	t *testing.T, s3 WriteFunc, timeouts gateway.Timeouts, change func(*gateway.Policy, *gateway.Route),
+	t *testing.T, s3 WriteFunc, timeouts gateway.Timeouts, change func(*serve.Policy, *serve.Route),
 ) *Gateway {
 	t.Helper()
 	guard := GuardWithKeys(t, KeyOf(Writer, auth.Read, auth.Write, auth.Delete))
-	return StartBehind(t, gateway.ServerOptions{Timeouts: timeouts, Uploads: true}, func(o *gateway.Options) {
+	return StartBehind(t, gateway.ServerOptions{Timeouts: timeouts, Uploads: true}, func(o *Options) {
 		o.Writer, o.Timeouts = s3, timeouts
-		written := gateway.Route{Bucket: "written", Writes: true, Guard: guard}
+		written := serve.Route{Bucket: "written", Writes: true, Guard: guard}
 		change(&o.Policy, &written)
 		o.Policy.Routes = append(o.Policy.Routes, written)
 	})
@@ -125,7 +126,7 @@ func StartUploads(
 
 // StartWithRoles adds three buckets with RoleScheme to those of Start. The role "editor" may write to "drafts",
 // and delete below tmp there. Only "owner" may read "secret". "watched" records all reads.
-func StartWithRoles(t *testing.T, change func(*gateway.Options)) (*Gateway, *RecordingS3) {
+func StartWithRoles(t *testing.T, change func(*Options)) (*Gateway, *RecordingS3) {
 	t.Helper()
 	role := func(name string) auth.Condition {
 		c, err := auth.NewClaim([]string{"role"}, "equals", name)
@@ -141,12 +142,12 @@ func StartWithRoles(t *testing.T, change func(*gateway.Options)) (*Gateway, *Rec
 	}
 	guard := func(rules ...auth.Rule) *auth.Guard { return auth.NewGuard(false, []auth.Scheme{RoleScheme{}}, rules) }
 	w := &RecordingS3{Result: object.Written{Status: http.StatusOK}}
-	return Start(t, func(o *gateway.Options) {
+	return Start(t, func(o *Options) {
 		o.Writer = w
 		o.Policy.Routes = append(o.Policy.Routes,
-			gateway.Route{Bucket: "drafts", Writes: true, Guard: guard().WithRights(editors)},
-			gateway.Route{Bucket: "watched", AuditReads: true, Guard: guard()},
-			gateway.Route{Bucket: "secret", Guard: guard(auth.Claims{role("owner")})})
+			serve.Route{Bucket: "drafts", Writes: true, Guard: guard().WithRights(editors)},
+			serve.Route{Bucket: "watched", AuditReads: true, Guard: guard()},
+			serve.Route{Bucket: "secret", Guard: guard(auth.Claims{role("owner")})})
 		if change != nil {
 			change(o)
 		}

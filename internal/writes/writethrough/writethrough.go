@@ -27,7 +27,7 @@ type Writer struct {
 	Log     *slog.Logger
 }
 
-// Write implements gateway.Writer. The object is cached after all nodes have purged it. If that
+// Write implements upload.Writer. The object is cached after all nodes have purged it. If that
 // fails, the next reader gets it from S3.
 func (c Writer) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	isOn, isLazy := c.OnWrite(w.Key.Bucket)
