@@ -14,9 +14,10 @@ import (
 // Objects reads nothing for the client. It marks the response with the credentials on which a decision depends.
 type Access struct {
 	*facts
-	response *Response
-	limits   *Limits
-	hooks    readHooks
+	response  *Response
+	limits    *Limits
+	hooks     readHooks
+	unchecked *UncheckedReader
 
 	authRequest auth.Request // the last request that the guard authorised or refused
 	grant       grant
@@ -153,8 +154,8 @@ func (a *Access) callGuard(ctx context.Context, op *s3api.Operation, form auth.F
 	a.authRequest.Operation = op
 	a.authRequest.NamesFollow, a.authRequest.Form = op.Kind == s3api.DeleteObjects, form
 	who, err := b.Guard.Authorize(ctx, &a.authRequest)
-	if err == nil && who.Anonymous() && b.needsCredentials(op) {
-		err = &auth.Denied{Reason: auth.NoCredentials}
+	if err == nil && who.Anonymous() {
+		err = a.admitStranger(ctx, op)
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, a.denyOrChallenge(denied, op)

@@ -61,7 +61,7 @@ func (x *Exchange) connect(c *Core, p *policy, route *routeState) {
 		f.reader = p.reader
 	}
 	x.formatter = formatter{facts: f, response: &x.Response}
-	x.limits.facts, x.unchecked.facts = f, f
+	x.limits.facts, x.unchecked.facts, x.access.unchecked = f, f, &x.unchecked
 	a, o := &x.access, &x.objects
 	a.facts, a.response, a.limits, a.hooks = f, &x.Response, &x.limits, x
 	o.facts, o.response, o.access, o.unchecked = f, &x.Response, a, &x.unchecked

@@ -39,11 +39,12 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 		n.Get("/ml?list-type=2").StatusIs(200).BodyContains("doc")
 		n.S3.Forget()
 		for _, request := range []string{
-			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?version%49d=v2", "GET /doc?partNumber=1&versionId=null",
+			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?version%49d=null", "GET /doc?partNumber=1&versionId=null",
 			"GET /doc?tagging&versionId=null", "GET /doc?attributes&versionId=null", "GET /doc?acl&versionId=null",
 			"GET /doc?w=10&versionId=null", "GET /doc?info&versionId=null", "GET /doc?hls&versionId=null",
 			"GET /doc?location=berlin&versionId=null", "GET /alias?versionId=null", "GET ?versions", "GET ?versions&prefix=doc",
 			"GET /doc?tagging", "GET /doc?attributes", "GET /alias?tagging", "GET /doc?tag%67ing",
+			"GET /doc?tagging&versionId=v2", "GET /doc?attributes&versionId=v2", "GET /doc?versionId=v3", "GET /gone?versionId=v2",
 		} {
 			method, target, _ := strings.Cut(request, " ")
 			unverified := web.AddHeader("Authorization", "Basic YTpi")
@@ -52,8 +53,10 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.Status, other.Status)
 			}
 		}
-		if got := n.S3.Requests(); len(got) > 0 {
-			t.Errorf("S3 got %s, want no request", got[0].Target)
+		for _, got := range n.S3.Requests() {
+			if strings.Contains(got.Target, "?") {
+				t.Errorf("S3 got %s, want only requests for current objects", got.Target)
+			}
 		}
 	}
 }
@@ -70,4 +73,18 @@ func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
 	for source, want := range map[string]int{"/ml/doc?versionId=null": 200, "/open/doc": 200, "/open/doc?versionId=null": 403} {
 		n.Do(http.MethodPut, "/ml/copy", web.AddHeader("X-Amz-Copy-Source", source), ann.Sign).StatusIs(want)
 	}
+}
+
+func TestAnonymousClientsMayNameTheCurrentVersion(t *testing.T) {
+	n := startVersioned(t, versioned+", cache: {profile: strict}")
+	for _, name := range []string{"/ml/doc", "/ml/alias"} {
+		n.Do(http.MethodHead, name+"?versionId=v2").StatusIs(200)
+		n.Get(name + "?versionId=v2").StatusIs(200).BodyIs("version v2")
+		n.Get(name+"?versionId=v2", web.AddHeader("Range", "bytes=8-")).StatusIs(206).BodyIs("v2")
+	}
+	n.S3.Put(pattern.Object{Bucket: "ml", Key: "doc", Version: "v3", Size: 3}, s3test.Meta{VersionID: "v3", Text: "new"})
+	n.Get("/ml/doc?versionId=v2").StatusIs(403) // although it is cached
+	n.Get("/ml/doc?versionId=v3").StatusIs(200).BodyIs("new")
+	n.S3.Delete("ml", "doc")
+	n.Get("/ml/doc?versionId=v3").StatusIs(403)
 }
