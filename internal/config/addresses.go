@@ -23,20 +23,26 @@ func (f *IPFilter) keys() keys {
 
 func (f *IPFilter) isSet() bool { return len(f.Allow)+len(f.Block) > 0 }
 
-// checkProxies requires server.trusted_proxies in a file that filters addresses. The error is at the first filter.
+// keyUse is a key in one section of the file.
+type keyUse struct {
+	in  *section
+	key string
+}
+
+// checkProxies requires server.trusted_proxies in a file whose filters or hooks check addresses.
 func checkProxies(server *section, buckets []*section, c *Config) {
 	if server.isList("trusted_proxies") {
 		return
 	}
-	s := server
-	if !c.Server.IPFilter.isSet() {
-		i := slices.IndexFunc(c.Buckets, func(b Bucket) bool { return b.IPFilter.isSet() })
-		if i < 0 {
-			return
-		}
-		s = buckets[i]
+	use := server.doc.addressUse
+	if c.Server.IPFilter.isSet() {
+		use = &keyUse{server, "ip_filter"}
+	} else if i := slices.IndexFunc(c.Buckets, func(b Bucket) bool { return b.IPFilter.isSet() }); i >= 0 {
+		use = &keyUse{buckets[i], "ip_filter"}
 	}
-	s.doc.fail(s.keyAt("ip_filter"), "%s: %s", s.key("ip_filter"), yatagarasu.StateProxies)
+	if use != nil {
+		server.doc.fail(use.in.keyAt(use.key), "%s: %s", use.in.key(use.key), yatagarasu.StateProxies)
+	}
 }
 
 // parseNetwork reads a network or an address. It returns IPv4 addresses in IPv6 form as IPv4.

@@ -47,7 +47,8 @@ func TestCompatReadsAnOldFile(t *testing.T) {
 			t.Errorf("Cache-Control: %s: %+v", header, got)
 		}
 	}
-	own, _, err := parse("y", []byte(strings.TrimPrefix(simpleOld, "compat: yatagarasu\n")+"logging: {}\n"), environment(), thisHost)
+	stated := strings.Replace(strings.TrimPrefix(simpleOld, "compat: yatagarasu\n"), "    s3:", "    auth: {enabled: false}\n    s3:", 1)
+	own, _, err := parse("y", []byte(stated), environment(), thisHost)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,8 @@ type document struct {
 	sections   []*section
 	lines      []string // of the text
 	old        bool     // it is a file of Yatagarasu, whatever it says
-	hasOldKeys bool     // it is read as Rookery's own, but has keys of Yatagarasu and no section that only Rookery has
+	addressUse *keyUse  // the first expression that reads the client's address; nil for none
+	hasEmptied bool     // the file of a credential is empty
 	translated bool     // the text is the translation of an old file
 }
 

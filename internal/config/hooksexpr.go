@@ -26,6 +26,8 @@ func (b *Bucket) expression(to *string, kind func() expr.Kind) value {
 			s.doc.fail(s.doc.positionIn(read[0], fault.Offset), "%s: %s", s.key(key), fault.Message)
 		} else if program.Reads.Claims && !b.Auth.hasClaims() {
 			s.fail(key, "reads claims, but the bucket accepts no tokens: give auth.enabled: true and the jwt section")
+		} else if program.Reads.Address && s.doc.addressUse == nil {
+			s.doc.addressUse = &keyUse{s, key}
 		}
 	}
 	return v

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-
-	"rookery/internal/config/yatagarasu"
 )
 
 // MaxFileBytes bounds a configuration file.
@@ -54,7 +52,6 @@ func (d *document) parse(text []byte) (*Config, []Warning, error) {
 	case d.old || root.isOld():
 		c = d.readOld(root)
 	default:
-		d.hasOldKeys = yatagarasu.Looks(d.valueOf(root.body)) != nil
 		c = readConfig(root)
 		d.close()
 	}

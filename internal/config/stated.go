@@ -3,11 +3,11 @@ package config
 import "slices"
 
 // checkStated refuses a bucket that does not say who may read it, because the node would lend its own credentials
-// to every client. Yatagarasu's buckets are public unless they say otherwise.
+// to every client. The translation of a file of Yatagarasu writes the statement.
 func (b *Bucket) checkStated(s *section) {
 	auth := s.section("auth")
 	switch {
-	case auth.off, auth.has("enabled"), !b.hasCredentials(s), s.doc.hasOldKeys:
+	case auth.off, auth.has("enabled"), !b.hasCredentials(s):
 	case len(auth.fields) > 0:
 		auth.missing("enabled")
 	default:

@@ -26,6 +26,9 @@ func TestABucketSaysWhoMayRead(t *testing.T) {
 		{"", open + ", replicas: [{name: r, bucket: p}]}", ask},
 		{"", "huggingface: {token: hf_a, repos: 'models/a/*'}", ask},
 		{"", "huggingface: {token_file: /t, repos: 'models/a/*'}", ask},
+		{"logging: {level: info}", s3, ask},
+		{"metrics: {port: 9090}", s3, ask},
+		{"cache: {cache_layers: [memory]}", s3, ask},
 		{"logging: {level: info}\nnode: {name: n}", s3, ask},
 
 		{"", s3 + "\nauth: {enabled: false}", ""},
@@ -34,7 +37,6 @@ func TestABucketSaysWhoMayRead(t *testing.T) {
 		{"", open + ", replicas: [{name: r, bucket: p, anonymous: true}]}", ""},
 		{"", "huggingface: {}", ""},
 		{"compat: yatagarasu", s3, ""},
-		{"logging: {level: info}", s3, ""},
 	} {
 		text := c.top + "\nbuckets:\n- name: b\n  " + strings.ReplaceAll(c.bucket, "\n", "\n  ")
 		cfg, _, err := parse("f", []byte(text), environment("EMPTY", ""), thisHost)
