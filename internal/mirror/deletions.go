@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"crypto/rand"
+	"io"
 	"net/http"
 	"time"
 
@@ -58,6 +59,7 @@ func (d *deletions) endRepository(repo hubname.Repo) {
 	scope := purge.Scope{Kind: purge.Prefix, Bucket: d.Bucket, Name: prefix}
 	order := purge.Order{ID: "hidden-" + rand.Text(), Scopes: []purge.Scope{scope}, Soft: true}
 	d.jobs.start(func(ctx context.Context) {
+		_, _ = d.read(ctx, accessOf(repo), io.Discard, noCache) // the gate needs the refusal during an outage
 		if err := d.Purge(ctx, order, 10*time.Second); err != nil {
 			d.Log.Error("purge of a hidden repository failed", "bucket", d.Bucket, "prefix", prefix, "err", err)
 		}

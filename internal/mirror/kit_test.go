@@ -158,11 +158,12 @@ func (s *site) delay(some func(hubtest.Request) bool, d time.Duration) {
 	})
 }
 
-// asksHub reports whether the Hub or its CDN gets a request during a call.
+// asksHub reports whether the Hub or its CDN gets a request for content during a call.
 func (s *site) asksHub(call func()) bool {
-	before := len(s.hub.Requests())
+	isForContent := func(r hubtest.Request) bool { return !strings.HasSuffix(r.Target, "/auth-check") }
+	before := s.hub.Count(isForContent)
 	call()
-	return len(s.hub.Requests()) > before
+	return s.hub.Count(isForContent) > before
 }
 
 // fetched returns how many bytes the CDN sends during a call.

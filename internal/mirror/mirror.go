@@ -20,6 +20,7 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/internal/object/hubname"
 	"rookery/internal/origin"
 	"rookery/internal/purge"
 )
@@ -99,6 +100,7 @@ func New(h *Host, hub *origin.Origin, o Options) *Mirror {
 		}},
 		Reader: &Reader{
 			files: f, hub: hub, complete: cache.NewLoading[string, bool](remembered),
+			gate:   &gate{bucket: b, hub: hub, open: cache.NewLoading[hubname.Repo, bool](remembered)},
 			homes:  cache.NewLoading[string, *choice](remembered),
 			claims: cache.NewLoading[string, string](remembered),
 		},

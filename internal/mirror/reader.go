@@ -23,6 +23,7 @@ const completeTime = 5 * time.Minute
 type Reader struct {
 	files    *files
 	hub      *origin.Origin
+	gate     *gate
 	complete *cache.Loading[string, bool]    // by the name of a home
 	homes    *cache.Loading[string, *choice] // by the name of a file
 	claims   *cache.Loading[string, string]  // lets the reads of one hash share the search for its home
@@ -37,6 +38,9 @@ type choice struct {
 
 // Open answers an authorised read with one from a cache, which has the buckets of the client's policy.
 func (r *Reader) Open(ctx context.Context, from Cache, req *object.ReadRequest) (*object.Result, error) {
+	if refusal := r.gate.refusal(ctx, req.Key.Name); refusal != nil {
+		return &object.Result{Info: *refusal, Outcome: object.Hit}, nil
+	}
 	if req.Key.Variant != "" {
 		return from.Open(ctx, req)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
@@ -125,9 +126,9 @@ func TestAPostToAnotherBucketIsStillRefused(t *testing.T) {
 
 func TestAMirrorIsNoSourceOfACopy(t *testing.T) {
 	w := start(t, open+`, {name: own, writes: true, s3: {bucket: own, endpoint: HUB, anonymous: true},
-		auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, write]}]}}}`)
+		auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: ann-SECRET, actions: [read, write]}]}}}`)
 	w.Do(http.MethodPut, "/own/copy",
-		web.Header("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main"), sigtest.Signer{AccessKey: "ANN", Secret: secret}.Sign,
+		web.Header("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main"), sigtest.Signer{AccessKey: "ANN", Secret: "ann-" + secret}.Sign,
 	).StatusIs(http.StatusNotImplemented)
 }
 
@@ -189,4 +190,32 @@ func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
 	w.head(resolve+"main/page.html").RequireStatus(403).FirstHeaderIs("X-Linked-Etag", "")
 	w.Get(resolve + "COMMIT/page.html").RequireStatus(403)
 	w.Get(weights).RequireStatus(200).FirstHeaderIs("X-Seen", "hook", "X-Repo-Commit", w.commit)
+}
+
+func TestAPinnedCommitEndsWithTheRightToItsRepository(t *testing.T) {
+	for code, access := range map[string]hubtest.Access{"RepoNotFound": hubtest.Private, "GatedRepo": hubtest.Gated} {
+		t.Run(code, func(t *testing.T) {
+			w := start(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s}}`)
+			w.Get(weights).RequireStatus(200)
+			w.hub.SetAccess("models/acme/tiny", access)
+			testkit.Until(t, "the refusal", func() bool { return w.Do(http.MethodHead, weights).Status != 200 })
+			w.Get(weights).RequireStatus(401).FirstHeaderIs("X-Error-Code", code)
+			if access == hubtest.Gated {
+				w.Get(api + "/tree/COMMIT").RequireStatus(200)
+			}
+			w.answerAll(503)
+			w.Get(weights).RequireStatus(401).FirstHeaderIs("X-Error-Code", code)
+		})
+	}
+}
+
+func TestTheFilesOfARepositoryShareOneAccessCheck(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1h}}`)
+	for range 3 {
+		w.Get(weights).RequireStatus(200)
+		w.Get(api + "/tree/COMMIT").RequireStatus(200)
+	}
+	if got := w.hub.Count(isAccessCheck); got != 1 {
+		t.Errorf("got %d access checks, want 1", got)
+	}
 }

@@ -83,6 +83,7 @@ func TestTheLastCommitIsServedWhileTheHubHangs(t *testing.T) {
 
 func TestAColdReadGetsTheHubs429(t *testing.T) {
 	w := start(t, open)
+	w.Get(api + "/auth-check").RequireStatus(200)
 	w.answerAll(429, "RateLimit", `"resolvers";r=0;t=55`)
 	w.asksHub(1, func() {
 		w.Get(weights).RequireStatus(429).FirstHeaderIs("Retry-After", "55", "RateLimit", `"resolvers";r=0;t=55`, "X-Error-Code", "")
@@ -96,6 +97,8 @@ func TestEachQuotaRestsByItself(t *testing.T) {
 	for quota, other := range map[string]string{"api": "resolvers", "resolvers": "api"} {
 		t.Run(quota, func(t *testing.T) {
 			w := start(t, open)
+			w.hub.Commit("models/acme/other", "main", tiny)
+			w.Get(api + "/auth-check").RequireStatus(200)
 			w.answerAll(429, "RateLimit", `"`+quota+`";r=0;t=3000`)
 			w.Get(targets[quota]).RequireStatus(429)
 			w.hub.Intercept(nil)

@@ -96,15 +96,16 @@ func TestALocationServesManyRangesAndIsRenewedOnce(t *testing.T) {
 		got := w.Get(weights, web.Header("Range", fmt.Sprintf("bytes=%d-%d", from, from+9)))
 		wantRange(got.RequireStatus(206), tiny["model.safetensors"], from, from+10)
 	}
+	isForFile := func(r hubtest.Request) bool { return isForHub(r) && !isAccessCheck(r) }
 	read(3 * mib)
 	read(2 * mib)
-	if got := w.hub.Count(isForHub); got != 1 {
+	if got := w.hub.Count(isForFile); got != 1 {
 		t.Errorf("%d requests to the Hub for two ranges, want 1", got)
 	}
 	w.hub.ExpireURLs()
 	read(mib)
 	read(0)
-	if got := w.hub.Count(isForHub); got != 2 {
+	if got := w.hub.Count(isForFile); got != 2 {
 		t.Errorf("%d requests to the Hub after the URL has expired, want 2", got)
 	}
 }

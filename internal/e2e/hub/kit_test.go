@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -149,12 +150,12 @@ func pathsIn(r web.Response) (all []string) {
 	return all
 }
 
-// asksHub checks how many requests the Hub and the CDN get during a function.
+// asksHub checks how many requests the Hub and the CDN get during a function, apart from access checks.
 func (w *world) asksHub(want int, during func()) {
 	w.T.Helper()
 	before := len(w.hub.Requests())
 	during()
-	if got := w.hub.Requests()[before:]; len(got) != want {
+	if got := slices.DeleteFunc(slices.Clone(w.hub.Requests()[before:]), isAccessCheck); len(got) != want {
 		w.T.Errorf("the Hub got %d requests, want %d: %.600v", len(got), want, got)
 	}
 }
@@ -186,3 +187,5 @@ func bearer(subject string) web.Option {
 	claims := web.Claims{"sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
 	return web.Bearer(web.Token(secret, claims))
 }
+
+func isAccessCheck(r hubtest.Request) bool { return strings.HasSuffix(r.Target, "/auth-check") }
