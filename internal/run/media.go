@@ -130,7 +130,7 @@ func (m *media) videoHandler(
 	ctx context.Context, r *serve.Route, cfg *config.Config, b *config.Bucket,
 ) (serve.Middleware, error) {
 	if !b.Video.Enabled {
-		return nil, nil
+		return video.RefuseLinks, nil
 	}
 	m.indexBytes.Store(cfg.Derive.MemoryBytes / indexShare)
 	m.programs.findFFmpeg()

@@ -29,6 +29,22 @@ func MayReadSource(ctx context.Context, x *Exchange) bool {
 	return isAllowed
 }
 
+// RefuseLinks returns a middleware for the Variants of a route that lacks a feature. It answers a signed link to one of
+// that feature's variants with refusal, because the link would give the whole source. asksForVariant gets the raw
+// query. A hook may still lead such a link to another object.
+func RefuseLinks(asksForVariant func(query string) bool, refusal error) Middleware {
+	return func(next Handler) Handler {
+		return HandlerFunc(func(ctx context.Context, x *Exchange) error {
+			isLink := x.Target.Query != "" && x.access.HoldsLink()
+			getsSource := x.Variant.Description == "" && x.Op.Name == x.RequestedName()
+			if isLink && getsSource && asksForVariant(x.Target.Query) && !MayReadSource(ctx, x) {
+				return refusal
+			}
+			return next.Serve(ctx, x)
+		})
+	}
+}
+
 // withoutParameters returns an exchange for the same request, whose query has only a token and a version. It is never
 // answered.
 func withoutParameters(x *Exchange) *Exchange {

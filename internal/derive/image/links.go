@@ -1,7 +1,8 @@
 package image
 
 import (
-	"context"
+	"net/url"
+	"strconv"
 
 	"rookery/internal/derive/image/spec"
 	"rookery/internal/s3api"
@@ -13,23 +14,21 @@ var errImagesOff = &s3api.Error{
 	Message: "The link has image parameters, but the bucket processes no images (images.enabled).",
 }
 
-// RefuseLinks is the middleware for the Variants of a route without images. It refuses a signed link to an image's
-// variant, which would otherwise give the whole source. A hook may still lead such a link to another object.
+// RefuseLinks is the middleware for the Variants of a route without images. See serve.RefuseLinks.
 func RefuseLinks(next serve.Handler) serve.Handler {
-	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-		isLink := x.Target.Query != "" && x.Access().HoldsLink()
-		getsSource := x.Variant.Description == "" && x.Op.Name == x.RequestedName()
-		if isLink && getsSource && asksForImage(x.Target.Query) && !serve.MayReadSource(ctx, x) {
-			return errImagesOff
-		}
-		return next.Serve(ctx, x)
-	})
+	return serve.RefuseLinks(asksForImage, errImagesOff)(next)
 }
 
-// asksForImage reports whether a query has a preset, or image parameters with valid values. Links to pages have
-// parameters such as q=shoes for their own purposes.
+// asksForImage reports whether a query has a preset, or an image parameter whose value is valid or a number. Links to
+// pages have parameters such as q=shoes for their own purposes.
 func asksForImage(query string) bool {
 	values := valuesOf(query)
-	_, isNamed, err := spec.Parse(values, spec.Defaults{})
-	return err == nil && isNamed || values.Has(presetParameter) || asksForInfo(query)
+	for name, value := range values {
+		_, isNamed, invalid := spec.Parse(url.Values{name: value}, spec.Defaults{})
+		_, noNumber := strconv.ParseFloat(value[0], 64)
+		if isNamed && (invalid == nil || noNumber == nil) {
+			return true
+		}
+	}
+	return values.Has(presetParameter) || asksForInfo(query)
 }

@@ -103,7 +103,10 @@ func TestALinkToAVariantGivesNothingWithoutImages(t *testing.T) {
 	w.put("private/a", "image/png", photo)
 	w.put("public/a", "image/png", photo)
 	for _, link := range []web.Option{signedURL, presignedBy("DEFAULT")} {
-		for _, query := range []string{"?w=20", "?preset=thumb", "?fmt=auto&q=50", "?info"} {
+		for _, query := range []string{
+			"?w=20", "?preset=thumb", "?fmt=auto&q=50", "?info", "?w=20&dpr=9", "?fit=bogus&h=20", "?w=999999",
+			"?hls", "?poster", "?poster=2.5", "?poster=-1", "?poster&w=20",
+		} {
 			w.Get("/private/a"+query, link).RequireStatus(415)
 			w.Get("/private/a"+query, token("sub", "ann")).RequireStatus(200).BodyIs(string(photo))
 			w.Get("/public/a"+query, link).RequireStatus(200).BodyIs(string(photo))
