@@ -25,7 +25,12 @@ func (fm *formatter) keepPrivate(fields []object.Field) []object.Field {
 // CDNs ignore Vary, and would give a response to Authorization to everybody. ofObject is the object's header, if any.
 func (fm *formatter) isHiddenFromCDNs(ofObject []object.Field) bool {
 	b := fm.bucket()
-	if fm.response.Private || !mayDependOnAuthorization(fm.request, b) || b.TrustsCDN {
+	switch {
+	case fm.response.Private:
+		return false
+	case b == nil: // ListBuckets has no bucket
+		return hasName(fm.response.vary, "Authorization") && fm.request.First("Authorization") != ""
+	case !mayDependOnAuthorization(fm.request, b), b.TrustsCDN:
 		return false
 	}
 	return !slices.ContainsFunc(ofObject, func(f object.Field) bool {

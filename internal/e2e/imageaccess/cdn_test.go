@@ -48,4 +48,6 @@ func TestResponsesToAuthorizationAreHiddenFromCDNs(t *testing.T) {
 	expect(w.Get("/private/for-cdns", web.Header("If-None-Match", "*"), token("sub", "ann")).RequireStatus(304), "private")
 	expect(w.Get("/private/missing", token("sub", "ann")).RequireStatus(404), "private")
 	expect(w.Get("/private?list-type=2", signedBy("DEFAULT")).RequireStatus(200), "private")
+	expect(w.Get("/", signedBy("DEFAULT")).RequireStatus(200), "private")
+	expect(w.Get("/").RequireStatus(200), "")
 }
