@@ -40,7 +40,7 @@ func (a *Admin) keys() keys {
 		key("address", text(&a.Address, host, "127.0.0.1"), "10.0.0.1",
 			"Listening address for health, metrics and the admin API"),
 		key("port", integer(&a.Port, 9080, maxPort), "9081", "Listening port"),
-	}, orFile(token, &a.TokenFile, "/secrets/admin-token"), keys{
+	}, orRevocableFile(token, &a.TokenFile, "/secrets/admin-token"), keys{
 		nested("tokens", list(&a.Tokens, (*AdminToken).keys, a.checkToken).live()),
 		nested("tls", optional(&a.TLS, (*AdminTLS).keys, a.checkTLS)),
 	})

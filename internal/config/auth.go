@@ -138,7 +138,7 @@ func (k *SigV4Key) keys() keys {
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
 			"Any of `read`, `list`, `write`, `delete` and `original`, which lifts "+
 				"[watermarks](../features/images.md#watermarks) and enforced transforms"),
-	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
+	}, orRevocableFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
 
 func (a *BucketAuth) signedURLKeys() keys {
@@ -155,8 +155,8 @@ func (k *SignedURLKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
 			"Name of a key for [signed URLs](../guide/access.md#signed-urls)"),
-	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SIGN_SECRET}", "32 characters or more"),
-		&k.SecretFile, "/secrets/url-key")...)
+	}, orRevocableFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SIGN_SECRET}",
+		"32 characters or more"), &k.SecretFile, "/secrets/url-key")...)
 }
 
 var (
@@ -217,13 +217,17 @@ func (a *BucketAuth) hasOtherKeys(s *section) bool {
 // does not say whether it is on.
 func (a *BucketAuth) check(s *section) {
 	signatures := len(a.SigV4)+len(a.SignedURLs.Keys) > 0
-	if !s.section("signed_urls").given {
+	if len(a.SignedURLs.Keys) == 0 {
 		a.SignedURLs = SignedURLs{}
 	}
 	switch {
 	case (signatures || a.hasOtherKeys(s)) && !s.has("enabled"):
 		s.missing("enabled")
 	case !a.Enabled:
+		if signatures || a.S3.Enabled || a.Certificates != nil || a.Sessions || s.section("jwt").hasIssuer() {
+			s.doc.warn(s.where("enabled"), "%s: is false, so everybody may read, and the bucket's credentials have "+
+				"no effect: say enabled: true, or remove them", s.key("enabled"))
+		}
 		*a = BucketAuth{}
 	case a.S3.Enabled:
 		a.leaveToS3(s)

@@ -111,6 +111,7 @@ func readConfig(root *section) *Config {
 	checkTransforms(buckets, c)
 	checkCertificates(server, buckets, c)
 	checkSessions(buckets, c)
+	checkSharedSecrets(buckets, c)
 	checkTokenUse(buckets, c)
 	checkOpenFGAUsers(buckets, c)
 	checkProxies(server, buckets, c)
@@ -133,5 +134,8 @@ func readConfig(root *section) *Config {
 			listener{cluster, "peer_bind", c.Cluster.PeerBind})
 	}
 	checkListeners(listeners)
+	if root.doc.hasEmptied {
+		return c.RevokedBy(c) // which removes the credentials without a secret
+	}
 	return c
 }

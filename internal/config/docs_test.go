@@ -19,11 +19,14 @@ const manual = "../../docs/reference/configuration.md"
 const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
 // docsEnvironment has all variables of the examples in the docs.
+// clientSecret is for access keys, whose secrets must be their own.
+const clientSecret = "client-" + longSecret
+
 func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "CI_TOKEN", "c1-t0k3n", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
-		"REDIS_SECRET", longSecret, "REPORTS_SECRET", longSecret, "CLIENT_SECRET", longSecret,
-		"TEAM_A_SECRET", longSecret, "TEAM_B_SECRET", longSecret+"b",
+		"REDIS_SECRET", longSecret, "REPORTS_SECRET", clientSecret, "CLIENT_SECRET", clientSecret,
+		"TEAM_A_SECRET", longSecret+"a", "TEAM_B_SECRET", longSecret+"b",
 		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret)
 }
 
@@ -319,7 +322,7 @@ func completeRouting(file, s3 map[string]any) {
 // completeSignatures adds the required keys of sigv4 and signed_urls.
 func completeSignatures(auth map[string]any) {
 	for section, needs := range map[string]map[string]any{
-		"sigv4":       {"access_key": "AKPROXY1", "secret_key": longSecret},
+		"sigv4":       {"access_key": "AKPROXY1", "secret_key": clientSecret},
 		"signed_urls": {"id": "k1", "secret": longSecret},
 	} {
 		own, ok := auth[section].(map[string]any)

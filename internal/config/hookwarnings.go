@@ -27,6 +27,9 @@ func (b *Bucket) warnHooks(s *section) {
 				s.doc.fail(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
 					"applies, and the result of a rewrite is not checked. %s, or accept that with hide: false",
 					hook.name(), opener, hideAdvice(h))
+			} else if !hook.has("hide") && h.Match != "" && h.When == "" && b.isListed() {
+				s.doc.warn(hook.keyAt("deny"), "%s: lists still show the names that it denies. Say hide: true, "+
+					"or accept that with hide: false", hook.name())
 			}
 		case h.Transform != "" && !hook.has("hide") && b.listsForS3Clients():
 			hook.fail("transform", "lists have the size of the original, so S3 clients such as mc mirror may save cut "+
@@ -47,6 +50,9 @@ func hideAdvice(h *RequestHook) string {
 	}
 	return "hide: true prevents that, for a hook with match and without when"
 }
+
+// isListed reports whether any client may list the bucket.
+func (b *Bucket) isListed() bool { return b.listsForS3Clients() || b.Auth.hasClaims() }
 
 // listsForS3Clients reports whether an S3 client may list the bucket, and get a transform's result for an object.
 func (b *Bucket) listsForS3Clients() bool {

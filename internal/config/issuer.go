@@ -62,7 +62,8 @@ func (i *Issuer) keys() keys {
 			}), "HS256",
 			"Accepted algorithms, among "+strings.Join(tokenAlgorithms, ", ")+
 				". An issuer has either HS… or others"),
-		key("audience", mayBeEmpty(&i.Audience, oneOrMore(&i.Audience, plainText)).as("text or list", "any"),
+		key("audience", mayBeEmpty(&i.Audience, oneOrMore(&i.Audience, plainText)).
+			as("text or list", "any, with a bare secret"),
 			"[shop, app]", "A token must be for one of them. `[]` accepts any. Required with `issuer` or public keys"),
 		key("require_expiry", boolean(&i.RequireExpiry, true), "false", "Refuse tokens without `exp`"),
 		key("leeway", duration(&i.Leeway, 30*time.Second, 0, 10*time.Minute), "0s",
@@ -113,7 +114,7 @@ func (k *TokenKey) keys() keys {
 
 // secretKeys declares the secret and its file.
 func (k *TokenKey) secretKeys() keys {
-	return orFile(key("secret", secret(&k.Secret, anyText), "${JWT_SECRET}", "For HS…"),
+	return orRevocableFile(key("secret", secret(&k.Secret, anyText), "${JWT_SECRET}", "For HS…"),
 		&k.SecretFile, "/secrets/jwt-secret")
 }
 

@@ -44,7 +44,7 @@ func (j *JWT) section() value {
 func checkTokenUse(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		a, s := &c.Buckets[i].Auth, buckets[i].section("auth")
-		hasOthers := len(a.SigV4)+len(a.SignedURLs.Keys) > 0 || a.Certificates != nil || a.Sessions
+		hasOthers := s.has("sigv4") || s.has("signed_urls") || s.has("certificates") || a.Sessions // even without keys
 		if a.JWT.Enabled && hasOthers && len(s.section("jwt").order) == 0 {
 			s.fail("jwt", "is missing, so tokens of the jwt section would open the bucket %q too: "+
 				"add jwt: {enabled: false} to its auth, or jwt: {enabled: true} to accept them", c.Buckets[i].Name)

@@ -126,8 +126,11 @@ func TestBucketIssuersArrive(t *testing.T) {
 			}
 		}
 	}
-	off := mustParse(t, strings.Replace(at, "true", "false", 1)+"{secret: ${NONE}}", environment()).Buckets[0].Auth
-	if !reflect.DeepEqual(off, BucketAuth{}) {
+	public, _, err := parse("f", []byte(strings.Replace(at, "true", "false", 1)+"{secret: ${NONE}}"), environment(), thisHost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if off := public.Buckets[0].Auth; !reflect.DeepEqual(off, BucketAuth{}) {
 		t.Errorf("auth is off: %+v", off)
 	}
 	checkRefusals(t, "", []refusal{
@@ -353,7 +356,7 @@ const (
 )
 
 func TestInheritedIssuerWithoutAConditionIsAWarning(t *testing.T) {
-	const key = "sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + "}]}"
+	const key = "sigv4: {keys: [{access_key: ANN, secret_key: " + clientSecret + "}]}"
 	for _, c := range []struct {
 		top, bucket string
 		want        int

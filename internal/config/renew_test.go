@@ -29,7 +29,7 @@ func TestEverySecretMayBeInAFile(t *testing.T) {
 	}
 	names := []string{"admin", "issuer", "key", "opa", "sigv4", "url"}
 	for _, name := range names {
-		write(name, one)
+		write(name, one+name)
 	}
 	write("rookery.yaml", strings.ReplaceAll(`
 node: {name: n}
@@ -52,12 +52,15 @@ buckets:
 		t.Errorf("printed as %s", shown)
 	}
 	for i, name := range names {
-		write(name, two)
+		write(name, two+name)
 		next, err := c.WithSecrets(c.SecretFiles().Read())
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		want := append(slices.Repeat([]Secret{Secret(two)}, i+1), slices.Repeat([]Secret{Secret(one)}, len(names)-i-1)...)
+		for k := range want {
+			want[k] += Secret(names[k])
+		}
 		if !slices.Equal(secrets(next), want) {
 			t.Errorf("%s: %d secrets are the old ones", name, len(names)-i-1)
 		}
@@ -72,15 +75,15 @@ buckets:
 	write("url", "short")
 	write("admin", one)
 	next, err := c.WithSecrets(c.SecretFiles().Read())
-	if err == nil || next.Admin.Token != Secret(one) || next.Buckets[0].Auth.SignedURLs.Keys[0].Secret != Secret(two) {
+	if err == nil || next.Admin.Token != Secret(one) || next.Buckets[0].Auth.SignedURLs.Keys[0].Secret != Secret(two+"url") {
 		t.Errorf("an unusable file beside a good one: %v", err)
 	}
 }
 
 // A refused configuration names the files with secrets that were the reason.
 func TestUnusable(t *testing.T) {
-	_, path, err := loadWith(t, withTokenFile, " ")
-	if files := Unusable(err); len(files) != 1 || !files.Equal(SecretFiles{path: {text: " "}}) {
+	_, path, err := loadWith(t, withTokenFile, "a b")
+	if files := Unusable(err); len(files) != 1 || !files.Equal(SecretFiles{path: {text: "a b"}}) {
 		t.Errorf("%v", files)
 	}
 	if all := Errors(nil); !errors.As(err, &all) || len(all) != 1 {

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // withCredentials has two of each kind. Each ~ becomes a text that makes a secret long enough.
 const withCredentials = `
 node: {name: n}
+server: {trusted_proxies: [], ip_filter: {blocklist: [192.0.2.1]}}
 admin:
   token: all
   tokens:
@@ -19,8 +22,10 @@ admin:
     - {name: ops, token: ops, actions: [view]}
 jwt:
   enabled: true
+  admin_claims: [{claim: admin, operator: exists}]
+  claims: [{claim: all, operator: exists}]
   issuers:
-    - {issuer: one, audience: a, algorithm: HS256, secret: one~}
+    - {issuer: one, audience: [a, z], algorithm: HS256, secret: one~}
     - {issuer: two, audience: a, algorithm: HS256, secret: two~}
     - issuer: several
       audience: a
@@ -42,6 +47,7 @@ buckets:
         keys:
           - {access_key: ANN, secret_key: ann~, actions: [read, list]}
           - {access_key: BOB, secret_key: bob~, actions: [read]}
+          - {access_key: CAT, secret_key: cat~}
       signed_urls:
         keys:
           - {id: u1, secret: u1~}
@@ -51,6 +57,22 @@ buckets:
     auth:
       enabled: true
       jwt: {enabled: true, issuers: [{issuer: own, audience: a, algorithm: HS256, secret: own~}]}
+  - name: open
+    s3: {bucket: open}
+    anonymous_lists: true
+    anonymous_versions: true
+    ip_filter: {allowlist: [10.0.0.0/8]}
+    auth: {enabled: false}
+  - name: written
+    s3: {bucket: written}
+    writes: true
+    auth:
+      enabled: true
+      public: true
+      jwt:
+        claims: [{claim: reader, operator: exists}]
+        write_claims: [{claim: writer, operator: exists}]
+        delete_claims: [{claim: deleter, operator: exists}]
 `
 
 // editedCredentials parses withCredentials after replacing pairs of texts. An empty replacement deletes the line.
@@ -94,6 +116,22 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 		{"bob~", "new~"},
 		{"[read, list]", "[list]"},
 		{"jwt: {enabled: true}", "jwt: {enabled: false}"},
+		{"cat~}", "cat~, actions: [read]}"},
+		{"[a, z]", "[z]"},
+		{"admin_claims", ""},
+		{"delete_claims", ""},
+		{"writes: true", ""},
+		{"public: true", ""},
+		{"anonymous_lists", ""},
+		{"anonymous_versions", ""},
+		{"10.0.0.0/8", "10.1.0.0/16"},
+		{"[192.0.2.1]", "[192.0.2.1, 192.0.2.2]"},
+		{"{blocklist", "{allowlist: [10.0.0.0/8], blocklist"},
+		{"auth: {enabled: false}", "auth: {enabled: true, sigv4: {keys: [{access_key: NEW, secret_key: new~}]}, jwt: {enabled: true}}"},
+	}
+	for _, claim := range []string{"admin", "all", "reader", "writer", "deleter"} {
+		one := "{claim: " + claim + ", operator: exists}"
+		revoking = append(revoking, []string{one, one + ", {claim: more, operator: exists}"})
 	}
 	running := editedCredentials(t)
 	expect := func(edit []string, want *Config) {
@@ -108,6 +146,11 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 	}
 	for _, granting := range [][]string{
 		nil,
+		{"[a, z]", "[a, y, z]"},
+		{"claim: reader", "", "claim: all", ""},
+		{"10.0.0.0/8", "0.0.0.0/0"},
+		{"blocklist: [192.0.2.1]", "blocklist: []"},
+		{"cat~}", "cat~, actions: [read, list, original]}"},
 		{"[view, purge]", "[view, purge, warm]"},
 		{", buckets: [b, c]}", "}"},
 		{"[read]", "[read, list]"},
@@ -120,7 +163,12 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 	expect([]string{"BOB", "EVE"}, editedCredentials(t, "BOB", ""))
 	expect([]string{"[read]", "[list]"}, editedCredentials(t, "BOB", ""))
 	expect([]string{"[b, c]", "[d]"}, editedCredentials(t, "name: ci", ""))
+	expect([]string{"[a, z]", "[y]"}, editedCredentials(t, "issuer: one", ""))
+	expect([]string{"10.0.0.0/8", "11.0.0.0/8"}, editedCredentials(t, "[10.0.0.0/8]", "[10.0.0.0/8], blocklist: [10.0.0.0/8]"))
 
+	if !running.RevokedBy(editedCredentials(t, "name: open", "name: d")).Buckets[2].Auth.isRequired() {
+		t.Error("a removed bucket is still public")
+	}
 	if running.RevokedBy(editedCredentials(t, "issuer: own", "issuer: new")).Buckets[1].Auth.JWT.Enabled {
 		t.Error("a bucket that has lost its own issuer accepts the tokens of the jwt section")
 	}
@@ -144,8 +192,43 @@ func TestNewSecretsRestoreNoRevokedKey(t *testing.T) {
 		if c, err = c.WithSecrets(c.SecretFiles().Read()); err != nil {
 			t.Fatal(err)
 		}
-		if keys := len(c.Buckets[0].Auth.SigV4); keys != 1 || string(c.Admin.Token) != token {
-			t.Errorf("got %d keys and the token %q, want 1 and %q", keys, string(c.Admin.Token), token)
+		if keys := len(c.Buckets[0].Auth.SigV4); keys != 2 || string(c.Admin.Token) != token {
+			t.Errorf("got %d keys and the token %q, want 2 and %q", keys, string(c.Admin.Token), token)
 		}
+	}
+}
+
+func TestAnEmptyFileRevokesItsSecret(t *testing.T) {
+	for _, c := range []struct{ inline, key, line string }{
+		{"token: all", "token_file", "token: all"},
+		{"secret_key: cat~", "secret_key_file", "CAT"},
+		{"secret: u1~", "secret_file", "id: u1"},
+		{"secret: s1~", "secret_file", "id: s1"},
+		{"secret: two~", "secret_file", "issuer: two"},
+		{"secret: first~", "secret_file", "first~"},
+	} {
+		path := filepath.Join(t.TempDir(), "secret")
+		edit := []string{c.inline, fmt.Sprintf("%s: %q", c.key, path)}
+		write := func(text string) { testkit.Must(t, os.WriteFile(path, []byte(text), 0o600)) }
+		expect := func(when string, got, want *Config) {
+			t.Helper()
+			changed, _ := Compare(got, want)
+			if changed = slices.DeleteFunc(changed, func(k string) bool { return k == "admin.token_file" }); len(changed) > 0 {
+				t.Errorf("%s, %s: %v differ from what should run", c.inline, when, changed)
+			}
+		}
+		write(longSecret)
+		whole := editedCredentials(t, edit...)
+
+		write("\n")
+		emptied, err := whole.WithSecrets(whole.SecretFiles().Read())
+		testkit.Must(t, err)
+		expect("emptied", emptied, editedCredentials(t, c.line, ""))
+		expect("another removal", editedCredentials(t, append(edit, "BOB", "")...), editedCredentials(t, c.line, "", "BOB", ""))
+
+		write(longSecret)
+		filled, err := emptied.WithSecrets(emptied.SecretFiles().Read())
+		testkit.Must(t, err)
+		expect("filled again", filled, whole)
 	}
 }

@@ -32,6 +32,21 @@ func orFile(k keySpec, path *string, example string) keys {
 	return orFileWith(k, path, example, (*section).readSecret)
 }
 
+// orRevocableFile is orFile for a secret with which the node verifies its clients. An empty file revokes the secret.
+func orRevocableFile(k keySpec, path *string, example string) keys {
+	return orFileWith(k, path, example, (*section).readCredential)
+}
+
+// readCredential is readSecret, but only warns of an empty file. readConfig then removes the credential.
+func (s *section) readCredential(key, path string, fill func(secretFile) (problem string)) {
+	if s.fillSecret(path, func(secretFile) string { return "" }) != emptySecret {
+		s.readSecret(key, path, fill)
+		return
+	}
+	s.doc.hasEmptied = true
+	s.doc.warn(s.where(key), "%s: %s is empty, so the secret matches nothing", s.key(key), path)
+}
+
 // secretReader reads the file of a key, and reports what is wrong with it. See section.readSecret.
 type secretReader func(s *section, key, path string, fill func(secretFile) (problem string))
 

@@ -52,7 +52,7 @@ func TestTokenFile(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "is empty", " \n": "is empty", "t0k en": "want visible ASCII", "t0ken\nt0ken": "line break",
+		"t0k en": "want visible ASCII", "t0ken\nt0ken": "line break",
 		"***": "mask", strings.Repeat("x", maxSecretBytes+1): "larger than",
 	} {
 		_, path, err := loadWith(t, withTokenFile, text)

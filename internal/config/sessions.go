@@ -32,7 +32,7 @@ func (k *SessionKey) keys() keys {
 		key("id", text(&k.ID, keyID, "").must(), "k1",
 			"Name of a key for [sessions](../features/sessions.md). The first issues them, and all are accepted. "+
 				"Every node needs the same keys"),
-	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SESSION_SECRET}",
+	}, orRevocableFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SESSION_SECRET}",
 		"32 characters or more. Use it nowhere else: it can forge any session"),
 		&k.SecretFile, "/secrets/session-key")...)
 }
@@ -60,26 +60,10 @@ func (a *BucketAuth) sessionsKey() keySpec {
 			"the bucket accepts. Needs `sessions.keys`")
 }
 
-// checkSharedSecrets refuses a secret that a bucket's clients hold if it also seals sessions.
-func (c *Sessions) checkSharedSecrets(s *section, a *BucketAuth) {
-	seals := func(secret Secret) bool {
-		return secret != "" && slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret == secret })
-	}
-	const problem = "a client has the secret of sessions.keys, and could make a session with any claims: " +
-		"give the sessions a secret of their own (openssl rand -hex 32)"
-	if slices.ContainsFunc(a.SigV4, func(k SigV4Key) bool { return seals(k.SecretKey) }) {
-		s.fail("sigv4", problem)
-	}
-	if slices.ContainsFunc(a.SignedURLs.Keys, func(k SignedURLKey) bool { return seals(k.Secret) }) {
-		s.fail("signed_urls", problem)
-	}
-}
-
 // checkSessions refuses sessions in a bucket that would accept none.
 func checkSessions(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		a := &c.Buckets[i].Auth
-		c.Sessions.checkSharedSecrets(buckets[i].section("auth"), a)
 		if !a.Sessions {
 			continue
 		}

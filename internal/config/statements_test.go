@@ -165,3 +165,59 @@ func TestSeveralIssuersMustStateTheUserOfOpenFGA(t *testing.T) {
 		checkVerdict(t, fmt.Sprintf(file, c.top, c.auth, `, openfga_user: "user:${sub}"`), "")
 	}
 }
+
+func TestAHookThatReadsAddressesMustStateTheProxies(t *testing.T) {
+	const file = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, hooks: {%s}}]"
+	for _, hooks := range []string{
+		`request: [{when: "!cidr('10.0.0.0/8').containsIP(address)", deny: true}]`,
+		`request: [{rewrite: "cidr('10.0.0.0/8').containsIP(address) ? key : 'other'"}]`,
+		`response: [{when: "!cidr('10.0.0.0/8').containsIP(address)", remove: [x-amz-meta-a]}]`,
+	} {
+		checkVerdict(t, fmt.Sprintf(file, hooks), "add server.trusted_proxies")
+		checkVerdict(t, noProxies+fmt.Sprintf(file, hooks), "")
+	}
+}
+
+func TestABucketWithoutItsLastKeyMustStateTokens(t *testing.T) {
+	for _, other := range []string{
+		"sigv4: {keys: []}", "sigv4: ~", "signed_urls: {keys: []}", "signed_urls: ~", "certificates: ~",
+	} {
+		checkVerdict(t, sessionTokens+withAuth("enabled: true, "+other), "auth.jwt: is missing")
+		checkVerdict(t, sessionTokens+withAuth("enabled: true, jwt: {enabled: true}, "+other), "")
+	}
+}
+
+// checkWhetherWarned expects an accepted file, and says whether one of its warnings must contain a text.
+func checkWhetherWarned(t *testing.T, text, warning string, want bool) {
+	t.Helper()
+	_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+	if got := fmt.Sprint(warnings); err != nil || strings.Contains(got, warning) != want {
+		t.Errorf("%s\n got the error %v and the warnings %s\nwant no error, and %q: %t", text, err, got, warning, want)
+	}
+}
+
+func TestCredentialsOfAPublicBucketGiveAWarning(t *testing.T) {
+	const warning = "is false, so everybody may read"
+	checkWhetherWarned(t, withAuth("enabled: false"), warning, false)
+	for _, credentials := range []string{
+		"sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + "}]}",
+		"signed_urls: {keys: [{id: web, secret: " + longSecret + "}]}",
+		"jwt: {algorithm: HS256, secret: " + longSecret + "}", "s3: {enabled: true}",
+	} {
+		checkWhetherWarned(t, withAuth("enabled: false, "+credentials), warning, true)
+		checkWhetherWarned(t, withAuth("enabled: true, "+credentials), warning, false)
+	}
+}
+
+func TestADenyWhoseNamesAreListedGivesAWarning(t *testing.T) {
+	const file = `buckets: [{name: b, s3: {bucket: b}, %s, hooks: {request: [{match: "s/*", deny: true%s}]}}]`
+	for rules, isListed := range map[string]bool{
+		"auth: {enabled: false}": false, "auth: {enabled: false}, anonymous_lists: true": true,
+		"auth: {enabled: true, jwt: {algorithm: HS256, secret: " + longSecret + "}}":                true,
+		"auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + "}]}}": true,
+	} {
+		for _, hide := range []string{"", ", hide: true", ", hide: false"} {
+			checkWhetherWarned(t, fmt.Sprintf(file, rules, hide), "lists still show the names", isListed && hide == "")
+		}
+	}
+}

@@ -153,7 +153,7 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	return changed, nil
 }
 
-// revoke ends the credentials that are gone from a configuration that needs a restart. The caller holds the permit.
+// revoke ends the rights that are gone from a configuration that needs a restart. The caller holds the permit.
 func (r *reloader) revoke(ctx context.Context, waiting *config.Config, noted wholefile.Versions) error {
 	running := r.live.config()
 	cfg := running.RevokedBy(waiting)

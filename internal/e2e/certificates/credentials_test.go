@@ -58,14 +58,14 @@ func TestOtherCredentialsComeFirst(t *testing.T) {
 func TestRequiredCertificates(t *testing.T) {
 	const required = "certificates: {required: true, claims: " + ofRender + "}"
 	w := start(t, withTLS,
-		inproc.Bucket("both", "auth: {enabled: true, "+tokens+", "+keys+", signed_urls: {keys: [{id: k, secret: "+secret+"}]}, "+required+"}")+
+		inproc.Bucket("both", "auth: {enabled: true, "+tokens+", "+keys+", signed_urls: {keys: [{id: k, secret: url-"+secret+"}]}, "+required+"}")+
 			inproc.Bucket("alone", "auth: {enabled: true, "+required+"}")+
 			inproc.Bucket("public", "auth: {enabled: true, public: true, "+tokens+", "+required+"}")+
 			inproc.Bucket("judged", "auth: {enabled: true, s3: {enabled: true, hosts: inner.test}, "+required+"}"))
 	for _, name := range []string{"both", "alone", "public", "judged"} {
 		w.put(name+"/o", "secret")
 	}
-	key := auth.SignedURLKey{ID: "k", Secret: []byte(secret)}
+	key := auth.SignedURLKey{ID: "k", Secret: []byte("url-" + secret)}
 	signed, err := key.Sign(&auth.URLToSign{Bucket: "both", Name: "o", Expires: time.Now().Add(time.Hour)})
 	testkit.Must(t, err)
 	ann := w.as(w.ann)

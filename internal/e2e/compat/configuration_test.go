@@ -230,7 +230,7 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 	for _, name := range []string{
 		"admin-token", "jwt-secret", "opa-token", "shop-key", "url-key", "redis-password", "redis-secret", "session-key", "token",
 	} {
-		files[name] = longSecret + "\n"
+		files[name] = name + longSecret + "\n"
 	}
 	for name, key := range map[string]any{"rsa.pem": rsaKey.Public(), "ecdsa.pem": ecdsaKey.Public(), "ed25519.pem": ed25519Key} {
 		der, err := x509.MarshalPKIXPublicKey(key)

@@ -90,7 +90,7 @@ func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
   - name: guarded
     s3: %[1]s
     auth: {enabled: true, jwt: {enabled: true}, signed_urls: {keys: [{id: web, secret: %[3]s}]},
-      sigv4: {keys: [{access_key: AKSHOP1, secret_key: %[3]s}]}}
+      sigv4: {keys: [{access_key: AKSHOP1, secret_key: client-%[3]s}]}}
   - {name: policed, s3: %[1]s, authorization: {type: opa, opa_url: %[4]q, opa_policy_path: authz/allow, opa_timeout_ms: 10000}}
   - {name: limited, s3: %[1]s, rate_limits: {total: {requests_per_second: 1, burst: 1}}}
 jwt: {enabled: true, algorithm: EdDSA, issuer: "https://issuer.example.com", audience: [], jwks_url: %[5]q}

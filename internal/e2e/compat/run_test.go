@@ -17,7 +17,7 @@ const (
 var environment = []string{
 	"ADMIN_TOKEN=t0ken", "ACCESS_KEY=AKIA", "SECRET_KEY=s3cret", "GOSSIP_KEY=" + gossipKey, "JWT_SECRET=" + longSecret,
 	"REDIS_PASSWORD=p", "REDIS_SECRET=" + longSecret, "SESSION_SECRET=sessions-" + longSecret,
-	"SIGN_SECRET=" + longSecret, "CLIENT_SECRET=" + longSecret, "HF_TOKEN=hf_t0ken", "CI_TOKEN=c1-t0k3n",
+	"SIGN_SECRET=" + longSecret, "CLIENT_SECRET=client-" + longSecret, "HF_TOKEN=hf_t0ken", "CI_TOKEN=c1-t0k3n",
 	"ROOKERY_SIGN_SECRET=" + longSecret, "AWS_EC2_METADATA_DISABLED=true",
 	"GOCOVERDIR=" + os.Getenv("GOCOVERDIR"), // for make cover
 }

@@ -31,7 +31,7 @@ const guarded = `
     auth:
       enabled: true
       jwt: {algorithm: HS256, secret: SECRET, claims: [{path: "/users/${sub}/**"}]}
-      signed_urls: {keys: [{id: web, secret: SECRET}], max_expiry: 2h}
+      signed_urls: {keys: [{id: web, secret: url-SECRET}], max_expiry: 2h}
       sigv4:
         keys:
           - {access_key: BOTH, secret_key: SECRET}
@@ -196,7 +196,7 @@ func TestSignatureMustCoverTheOperation(t *testing.T) {
 	w.Do("GET", "/photos?list-type=2", presigned).RequireStatus(200)
 	w.Do("GET", "/photos?graphql=&query="+s3api.Escape(query), presigned).RequireStatus(403).RequireInBody("AccessDenied")
 	w.query(query, presigned).RequireStatus(403)
-	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
+	key := auth.SignedURLKey{ID: "web", Secret: []byte("url-" + secret)}
 	own, err := key.Sign(&auth.URLToSign{Bucket: "photos", Name: "users/ann/a.png", Query: "graphql", Expires: time.Now().Add(time.Hour)})
 	testkit.Must(t, err)
 	w.Do("GET", "/photos/users/ann/a.png?"+own).RequireStatus(200)

@@ -19,7 +19,7 @@ func withHooks(hooks string) string {
     auth:
       enabled: true
       jwt: {algorithm: HS256, secret: SECRET, write_claims: [{claim: sub, operator: equals, value: ann}]}
-      signed_urls: {keys: [{id: web, secret: SECRET}]}
+      signed_urls: {keys: [{id: web, secret: url-SECRET}]}
     transforms: {redact: {url: "http://127.0.0.1:1/"}}
     graphql: {enabled: true, sign_urls: true}
     hooks: {request: [` + hooks + `]}`

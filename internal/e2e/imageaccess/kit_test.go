@@ -28,7 +28,7 @@ const publicAuth = `auth:
       enabled: true
       public: true
       jwt: {algorithm: HS256, secret: ` + secret + `}
-      signed_urls: {keys: [{id: web, secret: ` + secret + `}]}
+      signed_urls: {keys: [{id: web, secret: url-` + secret + `}]}
       sigv4:
         keys:
           - {access_key: DEFAULT, secret_key: ` + secret + `}
@@ -96,7 +96,7 @@ func presignedBy(accessKey string) web.Option {
 // signedURL signs the URL with Rookery's own scheme.
 func signedURL(r *http.Request) {
 	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
-	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
+	key := auth.SignedURLKey{ID: "web", Secret: []byte("url-" + secret)}
 	query, err := key.Sign(&auth.URLToSign{Bucket: bucket, Name: name, Query: r.URL.RawQuery, Expires: time.Now().Add(time.Minute)})
 	if err != nil {
 		panic(err) // the test built the URL

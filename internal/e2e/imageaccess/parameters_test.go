@@ -73,7 +73,7 @@ func TestASignatureThatNobodyChecksAllowsNothing(t *testing.T) {
 	w := start(t, `
   - name: signed
     s3: {S3, bucket: signed}
-    auth: {enabled: true, public: true, signed_urls: {keys: [{id: web, secret: `+secret+`}]}}
+    auth: {enabled: true, public: true, signed_urls: {keys: [{id: web, secret: url-`+secret+`}]}}
     images: {enabled: true, allow: signed}`)
 	w.put("signed/a.png", "image/png", photo)
 	wantWidth(w.Get("/signed/a.png?w=20", signedURL), 20)

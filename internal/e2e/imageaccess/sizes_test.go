@@ -18,7 +18,7 @@ func sizedBucket(name string, replace ...string) string {
 
 func signedSize(r *http.Request) {
 	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
-	sizes := auth.Sizes{IsParameter: image.IsParameter, Keys: []auth.SignedURLKey{{ID: "web", Secret: []byte(secret)}}}
+	sizes := auth.Sizes{IsParameter: image.IsParameter, Keys: []auth.SignedURLKey{{ID: "web", Secret: []byte("url-" + secret)}}}
 	query, err := sizes.Sign(bucket, name, r.URL.RawQuery)
 	if err != nil {
 		panic(err) // the test built the URL

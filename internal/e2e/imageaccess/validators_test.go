@@ -81,7 +81,7 @@ func TestResponsesVaryOnTheCredentialsThatChangeThem(t *testing.T) {
 		ruleFor("name", "by {{header.x-name}}") + `, {match: "paid*", marks: [` + fmt.Sprintf(text, "PAID") + `],
           original_claims: [{claim: plan, operator: equals, value: paid}]}]}`
 	const (
-		links = "signed_urls: {keys: [{id: web, secret: " + secret + "}]}, "
+		links = "signed_urls: {keys: [{id: web, secret: url-" + secret + "}]}, "
 		jwt   = "jwt: {algorithm: HS256, secret: " + secret
 		keys  = ", sigv4: {keys: [{access_key: OWNER, secret_key: " + secret + ", actions: [read, original]}]}"
 	)

@@ -104,7 +104,7 @@ var signedURLs = client{name: "signed URLs", inQuery: true, prepare: func(w *wor
 	if name == "" {
 		return nil
 	}
-	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
+	key := auth.SignedURLKey{ID: "web", Secret: []byte("url-" + secret)}
 	r.URL.RawQuery, err = key.Sign(&auth.URLToSign{Bucket: bucket, Name: name, Query: r.URL.RawQuery, Expires: w.started.Add(time.Hour)})
 	return err
 }}

@@ -84,7 +84,7 @@ var features = []feature{
 	},
 	{
 		name: "signed URLs", denies: "open",
-		keys:    `auth: {enabled: true, signed_urls: {keys: [{id: web, secret: ` + secret + `}]}}`,
+		keys:    `auth: {enabled: true, signed_urls: {keys: [{id: web, secret: url-` + secret + `}]}}`,
 		clients: []client{signedURLs}, excludes: []string{"credentials of S3"},
 	},
 	{

@@ -63,7 +63,7 @@ func (w *world) configuration(pairs ...*pair) string {
 	return fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, drain: 0s, trusted_proxies: [127.0.0.1], client_cert_header: true, tls: {client_ca: %q}}
-admin: {address: 127.0.0.1, token: %s}
+admin: {address: 127.0.0.1, token: admin-%s}
 cache: {memory: 256MiB, disk: 2GiB, freshness: {default: 1h}}
 log: {access: false}
 buckets: %s
@@ -105,5 +105,5 @@ func decide(w http.ResponseWriter, r *http.Request) {
 func (w *world) purge(t *testing.T, bucket string, keys []string) {
 	t.Helper()
 	order := fmt.Sprintf(`{"bucket": %q, "keys": ["%s"], "wait": "1m"}`, bucket, strings.Join(keys, `", "`))
-	web.Do(t, w.Via, http.MethodPost, w.AdminURL+"/admin/cache/purge", web.Body(order), web.Bearer(secret)).RequireStatus(http.StatusOK)
+	web.Do(t, w.Via, http.MethodPost, w.AdminURL+"/admin/cache/purge", web.Body(order), web.Bearer("admin-"+secret)).RequireStatus(http.StatusOK)
 }

@@ -20,9 +20,9 @@ import (
 
 const credentials = `jwt: {algorithm: HS256, secret: ` + secret + `,
         token_sources: [{type: bearer}, {type: query, name: token}, {type: cookie, name: session}]},
-      signed_urls: {keys: [{id: web, secret: ` + secret + `}]},
-      sigv4: {keys: [{access_key: ANN, secret_key: ` + secret + `},
-        {access_key: OWNER, secret_key: ` + secret + `, actions: [read, original]}]}`
+      signed_urls: {keys: [{id: web, secret: url-` + secret + `}]},
+      sigv4: {keys: [{access_key: ANN, secret_key: key-` + secret + `},
+        {access_key: OWNER, secret_key: key-` + secret + `, actions: [read, original]}]}`
 
 const (
 	privateAuth = "audit: reads, auth: {enabled: true, " + credentials + "}"
@@ -34,7 +34,7 @@ func token(subject string) string {
 }
 
 func signer(accessKey string) sigtest.Signer {
-	return sigtest.Signer{AccessKey: accessKey, Secret: secret, Region: "eu-1"}
+	return sigtest.Signer{AccessKey: accessKey, Secret: "key-" + secret, Region: "eu-1"}
 }
 
 func signedBy(accessKey string) web.Option { return signer(accessKey).Sign }
@@ -49,7 +49,7 @@ func presigned(r *http.Request) {
 // signedURL signs a URL with Rookery's own scheme, for clients on loopback.
 func signedURL(r *http.Request) {
 	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
-	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
+	key := auth.SignedURLKey{ID: "web", Secret: []byte("url-" + secret)}
 	query, err := key.Sign(&auth.URLToSign{
 		Bucket: bucket, Name: name, Query: r.URL.RawQuery, Expires: time.Now().Add(30 * time.Minute), From: "127.0.0.1",
 	})
