@@ -21,12 +21,12 @@ type archive struct {
 	gets     atomic.Int64
 }
 
-func (a *archive) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (a *archive) Get(ctx context.Context, f object.Fetch, attempt object.Attempt) (*object.Fetched, error) {
 	a.gets.Add(1)
 	if !a.restored.Load() {
 		return nil, errArchived
 	}
-	return a.Origin.Get(ctx, f)
+	return a.Origin.Get(ctx, f, attempt)
 }
 
 func (n *testNode) expectArchived(t *testing.T, req *object.ReadRequest) {

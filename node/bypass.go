@@ -26,10 +26,10 @@ func (o *owner) readBypass(
 		return res, err
 	}
 	b := o.validity.BucketOfRead(ctx, req.Key)
-	ctx = object.WithAttempt(ctx, object.Attempt{Priority: object.PriorityOf(ctx), Wait: new(object.Wait)})
-	get, err := o.getBypass(ctx, b, req, f)
+	a := object.Attempt{Priority: req.Priority, Wait: new(object.Wait)}
+	get, err := o.getBypass(ctx, b, req, f, a)
 	for failures := 1; err != nil && ctx.Err() == nil && b.S3.Retry(ctx, failures, err) == nil; failures++ {
-		get, err = o.getBypass(ctx, b, req, f)
+		get, err = o.getBypass(ctx, b, req, f, a)
 	}
 	if err == nil {
 		err = setBypassBody(get, res, req.Range)
@@ -48,7 +48,7 @@ func (o *owner) readBypass(
 // object's info if possible, and otherwise starts a new GET. If the object has no strong ETag, the new GET requests the
 // whole object, because the node could not tell which version a range belongs to.
 func (o *owner) getBypass(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, a object.Attempt,
 ) (get *flight.Get, err error) {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -62,11 +62,11 @@ func (o *owner) getBypass(
 		get.EndWith(ctx)
 		return get, nil
 	}
-	ctx = object.WithMotive(ctx, new(o.validity.Motive(req.Key, object.CauseUncached, f.Info)))
+	a.Motive = new(o.validity.Motive(req.Key, object.CauseUncached, f.Info))
 	if isPart {
-		get, err = b.S3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.Info.Pin())
+		get, err = b.S3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.Info.Pin(), a)
 	} else {
-		get, err = b.S3.Whole(ctx, req.Key, nil)
+		get, err = b.S3.Whole(ctx, req.Key, nil, a)
 	}
 	return get, flight.AsOrigin(err)
 }
@@ -106,7 +106,7 @@ func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res 
 	}
 	res.Body = r.validity.BucketOfRead(ctx, req.Key).S3.Resuming(ctx, flight.Unstored{
 		Key: req.Key, Pin: res.Info.Pin(), VersionID: versionIDOf(req.Key, &res.Info),
-		Body: res.Body, From: res.Offset, To: res.Offset + res.Length,
+		Body: res.Body, From: res.Offset, To: res.Offset + res.Length, Priority: req.Priority,
 	})
 }
 

@@ -56,6 +56,7 @@ type passedOn struct {
 	requestID            string
 	noReadAhead, relayed bool
 	prewarm              bool
+	priority             *object.Priority
 }
 
 // extend replaces the body of a node's result with a clusterBody that covers the whole range [from, to).
@@ -73,8 +74,11 @@ func (r *router) extend(
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
 		mark:      r.validity.ReaderMark(req.Key, &res.Info),
-		asked:     by.asked, passedOn: passedOn{req.RequestID, req.NoReadAhead, req.Relayed, req.Prewarm},
-		start: from, pos: from, end: to,
+		asked:     by.asked, start: from, pos: from, end: to,
+		passedOn: passedOn{
+			requestID: req.RequestID, noReadAhead: req.NoReadAhead, relayed: req.Relayed, prewarm: req.Prewarm,
+			priority: req.Priority,
+		},
 	}
 	if leased && req.Tree.Role.Asks() {
 		b.branch = r.trees.NewBranch()
@@ -319,7 +323,7 @@ func (b *clusterBody) rangeOf(from, to int64) *flight.Part {
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	req := remote.RequestFor(b.rangeOf(from, to), b.requestID)
 	req.NoReadAhead, req.Relayed, req.Consumed = b.noReadAhead, b.relayed, b.pos-b.start
-	req.Prewarm = b.prewarm
+	req.Prewarm, req.Priority = b.prewarm, b.priority
 	if b.hasBegun {
 		req.Consumed = max(req.Consumed, 1) // a positive value tells the owner that the client's response has begun
 	}

@@ -61,7 +61,7 @@ func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 		}
 		asked[owner] = true
 		rest := b.rangeOf(from, b.end)
-		rest.MayLeaveEarly = mayLeaveEarly
+		rest.MayLeaveEarly, rest.Priority = mayLeaveEarly, b.priority
 		switch hasAskedS3, err := b.router.remote.Confirm(ctx, owner, rest, b.requestID); {
 		case errors.Is(err, object.ErrGone):
 			return err
@@ -96,6 +96,7 @@ func (b *clusterBody) fail(err error) error {
 	}
 	req := &object.ReadRequest{
 		Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID,
+		Priority: b.priority,
 	}
 	if _, _, refusal := b.router.askOwner(b.ctx, req); b.versionID == "" || validity.IsAbsent(refusal) {
 		return err

@@ -203,11 +203,11 @@ func TestResponseBeginsIfTheGetOfAFarGapFails(t *testing.T) {
 // doubting is an S3 that needs a second request to find that a refused version is gone.
 type doubting struct{ node.Origin }
 
-func (o doubting) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	got, err := o.Origin.Get(ctx, f)
+func (o doubting) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
+	got, err := o.Origin.Get(ctx, f, a)
 	if errors.Is(err, object.ErrGone) {
 		(*f.OnRefusal)()
-		_, _ = o.Head(ctx, f.Key, "")
+		_, _ = o.Head(ctx, f.Key, object.Attempt{})
 	}
 	return got, err
 }

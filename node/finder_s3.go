@@ -64,7 +64,7 @@ func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 // coldNeed fills in need for a reader of an object that has no stored info. It chooses the request and its range.
 func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
 	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.CacheControl.Strict()
-	need.takesFormer = req.CacheControl.IsConfirming()
+	need.takesFormer, need.priority = req.CacheControl.IsConfirming(), req.Priority
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:
 		need.request = getRequest
@@ -109,11 +109,11 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 	}
 	defer fd.Gate.Leave()
 	b, purgeIndex := fd.validity.BucketOfRead(ctx, req.Key), fd.validity.PurgeIndex()
-	ctx = object.WithMotive(ctx, new(fd.validity.Motive(req.Key, object.CauseRequested, nil)))
-	info, get, err := requestAlone(ctx, b, req)
+	a := object.Attempt{Priority: req.Priority, Motive: new(fd.validity.Motive(req.Key, object.CauseRequested, nil))}
+	info, get, err := requestAlone(ctx, b, req, a)
 	f := &infoFetch{ // f is not registered in the table of fetches, so no other reader can join it
 		table: fd.fetches, ctx: ctx, state: published, answer: answer{info: info, bypass: get},
-		infoNeed: infoNeed{bucket: b}, purgeIndex: purgeIndex, refs: 1,
+		infoNeed: infoNeed{bucket: b}, attempt: a, purgeIndex: purgeIndex, refs: 1,
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -130,15 +130,15 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 
 // requestAlone sends S3 a request for a single reader, without sharing it. get is nil if the request was a HEAD.
 func requestAlone(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, a object.Attempt,
 ) (info *object.Info, get *flight.Get, err error) {
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:
-		if get, err = b.S3.Whole(ctx, req.Key, nil); err != nil {
+		if get, err = b.S3.Whole(ctx, req.Key, nil, a); err != nil {
 			return nil, nil, err
 		}
 	case coldRange(req).Kind != object.Whole:
-		if get, err = b.S3.Range(ctx, req.Key, req.Range); err != nil && !flight.LacksInfo(err) {
+		if get, err = b.S3.Range(ctx, req.Key, req.Range, a); err != nil && !flight.LacksInfo(err) {
 			return nil, nil, err
 		}
 	}
@@ -148,9 +148,10 @@ func requestAlone(
 	b.S3.CountRequest()
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
-	tellJob := func(waits bool) { object.Queued(ctx, waits) } // the reader may be a job that makes a variant
-	attempt := object.Attempt{Priority: object.PriorityOf(ctx), OnQueued: tellJob}
-	info, err = b.Origin.Head(object.WithAttempt(ctx, attempt), req.Key, "")
+	if req.OnQueued != nil {
+		a.OnQueued = *req.OnQueued
+	}
+	info, err = b.Origin.Head(ctx, req.Key, a)
 	return info, nil, err
 }
 
@@ -185,6 +186,7 @@ func (fd *finder) revalidate(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (share, error) {
 	need.request, need.fallback, need.seen = revalidationRequest(req, info), fallbackOf(req), info.Validated
+	need.priority = req.Priority
 	fd.confirmWithGet(ctx, req, info, &need)
 	sentNoCache := req.CacheControl != nil && req.CacheControl.NoCache
 	need.afterArrival = need.afterArrival || sentNoCache

@@ -118,7 +118,7 @@ func (o heldObject) info() *object.Info {
 	return infoOf(o.Object, o.etag, object.Field{Name: tagHeader, Value: o.tags}, object.Field{Name: versionHeader, Value: o.Version})
 }
 
-func (s *heldS3) Head(ctx context.Context, key object.Key, _ string) (*object.Info, error) {
+func (s *heldS3) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
 	o, err := s.answer(ctx, "HEAD", key.Name)
 	if err != nil {
 		return nil, err
@@ -126,11 +126,11 @@ func (s *heldS3) Head(ctx context.Context, key object.Key, _ string) (*object.In
 	return o.info(), nil
 }
 
-func (*heldS3) Query(context.Context, object.Query) (*object.Document, error) {
+func (*heldS3) Query(context.Context, object.Query, object.Attempt) (*object.Document, error) {
 	return nil, &object.OriginError{Status: 501, Code: "NotImplemented"}
 }
 
-func (s *heldS3) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (s *heldS3) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	request := "GET"
 	if f.To != 0 {
 		request = fmt.Sprintf("GET %d-%d", f.From, f.To)

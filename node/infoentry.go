@@ -31,9 +31,10 @@ const (
 
 // infoNeed describes a reader's requirements for an info fetch.
 type infoNeed struct {
-	bucket  *buckets.Bucket // the reader's bucket; a shared fetch uses the bucket of its first reader
-	request requestKind
-	motive  object.Motive // why the reader asks S3; a shared fetch counts only its first reader's reason
+	bucket   *buckets.Bucket // the reader's bucket; a shared fetch uses the bucket of its first reader
+	request  requestKind
+	priority *object.Priority // the reader's; nil stands for a client's
+	motive   object.Motive    // why the reader asks S3; a shared fetch counts only its first reader's reason
 	// part is a byte range that the fetch may request with a GET instead of sending a HEAD (see coldRange). It is the
 	// zero Range if there is no such range.
 	part object.Range
@@ -186,7 +187,7 @@ func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetc
 
 // enter makes a reader join the key's info fetch, or start a new fetch. The reader must release the fetch.
 func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
-	kind := object.PriorityOf(ctx).Kind()
+	kind := need.priority.Kind()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f, asides := t.underWay(key)

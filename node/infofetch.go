@@ -23,6 +23,8 @@ type infoFetch struct {
 	// beside is set only if this fetch is an aside, an additional fetch for a different range (see maxAsides). It
 	// points to the key's main info fetch.
 	beside *infoFetch
+	// attempt is what the fetch tells the origin about each request. The Watch of a shared fetch adds the priority.
+	attempt object.Attempt
 	// inBackground is true if no reader waits for the info fetch. The fetch still downloads a small object completely.
 	inBackground bool
 	watch        flight.Watch
@@ -105,11 +107,11 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches, key object.Key) {
 	if f.inBackground || f.outlastsReaders {
 		f.watch.Wait.Keep()
 	}
-	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
+	f.watch.Priority.Set(f.priority.Kind())
 	f.watch.Wait.Clients = func() bool { return t.isAwaited(f, key) }
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
-	if f.motive.Rules != nil { // a fetch that only copies another node's info has no reason (motive) to count
-		f.ctx = object.WithMotive(f.ctx, &f.motive)
+	if f.motive.Rules != nil { // a fetch that only copies another node's info has no motive
+		f.attempt.Motive = &f.motive
 	}
 }
 

@@ -14,11 +14,11 @@ import (
 // hangingOrigin answers no GET before the node closes.
 type hangingOrigin struct{ Origin }
 
-func (hangingOrigin) Head(context.Context, object.Key, string) (*object.Info, error) {
+func (hangingOrigin) Head(context.Context, object.Key, object.Attempt) (*object.Info, error) {
 	return nil, object.ErrBroken
 }
 
-func (hangingOrigin) Get(ctx context.Context, _ object.Fetch) (*object.Fetched, error) {
+func (hangingOrigin) Get(ctx context.Context, _ object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

@@ -176,6 +176,6 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 	if latest != nil && !t.isOver(latest, key) {
 		return
 	}
-	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
+	need.priority = object.NewPriority(object.KindBackground)
 	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest) // fails only if the node is closed
 }

@@ -59,15 +59,22 @@ type fakeOrigin struct {
 	get  func(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
 }
 
-func (o *fakeOrigin) Head(ctx context.Context, key object.Key, _ string) (*object.Info, error) {
+func (o *fakeOrigin) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
 	return o.head(ctx, key)
 }
 
-func (o *fakeOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+func (o *fakeOrigin) Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	return o.get(ctx, fetch)
 }
 
-func (*fakeOrigin) Query(context.Context, object.Query) (*object.Document, error) {
+func (*fakeOrigin) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
+	return withoutQueries{}.Query(ctx, q, a)
+}
+
+// withoutQueries is the part of an origin that refuses lists and other documents.
+type withoutQueries struct{}
+
+func (withoutQueries) Query(context.Context, object.Query, object.Attempt) (*object.Document, error) {
 	return nil, &object.OriginError{Status: 501, Code: "NotImplemented"}
 }
 

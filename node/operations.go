@@ -132,7 +132,7 @@ func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.R
 	if err != nil {
 		return nil, err
 	}
-	p.MayLeaveEarly = op.MayLeaveEarly
+	p.MayLeaveEarly, p.Priority = op.MayLeaveEarly, op.Priority
 	for extent := *p; extent.From < p.To; extent.From = extent.To {
 		extent.To = object.ExtentEnd(extent.From, p.To)
 		if extent.From != p.From && !o.Rings.Owns(p.Key, object.ExtentOf(extent.From), p.Pin.Size) {

@@ -125,8 +125,9 @@ func (r *resolver) confirmsStored(f *infoFetch, key object.Key, info *object.Inf
 
 // head sends a HEAD for the fetch.
 func (f *infoFetch) head(key object.Key) (*object.Info, error) {
-	return f.s3().Head(f.ctx, func(ctx context.Context) (*object.Info, error) {
-		return f.bucket.Origin.Head(ctx, key, "")
+	return f.s3().Head(f.ctx, func(ctx context.Context, a object.Attempt) (*object.Info, error) {
+		a.Motive = f.attempt.Motive
+		return f.bucket.Origin.Head(ctx, key, a)
 	})
 }
 

@@ -46,7 +46,9 @@ func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*obj
 	ctx = b.Within(ctx)
 	if req.Prewarm {
 		o.Store.Prewarm(req.Key)
-		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
+		background := *req
+		background.Priority = object.NewPriority(object.KindBackground)
+		req = &background
 	}
 	if req.Pin != nil {
 		return o.readPinned(ctx, req)

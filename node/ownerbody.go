@@ -103,7 +103,7 @@ func (o *owner) openBody(
 	b, err := o.flights.Open(ctx, flight.Part{
 		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: mark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
-		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(),
+		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(), Priority: req.Priority,
 	})
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ func TestReloadDuringParallelFetch(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.AfterFunc(250*time.Millisecond, func() {
-			n.Use(n.Prepare(map[string]node.Bucket{bucket: {Origin: &fakeOrigin{other.head, other.get}, OriginID: 2}}))
+			n.Use(n.Prepare(map[string]node.Bucket{bucket: {Origin: other, OriginID: 2}}))
 		})
 		if err := check(a, s3.object); err != nil || s3.most != 4 || s3.sent != s3.object.Size || other.gets != 0 {
 			t.Errorf("%d GETs at once sent %d bytes, and the other bucket got %d: %v", s3.most, s3.sent, other.gets, err)

@@ -17,6 +17,7 @@ import (
 
 // farS3 is an S3 with one object and a latency of 30 ms, on synctest's clock.
 type farS3 struct {
+	withoutQueries
 	object pattern.Object
 	rate   time.Duration // bytes per second and connection
 	goneAt int64         // parts from this byte on are of a replaced version; 0 for none
@@ -34,12 +35,12 @@ func (s *farS3) count(change func()) {
 	change()
 }
 
-func (s *farS3) head(context.Context, object.Key) (*object.Info, error) {
+func (s *farS3) Head(context.Context, object.Key, object.Attempt) (*object.Info, error) {
 	return infoOf(s.object, `"x"`), nil
 }
 
-func (s *farS3) get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	if m := object.MotiveOf(ctx); f.IfMatch != "" && m != nil && m.Cause == object.CausePrewarm {
+func (s *farS3) Get(_ context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
+	if m := a.Motive; f.IfMatch != "" && m != nil && m.Cause == object.CausePrewarm {
 		s.count(func() { s.prewarming++ })
 	}
 	if s.goneAt != 0 && f.From >= s.goneAt {
@@ -86,7 +87,7 @@ func startFar(t *testing.T, s3 *farS3, names []string, adjust func(*node.Options
 	c := &testCluster{ring: new(ring.Ring), names: names, nodes: make(map[string]*testNode)}
 	c.ring.Store(ringOf(names))
 	for _, name := range names {
-		c.nodes[name] = newSingleNode(t, &fakeOrigin{s3.head, s3.get}, func(o *node.Options) {
+		c.nodes[name] = newSingleNode(t, s3, func(o *node.Options) {
 			o.Name, o.Ring, o.Peers = name, c.ring, &fakePeers{cluster: c, name: name}
 			b := o.Buckets[bucket]
 			b.Parallel = 8

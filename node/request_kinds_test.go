@@ -55,9 +55,9 @@ type crowdedOrigin struct {
 
 func (o crowdedOrigin) HasSpare() bool { return !o.isAnnounced }
 
-func (o crowdedOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	if object.PriorityOf(ctx).Kind() != object.KindAhead {
-		return o.Origin.Get(ctx, f)
+func (o crowdedOrigin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
+	if a.Priority.Kind() != object.KindAhead {
+		return o.Origin.Get(ctx, f, a)
 	}
 	elapse(o.after)
 	return nil, fmt.Errorf("%w: %w", &object.OriginError{Status: 503, Unsent: true}, object.ErrNoSpare)

@@ -105,7 +105,7 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 		return r.headObject(f, key)
 	}
 	purgeIndex := f.markSent(asking)
-	get, err := f.s3().Whole(f.ctx, key, stored)
+	get, err := f.s3().Whole(f.ctx, key, stored, f.attempt)
 	if same, ok := errors.AsType[*object.NotModified](err); ok {
 		return r.renewInfo(f, key, stored, same, purgeIndex)
 	}
@@ -120,7 +120,7 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 // response does not describe the object, for example because the object is empty, getRange sends a HEAD.
 func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	purgeIndex := f.markSent(asking)
-	get, err := f.s3().Range(f.ctx, key, f.part)
+	get, err := f.s3().Range(f.ctx, key, f.part, f.attempt)
 	if flight.LacksInfo(err) {
 		f.setRange(object.Range{})
 		return r.headObject(f, key)
@@ -166,7 +166,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	}
 	f.adopt()
 	whole := flight.Whole{
-		Context: f.ctx, Span: f.span, S3: f.bucket.S3, Key: key, Info: info, Get: get,
+		Context: f.ctx, Span: f.span, Motive: f.attempt.Motive, S3: f.bucket.S3, Key: key, Info: info, Get: get,
 		Holds:    f.holds && get.Offset > 0,
 		Complete: func() { r.storeInfo(f, key, info) },
 	}

@@ -111,7 +111,7 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 	ctx, cancel := context.WithTimeout(f.ctx, timing.KeepWait)
 	defer cancel()
 	f.bucket.S3.CountRequest()
-	return f.bucket.Origin.Head(ctx, key, "")
+	return f.bucket.Origin.Head(ctx, key, f.attempt)
 }
 
 // keepAfterPurge makes a new version storable after this node has purged the version that it replaces. The parameter

@@ -103,7 +103,7 @@ func (s *stress) node(t *testing.T, name string, flightBytes int64) *testNode {
 	n, err := node.New(node.Options{
 		Name: name, Store: st, Ring: s.rings[name], Purges: node.Leased(), Peers: peers, FlightBytes: flightBytes, Now: s.clock.now,
 		Buckets: map[string]node.Bucket{
-			bucket: {Origin: client, Freshness: object.Freshness{Default: stressFresh, NotFound: time.Second, Forbidden: time.Second}},
+			bucket: {Origin: bareClient{client}, Freshness: object.Freshness{Default: stressFresh, NotFound: time.Second, Forbidden: time.Second}},
 		},
 	})
 	if err != nil {
@@ -415,4 +415,19 @@ func TestRandomColdReadsFetchEachChunkOnce(t *testing.T) {
 			c.s3.Forget()
 		}
 	})
+}
+
+// bareClient is an origin without a breaker or limits.
+type bareClient struct{ client *s3client.Client }
+
+func (c bareClient) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
+	return c.client.Head(ctx, key, s3client.Call{Attempt: a})
+}
+
+func (c bareClient) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
+	return c.client.Get(ctx, f, s3client.Call{Attempt: a})
+}
+
+func (c bareClient) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
+	return c.client.Query(ctx, q, s3client.Call{Attempt: a})
 }

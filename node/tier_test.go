@@ -276,7 +276,7 @@ func TestRecordsBeyondTheMemoryAreReadAgain(t *testing.T) {
 		s3 := b.Origin
 		b.Origin = &fakeOrigin{get: func(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
 			<-confirm
-			return s3.Get(ctx, f)
+			return s3.Get(ctx, f, object.Attempt{})
 		}}
 		n.Use(n.Prepare(map[string]node.Bucket{bucket: b}))
 		var readers sync.WaitGroup

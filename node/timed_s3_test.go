@@ -26,6 +26,7 @@ const (
 
 // timedS3 is an S3 with one object, on synctest's clock. It prepares each response when the request arrives.
 type timedS3 struct {
+	withoutQueries
 	mu     sync.Mutex
 	object pattern.Object
 	next   []connection // of the next requests
@@ -110,20 +111,20 @@ func (s *timedS3) expectRequests(t *testing.T, heads, gets int) {
 }
 
 // begin logs a request, and waits until its header is due.
-func (s *timedS3) begin(ctx context.Context, r *timedRequest) (pattern.Object, connection, error) {
+func (s *timedS3) begin(ctx context.Context, r *timedRequest, a object.Attempt) (pattern.Object, connection, error) {
 	s.mu.Lock()
 	o, c := s.object, s.others
 	if len(s.next) > 0 {
 		c, s.next = s.next[0], s.next[1:]
 	}
-	r.at, r.kind, s.log = time.Now(), object.PriorityOf(ctx).Kind(), append(s.log, r)
+	r.at, r.kind, s.log = time.Now(), a.Priority.Kind(), append(s.log, r)
 	s.mu.Unlock()
 	if c.queued > 0 {
-		object.AttemptOf(ctx).Queued(true)
+		a.Queued(true)
 		if err := pause.For(ctx, c.queued); err != nil {
 			return o, c, err
 		}
-		object.AttemptOf(ctx).Queued(false)
+		a.Queued(false)
 	}
 	return o, c, cmp.Or(pause.For(ctx, cmp.Or(c.delay, roundTrip)), c.err)
 }
@@ -136,17 +137,17 @@ func timedInfo(o pattern.Object) *object.Info {
 	return infoOf(o, `"`+o.Version+`"`)
 }
 
-func (s *timedS3) head(ctx context.Context, _ object.Key) (*object.Info, error) {
-	o, _, err := s.begin(ctx, &timedRequest{isHead: true})
+func (s *timedS3) Head(ctx context.Context, _ object.Key, a object.Attempt) (*object.Info, error) {
+	o, _, err := s.begin(ctx, &timedRequest{isHead: true}, a)
 	if err != nil {
 		return nil, err
 	}
 	return timedInfo(o), nil
 }
 
-func (s *timedS3) get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (s *timedS3) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	r := &timedRequest{Fetch: f}
-	o, c, err := s.begin(ctx, r)
+	o, c, err := s.begin(ctx, r, a)
 	info := timedInfo(o)
 	switch {
 	case err != nil:
@@ -213,7 +214,7 @@ func startTimed(t *testing.T, names []string, adjust ...func(*node.Options)) (*t
 		peers := &fakePeers{cluster: c, name: name, refusing: make(map[string]error)}
 		join := func(o *node.Options) { o.Name, o.Ring, o.Peers = name, c.ring, peers }
 		options := append([]func(*node.Options){join}, adjust...)
-		c.nodes[name] = newSingleNode(t, &fakeOrigin{s3.head, s3.get}, options...)
+		c.nodes[name] = newSingleNode(t, s3, options...)
 		c.nodes[name].peers = peers
 	}
 	return c, s3

@@ -97,18 +97,19 @@ type upload struct {
 }
 
 // Get implements Origin.
-func (u *upload) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+func (u *upload) Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	if fetch.Key != u.key || !fetch.IsWhole() {
-		return u.Origin.Get(ctx, fetch)
+		return u.Origin.Get(ctx, fetch, a)
 	}
-	motive := &object.Motive{Cause: object.CausePrewarm, Rules: new(object.Freshness)}
-	info, err := u.Head(object.WithMotive(ctx, motive), fetch.Key, "")
+	head := a
+	head.Motive = &object.Motive{Cause: object.CausePrewarm, Rules: new(object.Freshness)}
+	info, err := u.Head(ctx, fetch.Key, head)
 	if err != nil {
 		return nil, err
 	}
 	// If the info does not match the upload, another write has replaced the object.
 	if info.ETag != u.etag || !info.Strong() || info.Size != int64(len(u.body)) {
-		return u.Origin.Get(ctx, fetch)
+		return u.Origin.Get(ctx, fetch, a)
 	}
 	return &object.Fetched{
 		Info: info, ETag: info.ETag, Length: info.Size, Size: info.Size, Body: io.NopCloser(bytes.NewReader(u.body)),

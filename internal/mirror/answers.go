@@ -120,12 +120,12 @@ func (b *bucket) fromDescription(ctx context.Context, n hubname.Name) *local {
 
 // fromRename redirects an object of a repository that is known to have moved. The Hub would serve some files under the
 // former name, and the cache would then have them twice.
-func (b *bucket) fromRename(ctx context.Context, n hubname.Name) *local {
+func (b *bucket) fromRename(ctx context.Context, n hubname.Name, p *object.Priority) *local {
 	main := defaultBranch(n.Repo).String()
 	if movedTo(b.Info(ctx, b.key(main))) == "" {
 		return nil
 	}
-	res, err := b.read(ctx, main, nil, nil) // the name may have a new owner by now
+	res, err := b.readInfo(ctx, main, nil, p) // the name may have a new owner by now
 	if err != nil || movedTo(&res.Info) == "" {
 		return nil
 	}

@@ -45,11 +45,11 @@ type branches struct {
 }
 
 // resolve returns the object of a branch. After a temporary error, the cache serves the stale one.
-func (b *branches) resolve(ctx context.Context, n hubname.Name) (*local, error) {
+func (b *branches) resolve(ctx context.Context, n hubname.Name, a object.Attempt) (*local, error) {
 	h := b.files.history(ctx, n)
-	info, err := b.hub.Head(ctx, b.files.key(n.String()), "")
+	info, err := b.hub.Head(ctx, b.files.key(n.String()), a)
 	if h.isPending && isFailure(err) { // a single failure must not start a fallback
-		info, err = b.hub.Head(ctx, b.files.key(n.String()), "")
+		info, err = b.hub.Head(ctx, b.files.key(n.String()), a)
 	}
 	switch r := hubname.RefusalOf(info); {
 	case err != nil:
@@ -58,9 +58,9 @@ func (b *branches) resolve(ctx context.Context, n hubname.Name) (*local, error) 
 		if h.hasMoved() { // the name may now be that of another repository
 			h = &history{name: n}
 		}
-		return b.advance(ctx, h, snapshot{n.Repo, info.Get(hubname.CommitField)}), nil
+		return b.advance(ctx, h, snapshot{n.Repo, info.Get(hubname.CommitField)}, a), nil
 	case r.MovedTo != "":
-		return b.follow(ctx, h, info)
+		return b.follow(ctx, h, info, a)
 	case r.Code == hubname.RepoNotFound && len(h.steps) > 0:
 		b.deletions.endRepository(n.Repo)
 	}
@@ -83,16 +83,16 @@ func (b *branches) stored(ctx context.Context, n hubname.Name) *local {
 }
 
 // follow resolves a branch of a repository that has moved. Its newest snapshot is the one at the new id.
-func (b *branches) follow(ctx context.Context, h *history, redirect *object.Info) (*local, error) {
+func (b *branches) follow(ctx context.Context, h *history, redirect *object.Info, a object.Attempt) (*local, error) {
 	limited, cancel := context.WithTimeout(ctx, 2*stepTime)
 	defer cancel()
 	at := func(id string, c *object.CacheControl) (*object.Result, error) {
 		n := h.name
 		n.Repo.ID = id
-		return b.files.read(limited, n.String(), nil, c)
+		return b.files.readInfo(limited, n.String(), c, a.Priority)
 	}
 	if main := defaultBranch(h.name.Repo); h.name != main && movedTo(h.cached) == "" {
-		_, _ = b.files.read(limited, main.String(), nil, nil) // for fromRename
+		_, _ = b.files.readInfo(limited, main.String(), nil, a.Priority) // for fromRename
 	}
 	id := movedTo(redirect)
 	if before := movedTo(h.cached); before != "" && before != id {
@@ -109,11 +109,11 @@ func (b *branches) follow(ctx context.Context, h *history, redirect *object.Info
 		return branchOf(redirect), nil
 	}
 	present := hubname.Repo{Kind: h.name.Repo.Kind, ID: id}
-	return b.advance(ctx, h, snapshot{present, res.Info.Get(hubname.CommitField)}), nil
+	return b.advance(ctx, h, snapshot{present, res.Info.Get(hubname.CommitField)}, a), nil
 }
 
 // advance announces the newest snapshot, unless it needs something that the Hub does not send.
-func (b *branches) advance(ctx context.Context, h *history, newest snapshot) *local {
+func (b *branches) advance(ctx context.Context, h *history, newest snapshot, a object.Attempt) *local {
 	switch {
 	case len(h.steps) == 0:
 		h.add(newest, newest)
@@ -132,7 +132,7 @@ func (b *branches) advance(ctx context.Context, h *history, newest snapshot) *lo
 	if h.isPending = loads.snapshot != newest; !h.isPending {
 		return h.announce(newest, b.files.Refresh)
 	}
-	if err := b.probe(ctx, newest.file(loads.newestLacks)); err != nil {
+	if err := b.probe(ctx, newest.file(loads.newestLacks), a); err != nil {
 		return b.stay(h, loads.snapshot, err)
 	}
 	return h.announce(newest, min(b.files.Refresh, pendingTime))
@@ -160,15 +160,15 @@ func (b *branches) prepare(ctx context.Context, n hubname.Name, former, newest s
 
 // probe returns an error if the Hub or its CDN twice fails to send the first byte of a file. Both can fail while the
 // API works.
-func (b *branches) probe(ctx context.Context, file hubname.Name) (err error) {
+func (b *branches) probe(ctx context.Context, file hubname.Name, a object.Attempt) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTime)
 	defer cancel()
 	key := b.files.key(file.String())
 	for range 2 {
 		var info *object.Info
-		if info, err = b.hub.Head(ctx, key, ""); err == nil && info.Size > 0 {
+		if info, err = b.hub.Head(ctx, key, a); err == nil && info.Size > 0 {
 			var first *object.Fetched
-			if first, err = b.hub.Get(ctx, object.Fetch{Key: key, To: 1, IfMatch: info.ETag}); err == nil {
+			if first, err = b.hub.Get(ctx, object.Fetch{Key: key, To: 1, IfMatch: info.ETag}, a); err == nil {
 				first.Body.Close()
 			}
 		}

@@ -50,10 +50,22 @@ func (b *bucket) storedText(ctx context.Context, name string, info *object.Info)
 // read reads an object through the cache, which may ask the Hub. The body goes to w. With a nil w, only the info is
 // read.
 func (b *bucket) read(ctx context.Context, name string, w io.Writer, c *object.CacheControl) (*object.Result, error) {
+	return b.copyTo(ctx, w, &object.ReadRequest{Key: b.key(name), HeadOnly: w == nil, CacheControl: c})
+}
+
+// readInfo reads an object's info for a request to the Origin, with the priority of that request.
+func (b *bucket) readInfo(
+	ctx context.Context, name string, c *object.CacheControl, p *object.Priority,
+) (*object.Result, error) {
+	return b.copyTo(ctx, nil, &object.ReadRequest{Key: b.key(name), HeadOnly: true, CacheControl: c, Priority: p})
+}
+
+// copyTo sends a request to the cache, and copies the body to w.
+func (b *bucket) copyTo(ctx context.Context, w io.Writer, req *object.ReadRequest) (*object.Result, error) {
 	// A cancellable context keeps the gateway from reusing the memory of a client's, which the cache may still hold.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	req := &object.ReadRequest{Key: b.key(name), HeadOnly: w == nil, AcceptsPartial: true, CacheControl: c}
+	req.AcceptsPartial = true
 	res, err := b.Cache.Open(ctx, req)
 	if err != nil {
 		return nil, err
@@ -67,7 +79,7 @@ func (b *bucket) read(ctx context.Context, name string, w io.Writer, c *object.C
 		err = object.ErrUnknownBucket
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, fmt.Errorf("read %s: %w", req.Key.Name, err)
 	}
 	return res, nil
 }

@@ -71,7 +71,7 @@ func (g *gate) lastCheck(ctx context.Context, repo hubname.Repo) *object.Info {
 func (g *gate) isPublic(ctx context.Context, file hubname.Name) bool {
 	ctx, cancel := context.WithTimeout(ctx, stepTime)
 	defer cancel()
-	info, err := g.hub.Head(ctx, g.key(file.String()), "")
+	info, err := g.hub.Head(ctx, g.key(file.String()), object.Attempt{})
 	return err == nil && hubname.RefusalOf(info) == nil
 }
 

@@ -383,7 +383,7 @@ func (c *cache) fetch(ctx context.Context, req *object.ReadRequest, old cached, 
 	o, index := old, c.purges.PurgeIndex()
 	switch {
 	case req.HeadOnly:
-		info, err := c.origin.Head(ctx, req.Key, "")
+		info, err := c.origin.Head(ctx, req.Key, object.Attempt{})
 		if err != nil {
 			return o, err
 		}
@@ -409,7 +409,7 @@ func (c *cache) fetch(ctx context.Context, req *object.ReadRequest, old cached, 
 }
 
 func (c *cache) fetchBody(ctx context.Context, f object.Fetch) (o cached, err error) {
-	fetched, err := c.origin.Get(ctx, f)
+	fetched, err := c.origin.Get(ctx, f, object.Attempt{})
 	if err != nil {
 		return o, err
 	}

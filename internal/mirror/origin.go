@@ -22,37 +22,37 @@ type Origin struct {
 }
 
 // Head implements node.Origin.
-func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
+func (o *Origin) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
 	if n, ok := nameOf(key); ok {
-		switch found, err := o.find(ctx, n); {
+		switch found, err := o.find(ctx, n, a); {
 		case err != nil:
 			return nil, err
 		case found != nil:
 			return found.info, nil
 		}
 	}
-	return o.Origin.Head(ctx, key, ifNoneMatch)
+	return o.Origin.Head(ctx, key, a)
 }
 
 // Get implements node.Origin.
-func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (o *Origin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	n, ok := nameOf(f.Key)
 	switch {
 	case !ok:
-		return o.Origin.Get(ctx, f)
+		return o.Origin.Get(ctx, f, a)
 	case n.Subject == hubname.File:
-		return o.getFile(ctx, n, f)
+		return o.getFile(ctx, n, f, a)
 	case n.Subject == hubname.Ref && f.IfMatch != "": // the bytes of the commit that a HEAD has announced
 		return o.branches.stored(ctx, n).get(f)
 	case n.Subject == hubname.Ref, f.IfNoneMatch == "":
-		switch found, err := o.find(ctx, n); {
+		switch found, err := o.find(ctx, n, a); {
 		case err != nil:
 			return nil, err
 		case found != nil:
 			return found.get(f)
 		}
 	}
-	return o.getDocument(ctx, n, f)
+	return o.getDocument(ctx, n, f, a)
 }
 
 func nameOf(key object.Key) (hubname.Name, bool) {
@@ -61,9 +61,9 @@ func nameOf(key object.Key) (hubname.Name, bool) {
 }
 
 // find returns an object that the mirror makes itself, or nil.
-func (o *Origin) find(ctx context.Context, n hubname.Name) (*local, error) {
+func (o *Origin) find(ctx context.Context, n hubname.Name, a object.Attempt) (*local, error) {
 	if n.Subject == hubname.Ref {
-		return o.branches.resolve(ctx, n)
+		return o.branches.resolve(ctx, n, a)
 	}
 	if !o.files.isLeased() {
 		return nil, nil
@@ -73,15 +73,17 @@ func (o *Origin) find(ctx context.Context, n hubname.Name) (*local, error) {
 			return found, nil
 		}
 	}
-	return o.files.fromRename(ctx, n), nil
+	return o.files.fromRename(ctx, n, a.Priority), nil
 }
 
 // getFile gets bytes of a file, makes a small file the home of its hash, and has the hash of a large one checked.
-func (o *Origin) getFile(ctx context.Context, n hubname.Name, f object.Fetch) (fetched *object.Fetched, err error) {
-	if found := o.findBytes(ctx, n, f); found != nil {
+func (o *Origin) getFile(
+	ctx context.Context, n hubname.Name, f object.Fetch, a object.Attempt,
+) (fetched *object.Fetched, err error) {
+	if found := o.findBytes(ctx, n, f, a); found != nil {
 		fetched, err = found.get(f)
 	} else {
-		fetched, err = o.Origin.Get(ctx, f)
+		fetched, err = o.Origin.Get(ctx, f, a)
 	}
 	if err != nil || hubname.RefusalOf(fetched.Info) != nil {
 		return fetched, err
@@ -99,9 +101,9 @@ func (o *Origin) getFile(ctx context.Context, n hubname.Name, f object.Fetch) (f
 }
 
 // findBytes returns an object with the bytes of a GET, if the cluster has them under another name, or nil.
-func (o *Origin) findBytes(ctx context.Context, n hubname.Name, f object.Fetch) *local {
+func (o *Origin) findBytes(ctx context.Context, n hubname.Name, f object.Fetch, a object.Attempt) *local {
 	if f.IfMatch == "" {
-		found, _ := o.find(ctx, n) // only a branch has errors
+		found, _ := o.find(ctx, n, a) // only a branch has errors
 		return found
 	}
 	home := o.files.otherHome(ctx, n, f.IfMatch)
@@ -135,11 +137,13 @@ func (c *closeHook) Close() error {
 }
 
 // getDocument gets a document from the Hub. A cached one outlives its name and its commit, as the files do.
-func (o *Origin) getDocument(ctx context.Context, n hubname.Name, f object.Fetch) (*object.Fetched, error) {
+func (o *Origin) getDocument(
+	ctx context.Context, n hubname.Name, f object.Fetch, a object.Attempt,
+) (*object.Fetched, error) {
 	if o.deletions.isRecent(n, f.IfNoneMatch) {
 		return nil, errKept
 	}
-	fetched, err := o.Origin.Get(ctx, f)
+	fetched, err := o.Origin.Get(ctx, f, a)
 	if err == nil {
 		r := hubname.RefusalOf(fetched.Info)
 		if r != nil && r.Code == hubname.RepoNotFound && o.files.stored(ctx, n) != nil {

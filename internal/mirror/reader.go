@@ -163,7 +163,7 @@ func (r *Reader) canComplete(ctx context.Context, home *storedFile) bool {
 		defer cancel()
 		found := cache.Entry[bool]{Value: true, Until: time.Now().Add(completeTime)}
 		if !r.files.isWhole(ctx, home) {
-			info, err := r.hub.Head(ctx, r.files.key(home.name), "")
+			info, err := r.hub.Head(ctx, r.files.key(home.name), object.Attempt{})
 			found.Value = isFailure(err) || err == nil && info.ETag == home.info.ETag
 		}
 		return found, nil

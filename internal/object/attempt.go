@@ -1,7 +1,6 @@
 package object
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -9,12 +8,15 @@ import (
 	"time"
 )
 
-// Attempt is all that the sender of one read request tells the origin. Each field may be nil. A context carries it,
-// because the methods of node.Origin were released without such a parameter.
+// Attempt is all that the sender of one read request tells the origin. Each field may be nil.
 type Attempt struct {
 	Priority *Priority
+	Motive   *Motive          // why the request is sent, for the savings ledger
 	Wait     *Wait            // set if the sender retries the read when S3 throttles it
 	OnQueued func(waits bool) // see Queued
+	// ReserveRoom waits for the memory for a document. The origin calls it when S3 begins to respond, on the goroutine
+	// of the request, so a request that waits for S3 holds no memory.
+	ReserveRoom func() error
 }
 
 // Queued tells the sender that the request begins or ends to wait for this node's own limits.
@@ -23,27 +25,6 @@ func (a Attempt) Queued(waits bool) {
 		a.OnQueued(waits)
 	}
 }
-
-type attemptKey struct{}
-
-// WithAttempt returns a context for a request to the origin.
-func WithAttempt(ctx context.Context, a Attempt) context.Context {
-	return context.WithValue(ctx, attemptKey{}, a)
-}
-
-// AttemptOf returns the Attempt of a context, or the zero value.
-func AttemptOf(ctx context.Context) Attempt {
-	a, _ := ctx.Value(attemptKey{}).(Attempt)
-	return a
-}
-
-// WithPriority returns a context for a read whose requests have a priority. It replaces the whole Attempt.
-func WithPriority(ctx context.Context, p *Priority) context.Context {
-	return WithAttempt(ctx, Attempt{Priority: p})
-}
-
-// PriorityOf returns the priority of a context, or nil.
-func PriorityOf(ctx context.Context) *Priority { return AttemptOf(ctx).Priority }
 
 // ErrAbandoned is wrapped in the error of a request that was cancelled before its response, because its clients had
 // left. A reader that has arrived since then sends another request.

@@ -1,7 +1,5 @@
 package object
 
-import "context"
-
 // Cause is why a node has sent a request to S3. Each request has one.
 type Cause uint8
 
@@ -48,22 +46,6 @@ type Motive struct {
 	Cached *Info
 	// Rules are those for the object.
 	Rules *Freshness
-}
-
-type motiveKey struct{}
-
-// WithMotive returns a context whose requests to S3 have a motive. m may be nil.
-func WithMotive(ctx context.Context, m *Motive) context.Context {
-	if m == nil {
-		return ctx
-	}
-	return context.WithValue(ctx, motiveKey{}, m)
-}
-
-// MotiveOf returns the motive of a context, or nil.
-func MotiveOf(ctx context.Context) *Motive {
-	m, _ := ctx.Value(motiveKey{}).(*Motive)
-	return m
 }
 
 // Reply is a read or a query that S3 has answered, with a status below 500. Its names are those that clients see.

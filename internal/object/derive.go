@@ -19,6 +19,10 @@ type Original struct {
 	// called several times, also concurrently; a cacheable source costs one GET in all. Its errors are those of a
 	// client's read, and ErrGone if the source has changed. A Deriver returns them wrapped, and must not remember them.
 	Open func(ctx context.Context, r Range) (io.ReadCloser, error)
+	// OnQueued tells the node that the job begins or ends to wait for a worker or for memory. If a job with readers
+	// waits, the node cancels the jobs that make variants ahead. The caller must hold no lock that a job needs to end.
+	// OnQueued may be nil.
+	OnQueued func(waits bool)
 }
 
 // Derived is the content of a variant.

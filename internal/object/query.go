@@ -1,9 +1,13 @@
 package object
 
 import (
+	"errors"
 	"strings"
 	"time"
 )
+
+// ErrSlowList is wrapped by the timeout of a list. S3 may be healthy, and another attempt would take as long.
+var ErrSlowList = errors.New("the list takes too long")
 
 // Operation is the type of a Query.
 type Operation uint8

@@ -58,6 +58,11 @@ type ReadRequest struct {
 	// Prewarm says that the read fills the cache for later readers. Its bytes are stored even if the disk is slow.
 	Prewarm bool
 	Tree    TreeRequest
+	// Priority is that of the read's requests to S3; nil stands for a client's. It is not sent to other nodes.
+	Priority *Priority
+	// OnQueued becomes Attempt.OnQueued of a HEAD that only this read waits for. It may be nil, and is not sent to other
+	// nodes. It is a pointer so that a ReadRequest stays comparable.
+	OnQueued *func(waits bool)
 	// RequestID is only for logs.
 	RequestID string
 	// Lent is memory that a caller in this process provides for the result. If it is nil, the node allocates the

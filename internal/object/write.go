@@ -58,6 +58,8 @@ type Write struct {
 	// ClientLeft reports whether the client has closed its connection, and LeaseLost whether the node lacks a lease
 	// that the write needs. Both may be nil, and must be safe for concurrent use.
 	ClientLeft, LeaseLost func() bool
+	// ReserveRoom is as in Attempt, and may be nil.
+	ReserveRoom func() error
 	// Streams asks for Written.Body in place of Written.Document. The request must have no Changes.
 	Streams bool
 }

@@ -104,8 +104,7 @@ func (s *addresses) useProof(a object.Address) bool {
 // renew probes a proved address again, and ends its proof after an AddressError. A timeout or a server error says
 // nothing about the address. As background work, the probe cannot open the circuit breaker.
 func (s *addresses) renew(a object.Address) {
-	ctx := object.WithPriority(s.renewing, object.NewPriority(object.KindBackground))
-	if unproved, _ := s.probe(ctx, a); unproved != nil {
+	if unproved, _ := s.probe(s.renewing, a, object.KindBackground); unproved != nil {
 		s.refusals().Add(a, s.refusal(unproved))
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -116,7 +115,7 @@ func (s *addresses) renew(a object.Address) {
 // firstProbe returns the function that probes an address without a proof. Only a refusal stays in its cache.
 func (s *addresses) firstProbe(a object.Address) cache.Loader[*object.AddressError] {
 	return func(ctx context.Context) (expired cache.Entry[*object.AddressError], _ error) {
-		unproved, err := s.probe(ctx, a)
+		unproved, err := s.probe(ctx, a, object.KindFirst)
 		if unproved != nil || err != nil {
 			return s.refusal(unproved), err
 		}
@@ -134,10 +133,12 @@ func (s *addresses) refusal(unproved *object.AddressError) cache.Entry[*object.A
 
 // probe returns an AddressError, another error, or neither for a proof. Like a read, the probe must pass the replica's
 // limits and circuit breaker.
-func (s *addresses) probe(ctx context.Context, a object.Address) (*object.AddressError, error) {
+func (s *addresses) probe(
+	ctx context.Context, a object.Address, kind object.RequestKind,
+) (*object.AddressError, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	admitted, err := s.replica.admitAlone(ctx, "")
+	admitted, err := s.replica.admitAlone(ctx, "", object.Attempt{Priority: object.NewPriority(kind)})
 	if err != nil {
 		return nil, err
 	}

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
 // admission is the state of a request that has passed a replica's concurrency limit and circuit breaker.
 type admission struct {
 	*replica
-	object.Attempt
+	s3client.Call
 	// ctx is the request's context. If the request is a prefetch (a parallel part or read-ahead), ctx is canceled when
 	// another request needs the prefetch's slot.
 	ctx      context.Context
@@ -25,10 +26,10 @@ type admission struct {
 
 // admit waits until a request may be sent to the replica, or returns an error that refuses the request. The request
 // must pass the concurrency limit, and then the circuit breaker, which refuses requests while S3 is failing.
-func (m *replica) admit(ctx context.Context, name string) (a *admission, err error) {
-	a = &admission{replica: m, Attempt: object.AttemptOf(ctx), ctx: ctx, name: name, withdraw: nothing}
+func (m *replica) admit(ctx context.Context, name string, call s3client.Call) (a *admission, err error) {
+	a = &admission{replica: m, Call: call, ctx: ctx, name: name, withdraw: nothing}
 	a.watchClients()
-	a.slot, err = m.slots.enter(a.ctx)
+	a.slot, err = m.slots.enter(a.ctx, a.Attempt)
 	if m.isShielded { // many stores keep working on a closed request, so it must keep its slot
 		a.keepRunning()
 	}
@@ -100,7 +101,7 @@ func (a *admission) settle(err error) {
 	case a.isOnlyOne && isServerError(err) && a.breaker.wouldOpen(culprit(a.name, err)):
 		err = a.checkByProbe(a.ctx, err)
 	}
-	a.breaker.settle(a.ctx, a.pass, err)
+	a.breaker.settle(a.ctx, a.pass, err, a.Failover != nil)
 }
 
 // end finishes a request that leaves no response body open. It reports the result to the breaker, releases the

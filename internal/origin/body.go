@@ -57,7 +57,7 @@ func (w *watched) isFailure(err error) bool {
 	if w.paused || errors.Is(err, io.EOF) {
 		return false
 	}
-	return w.came < trialBytes || errors.Is(err, s3client.ErrSilent) || s3client.HasFailover(w.admission.ctx)
+	return w.came < trialBytes || errors.Is(err, s3client.ErrSilent) || w.admission.Failover != nil
 }
 
 func (w *watched) settle(err error) { w.settling.Do(func() { w.admission.settle(err) }) }

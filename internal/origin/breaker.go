@@ -178,9 +178,12 @@ func refuse(why error, code, message string, wait time.Duration) error {
 	}, why)
 }
 
-// settle counts the result of a request that admit let through.
-func (b *breaker) settle(ctx context.Context, p pass, err error) {
+// settle counts the result of a request that admit let through. hasFailover says that another replica is healthy.
+func (b *breaker) settle(ctx context.Context, p pass, err error, hasFailover bool) {
 	signal := signalOf(ctx, err)
+	if signal == bad && hasFailover && isTimeout(err) {
+		signal = hung
+	}
 	if errors.Is(err, s3client.ErrCredentials) {
 		b.requestProbe()
 	}

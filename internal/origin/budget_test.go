@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
 )
 
@@ -38,7 +39,7 @@ func (s *queueingSource) count(delta int) {
 	s.most = max(s.most, s.busy)
 }
 
-func (s *queueingSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {
+func (s *queueingSource) Head(ctx context.Context, _ object.Key, a s3client.Call) (*object.Info, error) {
 	s.count(1)
 	defer s.count(-1)
 	s.workers <- struct{}{}
@@ -124,7 +125,7 @@ func TestLongRequestsWaitForEachOtherAndDelayNoDeletion(t *testing.T) {
 				}
 			})
 			all.Go(func() {
-				if err := c.list(t.Context(), fmt.Sprint(i)); err != nil {
+				if err := c.list(t.Context(), fmt.Sprint(i), object.Attempt{}); err != nil {
 					t.Errorf("list %d: %v", i, err)
 				}
 			})

@@ -51,7 +51,7 @@ func TestWatchFollowsTheFaults(t *testing.T) {
 			""), "InvalidToken": s3test.Refusing(400, "InvalidToken", ""),
 	} {
 		set(h)
-		_, err := o.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "k"}})
+		_, err := o.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "k"}}, object.Attempt{})
 		failed(t, err)
 		await(code)
 		set(right)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"rookery/internal/origin/s3client"
 )
 
 // LongDelay is the response time above which a node suspects a fault in its network path to S3. Even a store on another
@@ -73,5 +75,5 @@ func (o *Origin) TimeProbe(ctx context.Context) (took time.Duration, hasResponde
 // respondsToProbe sends a probe, and reports whether the probe has succeeded. If the replica is already known to fail,
 // respondsToProbe returns false without a probe.
 func (m *replica) respondsToProbe(ctx context.Context) bool {
-	return m.isHealthy() && m.client.Refused() == "" && signalOf(ctx, m.client.Probe(ctx)) == good
+	return m.isHealthy() && m.client.Refused() == "" && signalOf(ctx, m.client.Probe(ctx, s3client.Call{})) == good
 }

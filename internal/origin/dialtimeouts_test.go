@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/testkit"
 )
 
@@ -31,7 +32,7 @@ func TestOneDialTimeoutCutsAReplicaOffBriefly(t *testing.T) {
 		expectReachable("after 10 s", true)
 
 		_, _ = lost(t.Context(), "tcp", "")
-		_, err := o.Head(t.Context(), o.key, "")
+		_, err := o.Head(t.Context(), o.key, object.Attempt{})
 		testkit.Must(t, err)
 		expectReachable("after a new connection", true)
 	})

@@ -20,7 +20,7 @@
 //     throttles of a bucket's only replica while it serves other requests.
 //   - If they are configured, retry.Race hedges a late request, and a rate limit delays requests (rate.go).
 //
-// A request's context carries its kind (object.Attempt). One table has the rules for each kind (kinds.go), and the
+// The object.Attempt of a request gives its kind. One table has the rules for each kind (kinds.go), and the
 // limit and the rate limit share the code of the queue. A request for the remainder of a partly delivered body goes
 // first and is never refused. Parallel parts and read-ahead never wait.
 //

@@ -18,7 +18,7 @@ func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, e
 	if w.Method != http.MethodGet || w.Key.Name != "" {
 		return m.write(ctx, w)
 	}
-	s, err := m.lists.enter(ctx)
+	s, err := m.lists.enter(ctx, object.Attempt{})
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, e
 
 func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	if s3client.IsCopy(w) {
-		s, err := m.copies.enter(ctx)
+		s, err := m.copies.enter(ctx, object.Attempt{})
 		if err != nil {
 			return nil, err
 		}
@@ -38,12 +38,13 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 	if w.Length == 0 {
 		slots = m.bodiless
 	}
-	s, err := slots.enter(ctx)
+	s, err := slots.enter(ctx, object.Attempt{})
 	if err != nil {
 		return nil, err
 	}
-	written, err := send(ctx, m, congestion.Write, w.Key.Name, func(ctx context.Context) (*object.Written, error) {
-		return m.client.Write(ctx, w)
+	r := request{class: congestion.Write, name: w.Key.Name}
+	written, err := send(ctx, m, r, func(ctx context.Context, call s3client.Call) (*object.Written, error) {
+		return m.client.Write(ctx, w, call)
 	})
 	if err != nil || written.Body == nil {
 		s.leave()
@@ -57,12 +58,13 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 // circuit breaker.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	a, err := m.admitAlone(ctx, w.Key.Name)
+	a, err := m.admitAlone(ctx, w.Key.Name, object.Attempt{})
 	if err != nil {
 		return nil, err
 	}
-	permission, err := send(ctx, m, congestion.Head, w.Key.Name, func(ctx context.Context) (*object.Permission, error) {
-		return m.client.Permit(ctx, w)
+	r := request{class: congestion.Head, name: w.Key.Name}
+	permission, err := send(ctx, m, r, func(ctx context.Context, call s3client.Call) (*object.Permission, error) {
+		return m.client.Permit(ctx, w, call)
 	})
 	if err != nil || permission.Object == nil {
 		return permission, a.end(err)
@@ -74,11 +76,11 @@ func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 
 // admitAlone admits a read that cannot fail over to another replica. The caller must call settle and leave on the
 // admission.
-func (m *replica) admitAlone(ctx context.Context, name string) (*admission, error) {
-	if err := m.rateLimit.wait(ctx); err != nil {
+func (m *replica) admitAlone(ctx context.Context, name string, a object.Attempt) (*admission, error) {
+	if err := m.rateLimit.wait(ctx, a); err != nil {
 		return nil, err
 	}
-	return m.admit(ctx, name)
+	return m.admit(ctx, name, s3client.Call{Attempt: a})
 }
 
 // CORS calls s3client.Client.CORS on the first replica.

@@ -21,7 +21,7 @@ const (
 	hung // a timeout while another replica is healthy; such a timeout opens the breaker at once
 )
 
-// signalOf returns what the outcome of a request says about the origin's health.
+// signalOf returns what the outcome of a request says about the origin's health. It never returns hung.
 func signalOf(ctx context.Context, err error) healthSignal {
 	var refused *object.OriginError
 	switch {
@@ -36,20 +36,21 @@ func signalOf(ctx context.Context, err error) healthSignal {
 		if refused.Status < 500 || refused.Status == http.StatusNotImplemented {
 			return good // includes 501, because clients can request operations that S3 does not support
 		}
-		return failure(ctx, refused.Status == http.StatusGatewayTimeout)
+		return bad
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return failure(ctx, errors.Is(err, s3client.ErrSilent))
+		return bad
 	}
 	// The remaining errors report another version, a 304 or an inconsistent response. In each case the origin has
 	// responded, so it works.
 	return good
 }
 
-func failure(ctx context.Context, timedOut bool) healthSignal {
-	if timedOut && s3client.HasFailover(ctx) {
-		return hung
+// isTimeout reports whether a request has failed because S3 sent nothing for too long.
+func isTimeout(err error) bool {
+	if refused, ok := errors.AsType[*object.OriginError](err); ok {
+		return refused.Status == http.StatusGatewayTimeout
 	}
-	return bad
+	return errors.Is(err, s3client.ErrSilent)
 }
 
 // culprit returns the name under which the breaker counts a failure. That is normally the key, but it is the key's

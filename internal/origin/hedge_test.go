@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/origin/s3client"
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/retry"
@@ -38,12 +39,12 @@ func TestALateRequestIsHedged(t *testing.T) {
 		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.8, MaxExtra: 0.2}})
 		h := m.hedge
 		for range hedgeMinSamples + 4 {
-			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		start := time.Now()
-		got, err := m.Get(t.Context(), object.Fetch{})
+		got, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
 		if took := time.Since(start); err != nil || took != 15*time.Millisecond {
 			t.Fatalf("%v after %v", err, took)
 		}
@@ -70,11 +71,11 @@ func TestBodiesShareTheCreditAndTheCountersOfHeaders(t *testing.T) {
 			if h.ForBody() != nil {
 				t.Fatal("a body has a hedger before the usual time is known")
 			}
-			_, err := m.Head(t.Context(), object.Key{}, "")
+			_, err := m.Head(t.Context(), object.Key{}, s3client.Call{})
 			testkit.Must(t, err)
 		}
 		s.takes = func(int) time.Duration { return time.Millisecond }
-		got, err := m.Get(t.Context(), object.Fetch{})
+		got, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
 		testkit.Must(t, err)
 		got.Body.Close()
 		if delay := got.Hedger.Delay(); delay != 10*time.Millisecond {
@@ -100,7 +101,7 @@ func TestHedgesHaveACap(t *testing.T) {
 		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.5}})
 		h := m.hedge
 		for range 1000 {
-			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -120,7 +121,7 @@ func TestAHedgeNeedsASlot(t *testing.T) {
 		m := protected(s, Protection{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
 		h, slots := m.hedge, m.slots
 		for range 100 {
-			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -129,7 +130,7 @@ func TestAHedgeNeedsASlot(t *testing.T) {
 		}
 		slots.max = 2
 		for range 10 {
-			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -181,7 +182,7 @@ func TestTheLoserOfARaceIsCancelled(t *testing.T) {
 		gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
 		done := make(chan error)
 		go func() {
-			_, err := o.read(testkit.Context(t))
+			_, err := o.read(testkit.Context(t), object.Attempt{})
 			done <- err
 		}()
 		<-gate.Reached()
@@ -210,7 +211,7 @@ func TestARefusedHedgeLeavesTheFirstRequestRunning(t *testing.T) {
 				if sent.Add(1) > 1 {
 					return nil, &object.OriginError{Status: status}
 				}
-				return o.replicas[0].client.Head(ctx, o.key, "")
+				return o.replicas[0].client.Head(ctx, o.key, s3client.Call{})
 			}, func(*object.Info) {})
 			got, cancel, err := r.Value, r.Cancel, r.Err
 			if cancel(); err != nil || got.Size != o.object.Size || sent.Load() != 2 {
@@ -228,7 +229,7 @@ func TestOnlyRequestsThatWaitForASlotHoldHedgesBack(t *testing.T) {
 			defer work.Wait()
 			for range 20 {
 				work.Go(func() {
-					_, _ = m.Head(object.WithPriority(t.Context(), object.NewPriority(background)), object.Key{}, "")
+					_, _ = m.Head(t.Context(), object.Key{}, s3client.Call{Attempt: ofKind(background)})
 				})
 			}
 			synctest.Wait()

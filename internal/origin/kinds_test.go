@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
@@ -33,7 +34,7 @@ func startGets(t *testing.T, m *replica, kind object.RequestKind, count int) (al
 		g, ended := &pending{priority: object.NewPriority(kind)}, make(chan struct{})
 		go func() {
 			defer close(ended)
-			g.fetched, g.err = m.Get(object.WithPriority(t.Context(), g.priority), object.Fetch{})
+			g.fetched, g.err = m.Get(t.Context(), object.Fetch{}, s3client.Call{Attempt: object.Attempt{Priority: g.priority}})
 		}()
 		t.Cleanup(func() {
 			if <-ended; g.fetched != nil {
@@ -85,9 +86,9 @@ func TestRequestsGoByKind(t *testing.T) {
 				var priorities []*object.Priority
 				for i, kind := range []object.RequestKind{first, rest, background, background, first, rest, first} {
 					priorities = append(priorities, object.NewPriority(kind))
-					ctx := object.WithPriority(t.Context(), priorities[i])
+					call := s3client.Call{Attempt: object.Attempt{Priority: priorities[i]}}
 					all.Go(func() {
-						if _, err := m.Head(ctx, object.Key{}, ""); err != nil {
+						if _, err := m.Head(t.Context(), object.Key{}, call); err != nil {
 							t.Error(err)
 						}
 						mu.Lock()
@@ -195,7 +196,7 @@ func TestRestOfABodyPassesAnOpenBreaker(t *testing.T) {
 		o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
 		o.fail("a/1", "b/2")
 		for kind, want := range map[object.RequestKind]error{rest: nil, first: errOpen, background: errOpen, ahead: errOpen} {
-			if _, err := o.read(object.WithPriority(testkit.Context(t), object.NewPriority(kind))); !errors.Is(err, want) {
+			if _, err := o.read(testkit.Context(t), ofKind(kind)); !errors.Is(err, want) {
 				t.Errorf("kind %d: got %v, want %v", kind, err, want)
 			}
 		}
@@ -209,8 +210,8 @@ func TestRestOfABodyAvoidsAnOpenBreakerBesideAHealthyReplica(t *testing.T) {
 		o := openProtected(t, 2, Protection{Breaker: Breaker{FailureThreshold: 1}, probeEvery: time.Hour}, nil)
 		o.s3[0].Everything(&s3test.Stub{Status: 500})
 		o.mustRead()
-		ctx := object.WithPriority(testkit.Context(t), object.NewPriority(rest))
-		if _, err := o.Get(ctx, object.Fetch{Key: o.key, From: 1, To: 9, IfMatch: `"older"`}); !errors.Is(err, object.ErrGone) {
+		older := object.Fetch{Key: o.key, From: 1, To: 9, IfMatch: `"older"`}
+		if _, err := o.Get(testkit.Context(t), older, ofKind(rest)); !errors.Is(err, object.ErrGone) {
 			t.Errorf("got %v, want that the version is gone", err)
 		}
 		o.expectRequests(1, 2)
@@ -224,7 +225,7 @@ func TestBreaksOfWorkingConnectionsDoNotOpenTheBreaker(t *testing.T) {
 		ctx := testkit.Context(t)
 		for _, key := range []string{"a/1", "b/2", "c/3"} {
 			o.s3[0].Script("b", key, s3test.Stub{End: &s3test.End{After: 2 * trialBytes}})
-			if err := o.readOther(ctx, key); !errors.Is(err, io.ErrUnexpectedEOF) {
+			if err := o.readOther(ctx, key, object.Attempt{}); !errors.Is(err, io.ErrUnexpectedEOF) {
 				t.Errorf("%s: got %v, want a broken body", key, err)
 			}
 		}

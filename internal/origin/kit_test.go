@@ -92,9 +92,12 @@ func runInBubble(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
+// ofKind returns an attempt with a priority.
+func ofKind(kind object.RequestKind) object.Attempt { return object.Attempt{Priority: object.NewPriority(kind)} }
+
 // read gets the whole object and checks it.
-func (c *testOrigin) read(ctx context.Context) (*object.Info, error) {
-	got, err := c.Get(ctx, object.Fetch{Key: c.key})
+func (c *testOrigin) read(ctx context.Context, a object.Attempt) (*object.Info, error) {
+	got, err := c.Get(ctx, object.Fetch{Key: c.key}, a)
 	if err != nil {
 		return nil, err
 	}
@@ -104,13 +107,13 @@ func (c *testOrigin) read(ctx context.Context) (*object.Info, error) {
 }
 
 // readOther reads another object, of the same size.
-func (c *testOrigin) readOther(ctx context.Context, key string) error {
+func (c *testOrigin) readOther(ctx context.Context, key string, a object.Attempt) error {
 	other := c.object
 	other.Key = key
 	for _, s := range c.s3 {
 		s.Put(other, s3test.Meta{})
 	}
-	got, err := c.Get(ctx, object.Fetch{Key: object.Key{Bucket: "route", Name: key}})
+	got, err := c.Get(ctx, object.Fetch{Key: object.Key{Bucket: "route", Name: key}}, a)
 	if err != nil {
 		return err
 	}
@@ -125,7 +128,7 @@ func (c *testOrigin) fail(keys ...string) {
 	c.s3[0].Everything(&s3test.Stub{Status: 500})
 	defer c.s3[0].Everything(nil)
 	for _, key := range keys {
-		if err := c.readOther(testkit.Context(c.t), key); err == nil || errors.Is(err, errOpen) {
+		if err := c.readOther(testkit.Context(c.t), key, object.Attempt{}); err == nil || errors.Is(err, errOpen) {
 			c.t.Errorf("%s: %v, want S3's 500", key, err)
 		}
 	}
@@ -133,7 +136,7 @@ func (c *testOrigin) fail(keys ...string) {
 
 func (c *testOrigin) mustRead() *object.Info {
 	c.t.Helper()
-	info, err := c.read(testkit.Context(c.t))
+	info, err := c.read(testkit.Context(c.t), object.Attempt{})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -36,11 +36,11 @@ func (f *fakeSource) wait(ctx context.Context) error {
 	return pause.For(ctx, takes)
 }
 
-func (f *fakeSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {
+func (f *fakeSource) Head(ctx context.Context, _ object.Key, a s3client.Call) (*object.Info, error) {
 	return &object.Info{}, f.wait(ctx)
 }
 
-func (f *fakeSource) Get(ctx context.Context, _ object.Fetch) (*object.Fetched, error) {
+func (f *fakeSource) Get(ctx context.Context, _ object.Fetch, a s3client.Call) (*object.Fetched, error) {
 	if err := f.wait(ctx); err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (b *fakeBody) Read(p []byte) (int, error) {
 
 func (*fakeBody) Close() error { return nil }
 
-func (f *fakeSource) Query(ctx context.Context, _ object.Query) (*object.Document, error) {
+func (f *fakeSource) Query(ctx context.Context, _ object.Query, a s3client.Call) (*object.Document, error) {
 	return &object.Document{Text: []byte("document")}, f.wait(ctx)
 }
 
@@ -79,7 +79,7 @@ func TestWaitsForASlotAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{}
 		m := protected(s, Protection{MaxRequests: 1})
-		held, err := m.Get(t.Context(), object.Fetch{})
+		held, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestWaitsForASlotAreBounded(t *testing.T) {
 		var waiters sync.WaitGroup
 		for range waitersPerSlot {
 			waiters.Go(func() {
-				_, err := m.Head(t.Context(), object.Key{}, "")
+				_, err := m.Head(t.Context(), object.Key{}, s3client.Call{})
 				unsent(t, err, "SlowDown", 1)
 				if waited := time.Since(start); waited != maxWait {
 					t.Errorf("waited for %v", waited)
@@ -95,14 +95,14 @@ func TestWaitsForASlotAreBounded(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		_, err = m.Head(t.Context(), object.Key{}, "")
+		_, err = m.Head(t.Context(), object.Key{}, s3client.Call{})
 		unsent(t, err, "SlowDown", 1)
 		if waited := time.Since(start); waited != 0 {
 			t.Errorf("one too many waited for %v", waited)
 		}
 		waiters.Wait()
 		held.Body.Close()
-		if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil || s.requests != 2 {
+		if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil || s.requests != 2 {
 			t.Errorf("%v after %d requests", err, s.requests)
 		}
 		if n := m.slots.count.rejected.Get(); n != waitersPerSlot+1 {
@@ -119,7 +119,7 @@ func TestRequestsAreServedInTurn(t *testing.T) {
 		var all sync.WaitGroup
 		for range 30 {
 			all.Go(func() {
-				if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+				if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -139,7 +139,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 		var held slot
 		for range 4 {
 			var err error
-			if held, err = l.enter(t.Context()); err != nil {
+			if held, err = l.enter(t.Context(), object.Attempt{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -147,7 +147,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 		var all sync.WaitGroup
 		come := func(n int) {
 			all.Go(func() {
-				if _, err := l.enter(t.Context()); err != nil {
+				if _, err := l.enter(t.Context(), object.Attempt{}); err != nil {
 					t.Error(err)
 				}
 				admitted = append(admitted, n)
@@ -177,7 +177,7 @@ func TestARequestThatMayWaitForTheRateIsSent(t *testing.T) {
 			var all sync.WaitGroup
 			for range 1 + maxWait/time.Second {
 				all.Go(func() {
-					if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+					if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 						t.Error(err)
 					}
 				})
@@ -194,7 +194,7 @@ func TestRequestRateIsLimited(t *testing.T) {
 		m := protected(s, Protection{RequestsPerSecond: 10})
 		start := time.Now()
 		for range 30 {
-			got, err := m.Get(t.Context(), object.Fetch{})
+			got, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -206,13 +206,13 @@ func TestRequestRateIsLimited(t *testing.T) {
 		var all sync.WaitGroup
 		for range 100 { // as many as may wait
 			all.Go(func() {
-				if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+				if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		synctest.Wait()
-		_, err := m.Head(t.Context(), object.Key{}, "")
+		_, err := m.Head(t.Context(), object.Key{}, s3client.Call{})
 		unsent(t, err, "SlowDown", 10)
 		all.Wait()
 		if s.requests != 130 {

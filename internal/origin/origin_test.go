@@ -21,7 +21,7 @@ func TestRenew(t *testing.T) {
 	}
 	t.Cleanup(o.Close)
 	read := func() error {
-		_, err := o.Head(testkit.Context(t), object.Key{Name: "k"}, "")
+		_, err := o.Head(testkit.Context(t), object.Key{Name: "k"}, object.Attempt{})
 		return err
 	}
 	if err := read(); err != nil {

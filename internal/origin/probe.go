@@ -50,13 +50,13 @@ func (m *replica) measure() {
 
 // probeOnce sends one probe, and reports whether more are needed.
 func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
-	asking := ctx
+	var call s3client.Call
 	if len(o.replicas) > 1 {
-		asking = s3client.WithFailover(ctx, m.breaker)
+		call.Failover = m.breaker
 	}
 	m.unmeasured.Store(false)
 	start := m.now()
-	err := m.client.Probe(asking)
+	err := m.client.Probe(ctx, call)
 	another := slices.ContainsFunc(o.replicas,
 		func(other *replica) bool { return other != m && !other.breaker.doubted() })
 	signal := signalOf(ctx, err)
@@ -96,7 +96,7 @@ func (m *replica) checkByProbe(ctx context.Context, failure error) error {
 	defer m.isChecking.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, s3client.FailoverAfter)
 	defer cancel()
-	if signalOf(ctx, m.client.Probe(ctx)) == good {
+	if signalOf(ctx, m.client.Probe(ctx, s3client.Call{})) == good {
 		m.pardons.Add(1)
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -21,7 +22,7 @@ func TestBrokenObjectsLeaveTheOthersReadable(t *testing.T) {
 			c.s3[0].Choose(forBadKeys(broken))
 			readBroken := func(count int) {
 				for i := range count {
-					if err := c.readOther(t.Context(), fmt.Sprint(i, "/bad")); err == nil || errors.Is(err, errOpen) {
+					if err := c.readOther(t.Context(), fmt.Sprint(i, "/bad"), object.Attempt{}); err == nil || errors.Is(err, errOpen) {
 						t.Fatalf("object %d: got %v, want S3's error", i, err)
 					}
 				}
@@ -56,7 +57,7 @@ func TestBrokenObjectsOpenTheBreakerLateAndBriefly(t *testing.T) {
 		c.s3[0].Choose(forBadKeys(s3test.Stub{Status: 500}))
 		failures := 0
 		for ; c.Healthy() && failures < 200; failures++ {
-			failed(t, c.readOther(t.Context(), fmt.Sprint(failures, "/bad")))
+			failed(t, c.readOther(t.Context(), fmt.Sprint(failures, "/bad"), object.Attempt{}))
 		}
 		if failures != 105 {
 			t.Errorf("the breaker stayed closed for %d failures in a row, want 105", failures)
@@ -79,7 +80,7 @@ func TestAReaderOfBrokenObjectsLocksOthersOutForASecond(t *testing.T) {
 			next := 0
 			readBroken := func() {
 				next++
-				failed(t, c.readOther(t.Context(), fmt.Sprint(next, "/bad")))
+				failed(t, c.readOther(t.Context(), fmt.Sprint(next, "/bad"), object.Attempt{}))
 				time.Sleep(20 * time.Millisecond)
 			}
 			for c.Healthy() && next < 200 {
@@ -121,7 +122,7 @@ func TestManyReadersOfBrokenObjectsLeaveRoomForOthers(t *testing.T) {
 				running.Go(func() {
 					time.Sleep(time.Duration(reader) * time.Microsecond) // no two fail at the same instant
 					for i := 0; ctx.Err() == nil; i++ {
-						_ = c.readOther(ctx, fmt.Sprint(reader, "-", i, "/bad"))
+						_ = c.readOther(ctx, fmt.Sprint(reader, "-", i, "/bad"), object.Attempt{})
 						time.Sleep(time.Millisecond)
 					}
 				})
@@ -141,7 +142,7 @@ func TestAHalfOpenBreakerRemembersFewKeys(t *testing.T) {
 		c := openProtected(t, 1, Protection{probeEvery: probeEvery}, func(o *Options) { o.Now = time.Now })
 		c.s3[0].Choose(forBadKeys(s3test.Stub{Status: 500}))
 		for i := range 4 * maxFailedKeys {
-			failed(t, c.readOther(t.Context(), fmt.Sprint(i, "/bad")))
+			failed(t, c.readOther(t.Context(), fmt.Sprint(i, "/bad"), object.Attempt{}))
 			time.Sleep(probeEvery / 2)
 			if n, _ := c.replicas[0].breaker.progress(); n > maxFailedKeys {
 				t.Fatalf("got %d keys after %d failures, want at most %d", n, i+1, maxFailedKeys)

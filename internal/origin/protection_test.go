@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/origin/s3client"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -43,10 +42,10 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 				func(o *Options) { o.Timeout = 100 * time.Millisecond })
 			o.s3[0].Everything(&c.stub)
 			for _, key := range []string{"a/1", "b/2", "c/3"} {
-				_ = o.readOther(testkit.Context(t), key)
+				_ = o.readOther(testkit.Context(t), key, object.Attempt{})
 			}
 			before := o.s3[0].Count("", "", "")
-			_, err := o.read(testkit.Context(t))
+			_, err := o.read(testkit.Context(t), object.Attempt{})
 			if opened := errors.Is(err, errOpen); opened != c.opens {
 				t.Errorf("open: %t, want %t: %v", opened, c.opens, err)
 			}
@@ -70,7 +69,7 @@ func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
 			o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
 			for range 20 {
 				o.s3[0].Script("b", "bad", stub, stub) // net/http may repeat one
-				if err := o.readOther(testkit.Context(t), "bad"); err == nil || errors.Is(err, errOpen) {
+				if err := o.readOther(testkit.Context(t), "bad", object.Attempt{}); err == nil || errors.Is(err, errOpen) {
 					t.Fatalf("the failing object: %v", err)
 				}
 			}
@@ -87,10 +86,10 @@ func TestProbesOpenAndCloseTheBreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
 		o.s3[0].Everything(&s3test.Stub{Status: 500})
-		_, err := o.read(testkit.Context(t))
+		_, err := o.read(testkit.Context(t), object.Attempt{})
 		failed(t, err)
 		testkit.Until(t, "the breaker opens", func() bool { return !o.Healthy() })
-		_, err = o.read(testkit.Context(t))
+		_, err = o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 2)
 		o.expectRequests(1)
 		o.s3[0].Everything(nil)
@@ -133,14 +132,14 @@ func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
 			o.s3[0].Everything(&c.stub)
 			for i, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
 				key := object.Key{Bucket: "route", Name: strconv.Itoa(i)}
-				_, err := o.Query(testkit.Context(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
+				_, err := o.Query(testkit.Context(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}}, object.Attempt{})
 				var refused *object.OriginError
 				if err == nil || errors.As(err, &refused) != (c.opens || c.stub.Status != 0) {
 					t.Errorf("%d: %v", operation, err)
 				}
 			}
 			o.s3[0].Everything(nil)
-			if _, err := o.read(testkit.Context(t)); errors.Is(err, errOpen) != c.opens {
+			if _, err := o.read(testkit.Context(t), object.Attempt{}); errors.Is(err, errOpen) != c.opens {
 				t.Errorf("a read afterwards: %v", err)
 			}
 		})
@@ -153,7 +152,7 @@ func TestACallerThatLeavesDoesNotOpenTheBreaker(t *testing.T) {
 		gate := o.s3[0].Hold("b", "k", 1000)
 		for range 3 {
 			ctx, leave := context.WithCancel(testkit.Context(t))
-			got, err := o.Get(ctx, object.Fetch{Key: o.key})
+			got, err := o.Get(ctx, object.Fetch{Key: o.key}, object.Attempt{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -179,15 +178,15 @@ func TestTheBreakerOpensAndCloses(t *testing.T) {
 		o.fail("1", "2", "3", "4", "5")
 		o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 2`,
 			`rookery_origin_breaker_failures{bucket="route",replica="primary"} 5`)
-		_, err := o.read(testkit.Context(t))
+		_, err := o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 2) // by then probes may have found it healthy
 		o.clock.pass(58500 * time.Millisecond)
-		_, err = o.Head(testkit.Context(t), o.key, "")
+		_, err = o.Head(testkit.Context(t), o.key, object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 2)
 		o.expectRequests(1)
 		o.clock.pass(1500 * time.Millisecond)
 		o.fail("6") // a trial
-		_, err = o.read(testkit.Context(t))
+		_, err = o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 2)
 		o.clock.pass(time.Minute)
 		o.mustRead()
@@ -210,10 +209,10 @@ func TestTrialsAreLimited(t *testing.T) {
 		ctx, leave := context.WithCancel(testkit.Context(t))
 		var trials sync.WaitGroup
 		for range 2 {
-			trials.Go(func() { _, _ = o.read(ctx) })
+			trials.Go(func() { _, _ = o.read(ctx, object.Attempt{}) })
 			<-gate.Reached()
 		}
-		_, err := o.read(testkit.Context(t))
+		_, err := o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 1)
 		leave() // both trials end without a result, and others take their slots
 		trials.Wait()
@@ -232,7 +231,7 @@ func TestLongBodiesEndTheirTrialEarly(t *testing.T) {
 		o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1, HalfOpenRequests: 1}}, nil)
 		o.fail("bad")
 		o.clock.pass(time.Minute)
-		long, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key})
+		long, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key}, object.Attempt{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -240,7 +239,7 @@ func TestLongBodiesEndTheirTrialEarly(t *testing.T) {
 		if _, err := io.CopyN(io.Discard, long.Body, trialBytes-1); err != nil {
 			t.Fatal(err)
 		}
-		_, err = o.read(testkit.Context(t))
+		_, err = o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 1)
 		if _, err := io.CopyN(io.Discard, long.Body, 1); err != nil {
 			t.Fatal(err)
@@ -256,7 +255,7 @@ func TestAnswersFromBeforeTheBreakerOpened(t *testing.T) {
 		o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1}}, nil)
 		var old []io.Closer
 		for range 2 {
-			got, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key})
+			got, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key}, object.Attempt{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -265,7 +264,7 @@ func TestAnswersFromBeforeTheBreakerOpened(t *testing.T) {
 		o.fail("bad")
 		old[0].Close() // while the breaker is open no success counts
 		o.clock.pass(time.Minute)
-		trial, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key})
+		trial, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key}, object.Attempt{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -281,7 +280,7 @@ func TestABodyHoldsItsSlot(t *testing.T) {
 		o := openProtected(t, 1, Protection{MaxRequests: 2}, nil)
 		var bodies []io.Closer
 		for range 2 {
-			got, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key})
+			got, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key}, object.Attempt{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -289,7 +288,7 @@ func TestABodyHoldsItsSlot(t *testing.T) {
 		}
 		third := make(chan error)
 		go func() {
-			_, err := o.read(testkit.Context(t))
+			_, err := o.read(testkit.Context(t), object.Attempt{})
 			third <- err
 		}()
 		limit := o.replicas[0].slots
@@ -297,7 +296,7 @@ func TestABodyHoldsItsSlot(t *testing.T) {
 		o.expectRequests(2)
 		ctx, leave := context.WithCancel(testkit.Context(t))
 		leave()
-		if _, err := o.Head(ctx, o.key, ""); !errors.Is(err, context.Canceled) {
+		if _, err := o.Head(ctx, o.key, object.Attempt{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("a cancelled request in the queue got %v", err)
 		}
 		bodies[0].Close()
@@ -346,7 +345,7 @@ func hang(t *testing.T, b *breaker) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.settle(s3client.WithFailover(t.Context(), b), p, &object.OriginError{Status: http.StatusGatewayTimeout})
+	b.settle(t.Context(), p, &object.OriginError{Status: http.StatusGatewayTimeout}, true)
 }
 
 // Refused credentials do not open the breaker, since S3 is healthy. A replica with other
@@ -367,7 +366,7 @@ func TestRefusedCredentialsAndTheProtectionOfS3(t *testing.T) {
 	}
 	defer o.Close()
 	for i := range 10 {
-		info, err := o.Head(testkit.Context(t), object.Key{Name: fmt.Sprint(i)}, "")
+		info, err := o.Head(testkit.Context(t), object.Key{Name: fmt.Sprint(i)}, object.Attempt{})
 		if err != nil || !info.Replica {
 			t.Fatalf("%+v, %v", info, err)
 		}
@@ -418,6 +417,6 @@ func TestOneProbeIsEnoughForTheLastReplica(t *testing.T) {
 			hang(t, first)
 		}
 		c.s3[1].Everything(&s3test.Stub{Status: http.StatusInternalServerError})
-		testkit.Until(t, "the origin's own probe succeeds", func() bool { _, err := c.read(t.Context()); return err == nil })
+		testkit.Until(t, "the origin's own probe succeeds", func() bool { _, err := c.read(t.Context(), object.Attempt{}); return err == nil })
 	})
 }

@@ -29,21 +29,20 @@ type waiter struct {
 	slot    slot
 }
 
-// enter waits for a slot, and returns an error if it gets none. The context's object.Priority gives the request's kind.
-func (l *limit) enter(ctx context.Context) (slot, error) {
+// enter waits for a slot, and returns an error if it gets none.
+func (l *limit) enter(ctx context.Context, a object.Attempt) (slot, error) {
 	if l == nil {
 		return slot{}, nil
 	}
-	priority := object.PriorityOf(ctx)
-	s, w, err := l.join(priority.Kind())
+	s, w, err := l.join(a.Priority.Kind())
 	if w == nil {
 		return s, err
 	}
 	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
 	defer span.End(nil)
-	object.AttemptOf(ctx).Queued(true)
-	defer object.AttemptOf(ctx).Queued(false)
-	if s, err = l.await(ctx, w, priority); err == nil {
+	a.Queued(true)
+	defer a.Queued(false)
+	if s, err = l.await(ctx, w, a.Priority); err == nil {
 		l.count.waited.Inc()
 	}
 	return s, err

@@ -32,17 +32,17 @@ func newRateLimit(perSecond int, c limitCounters) *rateLimit {
 	return &rateLimit{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), turn: turn, count: c}
 }
 
-func (l *rateLimit) wait(ctx context.Context) error {
+func (l *rateLimit) wait(ctx context.Context, a object.Attempt) error {
 	if l == nil {
 		return nil
 	}
 	if l.turn.hasSpare() && l.limiter.Allow() {
 		return nil
 	}
-	if rulesOf(object.PriorityOf(ctx).Kind()).onlySpare {
+	if rulesOf(a.Priority.Kind()).onlySpare {
 		return noSpare()
 	}
-	turn, err := l.turn.enter(ctx)
+	turn, err := l.turn.enter(ctx, a)
 	if errors.Is(err, object.ErrNoSlot) {
 		return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
 	} else if err != nil {
@@ -51,8 +51,8 @@ func (l *rateLimit) wait(ctx context.Context) error {
 	defer turn.leave()
 	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
 	defer span.End(nil)
-	object.AttemptOf(ctx).Queued(true)
-	defer object.AttemptOf(ctx).Queued(false)
+	a.Queued(true)
+	defer a.Queued(false)
 	token := l.limiter.Reserve()
 	if err := pause.For(ctx, token.Delay()); err != nil {
 		token.Cancel()

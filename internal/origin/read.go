@@ -10,9 +10,9 @@ import (
 
 // Head calls s3client.Client.Head on the first replica. If that replica is down, Head uses another replica, and sets
 // Info.Replica in the result.
-func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	info, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Info, error) {
-		return m.Head(ctx, key, ifNoneMatch)
+func (o *Origin) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
+	info, by, err := try(ctx, o, o.forMetadata(), a, func(m *replica, call s3client.Call) (*object.Info, error) {
+		return m.Head(ctx, key, call)
 	})
 	if err != nil {
 		return nil, o.behind(by, err, false)
@@ -22,9 +22,9 @@ func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (
 }
 
 // Query calls s3client.Client.Query. It chooses the replica as Head does.
-func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
-	document, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Document, error) {
-		return m.Query(ctx, q)
+func (o *Origin) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
+	document, by, err := try(ctx, o, o.forMetadata(), a, func(m *replica, call s3client.Call) (*object.Document, error) {
+		return m.Query(ctx, q, call)
 	})
 	if err != nil {
 		return nil, o.behind(by, err, false)
@@ -37,24 +37,24 @@ func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 // routing prefers. Without f.IfMatch, the response also says which version is current, and only the first replica is
 // authoritative for that. If the routing prefers another replica for such a request, Get asks both replicas at once
 // (see getConfirmed).
-func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (o *Origin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	if o.cdn != nil && o.cdn.takes(f) {
-		return o.cdn.Get(ctx, f)
+		return o.cdn.Get(ctx, f, s3client.Call{Attempt: a})
 	}
 	var p plan
 	if f.IfMatch != "" {
 		p = o.forBytes()
 		p.pinned = true
 	} else {
-		if from := o.besidesFirst(&f); from != nil && !object.AttemptOf(ctx).Wait.IsOver() {
-			if fetched, done, err := o.getConfirmed(ctx, f, from); done {
+		if from := o.besidesFirst(&f); from != nil && !a.Wait.IsOver() {
+			if fetched, done, err := o.getConfirmed(ctx, f, a, from); done {
 				return fetched, err
 			}
 		}
 		p = o.forMetadata()
 	}
-	fetched, by, err := try(ctx, o, p, func(ctx context.Context, m *replica) (*object.Fetched, error) {
-		return m.Get(ctx, f)
+	fetched, by, err := try(ctx, o, p, a, func(m *replica, call s3client.Call) (*object.Fetched, error) {
+		return m.Get(ctx, f, call)
 	})
 	if err != nil {
 		return nil, o.behind(by, err, p.pinned)
@@ -71,23 +71,23 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 // version, and the sender has an object.Wait, the other replicas are asked only when that is over. The second result is
 // the index of the replica whose response or error is returned.
 func try[T any](
-	ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error),
+	ctx context.Context, o *Origin, p plan, a object.Attempt, one func(*replica, s3client.Call) (T, error),
 ) (answer T, by int, err error) {
-	if object.AttemptOf(ctx).Wait.IsOver() && !p.pinned {
+	if a.Wait.IsOver() && !p.pinned {
 		p = p.withoutFirst()
 	}
 	t := tries{plan: p, by: p.order[0]}
 	for n, i := range p.order {
-		m, own := o.replicas[i], ctx
+		m, call := o.replicas[i], s3client.Call{Attempt: a}
 		if n+1 < p.healthy {
-			own = s3client.WithFailover(ctx, m.breaker)
+			call.Failover = m.breaker
 		}
-		got, failed := one(own, m)
+		got, failed := one(m, call)
 		if failed == nil {
 			t.answered(m)
 			return got, i, nil
 		}
-		if throttled := throttleOf(ctx, m, failed); throttled != nil {
+		if throttled := throttleOf(a, m, failed); throttled != nil {
 			throttled.holdsFailover = i == 0 && !p.pinned && n+1 < p.healthy && worthFailover(ctx, failed)
 			if throttled.holdsFailover {
 				return answer, i, throttled
@@ -145,13 +145,13 @@ func (t *tries) answered(m *replica) {
 // If-Match, but takes only as long as the slower of the two requests. done is false if the other replica has not sent
 // the current version; the caller must then read from the first replica.
 func (o *Origin) getConfirmed(
-	ctx context.Context, f object.Fetch, from *replica,
+	ctx context.Context, f object.Fetch, a object.Attempt, from *replica,
 ) (fetched *object.Fetched, done bool, err error) {
 	reading, cancel := context.WithCancel(ctx)
-	head := o.headFirst(ctx, f.Key, cancel)
-	fetched, err = from.Get(s3client.WithFailover(reading, from.breaker), f)
+	head := o.headFirst(ctx, f.Key, a, cancel)
+	fetched, err = from.Get(reading, f, s3client.Call{Attempt: a, Failover: from.breaker})
 	first := <-head
-	switch throttled := throttleOf(ctx, o.replicas[0], first.err); {
+	switch throttled := throttleOf(a, o.replicas[0], first.err); {
 	case throttled != nil:
 		discard(fetched, cancel)
 		throttled.holdsFailover = worthFailover(ctx, first.err)
@@ -187,10 +187,10 @@ type headed struct {
 
 // headFirst sends a HEAD to the first replica in the background. If the HEAD fails and failover would not help, as for
 // a missing object, headFirst calls the function none.
-func (o *Origin) headFirst(ctx context.Context, key object.Key, none func()) <-chan headed {
+func (o *Origin) headFirst(ctx context.Context, key object.Key, a object.Attempt, none func()) <-chan headed {
 	answer := make(chan headed, 1)
 	go func() {
-		info, err := o.replicas[0].Head(s3client.WithFailover(ctx, o.replicas[0].breaker), key, "")
+		info, err := o.replicas[0].Head(ctx, key, s3client.Call{Attempt: a, Failover: o.replicas[0].breaker})
 		if err != nil && !worthFailover(ctx, err) {
 			none()
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
@@ -28,7 +29,7 @@ func pauseGet(f *object.Fetched) pausedGet {
 func fillSlots(t *testing.T, slots int) (m *replica, gets []*object.Fetched) {
 	m = protected(&fakeSource{}, Protection{MaxRequests: slots})
 	for range slots {
-		f, err := m.Get(t.Context(), object.Fetch{})
+		f, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +43,7 @@ func fillSlots(t *testing.T, slots int) (m *replica, gets []*object.Fetched) {
 func queueHead(t *testing.T, m *replica) <-chan error {
 	ended := make(chan error, 1)
 	go func() {
-		_, err := m.Head(t.Context(), object.Key{}, "")
+		_, err := m.Head(t.Context(), object.Key{}, s3client.Call{})
 		ended <- err
 	}()
 	synctest.Wait()
@@ -107,7 +108,7 @@ func TestBreakOfAPausedBodyDoesNotOpenTheBreaker(t *testing.T) {
 				other.Key = key
 				o.s3[0].Put(other, s3test.Meta{})
 				o.s3[0].Script("b", key, s3test.Stub{End: &s3test.End{After: 1000}})
-				f, err := o.Get(testkit.Context(t), object.Fetch{Key: object.Key{Bucket: "route", Name: key}})
+				f, err := o.Get(testkit.Context(t), object.Fetch{Key: object.Key{Bucket: "route", Name: key}}, object.Attempt{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -119,7 +120,7 @@ func TestBreakOfAPausedBodyDoesNotOpenTheBreaker(t *testing.T) {
 				}
 				f.Body.Close()
 			}
-			if _, err := o.read(testkit.Context(t)); pauses && err != nil || !pauses && !errors.Is(err, errOpen) {
+			if _, err := o.read(testkit.Context(t), object.Attempt{}); pauses && err != nil || !pauses && !errors.Is(err, errOpen) {
 				t.Errorf("the next read ended with %v", err)
 			}
 		})

@@ -13,9 +13,9 @@ import (
 
 // source sends HEADs, GETs and queries to one bucket at one S3. It is an s3client.Client, except in tests.
 type source interface {
-	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
-	Get(ctx context.Context, f object.Fetch) (*object.Fetched, error)
-	Query(ctx context.Context, q object.Query) (*object.Document, error)
+	Head(ctx context.Context, key object.Key, call s3client.Call) (*object.Info, error)
+	Get(ctx context.Context, f object.Fetch, call s3client.Call) (*object.Fetched, error)
+	Query(ctx context.Context, q object.Query, call s3client.Call) (*object.Document, error)
 }
 
 // replica is one of the S3 servers that hold a bucket's objects, together with its limits and breaker. It admits a
@@ -154,39 +154,39 @@ func (m *replica) isThrottledAlone(err error) bool {
 }
 
 // Head calls s3client.Client.Head once the request is admitted.
-func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	a, err := m.admit(ctx, key.Name)
+func (m *replica) Head(ctx context.Context, key object.Key, call s3client.Call) (*object.Info, error) {
+	a, err := m.admit(ctx, key.Name, call)
 	if err != nil {
 		return nil, err
 	}
-	return roundTrip(a, m.hedge, congestion.Head, func(ctx context.Context) (*object.Info, error) {
-		return m.s3.Head(ctx, key, ifNoneMatch)
+	return roundTrip(a, m.hedge, congestion.Head, func(ctx context.Context, call s3client.Call) (*object.Info, error) {
+		return m.s3.Head(ctx, key, call)
 	})
 }
 
 // Query calls s3client.Client.Query once the request is admitted. It never hedges, because the size of
 // a list decides how long it takes.
-func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+func (m *replica) Query(ctx context.Context, q object.Query, call s3client.Call) (*object.Document, error) {
 	if q.IsList() {
-		s, err := m.lists.enter(ctx)
+		s, err := m.lists.enter(ctx, call.Attempt)
 		if err != nil {
 			return nil, err
 		}
 		defer s.leave()
 	}
-	a, err := m.admit(ctx, nameOf(&q))
+	a, err := m.admit(ctx, nameOf(&q), call)
 	if err != nil {
 		return nil, err
 	}
-	return roundTrip(a, nil, congestion.List, func(ctx context.Context) (*object.Document, error) {
-		return m.s3.Query(ctx, q)
+	return roundTrip(a, nil, congestion.List, func(ctx context.Context, call s3client.Call) (*object.Document, error) {
+		return m.s3.Query(ctx, q, call)
 	})
 }
 
 // roundTrip sends an admitted request and releases the request's slot. Use it only if do reads the whole response
 // before it returns.
 func roundTrip[T any](
-	a *admission, c *retry.Credit, class congestion.Class, do func(context.Context) (T, error),
+	a *admission, c *retry.Credit, class congestion.Class, do sender[T],
 ) (T, error) {
 	r := retry.Race(a.ctx, c, attempts(a, class, do), func(T) {})
 	a.keepRunning()
@@ -196,23 +196,25 @@ func roundTrip[T any](
 
 // attempts wraps do, so that each call waits for the rate limit and goes through send.
 func attempts[T any](
-	a *admission, class congestion.Class, do func(context.Context) (T, error),
+	a *admission, class congestion.Class, do sender[T],
 ) func(context.Context) (T, error) {
 	return func(ctx context.Context) (answer T, err error) {
-		if err := a.rateLimit.wait(ctx); err != nil {
+		if err := a.rateLimit.wait(ctx, a.Attempt); err != nil {
 			return answer, err
 		}
-		return send(ctx, a.replica, class, a.name, do)
+		return send(ctx, a.replica, request{a.Call, class, a.name}, do)
 	}
 }
 
 // Get calls s3client.Client.Get once the request is admitted.
-func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	a, err := m.admit(ctx, f.Key.Name)
+func (m *replica) Get(ctx context.Context, f object.Fetch, call s3client.Call) (*object.Fetched, error) {
+	a, err := m.admit(ctx, f.Key.Name, call)
 	if err != nil {
 		return nil, err
 	}
-	get := attempts(a, congestion.Get, func(ctx context.Context) (*object.Fetched, error) { return m.s3.Get(ctx, f) })
+	get := attempts(a, congestion.Get, func(ctx context.Context, call s3client.Call) (*object.Fetched, error) {
+		return m.s3.Get(ctx, f, call)
+	})
 	r := retry.Race(a.ctx, m.hedge, get, func(late *object.Fetched) { late.Body.Close() })
 	fetched, cancel, err := r.Value, r.Cancel, r.Err
 	a.keepRunning()

@@ -38,7 +38,7 @@ func TestFailover(t *testing.T) {
 		runInBubble(t, name, func(t *testing.T) {
 			o := openProtected(t, 2, Protection{}, nil)
 			o.s3[0].Script("b", "k", c.first)
-			info, err := o.read(testkit.Context(t))
+			info, err := o.read(testkit.Context(t), object.Attempt{})
 			switch refused := asOriginError(err); {
 			case c.status != 0 && (refused == nil || refused.Status != c.status || refused.Replica):
 				t.Errorf("got %v, want %d", err, c.status)
@@ -47,7 +47,7 @@ func TestFailover(t *testing.T) {
 			}
 			o.expectRequests(c.requests[0], c.requests[1])
 			o.s3[0].Script("b", "k", c.first)
-			head, err := o.Head(testkit.Context(t), o.key, "")
+			head, err := o.Head(testkit.Context(t), o.key, object.Attempt{})
 			if c.status == 0 && (err != nil || head.Replica != c.replica) {
 				t.Errorf("HEAD: got %v, %v", head, err)
 			}
@@ -63,12 +63,12 @@ func TestAllReplicasFail(t *testing.T) {
 			s.Everything(&s3test.Stub{Status: 502 + i})
 		}
 		for _, key := range []string{"a/1", "b/2"} {
-			err := o.readOther(testkit.Context(t), key)
+			err := o.readOther(testkit.Context(t), key, object.Attempt{})
 			if refused := asOriginError(err); refused == nil || refused.Status != 502 || refused.Replica {
 				t.Errorf("got %v, want the error of the first", err)
 			}
 		}
-		_, err := o.read(testkit.Context(t))
+		_, err := o.read(testkit.Context(t), object.Attempt{})
 		unsent(t, err, "ServiceUnavailable", 2) // by then the probes may have found one of them healthy
 		o.expectRequests(0, 0, 0)
 		if o.Healthy() {
@@ -130,7 +130,7 @@ func TestAReplicaThatIsBehind(t *testing.T) {
 		old := o.hold(1, "1")
 		o.s3[0].Everything(&s3test.Stub{Drop: true})
 		pinned := object.Fetch{Key: o.key, To: 10, IfMatch: s3test.ETag(now)}
-		if _, err := o.Get(testkit.Context(t), pinned); !errors.Is(err, object.ErrGone) {
+		if _, err := o.Get(testkit.Context(t), pinned, object.Attempt{}); !errors.Is(err, object.ErrGone) {
 			t.Errorf("a pinned read of another version gave %v", err)
 		}
 		o.object = old
@@ -138,16 +138,16 @@ func TestAReplicaThatIsBehind(t *testing.T) {
 			t.Error("the old version is not marked")
 		}
 		var same *object.NotModified
-		if _, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key, IfNoneMatch: s3test.ETag(old)}); !errors.As(err, &same) || !same.Replica {
+		if _, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key, IfNoneMatch: s3test.ETag(old)}, object.Attempt{}); !errors.As(err, &same) || !same.Replica {
 			t.Errorf("the 304 of the old version is not marked: %v", err)
 		}
 		o.s3[1].Put(pattern.Object{Bucket: "b", Key: "other"}, s3test.Meta{})
 		o.s3[1].Delete("b", "k")
-		_, err := o.Get(testkit.Context(t), pinned)
+		_, err := o.Get(testkit.Context(t), pinned, object.Attempt{})
 		if refused := asOriginError(err); refused == nil || refused.Status != 503 || refused.Unsent {
 			t.Errorf("a replica without a known version gave %v, want a 503", err)
 		}
-		_, err = o.Head(testkit.Context(t), o.key, "")
+		_, err = o.Head(testkit.Context(t), o.key, object.Attempt{})
 		if refused := asOriginError(err); refused == nil || refused.Status != 404 || !refused.Replica {
 			t.Errorf("got %v, want a marked 404", err)
 		}
@@ -164,10 +164,10 @@ func TestOpenNamesTheInvalidReplica(t *testing.T) {
 // resumesAfterAStall reads a body that stops after 1000 bytes, and then the rest, with If-Match.
 func (c *testOrigin) resumesAfterAStall() {
 	c.t.Helper()
-	if _, err := c.read(testkit.Context(c.t)); err == nil {
+	if _, err := c.read(testkit.Context(c.t), object.Attempt{}); err == nil {
 		c.t.Fatal("it did not stall")
 	}
-	rest, err := c.Get(testkit.Context(c.t), object.Fetch{Key: c.key, From: 1000, To: c.object.Size, IfMatch: s3test.ETag(c.object)})
+	rest, err := c.Get(testkit.Context(c.t), object.Fetch{Key: c.key, From: 1000, To: c.object.Size, IfMatch: s3test.ETag(c.object)}, object.Attempt{})
 	if err != nil {
 		c.t.Fatal(err)
 	}

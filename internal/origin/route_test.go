@@ -255,7 +255,7 @@ func TestPinnedReadsFindTheirVersion(t *testing.T) {
 		}
 		pinned := object.Fetch{Key: o.key, To: 10, IfMatch: s3test.ETag(now)}
 		read := func() error {
-			got, err := o.Get(testkit.Context(t), pinned)
+			got, err := o.Get(testkit.Context(t), pinned, object.Attempt{})
 			if err != nil {
 				return err
 			}
@@ -326,17 +326,17 @@ func TestOnlyTheFirstReplicaAnswersForMetadata(t *testing.T) {
 		o := nearSecond(t)
 		o.s3[0].Delete("b", "k")
 		absent := func(err error) bool { r := asOriginError(err); return r != nil && r.Status == 404 && !r.Replica }
-		if _, err := o.read(testkit.Context(t)); !absent(err) {
+		if _, err := o.read(testkit.Context(t), object.Attempt{}); !absent(err) {
 			t.Errorf("got %v, want the first replica's 404", err)
 		}
-		if _, err := o.Head(testkit.Context(t), o.key, ""); !absent(err) {
+		if _, err := o.Head(testkit.Context(t), o.key, object.Attempt{}); !absent(err) {
 			t.Errorf("HEAD: got %v, want the first replica's 404", err)
 		}
 		o.s3[0].Everything(&s3test.Stub{Drop: true})
 		if info := o.mustRead(); !info.Replica {
 			t.Error("the second replica's answer is not marked")
 		}
-		info, err := o.Head(testkit.Context(t), o.key, "")
+		info, err := o.Head(testkit.Context(t), o.key, object.Attempt{})
 		if err != nil || !info.Replica {
 			t.Errorf("HEAD: %+v, %v", info, err)
 		}

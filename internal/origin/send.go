@@ -11,41 +11,49 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// send sends one request to a replica by calling do, and records what its outcome shows about the load on S3. name
-// is the request's key, or a list's prefix.
-func send[T any](
-	ctx context.Context, m *replica, class congestion.Class, name string, do func(context.Context) (T, error),
-) (T, error) {
+// request describes one request to a replica.
+type request struct {
+	s3client.Call
+	class congestion.Class
+	name  string // the request's key, or a list's prefix
+}
+
+// sender calls a method of a replica's client.
+type sender[T any] func(context.Context, s3client.Call) (T, error)
+
+// send sends one request to a replica by calling do, and records what its outcome shows about the load on S3.
+func send[T any](ctx context.Context, m *replica, r request, do sender[T]) (T, error) {
+	class := r.class
 	ticket := m.traffic.Begin(class)
 	if class != congestion.List {
-		ctx = s3client.WithQueue(ctx, ticket.IsQueued)
+		r.IsQueued = ticket.IsQueued
 	}
 	if class < congestion.List && m.spares.areRunning() {
 		defer ticket.OnStall(m.stopSpares).Stop()
 	}
 	start := m.now()
-	answer, err := do(ctx)
+	answer, err := do(ctx, r.Call)
 	if class < congestion.List {
 		m.timeHeader(ctx, start, err)
 	}
-	m.observe(ctx, name, ticket.End(outcomeOf(ctx, class, err)))
-	m.obeyRetryAfter(ctx, err)
+	m.observe(r.Attempt, r.name, ticket.End(outcomeOf(ctx, class, err)))
+	m.obeyRetryAfter(r.Priority, err)
 	return answer, err
 }
 
 // observe makes optional work yield to a response that shows strain. If a lone read is throttled twice in a row, the
 // bodies of parallel parts may be what fills the store. Without such bodies, a key that S3 keeps throttling to clients
 // shows no strain.
-func (m *replica) observe(ctx context.Context, name string, r congestion.Response) {
-	of := rulesOf(object.PriorityOf(ctx).Kind())
+func (m *replica) observe(a object.Attempt, name string, r congestion.Response) {
+	of := rulesOf(a.Priority.Kind())
 	if r.Outcome == congestion.Accepted {
 		m.throttles.serve(name)
 	}
 	if r.Outcome == congestion.Throttled {
 		m.count.slowed.Inc()
 		key := m.throttles.record(name, time.Now())
-		if wait := object.AttemptOf(ctx).Wait; wait != nil {
-			wait.Refuse(key.unserved)
+		if a.Wait != nil {
+			a.Wait.Refuse(key.unserved)
 		}
 		if !of.isOptional && key.last.Sub(key.first) >= ownFaultAfter && !m.spares.areRunning() {
 			return
@@ -66,12 +74,12 @@ func (m *replica) observe(ctx context.Context, name string, r congestion.Respons
 
 // obeyRetryAfter is stopSpares for the time in a Retry-After, if S3 has throttled a part of a download. Without the
 // node, that download would be a single request.
-func (m *replica) obeyRetryAfter(ctx context.Context, err error) {
+func (m *replica) obeyRetryAfter(priority *object.Priority, err error) {
 	s3Err, ok := errors.AsType[*object.OriginError](err)
 	if !ok || !isThrottle(err) || s3Err.RetryAfter == 0 {
 		return
 	}
-	if of := rulesOf(object.PriorityOf(ctx).Kind()); of.onlySpare || of.isNeverRefused {
+	if of := rulesOf(priority.Kind()); of.onlySpare || of.isNeverRefused {
 		m.slots.pauseSpares(time.Duration(s3Err.RetryAfter) * time.Second)
 		m.spares.cancel()
 	}

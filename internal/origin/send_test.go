@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -27,7 +28,7 @@ type refusingSource struct {
 	busy    int
 }
 
-func (s *refusingSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {
+func (s *refusingSource) Head(ctx context.Context, _ object.Key, a s3client.Call) (*object.Info, error) {
 	s.mu.Lock()
 	refuses := s.refuses(s.busy)
 	if !refuses {
@@ -58,7 +59,7 @@ func headFor(ctx context.Context, m *replica, d time.Duration, clients, prefixes
 		all.Go(func() {
 			for more := true; more; more = time.Now().Before(end) {
 				key := object.Key{Name: fmt.Sprint(sent.Add(1)%int64(prefixes), "/k")}
-				if _, err := m.Head(ctx, key, ""); err == nil {
+				if _, err := m.Head(ctx, key, s3client.Call{}); err == nil {
 					good.Add(1)
 				}
 			}
@@ -103,7 +104,7 @@ func TestFailuresOfOptionalWorkOpenNoBreaker(t *testing.T) {
 			o := openProtected(t, 1, Protection{MaxRequests: 8}, nil)
 			o.s3[0].Everything(&s3test.Stub{Status: 500})
 			for i := range 50 {
-				failed(t, o.readOther(object.WithPriority(t.Context(), object.NewPriority(kind)), fmt.Sprint(i)))
+				failed(t, o.readOther(t.Context(), fmt.Sprint(i), ofKind(kind)))
 			}
 			o.s3[0].Everything(nil)
 			o.mustRead()
@@ -119,7 +120,7 @@ func TestOptionalWorkStopsAtTheFirstRefusalAndReturns(t *testing.T) {
 		refuses = false
 		head := func(kind object.RequestKind, name string) (took time.Duration, err error) {
 			began := time.Now()
-			_, err = m.Head(object.WithPriority(t.Context(), object.NewPriority(kind)), object.Key{Name: name}, "")
+			_, err = m.Head(t.Context(), object.Key{Name: name}, s3client.Call{Attempt: ofKind(kind)})
 			return time.Since(began), err
 		}
 		if _, err := head(object.KindAhead, "0/k"); !errors.Is(err, object.ErrNoSpare) {
@@ -144,7 +145,7 @@ func TestALoneRequestThatIsRefusedTwiceEndsTheParts(t *testing.T) {
 		synctest.Wait()
 		parts[0].priority.Raise(rest) // a reader has reached it
 		for i, want := range []bool{false, true} {
-			_, _ = m.Head(t.Context(), object.Key{Name: "other/k"}, "")
+			_, _ = m.Head(t.Context(), object.Key{Name: "other/k"}, s3client.Call{})
 			if parts[0].hasLostSlot() || parts[1].hasLostSlot() != want || parts[2].hasLostSlot() != want {
 				t.Errorf("refusal %d: want the part with a reader to go on, and the others ended: %t", i+1, want)
 			}
@@ -177,7 +178,7 @@ func TestARefusedPartEndsTheOthersThatHaveNoReader(t *testing.T) {
 		parts := startGets(t, m, ahead, 2)
 		synctest.Wait()
 		parts[0].priority.Raise(rest)
-		m.obeyRetryAfter(object.WithPriority(t.Context(), object.NewPriority(ahead)), &object.OriginError{Status: 429, RetryAfter: 60})
+		m.obeyRetryAfter(object.NewPriority(ahead), &object.OriginError{Status: 429, RetryAfter: 60})
 		if parts[0].hasLostSlot() || !parts[1].hasLostSlot() {
 			t.Error("want the part with a reader to go on, and the other one ended")
 		}
@@ -197,7 +198,7 @@ func TestARetryAfterForAPartOfADownloadPausesParts(t *testing.T) {
 		runInBubble(t, name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{MaxRequests: 8}, func(o *Options) { o.Now = time.Now })
 			o.s3[0].Script("b", "k", s3test.Stub{Status: 429, Header: map[string][]string{"Retry-After": {c.retryAfter}}})
-			_, err := o.read(object.WithPriority(t.Context(), object.NewPriority(c.kind)))
+			_, err := o.read(t.Context(), ofKind(c.kind))
 			failed(t, err)
 			began := time.Now()
 			for !o.HasSpare() {

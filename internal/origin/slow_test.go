@@ -44,8 +44,8 @@ func openSlow(t *testing.T, takes time.Duration, p Protection, change func(*Opti
 	})
 }
 
-func (c *testOrigin) list(ctx context.Context, prefix string) error {
-	_, err := c.Query(ctx, object.Query{Operation: object.ListObjectsV2, List: object.List{Prefix: prefix}})
+func (c *testOrigin) list(ctx context.Context, prefix string, a object.Attempt) error {
+	_, err := c.Query(ctx, object.Query{Operation: object.ListObjectsV2, List: object.List{Prefix: prefix}}, a)
 	return err
 }
 
@@ -78,17 +78,17 @@ func TestSlowListsHoldHalfOfTheSlotsAndNoMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := openSlow(t, 9*time.Minute, Protection{MaxRequests: 8}, nil)
 		var reserved, succeeded atomic.Int32
-		ctx := object.WithDocumentRoom(t.Context(), func() error { reserved.Add(1); return nil })
+		a := object.Attempt{ReserveRoom: func() error { reserved.Add(1); return nil }}
 		var lists sync.WaitGroup
 		for i := range 10 {
 			lists.Go(func() {
-				if c.list(ctx, fmt.Sprint(i)) == nil {
+				if c.list(t.Context(), fmt.Sprint(i), a) == nil {
 					succeeded.Add(1)
 				}
 			})
 		}
 		time.Sleep(time.Second)
-		if _, err := c.Head(t.Context(), c.key, ""); err != nil || reserved.Load() != 0 {
+		if _, err := c.Head(t.Context(), c.key, object.Attempt{}); err != nil || reserved.Load() != 0 {
 			t.Errorf("a HEAD gets %v, and %d lists have memory; want no error and none", err, reserved.Load())
 		}
 		lists.Wait()
@@ -103,7 +103,7 @@ func TestListsThatTimeOutLeaveTheBreakerClosed(t *testing.T) {
 		c := openSlow(t, time.Hour, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
 		for i := range 4 {
 			began := time.Now()
-			err := c.list(t.Context(), fmt.Sprint(i))
+			err := c.list(t.Context(), fmt.Sprint(i), object.Attempt{})
 			if took := time.Since(began).Round(time.Second); !errors.Is(err, object.ErrSlowList) || took != longTimeout {
 				t.Errorf("list %d: got %v after %v, want a timeout after %v", i, err, took, longTimeout)
 			}
@@ -120,7 +120,7 @@ func TestAListThatDoesNotReachS3FailsSoon(t *testing.T) {
 			}
 		})
 		began := time.Now()
-		if err := c.list(t.Context(), ""); err == nil || time.Since(began) != shortTimeout {
+		if err := c.list(t.Context(), "", object.Attempt{}); err == nil || time.Since(began) != shortTimeout {
 			t.Errorf("got %v after %v, want an error after %v", err, time.Since(began), shortTimeout)
 		}
 		time.Sleep(time.Minute) // the last attempt to connect ends
@@ -154,7 +154,7 @@ func TestReadsOutlastTheTimeoutInAQueueThatMoves(t *testing.T) {
 			began := time.Now()
 			for range 50 {
 				all.Go(func() {
-					if _, err := o.Head(t.Context(), o.key, ""); err == nil {
+					if _, err := o.Head(t.Context(), o.key, object.Attempt{}); err == nil {
 						reads.Add(1)
 					}
 				})
@@ -185,10 +185,10 @@ func TestAHungReadBesideAMovingQueueWaitsThreeTimeouts(t *testing.T) {
 		})
 		var queued sync.WaitGroup
 		for range 80 {
-			queued.Go(func() { _, _ = o.Head(t.Context(), object.Key{Name: "queued"}, "") })
+			queued.Go(func() { _, _ = o.Head(t.Context(), object.Key{Name: "queued"}, object.Attempt{}) })
 		}
 		began := time.Now()
-		if _, err := o.Head(t.Context(), o.key, ""); err == nil || time.Since(began) != 3*shortTimeout {
+		if _, err := o.Head(t.Context(), o.key, object.Attempt{}); err == nil || time.Since(began) != 3*shortTimeout {
 			t.Errorf("got %v after %v, want a timeout after %v", err, time.Since(began), 3*shortTimeout)
 		}
 		queued.Wait()

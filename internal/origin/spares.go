@@ -40,7 +40,7 @@ func (s *spares) cancel() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for a := range s.running {
-		if rulesOf(object.PriorityOf(a.ctx).Kind()).onlySpare {
+		if rulesOf(a.Priority.Kind()).onlySpare {
 			a.cancel(object.ErrNoSpare)
 		}
 	}

@@ -25,8 +25,7 @@ type throttle struct {
 }
 
 // throttleOf returns err as a throttle, or nil if it is none or the request's sender has no Wait.
-func throttleOf(ctx context.Context, m *replica, err error) *throttle {
-	a := object.AttemptOf(ctx)
+func throttleOf(a object.Attempt, m *replica, err error) *throttle {
 	if a.Wait == nil || a.Wait.IsOver() || !isThrottle(err) {
 		return nil
 	}

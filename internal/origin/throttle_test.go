@@ -49,7 +49,7 @@ func TestRefusalsOpenNoBreakerWhileOthersAreServed(t *testing.T) {
 				if time.Sleep(50 * time.Millisecond); i%int(othersEvery/(50*time.Millisecond)) == 0 {
 					o.mustRead()
 				}
-				failed(t, o.readOther(t.Context(), fmt.Sprint("logs/", i, "/k")))
+				failed(t, o.readOther(t.Context(), fmt.Sprint("logs/", i, "/k"), object.Attempt{}))
 			}
 			if opened := o.replicas[0].breaker.count.opened.Get(); opened > 0 {
 				t.Errorf("with a success every %v, the breaker has opened %d times", othersEvery, opened)
@@ -66,7 +66,7 @@ func TestOnlyALastingOutageOpensTheBreaker(t *testing.T) {
 		began := time.Now()
 		for i := 0; o.Healthy() && i < 1000; i++ {
 			time.Sleep(10 * time.Millisecond)
-			failed(t, o.readOther(t.Context(), fmt.Sprint(i, "/k")))
+			failed(t, o.readOther(t.Context(), fmt.Sprint(i, "/k"), object.Attempt{}))
 		}
 		if took := time.Since(began); took < 2*time.Second || took > 3*time.Second {
 			t.Errorf("the breaker has opened after %v, want 2 to 3 s", took)
@@ -97,13 +97,13 @@ func TestTheWaitOfARefusedReadEnds(t *testing.T) {
 			var others sync.WaitGroup
 			defer others.Wait()
 			defer gate.Open()
-			others.Go(func() { _ = o.readOther(t.Context(), "held") })
+			others.Go(func() { _ = o.readOther(t.Context(), "held", object.Attempt{}) })
 			<-gate.Reached()
 			wait := &object.Wait{Clients: func() bool { return !c.hasLeft }}
-			_, err := o.read(object.WithAttempt(t.Context(), object.Attempt{Priority: object.NewPriority(c.kind), Wait: wait}))
+			_, err := o.read(t.Context(), object.Attempt{Priority: object.NewPriority(c.kind), Wait: wait})
 			others.Go(func() {
 				if c.succeedsNow && pause.For(t.Context(), time.Second/2) == nil {
-					_ = o.readOther(t.Context(), "other")
+					_ = o.readOther(t.Context(), "other", object.Attempt{})
 				} else if c.opensAfter > 0 && pause.For(t.Context(), c.opensAfter) == nil {
 					hang(t, o.replicas[0].breaker)
 				}
@@ -136,7 +136,7 @@ func TestReadsOfOneKeyShareTheirWait(t *testing.T) {
 			defer o.replicas[0].traffic.Begin(congestion.Get).End(congestion.Unknown) // the store is not down
 			waited := 0
 			for range 15 {
-				_, err := o.read(object.WithAttempt(t.Context(), object.Attempt{Wait: new(object.Wait)}))
+				_, err := o.read(t.Context(), object.Attempt{Wait: new(object.Wait)})
 				patience, leave := context.WithTimeout(t.Context(), time.Second)
 				began := time.Now()
 				for hasTurn := true; hasTurn; {
@@ -166,7 +166,7 @@ func TestOnlyRefusalsOfChangingKeysKeepOptionalWorkBack(t *testing.T) {
 			for i := range 300 {
 				time.Sleep(time.Second / 2)
 				o.mustRead()
-				failed(t, o.readOther(t.Context(), fmt.Sprint("hot", i%keys)))
+				failed(t, o.readOther(t.Context(), fmt.Sprint("hot", i%keys), object.Attempt{}))
 			}
 			if isWarned := log.String() != ""; o.HasRoom() != wantsRoom || isWarned == wantsRoom {
 				t.Errorf("%d keys: room for optional work: %t, want %t; the log has %q", keys, o.HasRoom(), wantsRoom, log.String())
@@ -176,21 +176,21 @@ func TestOnlyRefusalsOfChangingKeysKeepOptionalWorkBack(t *testing.T) {
 }
 
 func TestAnotherReplicaSaysWhatIsCurrentOnlyAfterTheWait(t *testing.T) {
-	head := func(ctx context.Context, o *testOrigin) (*object.Info, error) { return o.Head(ctx, o.key, "") }
-	get := func(ctx context.Context, o *testOrigin) (*object.Info, error) { return o.read(ctx) }
+	head := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) { return o.Head(ctx, o.key, a) }
+	get := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) { return o.read(ctx, a) }
 	for name, c := range map[string]struct {
-		read   func(context.Context, *testOrigin) (*object.Info, error)
+		read   func(context.Context, *testOrigin, object.Attempt) (*object.Info, error)
 		isNear bool
 	}{"a HEAD": {read: head}, "a GET": {read: get}, "a GET with a near replica": {read: get, isNear: true}} {
 		runInBubble(t, name, func(t *testing.T) {
 			o := openProtected(t, 2, Protection{probeEvery: time.Hour}, func(o *Options) { o.Near = c.isNear && o.Replica != "" })
 			o.refuseBelow("")
-			ctx := object.WithAttempt(t.Context(), object.Attempt{Wait: new(object.Wait)})
-			_, err := c.read(ctx, o)
+			a := object.Attempt{Wait: new(object.Wait)}
+			_, err := c.read(t.Context(), o, a)
 			if !asThrottle(t, err).FailOver() {
 				t.Fatal("the read cannot fail over")
 			}
-			if info, err := c.read(ctx, o); err != nil || !info.Replica || o.s3[0].Count("", "b", "k") != 1 {
+			if info, err := c.read(t.Context(), o, a); err != nil || !info.Replica || o.s3[0].Count("", "b", "k") != 1 {
 				t.Errorf("got %+v and %v after %v, want the replica's word without a second refusal", info, err, o.s3[0].Requests())
 			}
 		})
@@ -202,7 +202,7 @@ func TestKnownBytesAndUnrepeatedRequestsFailOverAtOnce(t *testing.T) {
 		o := openProtected(t, 2, Protection{probeEvery: time.Hour}, nil)
 		o.refuseBelow("")
 		known := object.Fetch{Key: o.key, To: 10, IfMatch: s3test.ETag(o.object)}
-		got, err := o.Get(object.WithAttempt(t.Context(), object.Attempt{Wait: new(object.Wait)}), known)
+		got, err := o.Get(t.Context(), known, object.Attempt{Wait: new(object.Wait)})
 		testkit.Must(t, err)
 		got.Body.Close()
 		o.mustRead()

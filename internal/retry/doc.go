@@ -41,6 +41,6 @@
 //	replaced version; evicted chunk  2 restarts; 8 tries    node needs other bytes, so this is a new fetch
 //	an info that node cannot use     one for each reason    node decides which version is current
 //
-// The origin gets one object.Attempt with each call. A context carries it, because the methods of node.Origin are
-// released. Origin implements Throttle, with the limit of 10 s, because its breaker and its failover end that wait.
+// The origin gets one object.Attempt with each call. It implements Throttle, with the limit of 10 s, because its
+// breaker and its failover end that wait.
 package retry

@@ -71,7 +71,7 @@ func (h *Hedges[T]) End() *Result[T] {
 // Send sends a request of a shared fetch by calling send. If the request is far slower than usual, w hedges it, and
 // Send returns whichever response comes first. ctx must end when the node closes.
 func Send[T any](
-	ctx context.Context, r *Retries, w *Watch, send func(context.Context) (T, error), discard func(T),
+	ctx context.Context, r *Retries, w *Watch, send func(context.Context, object.Attempt) (T, error), discard func(T),
 ) Result[T] {
 	own, cancel := context.WithCancel(ctx)
 	hedges := &Hedges[T]{StopSlow: cancel, Discard: discard, takesErrors: true}
@@ -79,11 +79,12 @@ func Send[T any](
 	defer running.Wait()
 	w.begin(r, headerPhase, cancel, func() {
 		r.CountRequest()
-		hedges.Start(object.WithAttempt(ctx, object.Attempt{Priority: &w.Priority, Wait: &w.Wait}), running.Go, send)
+		hedges.Start(ctx, running.Go, func(ctx context.Context) (T, error) {
+			return send(ctx, object.Attempt{Priority: &w.Priority, Wait: &w.Wait})
+		})
 	})
 	r.CountRequest()
-	first := object.Attempt{Priority: &w.Priority, Wait: &w.Wait, OnQueued: w.queued}
-	value, err := send(object.WithAttempt(own, first))
+	value, err := send(own, object.Attempt{Priority: &w.Priority, Wait: &w.Wait, OnQueued: w.queued})
 	w.End(own.Err() == nil && (err == nil || isAnswer(err)))
 	winner := hedges.End()
 	if winner == nil {

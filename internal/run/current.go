@@ -156,7 +156,7 @@ func (c *current) sizeAtS3(ctx context.Context, key object.Key, etag string) (in
 	}
 	ctx, cancel := context.WithTimeout(ctx, sizeWait)
 	defer cancel()
-	info, err := at.Head(ctx, key, "")
+	info, err := at.Head(ctx, key, object.Attempt{})
 	if err != nil || strings.Trim(info.ETag, `"`) != etag {
 		return 0, false
 	}

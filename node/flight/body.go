@@ -28,6 +28,8 @@ type Part struct {
 	// Consumed is how many bytes the reader has received before From. If it is positive, the response to the client has
 	// begun.
 	Consumed int64
+	// Priority is that of the reader; nil stands for a client's.
+	Priority *object.Priority
 	// OnlyStored forbids requests to S3.
 	OnlyStored bool
 	// NoReadAhead excludes the part from the detection of sequential reads.
@@ -93,7 +95,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	b := &Body{
 		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.PurgeMark},
 		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From, arrived: t.now(),
-		kind: object.PriorityOf(ctx).Kind(),
+		kind: p.Priority.Kind(),
 	}
 	if p.Consumed > 0 {
 		b.begin()
@@ -311,7 +313,7 @@ func (b *Body) missingFrom(offset int64) missing {
 	p := &b.part
 	return missing{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: offset, to: p.To, sequential: b.sequential,
-		exact: p.Exact || p.S3.IsSparse, kind: b.kind, mayLeaveEarly: p.MayLeaveEarly,
+		exact: p.Exact || p.S3.IsSparse, kind: b.kind, reader: p.Priority, mayLeaveEarly: p.MayLeaveEarly,
 	}
 }
 

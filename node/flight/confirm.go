@@ -28,9 +28,9 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
 	defer cancel()
 	m := b.missingFrom(b.pos)
-	// The response to the client has not begun, because the response waits for this GET. So give the GET the priority
-	// of ctx, and not b.kind, which is the priority for a response that has begun.
-	m.kind = object.PriorityOf(ctx).Kind()
+	// The response to the client has not begun, because the response waits for this GET. So give the GET the reader's
+	// own priority, and not b.kind, which is the priority for a response that has begun.
+	m.kind = m.reader.Kind()
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.addFetch(f)
 		joinsAnother := how == joinedFetch && f != b.fetch
@@ -47,7 +47,8 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 // through ctx.
 func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
 	m := missing{
-		target: target{p.Key, p.Pin, p.PurgeMark}, ctx: ctx, s3: p.S3, from: p.From, to: p.To, mayLeaveEarly: p.MayLeaveEarly,
+		target: target{p.Key, p.Pin, p.PurgeMark}, ctx: ctx, s3: p.S3, from: p.From, to: p.To,
+		reader: p.Priority, mayLeaveEarly: p.MayLeaveEarly,
 	}
 	arrived := t.now()
 	return t.confirm(ctx, m, arrived, func(f *ChunkFetch, _ entry) { f.expect(arrived) })
@@ -74,7 +75,7 @@ func (t *Table) confirm(
 		keep(f, how)
 		certainTo, err := f.awaitEvidence(ctx, &m, arrived)
 		if endsEarly := 0 < certainTo && certainTo < m.pin.Size; endsEarly && f.IsHeld() {
-			certainTo, err = 0, f.probe(ctx, m.from)
+			certainTo, err = 0, f.probe(ctx, m.from, m.reader)
 		}
 		if errors.Is(err, object.ErrGone) {
 			t.node.DropInfo(m.key, m.pin.Version)

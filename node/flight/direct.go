@@ -28,7 +28,7 @@ func (b *Body) openDirect() bool {
 	}
 	b.window.close()
 	b.start, b.end = b.pos, object.ExtentEnd(b.pos, p.To)
-	b.direct = p.S3.Resuming(b.ctx, Unstored{Key: p.Key, Pin: p.Pin, From: b.start, To: b.end})
+	b.direct = p.S3.Resuming(b.ctx, Unstored{Key: p.Key, Pin: p.Pin, From: b.start, To: b.end, Priority: p.Priority})
 	return true
 }
 

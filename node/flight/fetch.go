@@ -60,6 +60,8 @@ type order struct {
 	needed   int64        // the offset of the byte that the fetch was started for
 	opened   *Get         // a GET that was already open when the fetch began, or nil
 	answered time.Time    // when the GET in the field opened got its response
+	// infoMotive is Whole.Motive if the object is small, and nil otherwise. It applies to the fetch's further GETs.
+	infoMotive *object.Motive
 	// singleGet is true if the version has no strong ETag, so that a broken GET cannot be resumed. Only such a fetch
 	// calls the function complete, when its last chunk is stored.
 	singleGet bool

@@ -52,9 +52,9 @@ func (f *ChunkFetch) holdForLater(arrived time.Time) {
 
 // probe confirms the version with a GET of one byte, because the held GET is too old to show that S3 still has the
 // bytes after it. Later readers rely on the result as on a GET of the fetch.
-func (f *ChunkFetch) probe(ctx context.Context, offset int64) error {
+func (f *ChunkFetch) probe(ctx context.Context, offset int64, p *object.Priority) error {
 	t, sent := f.table, f.table.now()
-	get, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: offset, To: offset + 1}, f.pin)
+	get, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: offset, To: offset + 1}, f.pin, object.Attempt{Priority: p})
 	if err != nil {
 		return err
 	}

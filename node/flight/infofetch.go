@@ -81,6 +81,7 @@ func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from
 type Whole struct {
 	Context context.Context // the request's context
 	Span    *trace.Fetch    // the request's span, or nil
+	Motive  *object.Motive  // why the request was sent, or nil
 	S3      *S3
 	Key     object.Key
 	Info    *object.Info
@@ -116,7 +117,7 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 		return f, false, nil
 	}
 	if w.Info.Size <= smallBody {
-		o.ctx, o.span = w.Context, w.Span
+		o.ctx, o.span, o.infoMotive = w.Context, w.Span, w.Motive
 		f, inline = newChunkFetch(t, o, to), true
 		err = t.add(f)
 	} else {

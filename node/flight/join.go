@@ -15,6 +15,7 @@ type missing struct {
 	s3       *S3
 	info     *object.Info       // the object's info; set only on the node that owns the key
 	kind     object.RequestKind // the priority of the requests
+	reader   *object.Priority   // Part.Priority, for a GET that only this reader waits for
 	from, to int64
 	// refetch is true if the first byte is stored but cannot be read, and so must be fetched again.
 	refetch bool

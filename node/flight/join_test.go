@@ -25,7 +25,7 @@ type testOrigin struct {
 	gets []object.Fetch
 }
 
-func (o *testOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+func (o *testOrigin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	o.mu.Lock()
 	o.gets = append(o.gets, f)
 	o.mu.Unlock()

@@ -20,7 +20,8 @@ type Unstored struct {
 	VersionID string
 	// Body is the open response body, from S3 or from another node. If it is nil, the first read sends a GET.
 	Body     io.ReadCloser
-	From, To int64 // the range of the object that Body covers
+	From, To int64            // the range of the object that Body covers
+	Priority *object.Priority // as in Part
 }
 
 // Resuming returns a body that reads u.Body. If u.Body breaks off, the returned body gets the rest from S3 with
@@ -31,7 +32,7 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
 	r.s3 = s.Under((*Watch)(&r.watch))
 	r.s3.Context = own
-	r.watch.Priority.Set(object.PriorityOf(ctx).Kind())
+	r.watch.Priority.Set(u.Priority.Kind())
 	r.watch.Priority.Replace(object.KindFirst, object.KindRest)
 	if u.Body != nil {
 		r.watch.BeginBody(s.rules(), func() { r.isStopped.Store(true) }, nil)
@@ -89,7 +90,7 @@ func (r *resuming) keepSlot() {
 }
 
 func (r *resuming) open() error {
-	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin)
+	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin, object.Attempt{})
 	if err == nil {
 		r.Body, r.endGet, r.slot = g.Body, g.cancel, g.Slot
 		r.watch.BeginBody(r.s3.rules(), g.cancel, nil)

@@ -77,8 +77,8 @@ func (s *stream) watchBody() {
 // sendHedge hedges a slow GET by requesting the bytes [from, to) a second time. If S3 no longer has the version, the
 // slow GET continues for its current readers.
 func (f *ChunkFetch) sendHedge(ctx context.Context, from, to int64) (*Get, error) {
-	ctx = object.WithPriority(ctx, &f.watch.Priority)
-	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin)
+	a := object.Attempt{Priority: &f.watch.Priority, Motive: f.infoMotive}
+	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin, a)
 	t, isGone := f.table, errors.Is(err, object.ErrGone)
 	if isGone {
 		t.node.DropInfo(f.key, f.pin.Version)

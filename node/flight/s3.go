@@ -19,7 +19,7 @@ var ErrClosed = retry.ErrClosed
 
 // Getter sends one GET to S3. The caller closes the response's Body, which returns exactly Length bytes or an error.
 type Getter interface {
-	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
+	Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error)
 }
 
 // S3 sends requests to one bucket's origin, under the bucket's retry policy. Safe for concurrent use.
@@ -37,7 +37,8 @@ type S3 struct {
 }
 
 // Under returns a copy of s for a fetch that several readers share. The Watch w times the copy's requests, and sends a
-// second request if one is too slow. The contexts of these requests must end when the node closes, and not before.
+// second request if one is too slow. It also supplies their object.Attempt, except for the Motive. The contexts of these
+// requests must end when the node closes, and not before.
 func (s *S3) Under(w *Watch) *S3 {
 	own := *s
 	own.watch = (*retry.Watch)(w)
@@ -51,7 +52,9 @@ func (s *S3) hasSpare() bool {
 }
 
 // Head sends a HEAD by calling send, and hedges it if it is far slower than usual. s must have come from Under.
-func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info, error)) (*object.Info, error) {
+func (s *S3) Head(
+	ctx context.Context, send func(context.Context, object.Attempt) (*object.Info, error),
+) (*object.Info, error) {
 	a := retry.Send(ctx, s.rules(), s.watch, send, func(*object.Info) {})
 	a.Cancel()
 	return a.Value, a.Err
@@ -110,28 +113,30 @@ func (g *Get) EndWith(ctx context.Context) {
 }
 
 // get sends one GET, which is cancelled when ctx ends or the node closes. s.watch may hedge that of a shared fetch.
-func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
+func (s *S3) get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*Get, error) {
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
-	detached := object.WithMotive(trace.Detach(s.Context, ctx), object.MotiveOf(ctx))
+	detached := trace.Detach(s.Context, ctx)
 	if s.watch != nil {
-		a := retry.Send(detached, s.rules(), s.watch,
-			func(ctx context.Context) (*object.Fetched, error) { return s.Get(ctx, fetch) },
-			func(late *object.Fetched) { late.Body.Close() })
-		if a.Err != nil {
-			a.Cancel()
-			return nil, a.Err
+		send := func(ctx context.Context, watched object.Attempt) (*object.Fetched, error) {
+			watched.Motive = a.Motive
+			return s.Get(ctx, fetch, watched)
 		}
-		return NewGet(a.Value, a.Cancel), nil
+		sent := retry.Send(detached, s.rules(), s.watch, send, func(late *object.Fetched) { late.Body.Close() })
+		if sent.Err != nil {
+			sent.Cancel()
+			return nil, sent.Err
+		}
+		return NewGet(sent.Value, sent.Cancel), nil
 	}
-	own, cancel := context.WithCancel(object.WithAttempt(detached, object.AttemptOf(ctx)))
+	own, cancel := context.WithCancel(detached)
 	g := &Get{cancel: cancel}
 	if ctx != s.Context {
 		g.EndWith(ctx)
 	}
 	var err error
 	s.CountRequest()
-	if g.Fetched, err = s.Get(own, fetch); err != nil {
+	if g.Fetched, err = s.Get(own, fetch, a); err != nil {
 		g.cancel()
 		return nil, err
 	}
@@ -140,23 +145,23 @@ func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
 
 // Whole sends a GET for the current version, and the result includes its info. If stored is not nil, the GET is
 // conditional, and the error is *object.NotModified if S3 still has that version.
-func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*Get, error) {
+func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info, a object.Attempt) (*Get, error) {
 	fetch := object.Fetch{Key: key}
 	if stored != nil {
 		fetch.IfNoneMatch = stored.ETag
 	}
-	return s.getCurrent(ctx, fetch)
+	return s.getCurrent(ctx, fetch, a)
 }
 
 // Range sends a GET for a range of the current version. The result includes a partial info, which lacks the whole
 // object's checksums. LacksInfo identifies the errors after which the caller should send a HEAD instead.
-func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, error) {
-	return s.getCurrent(ctx, object.Fetch{Key: key, Range: r})
+func (s *S3) Range(ctx context.Context, key object.Key, r object.Range, a object.Attempt) (*Get, error) {
+	return s.getCurrent(ctx, object.Fetch{Key: key, Range: r}, a)
 }
 
 // getCurrent sends a GET that names no version, and checks that the response describes the object.
-func (s *S3) getCurrent(ctx context.Context, fetch object.Fetch) (*Get, error) {
-	g, err := s.get(ctx, fetch)
+func (s *S3) getCurrent(ctx context.Context, fetch object.Fetch, a object.Attempt) (*Get, error) {
+	g, err := s.get(ctx, fetch, a)
 	if err != nil {
 		return nil, err
 	}
@@ -181,11 +186,11 @@ func LacksInfo(err error) bool {
 
 // Part sends a GET for the bytes [fetch.From, fetch.To) of the version that pin names. The error is object.ErrGone if
 // S3 no longer has this version: S3 responds with 404 or 416, or its response has a different size or ETag.
-func (s *S3) Part(ctx context.Context, fetch object.Fetch, pin object.Pin) (*Get, error) {
+func (s *S3) Part(ctx context.Context, fetch object.Fetch, pin object.Pin, a object.Attempt) (*Get, error) {
 	if pin.Strong() {
 		fetch.IfMatch = pin.ETag
 	}
-	g, err := s.get(ctx, fetch)
+	g, err := s.get(ctx, fetch, a)
 	var refused *object.OriginError
 	switch {
 	case errors.As(err, &refused) &&

@@ -151,9 +151,9 @@ func (s *stream) open() error {
 			}
 		}
 		sent := t.now()
-		ctx, watched := object.WithMotive(f.ctx, f.motive(s.offset)), f.s3.Under((*Watch)(&f.watch))
+		a := object.Attempt{Motive: cmp.Or(f.motive(s.offset), f.infoMotive)}
 		fetch := object.Fetch{Key: f.key, From: s.offset, To: s.end, OnRefusal: new(f.refuse)}
-		body, err := watched.Part(ctx, fetch, f.pin)
+		body, err := f.s3.Under((*Watch)(&f.watch)).Part(f.ctx, fetch, f.pin, a)
 		if err == nil {
 			s.use(body, object.SourceOrigin, sent)
 		} else if err := s.retry(err); err != nil {

@@ -68,7 +68,7 @@ func TestEverySample(t *testing.T) {
 	c := connect(t, start(t), SecretKey)
 	for _, o := range Samples() {
 		key := object.Key{Name: o.Key}
-		info, err := c.Head(testkit.Context(t), key, "")
+		info, err := c.Head(testkit.Context(t), key, s3client.Call{})
 		if err != nil {
 			t.Fatalf("%q: %v", o.Key, err)
 		}
@@ -83,7 +83,7 @@ func TestEverySample(t *testing.T) {
 			if p[0] == p[1] && p[1] != 0 || o.Size == 0 && p[1] != 0 {
 				continue
 			}
-			got, err := c.Get(testkit.Context(t), object.Fetch{Key: key, From: p[0], To: p[1], IfMatch: info.ETag})
+			got, err := c.Get(testkit.Context(t), object.Fetch{Key: key, From: p[0], To: p[1], IfMatch: info.ETag}, s3client.Call{})
 			if err != nil {
 				t.Fatalf("%q %v: %v", o.Key, p, err)
 			}
@@ -101,21 +101,18 @@ func TestEverySample(t *testing.T) {
 func TestConditions(t *testing.T) {
 	c := connect(t, start(t), "")
 	key := object.Key{Name: "five.bin"}
-	info, err := c.Head(testkit.Context(t), key, "")
+	info, err := c.Head(testkit.Context(t), key, s3client.Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Head(testkit.Context(t), key, info.ETag); !errors.Is(err, object.ErrNotModified) {
+	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, IfNoneMatch: info.ETag}, s3client.Call{}); !errors.Is(err, object.ErrNotModified) {
 		t.Error(err)
 	}
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, IfNoneMatch: info.ETag}); !errors.Is(err, object.ErrNotModified) {
-		t.Error(err)
-	}
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, To: 10, IfMatch: `"another"`}); !errors.Is(err, object.ErrGone) {
+	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, To: 10, IfMatch: `"another"`}, s3client.Call{}); !errors.Is(err, object.ErrGone) {
 		t.Error(err)
 	}
 	var refused *object.OriginError
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}); !errors.As(err, &refused) ||
+	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}, s3client.Call{}); !errors.As(err, &refused) ||
 		refused.Code != "NoSuchKey" {
 		t.Error(err)
 	}
@@ -146,11 +143,11 @@ func TestSignatures(t *testing.T) {
 	s := start(t)
 	wrong := connect(t, s, "wrong")
 	var refused *object.OriginError
-	if _, err := wrong.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "five.bin"}}); !errors.As(err, &refused) ||
+	if _, err := wrong.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "five.bin"}}, s3client.Call{}); !errors.As(err, &refused) ||
 		refused.Status != 502 || refused.Code != "SignatureDoesNotMatch" {
 		t.Error(err)
 	}
-	if _, err := wrong.Head(testkit.Context(t), object.Key{Name: "five.bin"}, ""); !errors.As(err, &refused) || refused.Status != 502 {
+	if _, err := wrong.Head(testkit.Context(t), object.Key{Name: "five.bin"}, s3client.Call{}); !errors.As(err, &refused) || refused.Status != 502 {
 		t.Error(err)
 	}
 	r, _ := http.NewRequest(http.MethodPut, s.URL+"/"+Bucket+"/mine", strings.NewReader("x"))
@@ -168,7 +165,7 @@ func TestNeitherTagsNorAttributes(t *testing.T) {
 	for _, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
 		var refused *object.OriginError
 		_, err := c.Query(testkit.Context(t),
-			object.Query{Operation: operation, Key: object.Key{Name: "five.bin"}, Attributes: object.Attributes{Names: "ETag"}})
+			object.Query{Operation: operation, Key: object.Key{Name: "five.bin"}, Attributes: object.Attributes{Names: "ETag"}}, s3client.Call{})
 		if !errors.As(err, &refused) || refused.Status != http.StatusNotImplemented {
 			t.Errorf("%d: %v", operation, err)
 		}
@@ -189,7 +186,7 @@ func TestClientsObjects(t *testing.T) {
 		if _, err := writer.PutObject(testkit.Context(t), in); err != nil {
 			t.Fatalf("%q: %v", name, err)
 		}
-		got, err := c.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: name}})
+		got, err := c.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: name}}, s3client.Call{})
 		if err != nil {
 			t.Fatalf("%q: %v", name, err)
 		}
@@ -204,7 +201,7 @@ func TestClientsObjects(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if info, err := c.Head(testkit.Context(t), object.Key{Name: "five.bin"}, ""); err != nil || info.Size != 5<<20+3 {
+	if info, err := c.Head(testkit.Context(t), object.Key{Name: "five.bin"}, s3client.Call{}); err != nil || info.Size != 5<<20+3 {
 		t.Error("the sample is still hidden after the DELETE:", info, err)
 	}
 }

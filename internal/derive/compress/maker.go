@@ -54,7 +54,7 @@ func (m Maker) Derive(ctx context.Context, key object.Key, source object.Origina
 	open := func(ctx context.Context) (io.ReadCloser, error) { return source.Open(ctx, object.Range{}) }
 	out, err := m.Pool.Do(ctx, worker.Job{
 		Kind: Kind, Params: []byte(r.encoding), Inputs: []worker.Input{{Size: size, Open: open}},
-		Memory: memoryFor(size), MaxOutput: size, MaxWait: maxWait,
+		Memory: memoryFor(size), MaxOutput: size, MaxWait: maxWait, OnQueued: source.OnQueued,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("compress %s: %w", source.Key, err)

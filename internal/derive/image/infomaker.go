@@ -79,7 +79,9 @@ func (m *Maker) deriveInfo(ctx context.Context, key object.Key, source object.Or
 	if strings.HasPrefix(subject, Kind+":") {
 		d.limits = resultLimits
 	}
-	return m.describe(ctx, d, inMemory(variant), heldWait)
+	picture := inMemory(variant)
+	picture.OnQueued = source.OnQueued
+	return m.describe(ctx, d, picture, heldWait)
 }
 
 // inMemory returns a variant as the source of a job. Every range gives all its bytes.

@@ -16,10 +16,11 @@ import (
 
 // work is a job for an engine, with its inputs.
 type work struct {
-	engine  worker.Engine
-	job     spec.Job
-	inputs  []worker.Input // the source comes first
-	maxWait time.Duration  // see worker.Job
+	engine   worker.Engine
+	job      spec.Job
+	inputs   []worker.Input   // the source comes first
+	maxWait  time.Duration    // see worker.Job
+	onQueued func(waits bool) // see worker.Job
 	// competes says that the source's headers suit a result, so fmt=auto may prefer the source.
 	competes bool
 }
@@ -36,7 +37,7 @@ func newWork(ctx context.Context, d *description, source *object.Original) (*wor
 	open := func(ctx context.Context) (io.ReadCloser, error) { return source.Open(ctx, object.Range{}) }
 	isLabelled := mediaType(source.Info) == header.Format.MediaType() && source.Info.Get("Content-Encoding") == ""
 	return &work{
-		engine: d.engine, job: spec.Job{Spec: d.spec, Header: header},
+		engine: d.engine, job: spec.Job{Spec: d.spec, Header: header}, onQueued: source.OnQueued,
 		inputs: []worker.Input{{Size: source.Info.Size, Open: open}}, competes: isLabelled && d.still == "",
 	}, nil
 }
@@ -117,7 +118,7 @@ func (m *Maker) run(ctx context.Context, w *work, layout *spec.Layout) (*worker.
 	}
 	engine := spec.Engine(w.engine.Name)
 	job := worker.Job{
-		Kind: spec.Kind, Params: params, Inputs: w.inputs, MaxWait: w.maxWait,
+		Kind: spec.Kind, Params: params, Inputs: w.inputs, MaxWait: w.maxWait, OnQueued: w.onQueued,
 		Memory: w.job.Memory(engine, *layout, inputBytes), MaxOutput: layout.MaxBytes(w.job.Header),
 	}
 	if engine == spec.Vips {

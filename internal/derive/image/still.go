@@ -107,6 +107,7 @@ func (m *Maker) processStill(ctx context.Context, d *description, p Picture) (*o
 	if err != nil {
 		return nil, err
 	}
+	picture.OnQueued = p.Of.OnQueued
 	derived, err := m.process(ctx, d, picture)
 	switch {
 	case err != nil || !derived.Unchanged:

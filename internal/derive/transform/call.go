@@ -69,7 +69,7 @@ func (c *call) post(ctx context.Context, body io.Reader) (*object.Derived, error
 		return nil, failureOf(err)
 	}
 	defer response.Body.Close()
-	return receive(ctx, response, c.service.MaxOutput, c.pool)
+	return c.receive(ctx, response)
 }
 
 // request has nothing of any client, since all clients share the result.

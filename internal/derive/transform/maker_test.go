@@ -68,7 +68,7 @@ func (r *rig) deriveFrom(variant string, source io.Reader, size int) (*object.De
 
 // hasFree reports whether the pool has a free slot, and so many free bytes.
 func (r *rig) hasFree(bytes int64) bool {
-	reserved, err := r.pool.Reserve(r.t.Context(), bytes)
+	reserved, err := r.pool.Reserve(r.t.Context(), bytes, nil)
 	if err == nil {
 		reserved.Release()
 	}

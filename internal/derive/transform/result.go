@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"rookery/internal/derive/worker"
 	"rookery/internal/object"
 )
 
@@ -24,7 +23,8 @@ const (
 )
 
 // receive reads a service's response into memory that it reserves in the pool.
-func receive(ctx context.Context, r *http.Response, limit int64, pool *worker.Pool) (*object.Derived, error) {
+func (c *call) receive(ctx context.Context, r *http.Response) (*object.Derived, error) {
+	limit := c.service.MaxOutput
 	if err := checkHeader(r, limit); err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func receive(ctx context.Context, r *http.Response, limit int64, pool *worker.Po
 	if r.ContentLength >= 0 {
 		room, first = r.ContentLength, r.ContentLength
 	}
-	memory, err := pool.Reserve(ctx, room)
+	memory, err := c.pool.Reserve(ctx, room, c.source.OnQueued)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, busy("The result has waited too long for memory (derive.memory).")
 	}

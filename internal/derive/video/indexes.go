@@ -103,7 +103,7 @@ func (c *indexes) read(ctx context.Context, source *object.Original, maxIndex in
 }
 
 func (c *indexes) readWithin(ctx context.Context, source *object.Original, limits mp4.Limits) (*mp4.Index, error) {
-	held, err := c.pool.Reserve(ctx, limits.ReadMemory(source.Info.Size))
+	held, err := c.pool.Reserve(ctx, limits.ReadMemory(source.Info.Size), source.OnQueued)
 	if err != nil {
 		return nil, err
 	}

@@ -102,9 +102,11 @@ func (m *Maker) fromIndex(
 	case d.part == partSegment && d.number >= int64(len(trackOf(index, d.track).Cuts)):
 		return nil, errNoSegment
 	case d.kind() == kindRemux:
-		return m.remux(ctx, d, trackOf(index, d.track), rangesOf(source))
+		return m.remux(ctx, d, trackOf(index, d.track), source)
 	}
-	return m.convert(ctx, d, ffmpeg.Source{Index: index, Ranges: rangesOf(source), ProgramID: d.program})
+	return m.convert(ctx, d, ffmpeg.Source{
+		Index: index, Ranges: rangesOf(source), ProgramID: d.program, OnQueued: source.OnQueued,
+	})
 }
 
 const soundType = "audio/mp4"
@@ -128,16 +130,18 @@ func silentSegment(index *mp4.Index, n int) (*object.Derived, error) {
 	return &object.Derived{Body: grid.Silent(n), ContentType: soundType}, nil
 }
 
-func (m *Maker) remux(ctx context.Context, d *description, t *mp4.Track, ranges mp4.Ranges) (*object.Derived, error) {
+func (m *Maker) remux(
+	ctx context.Context, d *description, t *mp4.Track, source *object.Original,
+) (*object.Derived, error) {
 	mediaType := segmentType(d.track)
 	if d.part == partInit {
 		return &object.Derived{Body: t.Init(), ContentType: mediaType}, nil
 	}
-	held, err := m.options.Pool.Reserve(ctx, t.Cuts[d.number].Bytes+mp4.SegmentOverhead)
+	held, err := m.options.Pool.Reserve(ctx, t.Cuts[d.number].Bytes+mp4.SegmentOverhead, source.OnQueued)
 	if err != nil {
 		return nil, err
 	}
-	segment, err := t.Segment(ctx, ranges, int(d.number))
+	segment, err := t.Segment(ctx, rangesOf(source), int(d.number))
 	if err != nil {
 		held.Release()
 		return nil, err

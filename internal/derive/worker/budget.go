@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"rookery/internal/object"
 )
 
 // Reservation is a slot among the jobs that run at once, and a share of the memory.
@@ -23,8 +21,9 @@ type Reservation struct {
 
 // waiter is a job in the queue.
 type waiter struct {
-	job      *Job  // nil for work that needs no worker
-	bytes    int64 // without the worker's footprint
+	job      *Job             // nil for work that needs no worker
+	bytes    int64            // without the worker's footprint
+	onQueued func(waits bool) // may be nil
 	decided  chan struct{}
 	admitted *Reservation
 	err      error
@@ -32,9 +31,9 @@ type waiter struct {
 
 // Reserve waits in the queue of the jobs for a slot and for memory bytes. It is for work that does
 // not run in a worker, such as another program or a call to a server. It fails as Do does before a
-// job begins. The caller keeps to the reservation and releases it.
-func (p *Pool) Reserve(ctx context.Context, memory int64) (*Reservation, error) {
-	return p.reserve(ctx, &waiter{bytes: clampSize(memory)})
+// job begins. The caller keeps to the reservation and releases it. onQueued is as in a Job.
+func (p *Pool) Reserve(ctx context.Context, memory int64, onQueued func(waits bool)) (*Reservation, error) {
+	return p.reserve(ctx, &waiter{bytes: clampSize(memory), onQueued: onQueued})
 }
 
 // MostMemory returns the greatest Job.Memory with which a job is not refused at once.
@@ -77,8 +76,10 @@ func (p *Pool) reserve(ctx context.Context, w *waiter) (*Reservation, error) {
 	select {
 	case <-w.decided:
 	default:
-		object.Queued(ctx, true)
-		defer object.Queued(ctx, false)
+		if w.onQueued != nil {
+			w.onQueued(true)
+			defer w.onQueued(false)
+		}
 	}
 	start := time.Now()
 	timer := time.NewTimer(maxWait)

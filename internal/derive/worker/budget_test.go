@@ -14,7 +14,7 @@ import (
 
 func reserve(t *testing.T, p *Pool, memory int64) *Reservation {
 	t.Helper()
-	r, err := p.Reserve(t.Context(), memory)
+	r, err := p.Reserve(t.Context(), memory, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestSmallJobsDoNotOvertakeALargeOne(t *testing.T) {
 	admitted := make(chan int64)
 	for i, bytes := range []int64{95, 10} {
 		go func() {
-			if r, err := p.Reserve(t.Context(), bytes); err == nil {
+			if r, err := p.Reserve(t.Context(), bytes, nil); err == nil {
 				admitted <- bytes
 				r.Release()
 			}
@@ -107,7 +107,7 @@ func TestOutputsCountUntilReleased(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so that Reserve succeeds only without a wait
-	if r, err := p.Reserve(ctx, roomy.Memory-999); err == nil {
+	if r, err := p.Reserve(ctx, roomy.Memory-999, nil); err == nil {
 		r.Release()
 		t.Fatal("the output's memory was given away")
 	}

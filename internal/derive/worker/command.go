@@ -25,7 +25,8 @@ type Command struct {
 	// the queue, and must end with ctx.
 	Input func(ctx context.Context) ([][]byte, error)
 	// Convert, if set, turns the standard output into the result.
-	Convert func(output []byte) ([]byte, error)
+	Convert  func(output []byte) ([]byte, error)
+	OnQueued func(waits bool) // as in a Job
 
 	Memory    int64 // the most bytes of the process; it is killed above them
 	Buffers   int64 // the bytes that Input and Convert allocate in the node
@@ -56,7 +57,7 @@ func (p *Pool) Run(ctx context.Context, c Command) (*Output, error) {
 	}
 	defer p.tasks.Done()
 	c.Memory, c.MaxOutput = clampSize(c.Memory), clampSize(c.MaxOutput)
-	held, err := p.Reserve(ctx, c.Reservation())
+	held, err := p.Reserve(ctx, c.Reservation(), c.OnQueued)
 	if err != nil {
 		return nil, err
 	}

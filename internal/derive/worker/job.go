@@ -37,6 +37,8 @@ type Job struct {
 	Warmup Warmup
 	// MaxWait, if set, shortens the time that the job may wait in the queue.
 	MaxWait time.Duration
+	// OnQueued, if set, is called when the job begins and ends to wait in the queue. See object.Original.OnQueued.
+	OnQueued func(waits bool)
 }
 
 // Warmup is state that a worker prepares at its first use and keeps, such as a compiled codec.

@@ -33,7 +33,7 @@ func (p *Pool) Do(ctx context.Context, job Job) (*Output, error) {
 	for _, in := range job.Inputs {
 		inputs += clampSize(in.Size)
 	}
-	held, err := p.reserve(ctx, &waiter{job: &job, bytes: max(clampSize(job.Memory), inputs)})
+	held, err := p.reserve(ctx, &waiter{job: &job, bytes: max(clampSize(job.Memory), inputs), onQueued: job.OnQueued})
 	if err != nil {
 		return nil, err
 	}

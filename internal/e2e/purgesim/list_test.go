@@ -73,7 +73,7 @@ func (w *world) requestList(ctx context.Context, h *host, prefix string, g *hist
 }
 
 // Query answers a list. Its text is the number of its page.
-func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+func (o *origin) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
 	sent := o.host.Now()
 	if err := o.takes(ctx); err != nil {
 		return nil, err

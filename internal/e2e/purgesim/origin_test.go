@@ -207,7 +207,7 @@ func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
 	return v, nil
 }
 
-func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
+func (o *origin) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
 	sent := o.host.Now()
 	v, err := o.find(ctx, key, false)
 	if err != nil {
@@ -219,13 +219,10 @@ func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (
 			return nil, err
 		}
 	}
-	if ifNoneMatch != "" && ifNoneMatch == v.etag {
-		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified, Replica: v.replica}
-	}
 	return info, nil
 }
 
-func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+func (o *origin) Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	sent := o.host.Now()
 	v, err := o.find(ctx, fetch.Key, fetch.IfMatch != "")
 	if err != nil {

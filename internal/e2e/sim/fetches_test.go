@@ -27,9 +27,9 @@ type get struct {
 	coldRange    object.Range // of such a GET
 }
 
-func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error) {
 	sent := time.Now()
-	fetched, err := o.Origin.Get(ctx, fetch)
+	fetched, err := o.Origin.Get(ctx, fetch, a)
 	if err != nil {
 		return nil, err
 	}

@@ -59,6 +59,8 @@ type Confirmation struct {
 	// MayLeaveEarly says that the client may never read far into the object. If the first missing bytes are far from the
 	// object's start, the node holds their GET open without reading it. Nodes of 0.9.0 ignore the field.
 	MayLeaveEarly bool
+	// Priority is as in object.ReadRequest, so it is not sent to other nodes.
+	Priority *object.Priority
 }
 
 // Question asks a node whether it has stored a part, or is fetching it. If so, the outcome is object.Hit. The node

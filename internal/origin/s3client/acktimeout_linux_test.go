@@ -36,7 +36,7 @@ func TestOnlyUploadsSuspendTheAckTimeout(t *testing.T) {
 		})
 		c.http.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
 		for _, body := range [][]byte{nil, []byte("text"), nil} {
-			if _, err := c.Write(within(t), putOf(body)); err != nil {
+			if _, err := c.Write(within(t), putOf(body), Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -44,7 +44,7 @@ func hostName(a object.Address) string { return (&url.URL{Host: a.Host}).Hostnam
 func (c *Client) ProbeAddress(ctx context.Context, a object.Address) error {
 	one, err := c.forWrite(ctx, &object.Write{
 		Key: object.Key{Bucket: a.Bucket}, Signed: &object.Signed{AnyBucket: a.AnyBucket},
-	})
+	}, Call{})
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (c *Client) listAt(ctx context.Context, host, path string) (*probed, error)
 	w := &object.Write{
 		Method: http.MethodGet, Query: "max-keys=1&prefix=" + prefix, Signed: &object.Signed{Host: host, Path: path},
 	}
-	ctx, x := c.begin(ctx, listKind, "")
+	ctx, x := c.begin(ctx, listKind, "", Call{})
 	defer x.cancel(nil)
 	x.cause = object.CauseCheck
 	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return d.sendWithOwnKeys(ctx, w) })

@@ -55,12 +55,12 @@ func noBucket() error {
 
 // of returns the Client that serves a bucket. It returns c itself if c serves a single bucket, or if the request
 // concerns all buckets (object.Every).
-func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
+func (c *Client) of(ctx context.Context, bucket string, call Call) (*Client, error) {
 	if c.every == nil || bucket == object.Every {
 		return c, nil
 	}
 	for _, age := range [...]time.Duration{bucketsFor, bucketsAgain} {
-		names, err := c.buckets(ctx, age)
+		names, err := c.buckets(ctx, age, call)
 		if err != nil {
 			return nil, err
 		}
@@ -73,12 +73,12 @@ func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
 
 // forWrite returns the Client for a write, as Client.of does. If the request carries a client's own signature and
 // w.Signed.AnyBucket is set, the request may also go to a bucket that is not in S3's list of buckets.
-func (c *Client) forWrite(ctx context.Context, w *object.Write) (*Client, error) {
+func (c *Client) forWrite(ctx context.Context, w *object.Write, call Call) (*Client, error) {
 	if c.every == nil || w.Signed == nil || !w.Signed.AnyBucket {
-		return c.of(ctx, w.Key.Bucket)
+		return c.of(ctx, w.Key.Bucket, call)
 	}
 	if w.Key.Bucket == object.Every || !c.every.hasJustFailed(c.now()) {
-		if one, err := c.of(ctx, w.Key.Bucket); err == nil {
+		if one, err := c.of(ctx, w.Key.Bucket, call); err == nil {
 			return one, nil
 		}
 	}
@@ -120,18 +120,18 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 // Has returns an error if the Client does not serve the bucket. Only a Client for object.Every checks the name. Any
 // other Client returns nil, because the configuration decides which requests it gets.
 func (c *Client) Has(ctx context.Context, bucket string) error {
-	_, err := c.of(ctx, bucket)
+	_, err := c.of(ctx, bucket, Call{})
 	return err
 }
 
 // Buckets returns the names of all buckets that the credentials own. The client must be for object.Every.
 func (c *Client) Buckets(ctx context.Context) ([]string, error) {
-	return c.buckets(ctx, bucketsAgain)
+	return c.buckets(ctx, bucketsAgain, Call{})
 }
 
 // buckets returns the cached bucket names. If they are older than the parameter age, it first sends ListBuckets to
 // refresh them. If the refresh fails, the old names stay in use.
-func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, error) {
+func (c *Client) buckets(ctx context.Context, age time.Duration, call Call) ([]string, error) {
 	e := c.every
 	known := func() (names []string, fresh bool) {
 		e.mu.Lock()
@@ -151,7 +151,7 @@ func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, erro
 	if fresh {
 		return names, nil
 	}
-	latest, err := c.listBuckets(ctx)
+	latest, err := c.listBuckets(ctx, call)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil && names == nil {
@@ -166,8 +166,8 @@ func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, erro
 }
 
 // listBuckets fetches all pages of ListBuckets, and returns the sorted names.
-func (c *Client) listBuckets(ctx context.Context) ([]string, error) {
-	ctx, x := c.begin(ctx, listKind, "")
+func (c *Client) listBuckets(ctx context.Context, call Call) ([]string, error) {
+	ctx, x := c.begin(ctx, listKind, "", call)
 	defer x.cancel(nil)
 	names := []string{}
 	for in := (s3.ListBucketsInput{MaxBuckets: aws.Int32(bucketsPerPage)}); ; {

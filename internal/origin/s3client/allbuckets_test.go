@@ -26,7 +26,7 @@ func TestEveryBucket(t *testing.T) {
 		s.Put(pattern.Object{Bucket: bucket, Key: "k", Size: int64(len(bucket))}, s3test.Meta{})
 	}
 	read := func(bucket string) string {
-		info, err := s.Head(within(t), object.Key{Bucket: bucket, Name: "k"}, "")
+		info, err := s.Head(within(t), object.Key{Bucket: bucket, Name: "k"}, Call{})
 		if refused := asOriginError(err); refused != nil {
 			return refused.Code
 		}
@@ -58,7 +58,7 @@ func TestEveryBucket(t *testing.T) {
 		t.Errorf("a new bucket: %s", got)
 	}
 	d, err := s.Query(within(t),
-		object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "news"}, List: object.List{MaxKeys: -1}})
+		object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "news"}, List: object.List{MaxKeys: -1}}, Call{})
 	if err != nil || !strings.Contains(string(d.Text), "<Name>news</Name>") {
 		t.Errorf("%v %v", d, err)
 	}
@@ -78,7 +78,7 @@ func TestEveryBucket(t *testing.T) {
 func TestEveryBucketWithoutTheRightToListThem(t *testing.T) {
 	s := script(t, 7, s3test.Meta{}, func(o *Options) { o.Name, o.Bucket = object.Every, object.Every })
 	s.Script("", "", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
-	_, err := s.Head(within(t), object.Key{Bucket: "news", Name: "k"}, "")
+	_, err := s.Head(within(t), object.Key{Bucket: "news", Name: "k"}, Call{})
 	if refused := asOriginError(err); refused == nil || refused.Status != http.StatusBadGateway || errors.Is(err, ErrCredentials) {
 		t.Errorf("%v", err)
 	}
@@ -96,12 +96,12 @@ func TestOnlyAllowedRequestsOfClientsReachOtherBuckets(t *testing.T) {
 	s.Put(pattern.Object{Bucket: key.Bucket, Key: key.Name, Size: 9}, s3test.Meta{})
 	for _, anyBucket := range []bool{true, false} {
 		signed := &object.Signed{Host: "s3.test", Path: "/partner/k", AnyBucket: anyBucket}
-		got, err := s.Permit(within(t), &object.Write{Key: key, Method: http.MethodGet, Signed: signed})
+		got, err := s.Permit(within(t), &object.Write{Key: key, Method: http.MethodGet, Signed: signed}, Call{})
 		if isRelayed := err == nil && got.IsOfOtherBucket; isRelayed != anyBucket {
 			t.Errorf("got %+v and %v, want a response of the other bucket: %t", got, err, anyBucket)
 		}
 	}
-	if _, err := s.Head(within(t), key, ""); err == nil || s.Count("", key.Bucket, key.Name) != 1 {
+	if _, err := s.Head(within(t), key, Call{}); err == nil || s.Count("", key.Bucket, key.Name) != 1 {
 		t.Errorf("the node's own HEAD gets %v, and S3 got %v; want an error, and one request of a client", err, s.Requests())
 	}
 }

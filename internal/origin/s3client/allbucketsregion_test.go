@@ -40,19 +40,19 @@ func bucketPage(name, token string) string {
 func TestTheFirstRequestFindsTheRegion(t *testing.T) {
 	key := object.Key{Bucket: "far", Name: "k"}
 	for name, send := range map[string]func(*Client) error{
-		"a read": func(c *Client) error { _, err := c.Head(within(t), key, ""); return err },
+		"a read": func(c *Client) error { _, err := c.Head(within(t), key, Call{}); return err },
 		"a list": func(c *Client) error {
-			_, err := c.Query(within(t), object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "far"}})
+			_, err := c.Query(within(t), object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "far"}}, Call{})
 			return err
 		},
 		"an upload": func(c *Client) error {
 			w := putOf([]byte("text"))
 			w.Key = key
-			_, err := c.Write(within(t), w)
+			_, err := c.Write(within(t), w, Call{})
 			return err
 		},
 		"a list of uploads": func(c *Client) error {
-			_, err := c.Write(within(t), &object.Write{Method: http.MethodGet, Key: object.Key{Bucket: "far"}, Query: "uploads="})
+			_, err := c.Write(within(t), &object.Write{Method: http.MethodGet, Key: object.Key{Bucket: "far"}, Query: "uploads="}, Call{})
 			return err
 		},
 	} {
@@ -90,7 +90,7 @@ func TestBucketsAreListedInPages(t *testing.T) {
 		}
 		fmt.Fprint(w, pages[r.URL.Query().Get("continuation-token")])
 	})
-	if names, err := c.listBuckets(within(t)); err != nil || !slices.Equal(names, []string{"one", "three", "two"}) {
+	if names, err := c.listBuckets(within(t), Call{}); err != nil || !slices.Equal(names, []string{"one", "three", "two"}) {
 		t.Errorf("%q, %v", names, err)
 	}
 }

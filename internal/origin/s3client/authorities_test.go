@@ -69,7 +69,7 @@ func TestCAFile(t *testing.T) {
 						o.CAFile = file
 					}
 				})
-				if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); err != nil {
+				if _, err := c.Head(within(t), object.Key{Name: "k"}, Call{}); err != nil {
 					t.Errorf("AWS_CA_BUNDLE=%q: %v", variable, err)
 				}
 			}
@@ -130,7 +130,7 @@ func TestAChangedCAFile(t *testing.T) {
 			c = connect(t, url, func(o *Options) { o.CAFile = file })
 		}
 		c.Close() // closes idle connections
-		if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); (err == nil) != phase.well {
+		if _, err := c.Head(within(t), object.Key{Name: "k"}, Call{}); (err == nil) != phase.well {
 			t.Errorf("%s: %v", phase.name, err)
 		}
 	}

@@ -30,7 +30,7 @@ func TestBodyEndsEarly(t *testing.T) {
 
 func wantEarlyEnd(t *testing.T, s scripted, end s3test.End) {
 	s.Script("b", "dir/k", s3test.Stub{End: &end})
-	got, err := s.Get(within(t), object.Fetch{Key: s.key})
+	got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestCallerCancelsABody(t *testing.T) {
 	s := script(t, 300_000, s3test.Meta{}, nil)
 	gate := s.Hold("b", "dir/k", 1000)
 	ctx, cancel := context.WithCancel(within(t))
-	got, err := s.Get(ctx, object.Fetch{Key: s.key})
+	got, err := s.Get(ctx, object.Fetch{Key: s.key}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestSlowReaderDoesNotTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
 		s := scriptInMemory(t, 8<<20, timeout)
-		got, err := s.Get(within(t), object.Fetch{Key: s.key})
+		got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestSlowReaderDoesNotTimeOut(t *testing.T) {
 func TestConnectionsAreKept(t *testing.T) {
 	s := script(t, 100_000, s3test.Meta{}, func(o *Options) { o.MaxConns = 1 })
 	for range 3 {
-		got, err := s.Get(within(t), object.Fetch{Key: s.key, To: 50_000})
+		got, err := s.Get(within(t), object.Fetch{Key: s.key, To: 50_000}, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +95,7 @@ func TestConnectionsAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		got.Body.Close()
-		if _, err := s.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}}); err == nil {
+		if _, err := s.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}}, Call{}); err == nil {
 			t.Fatal("a missing object was found")
 		}
 	}

@@ -36,7 +36,7 @@ type Checked struct {
 func (c *Client) Check(ctx context.Context) (found Checked) {
 	switch other, isDialect := c.objects.(byDialect); {
 	case isDialect:
-		found.Fault = other.check(ctx, c)
+		found.Fault = other.check(ctx, c, Call{})
 	case c.every != nil:
 		found = c.checkEvery(ctx)
 	case c.view.isWebServer:
@@ -52,7 +52,7 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 // needs permission to list the whole bucket, and its error responses have no body. After a failure, checkBucket
 // therefore sends a GET for ProbeKey under the bucket's prefix, and uses that response instead.
 func (c *Client) checkBucket(ctx context.Context) Checked {
-	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
+	head, fault := c.sendCheck(ctx, Call{}, func(ctx context.Context) (*http.Response, error) {
 		return c.sendHeadBucket(ctx, "")
 	})
 	switch {
@@ -88,7 +88,7 @@ func (c *Client) checkWebServer(ctx context.Context) Checked {
 
 // getFirstByte requests the first byte of an object. key is the full key at S3.
 func (c *Client) getFirstByte(ctx context.Context, key string) (checkAnswer, *Fault) {
-	return c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
+	return c.sendCheck(ctx, Call{}, func(ctx context.Context) (*http.Response, error) {
 		return c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: object.Key{Name: key}, To: 1}})
 	})
 }
@@ -109,9 +109,9 @@ func (a checkAnswer) isPage() bool {
 // sendCheck sends one request for a check, and counts the request as a probe in the metrics. It returns a Fault if no
 // response arrives.
 func (c *Client) sendCheck(
-	ctx context.Context, send func(context.Context) (*http.Response, error),
+	ctx context.Context, call Call, send func(context.Context) (*http.Response, error),
 ) (checkAnswer, *Fault) {
-	ctx, x := c.begin(ctx, probeKind, "")
+	ctx, x := c.begin(ctx, probeKind, "", call)
 	defer x.cancel(nil)
 	res, err := send(ctx)
 	if err != nil {
@@ -173,7 +173,7 @@ func (c *Client) checkEvery(ctx context.Context) Checked {
 }
 
 func (c *Client) listOneBucket(ctx context.Context) (names []string, fault *Fault) {
-	ctx, x := c.begin(ctx, listKind, "")
+	ctx, x := c.begin(ctx, listKind, "", Call{})
 	defer x.cancel(nil)
 	out, err := x.sendListBuckets(ctx, &s3.ListBucketsInput{MaxBuckets: aws.Int32(1)})
 	refused, header := refusalInSDK(err)
@@ -200,14 +200,14 @@ func (c *Client) listOneBucket(ctx context.Context) (names []string, fault *Faul
 
 // Probe tests the origin's health with a HEAD of ProbeKey. A Client for all buckets (object.Every) lists the buckets
 // instead.
-func (c *Client) Probe(ctx context.Context) error {
+func (c *Client) Probe(ctx context.Context, call Call) error {
 	if other, isDialect := c.objects.(byDialect); isDialect {
-		return other.probeError(ctx, c)
+		return other.probeError(ctx, c, call)
 	}
 	if c.every != nil {
-		_, err := c.listBuckets(ctx)
+		_, err := c.listBuckets(ctx, call)
 		return err
 	}
-	_, err := c.head(ctx, probeKind, object.Key{Name: ProbeKey}, "")
+	_, err := c.head(ctx, probeKind, object.Key{Name: ProbeKey}, call)
 	return err
 }

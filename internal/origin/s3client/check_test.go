@@ -211,8 +211,8 @@ func TestNoNameLeavesAWebServersFolder(t *testing.T) {
 		"../private/a": false, "a/../../b": false, "..": false, `..\private\a`: false, "a..b/..c": true, "%2e%2e/a": true,
 	} {
 		received.Store(0)
-		_, headErr := client.Head(within(t), object.Key{Name: name}, "")
-		got, getErr := client.Get(within(t), object.Fetch{Key: object.Key{Name: name}})
+		_, headErr := client.Head(within(t), object.Key{Name: name}, Call{})
+		got, getErr := client.Get(within(t), object.Fetch{Key: object.Key{Name: name}}, Call{})
 		if getErr == nil {
 			got.Body.Close()
 		}

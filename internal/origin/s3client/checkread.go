@@ -107,7 +107,7 @@ func (c *Client) faultOfList(err error) *Fault {
 func listSamples(ctx context.Context, c *Client) ([]string, error) {
 	page, err := c.Query(ctx, object.Query{
 		Operation: object.ListObjectsV2, List: object.List{MaxKeys: object.MaxListKeys},
-	})
+	}, Call{})
 	if err != nil {
 		return nil, err
 	}

@@ -175,56 +175,57 @@ func (c *Client) Close() {
 	c.http.close()
 }
 
-// Head returns an object's info (its size and headers). If ifNoneMatch is the current ETag, the error is an
-// *object.NotModified.
+// Head returns an object's info (its size and headers).
 //
-// The other errors are *object.OriginError (S3's own, or 502 and 504 if S3 did not respond), object.ErrBroken, and
+// The errors are *object.OriginError (S3's own, or 502 and 504 if S3 did not respond), object.ErrBroken, and
 // ctx's error. Head sets Info.Validated to the time just before the request was sent. It leaves the purge index,
 // Info.PurgeIndex, for the caller to set.
-func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	return c.head(ctx, headKind, key, ifNoneMatch)
+func (c *Client) Head(ctx context.Context, key object.Key, call Call) (*object.Info, error) {
+	return c.head(ctx, headKind, key, call)
 }
 
-func (c *Client) head(ctx context.Context, k kind, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	c, err := c.of(ctx, key.Bucket)
+func (c *Client) head(ctx context.Context, k kind, key object.Key, call Call) (*object.Info, error) {
+	c, err := c.of(ctx, key.Bucket, call)
 	if err != nil {
 		return nil, err
 	}
-	f := object.Fetch{IfNoneMatch: ifNoneMatch}
-	if f.Key, err = c.view.keyOf(key); err != nil {
+	atS3, err := c.view.keyOf(key)
+	if err != nil {
 		return nil, err
 	}
-	info, err := c.sendHead(ctx, k, f, &object.Reply{Key: key})
+	info, err := c.sendHead(ctx, k, atS3, &object.Reply{Key: key}, call)
 	if err != nil {
-		if err = c.explain(ctx, f.Key, err); err == nil {
-			info, err = c.sendHead(ctx, k, f, &object.Reply{Key: key})
+		if err = c.explain(ctx, atS3, err, call); err == nil {
+			info, err = c.sendHead(ctx, k, atS3, &object.Reply{Key: key}, call)
 		}
 	}
 	switch {
 	case errors.Is(err, errPartIgnored):
-		return c.partByGet(ctx, f.Key)
+		return c.partByGet(ctx, atS3, call)
 	case err != nil:
 		return nil, err
 	case info.Size < 0:
-		return c.sized(ctx, f.Key, info)
+		return c.sized(ctx, atS3, info, call)
 	}
 	return info, nil
 }
 
 // sendHead sends one HEAD for an S3 key, and stores the info in reply.
-func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *object.Reply) (*object.Info, error) {
-	ctx, x := c.begin(ctx, k, f.Key.Name)
+func (c *Client) sendHead(
+	ctx context.Context, k kind, key object.Key, reply *object.Reply, call Call,
+) (*object.Info, error) {
+	ctx, x := c.begin(ctx, k, key.Name, call)
 	x.reply = reply
-	res, err := c.objects.send(ctx, &request{http.MethodHead, f})
+	res, err := c.objects.send(ctx, &request{http.MethodHead, object.Fetch{Key: key}})
 	if err != nil {
 		return nil, x.unanswered(err)
 	}
 	defer res.Body.Close()
 	var info *object.Info
-	if f.Key.Part == 0 {
-		info, err = c.responses.head(res, f.IfNoneMatch, x.start)
+	if key.Part == 0 {
+		info, err = c.responses.head(res, x.start)
 	} else {
-		info, err = c.responses.partHead(res, f.Key.Part, x.start)
+		info, err = c.responses.partHead(res, key.Part, x.start)
 	}
 	if err == nil {
 		err, reply.Info = checkInfoSize(info), info
@@ -238,25 +239,27 @@ func (c *Client) sendHead(ctx context.Context, k kind, f object.Fetch, reply *ob
 // part. The caller closes the Body of the response; ctx also applies to reading it.
 //
 // Get returns the same errors as Head. It also returns object.ErrGone if S3 has replaced the version that f.IfMatch
-// names.
-func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-	c, err := c.of(ctx, f.Key.Bucket)
+// names, and an *object.NotModified if f.IfNoneMatch is the current ETag.
+func (c *Client) Get(ctx context.Context, f object.Fetch, call Call) (*object.Fetched, error) {
+	c, err := c.of(ctx, f.Key.Bucket, call)
 	if err != nil {
 		return nil, err
 	}
 	if size, isRefused := c.ownETags.sizeOf(f); isRefused {
-		return c.get(ctx, f, size)
+		return c.get(ctx, f, size, call)
 	}
-	fetched, err := c.get(ctx, f, 0)
+	fetched, err := c.get(ctx, f, 0, call)
 	if errors.Is(err, errPrecondition) {
-		return c.getRefused(ctx, f, err)
+		return c.getRefused(ctx, f, err, call)
 	}
 	return fetched, err
 }
 
 // get sends one GET. sizeOfRefused is 0, or the size of a version whose own ETag the store refuses. The GET then has no
 // If-Match, and only its response shows the version.
-func (c *Client) get(ctx context.Context, f object.Fetch, sizeOfRefused int64) (_ *object.Fetched, err error) {
+func (c *Client) get(
+	ctx context.Context, f object.Fetch, sizeOfRefused int64, call Call,
+) (_ *object.Fetched, err error) {
 	reply := &object.Reply{Key: f.Key}
 	if f.Key, err = c.view.keyOf(f.Key); err != nil {
 		return nil, err
@@ -265,7 +268,7 @@ func (c *Client) get(ctx context.Context, f object.Fetch, sizeOfRefused int64) (
 	if sizeOfRefused > 0 {
 		sent.IfMatch = ""
 	}
-	ctx, x := c.begin(ctx, getKind, f.Key.Name)
+	ctx, x := c.begin(ctx, getKind, f.Key.Name, call)
 	x.reply = reply
 	b := &body{exchange: x}
 	// Record which connection the body arrives on. A Dialect is left out, because it may use several connections.

@@ -47,11 +47,11 @@ func TestHeadAndWholeGetGiveTheSameInfo(t *testing.T) {
 		{Name: "X-Amz-Missing-Meta", Value: "many"},
 		{Name: "X-Amz-Version-Id", Value: "v1"},
 	}
-	head, err := s.Head(within(t), s.key, "")
+	head, err := s.Head(within(t), s.key, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := s.Get(within(t), object.Fetch{Key: s.key})
+	got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestGetPart(t *testing.T) {
 	etag := s3test.ETag(s.object)
 	for _, part := range [][2]int64{{0, 1}, {0, size}, {size - 1, size}, {1 << 20, 2<<20 + 17}} {
 		s.Forget()
-		got, err := s.Get(within(t), object.Fetch{Key: s.key, From: part[0], To: part[1], IfMatch: etag})
+		got, err := s.Get(within(t), object.Fetch{Key: s.key, From: part[0], To: part[1], IfMatch: etag}, Call{})
 		if err != nil {
 			t.Fatal(part, err)
 		}
@@ -108,11 +108,11 @@ func TestGetPart(t *testing.T) {
 func TestEmptyAndWeakObjects(t *testing.T) {
 	for name, meta := range map[string]s3test.Meta{"no ETag": {NoETag: true}, "weak": {ETag: `W/"x"`}} {
 		s := script(t, 0, meta, nil)
-		head, err := s.Head(within(t), s.key, "")
+		head, err := s.Head(within(t), s.key, Call{})
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		got, err := s.Get(within(t), object.Fetch{Key: s.key})
+		got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 		if err != nil {
 			t.Fatal(name, err)
 		}
@@ -130,11 +130,11 @@ func TestVersionID(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{VersionID: "first+/="}, nil)
 	s.Put(pattern.Object{Bucket: "b", Key: "dir/k", Version: "2", Size: 2000}, s3test.Meta{VersionID: "second"})
 	s.key.Version = "first+/="
-	head, err := s.Head(within(t), s.key, "")
+	head, err := s.Head(within(t), s.key, Call{})
 	if err != nil || head.Size != 1000 {
 		t.Error(head, err)
 	}
-	got, err := s.Get(within(t), object.Fetch{Key: s.key})
+	got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,20 +147,16 @@ func TestVersionID(t *testing.T) {
 func TestNotModified(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
 	etag := s3test.ETag(s.object)
-	_, headErr := s.Head(within(t), s.key, etag)
-	_, getErr := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag})
-	for from, err := range map[string]error{"HEAD": headErr, "GET": getErr} {
-		var same *object.NotModified
-		if !errors.Is(err, object.ErrNotModified) || !errors.As(err, &same) ||
-			same.ETag != etag || !same.LastModified.Equal(s3test.LastModified) {
-			t.Errorf("%s: %v", from, err)
-		}
+	_, err := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag}, Call{})
+	var same *object.NotModified
+	if !errors.Is(err, object.ErrNotModified) || !errors.As(err, &same) ||
+		same.ETag != etag || !same.LastModified.Equal(s3test.LastModified) {
+		t.Errorf("got %v, want a 304 with the object's ETag and date", err)
 	}
 	s.Script("b", "dir/k", s3test.Stub{Status: 304, Header: http.Header{
 		"Etag": {etag}, "Cache-Control": {"max-age=1", "private"}, "Age": {"9, 7"}, "X-Amz-Meta-A": {"no"}, "Date": {"then"},
 	}})
-	_, err := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag})
-	var same *object.NotModified
+	_, err = s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag}, Call{})
 	want := []object.Field{
 		{Name: "Cache-Control", Value: "max-age=1"},
 		{Name: "Cache-Control", Value: "private"},
@@ -171,22 +167,22 @@ func TestNotModified(t *testing.T) {
 		!same.LastModified.IsZero() || time.Since(same.Validated) < 9*time.Second {
 		t.Errorf("%v %+v", err, same)
 	}
-	if info, err := s.Head(within(t), s.key, `"other"`); err != nil || info.ETag != etag {
+	if info, err := s.Head(within(t), s.key, Call{}); err != nil || info.ETag != etag {
 		t.Error(info, err)
 	}
 	// A 304 without If-None-Match is an error.
 	s.Script("b", "dir/k", s3test.Stub{Status: 304}, s3test.Stub{Status: 304})
-	if _, err := s.Head(within(t), s.key, ""); err == nil || errors.Is(err, object.ErrNotModified) {
+	if _, err := s.Head(within(t), s.key, Call{}); err == nil || errors.Is(err, object.ErrNotModified) {
 		t.Error(err)
 	}
-	if _, err := s.Get(within(t), object.Fetch{Key: s.key}); err == nil || errors.Is(err, object.ErrNotModified) {
+	if _, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{}); err == nil || errors.Is(err, object.ErrNotModified) {
 		t.Error(err)
 	}
 }
 
 func TestMetrics(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
-	got, err := s.Get(within(t), object.Fetch{Key: s.key, To: 700})
+	got, err := s.Get(within(t), object.Fetch{Key: s.key, To: 700}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,14 +194,14 @@ func TestMetrics(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 2 {
-		_, err = s.Get(within(t), object.Fetch{Key: s.key, To: 700})
+		_, err = s.Get(within(t), object.Fetch{Key: s.key, To: 700}, Call{})
 		failed(t, err)
 	}
-	_, err = s.Get(cancelled, object.Fetch{Key: s.key})
+	_, err = s.Get(cancelled, object.Fetch{Key: s.key}, Call{})
 	failed(t, err)
-	_, err = s.Head(within(t), s.key, s3test.ETag(s.object))
+	_, err = s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: s3test.ETag(s.object)}, Call{})
 	failed(t, err)
-	_, err = s.Head(within(t), object.Key{Name: "none"}, "")
+	_, err = s.Head(within(t), object.Key{Name: "none"}, Call{})
 	failed(t, err)
 	var page bytes.Buffer
 	s.set.WritePrometheus(&page)
@@ -213,9 +209,9 @@ func TestMetrics(t *testing.T) {
 		`rookery_origin_requests_total{bucket="route",replica="primary",kind="get",outcome="ok"} 1`,
 		`rookery_origin_requests_total{bucket="route",replica="primary",kind="get",outcome="error"} 2`,
 		`rookery_origin_requests_total{bucket="route",replica="primary",kind="get",outcome="canceled"} 1`,
-		`rookery_origin_requests_total{bucket="route",replica="primary",kind="head",outcome="not_modified"} 1`,
+		`rookery_origin_requests_total{bucket="route",replica="primary",kind="get",outcome="not_modified"} 1`,
 		`rookery_origin_requests_total{bucket="route",replica="primary",kind="head",outcome="client_error"} 1`,
-		`rookery_origin_request_duration_seconds_count{bucket="route",replica="primary",kind="get"} 4`,
+		`rookery_origin_request_duration_seconds_count{bucket="route",replica="primary",kind="get"} 5`,
 		`rookery_origin_bytes_total{bucket="route",replica="primary"} 300`,
 	} {
 		if !strings.Contains(page.String(), line+"\n") {

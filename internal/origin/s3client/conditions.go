@@ -33,7 +33,7 @@ func (c *Client) IsAWS() bool { return c.view.isAWS }
 //
 // Only MinIO can pass. Other stores may check some rights first and others last, as SeaweedFS does with tags.
 func (c *Client) ProbeOrder(ctx context.Context, s Sample) Order {
-	c, err := c.of(ctx, s.Key.Bucket)
+	c, err := c.of(ctx, s.Key.Bucket, Call{})
 	if err != nil {
 		return OrderUntested
 	}
@@ -73,7 +73,7 @@ func (c *Client) PrivateSample(ctx context.Context) (_ Sample, ok bool) {
 			if bucket.getSample(ctx, s, false).status() != http.StatusForbidden {
 				continue
 			}
-			if info, err := bucket.head(ctx, probeKind, s.Key, ""); err == nil && info.ETag != "" {
+			if info, err := bucket.head(ctx, probeKind, s.Key, Call{}); err == nil && info.ETag != "" {
 				s.ETag = info.ETag
 				return s, true
 			}
@@ -95,7 +95,7 @@ func (c *Client) sendSample(ctx context.Context, method string, s Sample, isSign
 		return checkAnswer{}
 	}
 	r := &request{method, object.Fetch{Key: key, IfNoneMatch: s.ETag}}
-	answer, _ := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
+	answer, _ := c.sendCheck(ctx, Call{}, func(ctx context.Context) (*http.Response, error) {
 		at := d.at.Load()
 		q := at.request.WithContext(ctx)
 		q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)

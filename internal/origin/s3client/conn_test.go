@@ -41,7 +41,7 @@ func TestRefusalsWhileABodyIsSent(t *testing.T) {
 		_, err := c.Write(within(t), &object.Write{
 			Key: object.Key{Name: "k"}, Method: http.MethodPut, Body: bytes.NewReader(body),
 			Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD",
-		})
+		}, Call{})
 		if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Code != "AccessDenied" {
 			t.Fatal(err)
 		}

@@ -89,7 +89,7 @@ func (p *page) set(fields []object.Field, until time.Time) {
 // not allow the page to read, or does not respond in time. If key names an object, CORS gets the fields by reading the
 // object's first byte with the page's Origin. Otherwise CORS sends a preflight, which needs no permissions.
 func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field {
-	c, err := c.of(ctx, key.Bucket)
+	c, err := c.of(ctx, key.Bucket, Call{})
 	if err != nil {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string)
 	if name != "" && q.Method == http.MethodGet {
 		kind = getKind
 	}
-	ctx, x := c.begin(ctx, kind, name)
+	ctx, x := c.begin(ctx, kind, name, Call{})
 	defer x.cancel(nil)
 	send := c.sendPreflight
 	if name != "" {

@@ -46,7 +46,7 @@ func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
 // error code, which shows whether S3 denies access to the object or refuses the node's credentials. explain returns the
 // more specific error. It returns nil if S3 accepts the GET. The caller should then repeat the HEAD, because the node's
 // credentials or permissions may have changed since the first HEAD.
-func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
+func (c *Client) explain(ctx context.Context, key object.Key, err error, call Call) error {
 	var refused *object.OriginError
 	// The only refusal that an anonymous node gets is a spent cap, so it sends the GET only after it has seen one.
 	isWorthAGet := c.standing.signed || c.standing.hasSpentCap()
@@ -58,7 +58,7 @@ func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
 	if !mayRefuseNode {
 		return err
 	}
-	ctx, x := c.begin(ctx, getKind, key.Name)
+	ctx, x := c.begin(ctx, getKind, key.Name, call)
 	defer x.cancel(nil)
 	res, sendErr := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key, To: 1}})
 	if sendErr != nil {

@@ -21,11 +21,11 @@ import (
 // readBoth sends a GET and a HEAD, which must both succeed or both fail.
 func readBoth(t *testing.T, c *Client) error {
 	t.Helper()
-	got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+	got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 	if err == nil {
 		got.Body.Close()
 	}
-	_, headErr := c.Head(within(t), object.Key{Name: "k"}, "")
+	_, headErr := c.Head(within(t), object.Key{Name: "k"}, Call{})
 	if one, two := asOriginError(err), asOriginError(headErr); (one == nil) != (two == nil) || one != nil && *one != *two {
 		t.Errorf("GET: %v, HEAD: %v", err, headErr)
 	}
@@ -99,7 +99,7 @@ func TestRotatedCredentials(t *testing.T) {
 		clock.pass(time.Minute)
 		write(key)
 		s3.Accept(cmp.Or(key, "none"))
-		_, err := client.Head(within(t), object.Key{Name: "k"}, "")
+		_, err := client.Head(within(t), object.Key{Name: "k"}, Call{})
 		if !errors.Is(err, ErrCredentials) && key != "THREE" {
 			t.Errorf("signed with the old credentials: %v", err)
 		}
@@ -112,7 +112,7 @@ func TestRotatedCredentials(t *testing.T) {
 			t.Errorf("%s: %v, %q", key, err, client.Refused())
 		}
 	}
-	_, err := client.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: "k"}})
+	_, err := client.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: "k"}}, Call{})
 	if errors.Is(err, ErrCredentials) {
 		t.Errorf("a query: %v", err)
 	}
@@ -161,7 +161,7 @@ func TestRotatedTokens(t *testing.T) {
 			clock.pass(time.Minute)
 			rotate("TWO")
 			s3.Accept("TWO")
-			if _, err := client.Head(within(t), object.Key{Name: "k"}, ""); !errors.Is(err, ErrCredentials) {
+			if _, err := client.Head(within(t), object.Key{Name: "k"}, Call{}); !errors.Is(err, ErrCredentials) {
 				t.Errorf("signed with the old credentials: %v", err)
 			}
 			if err := readBoth(t, client); err != nil || client.Refused() != "" {

@@ -70,7 +70,7 @@ func TestRedirectedWrites(t *testing.T) {
 				room = withRoom(t)
 			}
 			c.w.Query = "partNumber=1&uploadId=u"
-			_, err := connect(t, s3.URL, room).Write(within(t), c.w)
+			_, err := connect(t, s3.URL, room).Write(within(t), c.w, Call{})
 			got := unclear
 			switch {
 			case err == nil:
@@ -104,11 +104,11 @@ func TestARefusedExpect(t *testing.T) {
 		c, body := connect(t, s3.URL, nil), numbered(expectFrom)
 		own := signedWrite(http.MethodPut, "Expect", "100-continue")
 		own.Body, own.Length = bytes.NewReader(body), expectFrom
-		if _, err := c.Write(within(t), own); asOriginError(err) == nil || asOriginError(err).Status != http.StatusExpectationFailed {
+		if _, err := c.Write(within(t), own, Call{}); asOriginError(err) == nil || asOriginError(err).Status != http.StatusExpectationFailed {
 			t.Errorf("an Expect that the client has signed: %v", err)
 		}
 		for range 2 {
-			if _, err := c.Write(within(t), putOf(body)); err != nil {
+			if _, err := c.Write(within(t), putOf(body), Call{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -184,14 +184,14 @@ func TestAKeptConnectionEnds(t *testing.T) {
 				}
 			})
 			if c.kept {
-				if _, err := client.Permit(within(t), signedWrite(http.MethodGet)); err != nil {
+				if _, err := client.Permit(within(t), signedWrite(http.MethodGet), Call{}); err != nil {
 					t.Fatal(err)
 				}
 			}
 			if sent := c.read + 10_000; c.read > 0 && sent < c.w.Length { // net/http buffers up to 4 KiB
 				c.w.Body = io.MultiReader(io.LimitReader(c.w.Body, sent), pause{closed.Done()}, c.w.Body)
 			}
-			_, err := client.Write(within(t), c.w)
+			_, err := client.Write(within(t), c.w, Call{})
 			stored := s3.stored()
 			switch repeats := s3.requests.Load() - ending; {
 			case !c.repeated && (repeats > 0 || err == nil || changedNothing(err)):

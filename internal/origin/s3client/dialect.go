@@ -48,8 +48,8 @@ func (b byDialect) probe(ctx context.Context) (*http.Response, error) {
 }
 
 // check tests whether the origin responds and whether it accepts the node's token. It returns nil if it finds no fault.
-func (b byDialect) check(ctx context.Context, c *Client) *Fault {
-	answer, fault := c.sendCheck(ctx, b.probe)
+func (b byDialect) check(ctx context.Context, c *Client, call Call) *Fault {
+	answer, fault := c.sendCheck(ctx, call, b.probe)
 	if answer.refused == nil {
 		return fault
 	}
@@ -63,8 +63,8 @@ func (b byDialect) check(ctx context.Context, c *Client) *Fault {
 }
 
 // probeError runs check, and converts a fault into the error that Client.Probe returns.
-func (b byDialect) probeError(ctx context.Context, c *Client) error {
-	if fault := b.check(ctx, c); fault != nil {
+func (b byDialect) probeError(ctx context.Context, c *Client, call Call) error {
+	if fault := b.check(ctx, c, call); fault != nil {
 		return &object.OriginError{Status: http.StatusBadGateway, Message: fault.Symptom}
 	}
 	return nil

@@ -156,22 +156,13 @@ func readAllWays(t *testing.T, c *Client) {
 	t.Helper()
 	key := object.Key{Name: "a b/ü+"}
 	version := object.Key{Name: "k", Version: "a+b/c=="}
-	for _, fetch := range []struct {
-		key  object.Key
-		none string
-	}{
-		{key, ""},
-		{key, `"other"`},
-		{version, ""},
-		{object.Key{Name: "k", Part: 1}, ""},
-		{object.Key{Name: "k", Version: "v", Part: 1}, ""},
-	} {
-		if _, err := c.Head(within(t), fetch.key, fetch.none); err != nil {
+	for _, k := range []object.Key{key, version, {Name: "k", Part: 1}, {Name: "k", Version: "v", Part: 1}} {
+		if _, err := c.Head(within(t), k, Call{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, f := range []object.Fetch{{Key: key}, {Key: version, IfNoneMatch: `"other"`}, {Key: key, From: 1, To: 9, IfMatch: `"e"`}} {
-		got, err := c.Get(within(t), f)
+		got, err := c.Get(within(t), f, Call{})
 		if err == nil {
 			got.Body.Close()
 		} else if f.To == 0 {
@@ -208,7 +199,7 @@ func TestSpecialBucketsUseTheSDK(t *testing.T) {
 func TestUnusableBucketReportsTheReason(t *testing.T) {
 	s3 := newEverywhere(t)
 	client := s3.connect(t, func(o *Options) { o.Region = "no region" })
-	_, err := client.Head(within(t), object.Key{Name: "k"}, "")
+	_, err := client.Head(within(t), object.Key{Name: "k"}, Call{})
 	refused := asOriginError(err)
 	if refused == nil || refused.Status != http.StatusBadGateway || !strings.Contains(err.Error(), "region") {
 		t.Error(err)
@@ -232,11 +223,11 @@ func TestSignaturesFollowTheClockOfS3(t *testing.T) {
 	}))
 	defer s3.Close()
 	c := connect(t, s3.URL, func(o *Options) { o.Now = func() time.Time { return now } })
-	_, first := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+	_, first := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 	if refused := asOriginError(first); refused == nil || refused.Code != "RequestTimeTooSkewed" {
 		t.Fatal(first)
 	}
-	got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+	got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -257,8 +248,8 @@ func TestSignaturesLeaveAcceptEncodingOut(t *testing.T) {
 	}))
 	defer s3.Close()
 	c := connect(t, s3.URL, nil)
-	_, _ = c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}, To: 9, IfMatch: `"e"`})
-	_, _ = c.Query(within(t), object.Query{Operation: object.ListObjectsV2})
+	_, _ = c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}, To: 9, IfMatch: `"e"`}, Call{})
+	_, _ = c.Query(within(t), object.Query{Operation: object.ListObjectsV2}, Call{})
 	if want := "host;if-match;range;x-amz-content-sha256;x-amz-date"; signed[0] != want {
 		t.Errorf("a GET is signed for %s, want %s", signed[0], want)
 	}
@@ -272,7 +263,7 @@ func TestNoCredentials(t *testing.T) {
 	chain(t, map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_EC2_METADATA_DISABLED": "true"})
 	s3 := newEverywhere(t)
 	client := s3.connect(t, func(o *Options) { o.AccessKey, o.SecretKey = "", "" })
-	_, err := client.Head(within(t), object.Key{Name: "k"}, "")
+	_, err := client.Head(within(t), object.Key{Name: "k"}, Call{})
 	if refused := asOriginError(err); refused == nil || refused.Status != http.StatusBadGateway || errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}

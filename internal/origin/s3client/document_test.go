@@ -160,7 +160,7 @@ func TestQueries(t *testing.T) {
 	list := object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "route"}, List: object.List{
 		Prefix: "dir/sp ", Delimiter: "&", After: "a+b", Token: "", MaxKeys: 5, URLEncoded: true, FetchOwner: true, RestoreStatus: true,
 	}}
-	d, err := s.Query(within(t), list)
+	d, err := s.Query(within(t), list, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +182,7 @@ func TestQueries(t *testing.T) {
 	} {
 		d, err := s.Query(within(t), object.Query{
 			Operation: operation, Key: s.key, Attributes: object.Attributes{Names: "ETag,ObjectSize", MaxParts: 3, PartsFrom: 2},
-		})
+		}, Call{})
 		if err != nil || !strings.Contains(string(d.Text), want) {
 			t.Errorf("%d: %v, %+v", operation, err, d)
 		}
@@ -198,12 +198,12 @@ func TestQueries(t *testing.T) {
 		"no content":       {Status: 204},
 	} {
 		s.Script("b", "", stub)
-		if d, err := s.Query(within(t), v1); err == nil {
+		if d, err := s.Query(within(t), v1, Call{}); err == nil {
 			t.Errorf("%s: %s", name, d.Text)
 		}
 	}
 	if _, err := s.Query(within(t),
-		object.Query{Operation: object.GetObjectTagging, Key: object.Key{Bucket: "route"}}); asOriginError(err) == nil {
+		object.Query{Operation: object.GetObjectTagging, Key: object.Key{Bucket: "route"}}, Call{}); asOriginError(err) == nil {
 		t.Errorf("tags with an empty name: %v", err)
 	}
 }

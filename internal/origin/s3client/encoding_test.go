@@ -87,7 +87,7 @@ func TestObjectsComeAsTheyWereStored(t *testing.T) {
 				want, encoding = []byte(text), ""
 			}
 			for range 3 {
-				got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+				got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -113,7 +113,7 @@ func TestPackedErrors(t *testing.T) {
 			w.WriteHeader(http.StatusNotFound)
 			_, _ = w.Write(text)
 		}))
-		_, err := connect(t, s3.URL, nil).Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+		_, err := connect(t, s3.URL, nil).Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 		if refused := asOriginError(err); refused == nil || refused.Status != http.StatusNotFound || refused.Code != name {
 			t.Errorf("%q: %v", name, err)
 		}
@@ -145,7 +145,7 @@ func TestAFrontThatPacksAndUnpacks(t *testing.T) {
 		c, err := New(t.Context(), Options{Bucket: "b", Endpoint: server.URL, PathStyle: true, Anonymous: true})
 		testkit.Must(t, err)
 		for i, kind := range order {
-			got, err := c.Get(t.Context(), object.Fetch{Key: object.Key{Name: string(kind)}})
+			got, err := c.Get(t.Context(), object.Fetch{Key: object.Key{Name: string(kind)}}, Call{})
 			testkit.Must(t, err)
 			if body, err := io.ReadAll(got.Body); err != nil || !bytes.Equal(body, forms[kind == 'g']) || got.ETag != `"e"` {
 				t.Errorf("%s, object %d: got %q with %s (%v), want it as it is stored", order, i, body, got.ETag, err)

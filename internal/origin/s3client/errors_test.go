@@ -56,8 +56,8 @@ func TestRefusals(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := script(t, 1000, s3test.Meta{}, func(o *Options) { o.Now = func() time.Time { return now } })
 			s.Script("b", "dir/k", c.stub, c.stub, c.stub)
-			_, getErr := s.Get(within(t), object.Fetch{Key: s.key})
-			_, headErr := s.Head(within(t), s.key, "")
+			_, getErr := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
+			_, headErr := s.Head(within(t), s.key, Call{})
 			get, head := asOriginError(getErr), asOriginError(headErr)
 			if get == nil || head == nil {
 				t.Fatal(getErr, headErr)
@@ -96,8 +96,8 @@ func TestDeleteMarkers(t *testing.T) {
 			"X-Amz-Delete-Marker": {"true"}, "X-Amz-Version-Id": {"marker"}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)},
 		}}
 		s.Script("b", "dir/k", stub, stub)
-		_, getErr := s.Get(within(t), object.Fetch{Key: s.key})
-		_, headErr := s.Head(within(t), s.key, "")
+		_, getErr := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
+		_, headErr := s.Head(within(t), s.key, Call{})
 		for _, err := range []error{getErr, headErr} {
 			e := asOriginError(err)
 			if e == nil || e.Status != status || !e.DeleteMarker || e.Version != "marker" || !e.LastModified.Equal(s3test.LastModified) {
@@ -115,11 +115,11 @@ func TestNoAnswer(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
 	refused := connect(t, "http://"+closed, nil)
 	hasty := connect(t, s.URL, func(o *Options) { o.Timeout = 200 * time.Millisecond })
-	_, refusedErr := refused.Get(within(t), object.Fetch{Key: s.key})
+	_, refusedErr := refused.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	s.Script("b", "dir/k", s3test.Stub{Drop: true})
-	_, droppedErr := s.Get(within(t), object.Fetch{Key: s.key})
+	_, droppedErr := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	gate := s.Hold("b", "dir/k", s3test.BeforeHeaders)
-	_, silentErr := hasty.Head(within(t), s.key, "")
+	_, silentErr := hasty.Head(within(t), s.key, Call{})
 	gate.Open()
 	cases := []struct {
 		name   string
@@ -149,15 +149,15 @@ func TestCallerCancels(t *testing.T) {
 		<-gate.Reached()
 		cancel()
 	}()
-	if _, err := s.Get(ctx, object.Fetch{Key: s.key}); !errors.Is(err, context.Canceled) {
+	if _, err := s.Get(ctx, object.Fetch{Key: s.key}, Call{}); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }
 
 func TestEmptyNamesAreNotSent(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
-	_, getErr := s.Get(within(t), object.Fetch{})
-	_, headErr := s.Head(within(t), object.Key{}, "")
+	_, getErr := s.Get(within(t), object.Fetch{}, Call{})
+	_, headErr := s.Head(within(t), object.Key{}, Call{})
 	for _, err := range []error{getErr, headErr} {
 		if refused := asOriginError(err); refused == nil || refused.Status != http.StatusNotFound {
 			t.Error(err)
@@ -177,7 +177,7 @@ func TestDetailsOfErrors(t *testing.T) {
 				"<ArgumentValue>&lt;b</ArgumentValue><BucketName>acme</BucketName><AWSAccessKeyId>AK</AWSAccessKeyId></Error>")
 	}))
 	defer s.Close()
-	_, err := connect(t, s.URL, nil).Write(within(t), &object.Write{Method: "PUT", Key: object.Key{Name: "k"}, Hash: "UNSIGNED-PAYLOAD"})
+	_, err := connect(t, s.URL, nil).Write(within(t), &object.Write{Method: "PUT", Key: object.Key{Name: "k"}, Hash: "UNSIGNED-PAYLOAD"}, Call{})
 	if e := asOriginError(err); e == nil || e.Details != "<ArgumentName>a</ArgumentName><ArgumentValue>&lt;b</ArgumentValue>" {
 		t.Errorf("%+v", err)
 	}

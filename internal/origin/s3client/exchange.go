@@ -13,6 +13,7 @@ var ErrSilent = errors.New("origin was silent for too long")
 
 // exchange tracks one request and its response, until the end of the body.
 type exchange struct {
+	call    Call
 	caller  context.Context
 	request context.Context // is canceled with the caller's context, or when S3 is silent for too long
 	cancel  context.CancelCauseFunc
@@ -38,13 +39,13 @@ type exchange struct {
 
 // begin starts an exchange. name is the S3 key that the request concerns, or "". The request must be sent with the
 // returned context.
-func (c *Client) begin(ctx context.Context, k kind, name string) (context.Context, *exchange) {
+func (c *Client) begin(ctx context.Context, k kind, name string, call Call) (context.Context, *exchange) {
 	name, _ = c.view.ShownAs(name)
-	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx}
+	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx, call: call}
 	x.request, x.cancel = context.WithCancelCause(ctx)
 	giveUp := func() { x.cancel(ErrSilent) }
-	x.silence.limit, x.ignore = silenceLimit(ctx, c.timeout, giveUp)
-	x.silence.start(ctx, c.longTimeout, giveUp)
+	x.silence.limit, x.ignore = call.silenceLimit(c.timeout, giveUp)
+	x.silence.start(&call, c.longTimeout, giveUp)
 	return x.request, x
 }
 
@@ -105,5 +106,8 @@ func (x *exchange) receive(n int) {
 // wait for memory cannot make the request time out.
 func (x *exchange) reserveRoom() error {
 	x.silence.disarm()
-	return object.ReserveDocumentRoom(x.caller)
+	if x.call.ReserveRoom == nil {
+		return nil
+	}
+	return x.call.ReserveRoom()
 }

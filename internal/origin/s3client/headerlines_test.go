@@ -21,18 +21,18 @@ func TestSignedRequestsHaveEachHeaderInOneLine(t *testing.T) {
 	})
 	c := connect(t, s3.URL, func(o *Options) { o.RequesterPays = true })
 	key := object.Key{Name: "k"}
-	_, _ = c.Head(within(t), key, `"a", "b"`) // the empty responses do not matter
-	if got, err := c.Get(within(t), object.Fetch{Key: key}); err == nil {
+	_, _ = c.Head(within(t), key, Call{}) // the empty responses do not matter
+	if got, err := c.Get(within(t), object.Fetch{Key: key}, Call{}); err == nil {
 		got.Body.Close()
 	}
-	_ = c.Probe(within(t))
-	_, _ = c.listBuckets(within(t))
+	_ = c.Probe(within(t), Call{})
+	_, _ = c.listBuckets(within(t), Call{})
 	for _, operation := range []object.Operation{
 		object.ListObjectsV2, object.ListObjects, object.GetObjectTagging, object.GetObjectAttributes,
 	} {
 		_, _ = c.Query(within(t), object.Query{
 			Operation: operation, Key: key, List: object.List{RestoreStatus: true}, Attributes: object.Attributes{Names: "ETag,ObjectSize"},
-		})
+		}, Call{})
 	}
 	copied, forwarded := putOf(nil), putOf(nil)
 	copied.Source, forwarded.Method, forwarded.Query = &object.Key{Bucket: "b", Name: "from"}, http.MethodGet, "acl="
@@ -44,7 +44,7 @@ func TestSignedRequestsHaveEachHeaderInOneLine(t *testing.T) {
 			{Name: "Content-Encoding", Value: "gzip"},
 			{Name: "Content-Encoding", Value: "br"},
 		}
-		_, _ = c.Write(within(t), w)
+		_, _ = c.Write(within(t), w, Call{})
 	}
 	joined := map[string]int{}
 	for _, q := range s3.stored() {

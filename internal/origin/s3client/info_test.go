@@ -52,8 +52,8 @@ func TestExcess(t *testing.T) {
 	}))
 	defer server.Close()
 	c := connect(t, server.URL, nil)
-	_, headers := c.Get(within(t), object.Fetch{Key: object.Key{Name: "headers"}})
-	_, document := c.Get(within(t), object.Fetch{Key: object.Key{Name: "document"}})
+	_, headers := c.Get(within(t), object.Fetch{Key: object.Key{Name: "headers"}}, Call{})
+	_, document := c.Get(within(t), object.Fetch{Key: object.Key{Name: "document"}}, Call{})
 	for err, want := range map[error]object.OriginError{
 		headers:  {Status: 502, Message: "The origin could not be reached."},
 		document: {Status: 403, Message: "Forbidden"},

@@ -72,7 +72,7 @@ func abandon(t *testing.T, via schemes, w *object.Write, caFile string, secure *
 	}))
 	defer giveUp()
 	go func() {
-		_, err := c.Write(ctx, w)
+		_, err := c.Write(ctx, w, Call{})
 		ended <- err
 	}()
 	socket, err := ln.Accept()
@@ -143,7 +143,7 @@ func TestOnlyOpenWritesResetTheirConnection(t *testing.T) {
 		{"a write with an unknown result", putOf([]byte("text")), 503, []bool{true, true}},
 	} {
 		status.Store(step.status)
-		if _, err := c.Write(ctx, step.w); err != nil && asOriginError(err) == nil {
+		if _, err := c.Write(ctx, step.w, Call{}); err != nil && asOriginError(err) == nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 		if got := []bool{<-resets, resetsOnClose(t, conn.Load())}; !slices.Equal(got, step.want) {

@@ -76,7 +76,7 @@ func everyBucket(o *Options) { o.Name, o.Bucket = object.Every, object.Every }
 // wantRead checks that a GET's error is either the node's failure, which allows stale copies, or the store's own error.
 func wantRead(t *testing.T, c *Client, e storeError, allowsStale bool) {
 	t.Helper()
-	_, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+	_, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 	want := map[bool]int{true: http.StatusBadGateway, false: e.status}[allowsStale]
 	if got := asOriginError(err); got == nil || got.Status != want || errors.Is(err, ErrCredentials) != allowsStale {
 		t.Errorf("%v: got %v, want status %d", e, err, want)
@@ -166,7 +166,7 @@ func TestRefusalsOfAClientsCredentialsStayDenials(t *testing.T) {
 		_, err := client.Permit(within(t), &object.Write{
 			Method: http.MethodGet, Key: object.Key{Name: "k"},
 			Signed: &object.Signed{Host: strings.TrimPrefix(url, "http://"), Path: "/b/k"},
-		})
+		}, Call{})
 		if got := asOriginError(err); got == nil || got.Status != c.status || got.Code != c.code || client.Fault() != nil {
 			t.Errorf("%v: got %v and the fault %v, want the store's error and no fault", c.storeError, err, client.Fault())
 		}
@@ -182,7 +182,7 @@ func TestASpentCapLastsUntilAReadWorks(t *testing.T) {
 		if f := client.Fault(); f == nil || f.Cause != SpentCap {
 			t.Errorf("got the fault %v after a check, want the cap", f)
 		}
-		if _, err := client.Head(within(t), object.Key{Name: "k"}, ""); !errors.Is(err, ErrCredentials) {
+		if _, err := client.Head(within(t), object.Key{Name: "k"}, Call{}); !errors.Is(err, ErrCredentials) {
 			t.Errorf("got %v for a HEAD, want the node's failure", err)
 		}
 	}

@@ -27,12 +27,12 @@ func TestAccessCountsOnlyTheNodesOwnRequests(t *testing.T) {
 			}
 		}
 		ctx, key := within(t), object.Key{Name: "k"}
-		_, _ = client.Permit(ctx, signedWrite(http.MethodGet))
-		_, _ = client.Write(ctx, signedWrite(http.MethodDelete))
+		_, _ = client.Permit(ctx, signedWrite(http.MethodGet), Call{})
+		_, _ = client.Write(ctx, signedWrite(http.MethodDelete), Call{})
 		expect("a client's requests", counts{})
-		_, _ = client.Get(ctx, object.Fetch{Key: key})
-		_, _ = client.Head(ctx, key, "")
-		_, _ = client.Query(ctx, object.Query{Operation: object.GetObjectTagging, Key: key})
+		_, _ = client.Get(ctx, object.Fetch{Key: key}, Call{})
+		_, _ = client.Head(ctx, key, Call{})
+		_, _ = client.Query(ctx, object.Query{Operation: object.GetObjectTagging, Key: key}, Call{})
 		expect("the node's requests", c.want)
 		if c.want.badCredentials == 0 {
 			client.Check(ctx)

@@ -137,10 +137,10 @@ func TestNamesAreSentExactly(t *testing.T) {
 			for name, escaped := range names {
 				for _, version := range []string{"", "a+b/c=="} {
 					key := object.Key{Name: name, Version: version}
-					if _, err := c.Head(within(t), key, ""); err != nil {
+					if _, err := c.Head(within(t), key, Call{}); err != nil {
 						t.Fatalf("%q: %v", name, err)
 					}
-					got, err := c.Get(within(t), object.Fetch{Key: key})
+					got, err := c.Get(within(t), object.Fetch{Key: key}, Call{})
 					if err != nil {
 						t.Fatalf("%q: %v", name, err)
 					}
@@ -177,7 +177,7 @@ func TestNoRequestNamesItsOperation(t *testing.T) {
 	_, _ = c.listOneBucket(within(t)) // only the request matters
 	for _, version := range []string{"", "x-id=1"} {
 		fetch := object.Fetch{Key: object.Key{Name: "k", Version: version}}
-		got, err := c.Get(within(t), fetch)
+		got, err := c.Get(within(t), fetch, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -205,7 +205,7 @@ func TestAnonymousSignsNothing(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKENV")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "SECRETENV")
 	c := connect(t, server.URL, func(o *Options) { o.AccessKey, o.SecretKey, o.Anonymous = "", "", true })
-	if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); err != nil || authorization != "" {
+	if _, err := c.Head(within(t), object.Key{Name: "k"}, Call{}); err != nil || authorization != "" {
 		t.Errorf("%v, signed %q", err, authorization)
 	}
 }
@@ -221,7 +221,7 @@ func TestDefaultChain(t *testing.T) {
 	t.Setenv("AWS_CONFIG_FILE", t.TempDir()+"/none")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", t.TempDir()+"/none")
 	c := connect(t, server.URL, func(o *Options) { o.AccessKey, o.SecretKey, o.Region = "", "", "" })
-	if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); err != nil {
+	if _, err := c.Head(within(t), object.Key{Name: "k"}, Call{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, signed := rec.take(); !slices.Equal(signed, []bool{true}) {
@@ -237,7 +237,7 @@ func TestSessionTokenIsSent(t *testing.T) {
 	}))
 	defer server.Close()
 	c := connect(t, server.URL, func(o *Options) { o.SessionToken = "TOKEN" })
-	if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); err != nil || token != "TOKEN" {
+	if _, err := c.Head(within(t), object.Key{Name: "k"}, Call{}); err != nil || token != "TOKEN" {
 		t.Errorf("%v, token %q", err, token)
 	}
 }

@@ -56,7 +56,7 @@ func (o *owners) put(account string, is bool, until time.Time) {
 // OwnedBy reports whether an AWS account owns a bucket. It is needed for clients that send x-amz-expected-bucket-owner.
 // It returns ErrOwnerUnknown, or the same errors as Head.
 func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, error) {
-	c, err := c.of(ctx, bucket)
+	c, err := c.of(ctx, bucket, Call{})
 	if err != nil {
 		return false, err
 	}
@@ -94,7 +94,7 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 
 // headBucket sends a HeadBucket with account as the expected owner, and returns the status. account may be "".
 func (c *Client) headBucket(ctx context.Context, account string) (status int, err error) {
-	ctx, x := c.begin(ctx, headKind, "")
+	ctx, x := c.begin(ctx, headKind, "", Call{})
 	defer x.cancel(nil)
 	out, err := c.sendHeadBucket(ctx, account)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 var errPartIgnored = fmt.Errorf("%w: a 200 for one of several parts", object.ErrBroken)
 
 // partByGet returns the info of a part from the header of a GET, and discards the body.
-func (c *Client) partByGet(ctx context.Context, key object.Key) (*object.Info, error) {
-	ctx, x := c.begin(ctx, getKind, key.Name)
+func (c *Client) partByGet(ctx context.Context, key object.Key, call Call) (*object.Info, error) {
+	ctx, x := c.begin(ctx, getKind, key.Name, call)
 	defer x.cancel(nil)
 	res, err := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key}})
 	if err != nil {

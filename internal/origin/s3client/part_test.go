@@ -17,7 +17,7 @@ func TestHeadOfAPart(t *testing.T) {
 	key := s.key
 	for part, want := range map[int]string{1: "bytes 0-9/25", 2: "bytes 10-19/25", 3: "bytes 20-24/25"} {
 		key.Part = part
-		info, err := s.Head(within(t), key, "")
+		info, err := s.Head(within(t), key, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,7 +27,7 @@ func TestHeadOfAPart(t *testing.T) {
 		}
 	}
 	key.Part = 4
-	_, err := s.Head(within(t), key, "")
+	_, err := s.Head(within(t), key, Call{})
 	var refused *object.OriginError
 	if !errors.As(err, &refused) || refused.Status != 416 || refused.Code != "InvalidPartNumber" {
 		t.Errorf("part 4: %v", err)
@@ -48,7 +48,7 @@ func TestInvalidHeadsOfAPart(t *testing.T) {
 		s.Script("b", "dir/k", s3test.Stub{Header: c.header})
 		key := s.key
 		key.Part = c.part
-		if _, err := s.Head(within(t), key, ""); !errors.Is(err, object.ErrBroken) {
+		if _, err := s.Head(within(t), key, Call{}); !errors.Is(err, object.ErrBroken) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -84,7 +84,7 @@ func TestAStoreThatIgnoresThePartInAHead(t *testing.T) {
 		t.Cleanup(server.Close)
 		s := script(t, 0, s3test.Meta{}, func(o *Options) { o.Endpoint = server.URL })
 		for s.key.Part = 1; s.key.Part <= 2; s.key.Part++ {
-			info, err := s.Head(within(t), s.key, "")
+			info, err := s.Head(within(t), s.key, Call{})
 			want := ranges[strconv.Itoa(s.key.Part)]
 			if alsoInAGet && !errors.Is(err, object.ErrBroken) {
 				t.Errorf("part %d of a store that locates no parts: got %+v and %v, want ErrBroken", s.key.Part, info, err)

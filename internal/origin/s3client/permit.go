@@ -19,8 +19,8 @@ var errNotPassedOn = &object.OriginError{
 // Permit forwards a client's own signed GET or HEAD to S3, so that S3 verifies the signature and checks the client's
 // permissions. If S3 refuses the request, even with a 412 or 416, the error is an *object.OriginError. The other errors
 // are the same as for Head.
-func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
-	c, err := c.forWrite(ctx, w)
+func (c *Client) Permit(ctx context.Context, w *object.Write, call Call) (*object.Permission, error) {
+	c, err := c.forWrite(ctx, w, call)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (c *Client) Permit(ctx context.Context, w *object.Write) (*object.Permissio
 	if err := checkFraming(w); err != nil {
 		return nil, err
 	}
-	ctx, x := c.begin(ctx, permissionKind, w.Key.Name)
+	ctx, x := c.begin(ctx, permissionKind, w.Key.Name, call)
 	res, err := c.followingRegion(ctx, func() (*http.Response, error) { //nolint:bodyclose // permission closes it
 		q, err := signedRequest(ctx, w, d.at.Load(), http.NoBody)
 		if err != nil {

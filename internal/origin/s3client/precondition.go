@@ -52,14 +52,14 @@ func (r *refusedETags) add(f object.Fetch, size int64) {
 
 // getRefused repeats a GET without If-Match, if a HEAD shows that the store still has the version for which it has sent
 // a 412. Otherwise it returns gone, which is the error for that 412.
-func (c *Client) getRefused(ctx context.Context, f object.Fetch, gone error) (*object.Fetched, error) {
+func (c *Client) getRefused(ctx context.Context, f object.Fetch, gone error, call Call) (*object.Fetched, error) {
 	if _, isDialect := c.objects.(byDialect); isDialect || c.view.isAWS {
 		return nil, gone
 	}
 	if f.OnRefusal != nil {
 		(*f.OnRefusal)()
 	}
-	info, err := c.Head(ctx, f.Key, "")
+	info, err := c.Head(ctx, f.Key, call)
 	if failed, ok := errors.AsType[*object.OriginError](err); ok && failed.Temporary() {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (c *Client) getRefused(ctx context.Context, f object.Fetch, gone error) (*o
 		return nil, gone
 	}
 	c.ownETags.add(f, info.Size)
-	return c.get(ctx, f, info.Size)
+	return c.get(ctx, f, info.Size, call)
 }
 
 // correctRangeStart corrects the Content-Range of such a version, which begins at 0 although the body has the requested

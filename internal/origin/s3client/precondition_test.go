@@ -36,7 +36,7 @@ func TestAnObjectWhoseOwnETagIsRefused(t *testing.T) {
 			s.Script("b", o.Key, s3test.Stub{Status: 412}, c.head, c.get, c.get)
 			fetch := object.Fetch{Key: s.key, From: 1000, To: 2000, IfMatch: s3test.ETag(o)}
 			for more := range 2 { // the second GET needs neither the 412 nor the HEAD
-				got, err := s.Get(within(t), fetch)
+				got, err := s.Get(within(t), fetch, Call{})
 				if requests := s.Count("", "b", o.Key); !errors.Is(err, c.want) || requests != c.requests+more {
 					t.Fatalf("got %v after %d requests, want %v after %d", err, requests, c.want, c.requests+more)
 				}
@@ -56,7 +56,7 @@ func TestOnlyARefusedETagExcusesARangeThatBeginsAt0(t *testing.T) {
 	o := pattern.Object{Bucket: "b", Key: "dir/k", Size: 10_000}
 	s := script(t, o.Size, s3test.Meta{}, nil)
 	s.Script("b", o.Key, s3test.Stub{Header: http.Header{"Content-Range": {"bytes 0-1999/10000"}}})
-	_, err := s.Get(within(t), object.Fetch{Key: s.key, From: 1000, To: 2000, IfMatch: s3test.ETag(o)})
+	_, err := s.Get(within(t), object.Fetch{Key: s.key, From: 1000, To: 2000, IfMatch: s3test.ETag(o)}, Call{})
 	if !errors.Is(err, object.ErrBroken) {
 		t.Errorf("got %v, want %v", err, object.ErrBroken)
 	}

@@ -24,11 +24,11 @@ import (
 // most object.MaxDocumentBytes.
 //
 // The errors are the same as for Head. An invalid or larger document gives object.ErrBroken.
-func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+func (c *Client) Query(ctx context.Context, q object.Query, call Call) (*object.Document, error) {
 	if _, isDialect := c.objects.(byDialect); isDialect {
 		return nil, errNoQueries()
 	}
-	c, err := c.of(ctx, q.Key.Bucket)
+	c, err := c.of(ctx, q.Key.Bucket, call)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, e
 	if err := c.view.toS3(&q); err != nil {
 		return nil, err
 	}
-	ctx, x := c.begin(ctx, kindOf(q.Operation), cmp.Or(q.Key.Name, q.List.Prefix))
+	ctx, x := c.begin(ctx, kindOf(q.Operation), cmp.Or(q.Key.Name, q.List.Prefix), call)
 	x.reply = reply
 	if !q.IsList() || c.longTimeout <= c.timeout {
 		return c.query(ctx, &q, x)

@@ -38,7 +38,7 @@ func TestRangeYieldsPartialInfo(t *testing.T) {
 	for name, c := range cases {
 		s := script(t, size, s3test.Meta{Header: http.Header{"X-Amz-Meta-Color": {"red"}}}, nil)
 		s.Script("b", "dir/k", c.stub)
-		got, err := s.Get(within(t), object.Fetch{Key: s.key, Range: c.requested})
+		got, err := s.Get(within(t), object.Fetch{Key: s.key, Range: c.requested}, Call{})
 		if !errors.Is(err, c.err) {
 			t.Errorf("%s: got %v, want %v", name, err, c.err)
 		}

@@ -126,11 +126,11 @@ func realReads(t *testing.T, w writer, c *Client) {
 			t.Fatal(err)
 		}
 		key := object.Key{Name: o.Key}
-		head, err := c.Head(ctx, key, "")
+		head, err := c.Head(ctx, key, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		whole, err := c.Get(ctx, object.Fetch{Key: key})
+		whole, err := c.Get(ctx, object.Fetch{Key: key}, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +148,7 @@ func realReads(t *testing.T, w writer, c *Client) {
 		if head.Version != whole.Info.Version {
 			t.Errorf("HEAD and GET of %d bytes differ: %s and %s", size, head.ETag, whole.Info.ETag)
 		}
-		if _, err := c.Head(ctx, key, head.ETag); !errors.Is(err, object.ErrNotModified) {
+		if _, err := c.Get(ctx, object.Fetch{Key: key, IfNoneMatch: head.ETag}, Call{}); !errors.Is(err, object.ErrNotModified) {
 			t.Error(err)
 		}
 		if size > 0 {
@@ -160,7 +160,7 @@ func realReads(t *testing.T, w writer, c *Client) {
 // realPart reads a part of a pinned version, and checks that another version is gone.
 func realPart(t *testing.T, c *Client, o pattern.Object, etag string) {
 	f := object.Fetch{Key: object.Key{Name: o.Key}, From: o.Size / 2, To: o.Size, IfMatch: etag}
-	part, err := c.Get(within(t), f)
+	part, err := c.Get(within(t), f, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,16 +169,16 @@ func realPart(t *testing.T, c *Client, o pattern.Object, etag string) {
 		t.Error(part.Size, err)
 	}
 	f.IfMatch = `"0123456789abcdef0123456789abcdef"`
-	if _, err := c.Get(within(t), f); !errors.Is(err, object.ErrGone) {
+	if _, err := c.Get(within(t), f, Call{}); !errors.Is(err, object.ErrGone) {
 		t.Error(err)
 	}
 }
 
 func realRefusals(t *testing.T, c, wrong *Client) {
-	_, none := c.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}})
-	_, noneHead := c.Head(within(t), object.Key{Name: "none"}, "")
-	_, denied := wrong.Get(within(t), object.Fetch{Key: object.Key{Name: "dir/object"}})
-	_, deniedHead := wrong.Head(within(t), object.Key{Name: "dir/object"}, "")
+	_, none := c.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}}, Call{})
+	_, noneHead := c.Head(within(t), object.Key{Name: "none"}, Call{})
+	_, denied := wrong.Get(within(t), object.Fetch{Key: object.Key{Name: "dir/object"}}, Call{})
+	_, deniedHead := wrong.Head(within(t), object.Key{Name: "dir/object"}, Call{})
 	cases := []struct {
 		err    error
 		status int
@@ -208,7 +208,7 @@ func realNames(t *testing.T, w writer, c *Client, refuses []string) {
 			t.Errorf("%q cannot be put: %v", name, err)
 			continue
 		}
-		got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: name}})
+		got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: name}}, Call{})
 		if err != nil {
 			t.Errorf("%q: %v", name, err)
 			continue

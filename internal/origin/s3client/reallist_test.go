@@ -132,7 +132,7 @@ func realPages(ctx context.Context, t *testing.T, c *Client, straight *s3.Client
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		d, err := c.Query(ctx, ours)
+		d, err := c.Query(ctx, ours, Call{})
 		if err != nil {
 			t.Fatalf("page %d: %v", page, err)
 		}
@@ -155,7 +155,7 @@ func realPages(ctx context.Context, t *testing.T, c *Client, straight *s3.Client
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		d, err := c.Query(ctx, ours)
+		d, err := c.Query(ctx, ours, Call{})
 		if err != nil {
 			t.Fatalf("page %d: %v", page, err)
 		}
@@ -190,7 +190,7 @@ func realSaid(ctx context.Context, t *testing.T, c *Client, straight *s3.Client,
 		t.Fatal(err)
 	}
 	q := object.Query{Operation: object.GetObjectTagging, Key: object.Key{Bucket: "route", Name: key}}
-	d, err := c.Query(ctx, q)
+	d, err := c.Query(ctx, q, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,12 +201,12 @@ func realSaid(ctx context.Context, t *testing.T, c *Client, straight *s3.Client,
 		t.Fatal(err)
 	}
 	q.Operation, q.Attributes.Names = object.GetObjectAttributes, "ETag,ObjectSize,StorageClass"
-	if d, err = c.Query(ctx, q); err != nil {
+	if d, err = c.Query(ctx, q, Call{}); err != nil {
 		t.Fatal(err)
 	}
 	sameDocument(t, "attributes", d.Text, ear.text)
 	q.Key.Name = "none"
-	if _, err := c.Query(ctx, q); asOriginError(err) == nil || asOriginError(err).Status != 404 {
+	if _, err := c.Query(ctx, q, Call{}); asOriginError(err) == nil || asOriginError(err).Status != 404 {
 		t.Errorf("the attributes of a missing object: %v", err)
 	}
 }

@@ -98,7 +98,7 @@ func (u multipart) checksumOf(body []byte) object.Field {
 func (u multipart) upload(t *testing.T, nodes []*Client, parts [][]byte) {
 	send := func(c *Client, w *object.Write, method, query string, header ...object.Field) *object.Written {
 		w.Key.Name, w.Method, w.Query, w.Header = u.name, method, query, header
-		written, err := c.Write(testkit.Context(t), w)
+		written, err := c.Write(testkit.Context(t), w, Call{})
 		if err != nil {
 			t.Fatalf("%s ?%s: %v", method, query, err)
 		}

@@ -45,8 +45,8 @@ func TestRedirectsThatAreFollowed(t *testing.T) {
 			defer s3.Close()
 			client := connect(t, s3.URL, nil)
 			key := object.Key{Name: "dir/o +"}
-			info, headErr := client.Head(within(t), key, "")
-			got, getErr := client.Get(within(t), object.Fetch{Key: key})
+			info, headErr := client.Head(within(t), key, Call{})
+			got, getErr := client.Get(within(t), object.Fetch{Key: key}, Call{})
 			if moved := !c.loops && strings.HasPrefix(c.received, "/there/"); moved != (headErr == nil) || moved != (getErr == nil) {
 				t.Errorf("HEAD %v, %v; GET %v, %v", info, headErr, got, getErr)
 			}
@@ -66,18 +66,18 @@ func TestABucketOfAnotherRegion(t *testing.T) {
 	s3 := newEverywhere(t)
 	s3.home = "eu-west-2"
 	client := s3.connect(t, func(o *Options) { o.Region = "us-east-2" })
-	if _, err := client.Head(within(t), object.Key{Name: "k"}, ""); err != nil {
+	if _, err := client.Head(within(t), object.Key{Name: "k"}, Call{}); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(s3.take()); n != 2 {
 		t.Errorf("%d requests, want the redirected one and its successor", n)
 	}
-	got, err := client.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})
+	got, err := client.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got.Body.Close()
-	_, _ = client.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: "k"}})
+	_, _ = client.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: "k"}}, Call{})
 	for _, heard := range s3.take() {
 		if !strings.Contains(heard, "bucket.s3.eu-west-2.amazonaws.com/k") || !strings.Contains(heard, "/eu-west-2/s3/aws4_request") {
 			t.Errorf("asked %s", heard)

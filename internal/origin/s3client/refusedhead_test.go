@@ -40,7 +40,7 @@ func TestARefusedHeadIsRepeatedIfS3AcceptsTheGet(t *testing.T) {
 				fmt.Fprint(w, "x")
 			}))
 			defer s3.Close()
-			info, err := connect(t, s3.URL, nil).Head(within(t), object.Key{Name: "k"}, "")
+			info, err := connect(t, s3.URL, nil).Head(within(t), object.Key{Name: "k"}, Call{})
 			if c.want == http.StatusOK {
 				if err != nil || info.ETag != `"1"` || info.Size != 1 {
 					t.Errorf("got %+v and %v, want the object", info, err)

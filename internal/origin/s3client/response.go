@@ -20,10 +20,7 @@ type responseChecker struct {
 
 // head converts the response to a HEAD into an info. The info's Size is -1 if the response does not give the object's
 // size.
-func (k *responseChecker) head(res *http.Response, ifNoneMatch string, sent time.Time) (*object.Info, error) {
-	if res.StatusCode == http.StatusNotModified && ifNoneMatch != "" {
-		return nil, notModified(res.Header, sent)
-	}
+func (k *responseChecker) head(res *http.Response, sent time.Time) (*object.Info, error) {
 	if err := k.refusal(res); err != nil {
 		return nil, err
 	}

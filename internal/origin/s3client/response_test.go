@@ -76,7 +76,7 @@ func TestInconsistentAnswers(t *testing.T) {
 			s := script(t, size, s3test.Meta{}, nil)
 			s.Script("b", "dir/k", c.stub)
 			c.fetch.Key = s.key
-			got, err := s.Get(within(t), c.fetch)
+			got, err := s.Get(within(t), c.fetch, Call{})
 			if !errors.Is(err, c.want) {
 				t.Fatalf("%v, want %v", err, c.want)
 			}
@@ -97,7 +97,7 @@ func TestInconsistentAnswers(t *testing.T) {
 func TestPartToAWholeGet(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
 	s.Script("b", "dir/k", s3test.Stub{Status: 206, Code: "x"})
-	if _, err := s.Get(within(t), object.Fetch{Key: s.key}); !errors.Is(err, object.ErrBroken) {
+	if _, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{}); !errors.Is(err, object.ErrBroken) {
 		t.Error(err)
 	}
 }
@@ -127,11 +127,11 @@ func TestWithoutLengths(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := script(t, c.size, s3test.Meta{ETag: c.etag}, nil)
 			s.Everything(&c.stub)
-			info, err := s.Head(within(t), s.key, "")
+			info, err := s.Head(within(t), s.key, Call{})
 			if !errors.Is(err, c.head) || err == nil && info.Size != c.size {
 				t.Errorf("HEAD: %+v, %v", info, err)
 			}
-			got, err := s.Get(within(t), object.Fetch{Key: s.key})
+			got, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 			if !errors.Is(err, c.get) {
 				t.Fatalf("%v, want %v", err, c.get)
 			}
@@ -164,7 +164,7 @@ func TestBodyWithoutAnEnd(t *testing.T) {
 	}))
 	defer s3.Close()
 	c := connect(t, s3.URL, nil)
-	if got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}); !errors.Is(err, object.ErrBroken) {
+	if got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}, Call{}); !errors.Is(err, object.ErrBroken) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -172,17 +172,17 @@ func TestBodyWithoutAnEnd(t *testing.T) {
 // TestOverwrite replaces a real object: If-Match detects it.
 func TestOverwrite(t *testing.T) {
 	s := script(t, 10_000, s3test.Meta{}, nil)
-	info, err := s.Head(within(t), s.key, "")
+	info, err := s.Head(within(t), s.key, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Put(pattern.Object{Bucket: "b", Key: "dir/k", Version: "2", Size: 5000}, s3test.Meta{})
 	fetch := object.Fetch{Key: s.key, From: 4000, To: 6000, IfMatch: info.ETag}
-	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
+	if _, err := s.Get(within(t), fetch, Call{}); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match kept: %v", err)
 	}
 	s.Script("b", "dir/k", s3test.Stub{IgnoreIfMatch: true})
-	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
+	if _, err := s.Get(within(t), fetch, Call{}); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match ignored: %v", err)
 	}
 }
@@ -210,7 +210,7 @@ func TestA200WithAContentRangeIsAPart(t *testing.T) {
 		}))
 		t.Cleanup(server.Close)
 		c.fetch.Key.Name = "k"
-		got, err := connect(t, server.URL, nil).Get(within(t), c.fetch)
+		got, err := connect(t, server.URL, nil).Get(within(t), c.fetch, Call{})
 		if err != nil {
 			if c.want != "" || !errors.Is(err, object.ErrBroken) {
 				t.Errorf("%s: got %v, want %q", name, err, c.want)

@@ -69,7 +69,7 @@ func TestDeniedRightsAreLoggedOnceAMinute(t *testing.T) {
 	} {
 		log.Reset()
 		elapsed.Store(int64(step.at))
-		_, _ = c.Write(within(t), writeOf(t, step.method, step.name, step.query, step.body))
+		_, _ = c.Write(within(t), writeOf(t, step.method, step.name, step.query, step.body), Call{})
 		if got := log.String(); !strings.Contains(got, step.want) || strings.Contains(got, "S3 denies") != (step.want != "") {
 			t.Errorf("got the log %q, want %+v", got, step)
 		}

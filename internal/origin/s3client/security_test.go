@@ -30,11 +30,11 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 		}))
 		c := connect(t, s3.URL, nil)
 		key := object.Key{Bucket: "route", Name: "o"}
-		_, err := c.Head(within(t), key, "")
+		_, err := c.Head(within(t), key, Call{})
 		if refused := asOriginError(err); refused == nil {
 			t.Errorf("HEAD %d: %v", status, err)
 		}
-		_, err = c.Get(within(t), object.Fetch{Key: key})
+		_, err = c.Get(within(t), object.Fetch{Key: key}, Call{})
 		refused := asOriginError(err)
 		if refused == nil || refused.Status != status || !errors.Is(err, object.ErrBroken) ||
 			!strings.Contains(err.Error(), `region "eu-west-2"`) {
@@ -111,7 +111,7 @@ func TestTheCredentialChainIsNotGuarded(t *testing.T) {
 		o.AccessKey, o.SecretKey = "", ""
 		o.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, closed }
 	})
-	if _, err := c.Head(within(t), object.Key{Bucket: "route", Name: "o"}, ""); asOriginError(err) == nil {
+	if _, err := c.Head(within(t), object.Key{Bucket: "route", Name: "o"}, Call{}); asOriginError(err) == nil {
 		t.Errorf("%v", err)
 	}
 	if requests.Load() == 0 {
@@ -128,11 +128,11 @@ var requestFields = []string{
 func TestHeadersSentToS3(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
 	etag := s3test.ETag(s.object)
-	if _, err := s.Head(within(t), s.key, ""); err != nil {
+	if _, err := s.Head(within(t), s.key, Call{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range []object.Fetch{{Key: s.key}, {Key: s.key, From: 1, To: 9, IfMatch: etag}, {Key: s.key, IfNoneMatch: `"other"`}} {
-		got, err := s.Get(within(t), f)
+		got, err := s.Get(within(t), f, Call{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,12 +34,12 @@ func TestSessionsThatFail(t *testing.T) {
 			s3.session = answer
 			client := s3.connect(t, func(o *Options) { o.Bucket = "dir--euc1-az1--x-s3" })
 			key := object.Key{Name: "k"}
-			_, headErr := client.Head(within(t), key, "")
-			got, getErr := client.Get(within(t), object.Fetch{Key: key})
+			_, headErr := client.Head(within(t), key, Call{})
+			got, getErr := client.Get(within(t), object.Fetch{Key: key}, Call{})
 			if getErr == nil {
 				got.Body.Close()
 			}
-			_, queryErr := client.Query(within(t), object.Query{Operation: object.ListObjectsV2})
+			_, queryErr := client.Query(within(t), object.Query{Operation: object.ListObjectsV2}, Call{})
 			for _, err := range []error{headErr, getErr} {
 				if name != "ended" && asOriginError(err) == nil {
 					t.Errorf("got %v", err)

@@ -74,8 +74,8 @@ func TestSignedFieldsReachS3Unchanged(t *testing.T) {
 		{"DELETE", "", "0\r\n\r\n", []string{"Transfer-Encoding", "chunked"}},
 	} {
 		senders := []func(*Client, *object.Write) error{
-			func(c *Client, w *object.Write) error { _, err := c.Write(within(t), w); return err },
-			func(c *Client, w *object.Write) error { _, err := c.Permit(within(t), w); return err },
+			func(c *Client, w *object.Write) error { _, err := c.Write(within(t), w, Call{}); return err },
+			func(c *Client, w *object.Write) error { _, err := c.Permit(within(t), w, Call{}); return err },
 		}
 		if c.method != "GET" && c.method != "HEAD" {
 			senders = senders[:1]
@@ -110,8 +110,8 @@ func TestSignedFramingMustFitTheBody(t *testing.T) {
 		{"Content-Length", "0", "Transfer-Encoding", "chunked"},
 		{"Transfer-Encoding", "gzip"},
 	} {
-		_, writeErr := c.Write(ctx, signedWrite(http.MethodDelete, fields...))
-		_, permitErr := c.Permit(ctx, signedWrite(http.MethodGet, fields...))
+		_, writeErr := c.Write(ctx, signedWrite(http.MethodDelete, fields...), Call{})
+		_, permitErr := c.Permit(ctx, signedWrite(http.MethodGet, fields...), Call{})
 		if !errors.Is(writeErr, errFraming) || !errors.Is(permitErr, errFraming) || s3.requests.Load() > 0 {
 			t.Errorf("%q: %v, %v; S3 got %d requests", fields, writeErr, permitErr, s3.requests.Load())
 		}
@@ -120,7 +120,7 @@ func TestSignedFramingMustFitTheBody(t *testing.T) {
 
 func TestASignedUpgradeIsNoPermission(t *testing.T) {
 	endpoint, _ := rawS3(t, "", "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n")
-	_, err := connect(t, endpoint, nil).Permit(within(t), signedWrite(http.MethodGet, "Connection", "Upgrade", "Upgrade", "h2c"))
+	_, err := connect(t, endpoint, nil).Permit(within(t), signedWrite(http.MethodGet, "Connection", "Upgrade", "Upgrade", "h2c"), Call{})
 	if !errors.Is(err, object.ErrBroken) {
 		t.Error(err)
 	}

@@ -14,14 +14,15 @@ import (
 // silence is the timeout for an origin that sends nothing. Its timer runs only while the Client waits for the origin.
 // Time spent waiting for a slow reader does not count.
 type silence struct {
-	limit time.Duration
-	timer *time.Timer
+	limit       time.Duration
+	timer       *time.Timer
+	hasFailover bool // see Call.Failover
 	// long is a longer timeout that replaces limit while S3 works on a slow operation, such as a list or a copy. At
 	// other times long is 0.
 	long atomic.Int64
 
 	mu       sync.Mutex  // keeps an extension from restarting the timer after the response has begun
-	isQueued func() bool // the callback from WithQueue; nil if the timeout cannot be extended
+	isQueued func() bool // Call.IsQueued; nil if the timeout cannot be extended
 }
 
 const (
@@ -31,21 +32,13 @@ const (
 	queueStep   = time.Second
 )
 
-type queueKey struct{}
-
-// WithQueue returns a context that extends a request's timeout while isQueued reports that S3 is still working through
-// earlier requests. Timing out would not help: S3 would carry out the request anyway, and a retry would go to the end
-// of S3's queue. The extended timeout never exceeds LongTimeout.
-func WithQueue(ctx context.Context, isQueued func() bool) context.Context {
-	return context.WithValue(ctx, queueKey{}, isQueued)
-}
-
 // start arms the timer for the first time.
-func (s *silence) start(ctx context.Context, long time.Duration, giveUp func()) {
+func (s *silence) start(call *Call, long time.Duration, giveUp func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !HasFailover(ctx) {
-		s.isQueued, _ = ctx.Value(queueKey{}).(func() bool)
+	s.hasFailover = call.Failover != nil
+	if !s.hasFailover {
+		s.isQueued = call.IsQueued
 	}
 	left := min(long, queueFactor*s.limit) - s.limit
 	s.timer = time.AfterFunc(s.limit, func() {
@@ -59,7 +52,7 @@ func (s *silence) start(ctx context.Context, long time.Duration, giveUp func()) 
 	})
 }
 
-// leaveQueue stops any further extension of the timeout (see WithQueue). It is called when the response has begun.
+// leaveQueue stops any further extension of the timeout (see Call.IsQueued). It is called when the response has begun.
 func (s *silence) leaveQueue() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +65,7 @@ func (s *silence) disarm() { s.timer.Stop() }
 // allowLong returns a context that raises the timeout to the parameter long, but only once the request has been sent.
 // Until then the normal timeout applies, so an unreachable S3 is detected as quickly as for other requests.
 func (s *silence) allowLong(ctx context.Context, long time.Duration) context.Context {
-	if long <= s.limit || HasFailover(ctx) {
+	if long <= s.limit || s.hasFailover {
 		return ctx
 	}
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{

@@ -16,8 +16,8 @@ const maxBuffered = 256 << 10
 
 // sized gets an object's size with a further request, and sets the size in info. It is needed if the response to a HEAD
 // did not give the size.
-func (c *Client) sized(ctx context.Context, key object.Key, info *object.Info) (*object.Info, error) {
-	size, err := c.size(ctx, key, info.ETag, http.MethodGet)
+func (c *Client) sized(ctx context.Context, key object.Key, info *object.Info, call Call) (*object.Info, error) {
+	size, err := c.size(ctx, key, info.ETag, call, http.MethodGet)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *obj
 		return fmt.Errorf("%w: neither a Content-Length nor a strong ETag", object.ErrBroken)
 	}
 	if f.Size < 0 {
-		size, err := c.size(x.caller, key, f.ETag, http.MethodHead, http.MethodGet)
+		size, err := c.size(x.caller, key, f.ETag, x.call, http.MethodHead, http.MethodGet)
 		if err != nil {
 			return err
 		}
@@ -90,13 +90,13 @@ func (x *exchange) readUpTo(from io.Reader, most int64) ([]byte, error) {
 
 // size finds the size of an object by trying each method in turn: a HEAD, or a GET of the first byte. It ignores
 // responses whose ETag differs from etag.
-func (c *Client) size(ctx context.Context, key object.Key, etag string, methods ...string) (int64, error) {
+func (c *Client) size(ctx context.Context, key object.Key, etag string, call Call, methods ...string) (int64, error) {
 	for _, method := range methods {
 		f, kind := object.Fetch{Key: key}, headKind
 		if method == http.MethodGet {
 			f.To, kind = 1, getKind
 		}
-		ctx, x := c.begin(ctx, kind, key.Name)
+		ctx, x := c.begin(ctx, kind, key.Name, call)
 		res, err := c.objects.send(ctx, &request{method, f})
 		if err != nil {
 			return 0, x.unanswered(err)

@@ -44,7 +44,7 @@ func realStore(t *testing.T, w writer, address string) {
 	c := connect(t, "http://"+address, func(o *Options) {
 		o.Bucket, o.Region, o.AccessKey, o.SecretKey = realBucket, realRegion, realKey, realSecret
 	})
-	if _, err := c.Head(within(t), object.Key{Name: "other"}, ""); err == nil {
+	if _, err := c.Head(within(t), object.Key{Name: "other"}, Call{}); err == nil {
 		t.Error("the refused object exists")
 	}
 }

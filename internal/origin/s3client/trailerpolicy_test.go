@@ -53,7 +53,7 @@ func TestAStoreWithoutTrailersGetsPlainBodies(t *testing.T) {
 			{Name: "Content-Encoding", Value: "gzip"},
 			{Name: "Content-Md5", Value: "for the store"},
 		}
-		if _, err := connect(t, s3.URL, noTrailers).Write(within(t), w); err != nil {
+		if _, err := connect(t, s3.URL, noTrailers).Write(within(t), w, Call{}); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		got := s3.stored()[0]
@@ -78,7 +78,7 @@ func TestAWrongTrailerStoresNothing(t *testing.T) {
 				for when, ending := range endings {
 					w := withTrailer(putOf(numbered(size)), name, strings.Repeat("B", checksumLength(name)))
 					w.Body = ending(w.Body)
-					_, err := c.Write(within(t), w)
+					_, err := c.Write(within(t), w, Call{})
 					refusal, _ := errors.AsType[*s3api.Error](err)
 					isRefused := errors.Is(err, object.ErrUpload) && refusal != nil && refusal.Code == "BadDigest"
 					if strings.Contains(name, "xxhash") { // the node cannot compute these
@@ -102,7 +102,7 @@ func TestAClientsOwnSignatureKeepsItsTrailer(t *testing.T) {
 	w := withCRC32(signedWrite(http.MethodPut))
 	w.Body, w.Length = strings.NewReader(body), int64(len(body))
 	w.Header = append(w.Header, object.Field{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: "CRC32"})
-	if _, err := connect(t, s3.URL, noTrailers).Write(within(t), w); err != nil {
+	if _, err := connect(t, s3.URL, noTrailers).Write(within(t), w, Call{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := s3.stored()[0]; string(got.body) != body || got.Header.Get("X-Amz-Sdk-Checksum-Algorithm") != "CRC32" {
@@ -118,7 +118,7 @@ func TestAStoreWithoutTrailersExpectsNoChecksumsOfParts(t *testing.T) {
 	begin.Method, begin.Query, copied.Source = http.MethodPost, "uploads=", &object.Key{Bucket: "b", Name: "from"}
 	for _, w := range []*object.Write{begin, copied} {
 		w.Header = []object.Field{{Name: "X-Amz-Checksum-Algorithm", Value: "CRC32"}}
-		_, _ = c.Write(within(t), w) // the empty responses do not matter
+		_, _ = c.Write(within(t), w, Call{}) // the empty responses do not matter
 	}
 	got := ""
 	for _, q := range s3.stored() {
@@ -172,7 +172,7 @@ func TestChecksumsInHeadersPassUnchangedByDefault(t *testing.T) {
 	for query, method := range map[string]string{"": "PUT", "uploads=": "POST", "partNumber=1&uploadId=u": "PUT", "uploadId=u": "POST"} {
 		s3, w := newWriteLog(t, nil), putOf(nil)
 		w.Method, w.Query, w.Header = method, query, fields
-		_, _ = connect(t, s3.URL, avoidsTrailers).Write(within(t), w) // the empty response does not matter
+		_, _ = connect(t, s3.URL, avoidsTrailers).Write(within(t), w, Call{}) // the empty response does not matter
 		got := s3.stored()[0]
 		for _, f := range fields {
 			if got.Header.Get(f.Name) != f.Value {
@@ -187,7 +187,7 @@ func TestAPartOverPlainHTTPHasItsChecksumInAHeader(t *testing.T) {
 		s3, body := newWriteLog(t, nil), numbered(size)
 		w := trailedPart(body)
 		w.Header = []object.Field{{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: "CRC32"}}
-		if _, err := connect(t, s3.URL, avoidsTrailers).Write(within(t), w); err != nil {
+		if _, err := connect(t, s3.URL, avoidsTrailers).Write(within(t), w, Call{}); err != nil {
 			t.Fatalf("%d bytes: %v", size, err)
 		}
 		got := s3.stored()[0]

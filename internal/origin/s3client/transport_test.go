@@ -41,7 +41,7 @@ func TestUnacknowledgedRequestsAreSentAgain(t *testing.T) {
 			return c, err
 		}
 	})
-	fetched, err := s.Get(within(t), object.Fetch{Key: s.key})
+	fetched, err := s.Get(within(t), object.Fetch{Key: s.key}, Call{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestRequestsEndWhileTheNetworkLosesThem(t *testing.T) {
 			return nil, os.NewSyscallError("connect", syscall.ETIMEDOUT)
 		}
 	})
-	if _, err := s.Get(ctx, object.Fetch{Key: s.key}); err == nil {
+	if _, err := s.Get(ctx, object.Fetch{Key: s.key}, Call{}); err == nil {
 		t.Error("got an answer without a connection")
 	}
 	if got := dials.Load(); got != 3 {
@@ -84,8 +84,8 @@ func TestAProxyThatWantsCredentials(t *testing.T) {
 	c := connect(t, "http://s3.test", nil)
 	c.http.Proxy = func(*http.Request) (*url.URL, error) { return url.Parse(proxy.URL) }
 	key := object.Key{Name: "k"}
-	_, head := c.Head(within(t), key, "")
-	_, get := c.Get(within(t), object.Fetch{Key: key})
+	_, head := c.Head(within(t), key, Call{})
+	_, get := c.Get(within(t), object.Fetch{Key: key}, Call{})
 	for _, err := range []error{head, get} {
 		failed, ok := errors.AsType[*object.OriginError](err)
 		if !ok || failed.Status != http.StatusBadGateway || !strings.Contains(err.Error(), "HTTP_PROXY") {

@@ -119,7 +119,7 @@ func TestFaultyBodiesNeverArriveCompletely(t *testing.T) {
 		for fault, body := range faults {
 			for _, w := range []*object.Write{putOf(nil), withCRC32(putOf(nil)), signedWrite(http.MethodPut)} {
 				w.Body, w.Length, w.Query = body(), size, "fault="+strings.ReplaceAll(fault, " ", "-")
-				if _, err := c.Write(within(t), w); !errors.Is(err, object.ErrUpload) {
+				if _, err := c.Write(within(t), w, Call{}); !errors.Is(err, object.ErrUpload) {
 					t.Errorf("%s, trailer %q: %v", fault, w.Trailer, err)
 				}
 			}
@@ -128,7 +128,7 @@ func TestFaultyBodiesNeverArriveCompletely(t *testing.T) {
 		unknownLength.Body, unknownLength.Length = failsAfter(size), -1
 		shortChecksum.TrailerValue = func() string { return "AA" }
 		for _, w := range []*object.Write{unknownLength, shortChecksum} {
-			if _, err := c.Write(within(t), w); !errors.Is(err, object.ErrUpload) {
+			if _, err := c.Write(within(t), w, Call{}); !errors.Is(err, object.ErrUpload) {
 				t.Errorf("length %d, trailer %q: %v", w.Length, w.Trailer, err)
 			}
 		}
@@ -153,14 +153,14 @@ func TestBodiesThatS3IgnoresAreCheckedFirst(t *testing.T) {
 		w := putOf([]byte("short"))
 		w.Length++
 		change(w)
-		if _, err := c.Write(within(t), w); !errors.Is(err, object.ErrUpload) {
+		if _, err := c.Write(within(t), w, Call{}); !errors.Is(err, object.ErrUpload) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	for size, want := range map[int]error{maxIgnoredBody: nil, maxIgnoredBody + 1: errIgnoredBody} {
 		w := putOf(numbered(size))
 		w.Method = http.MethodDelete
-		if _, err := c.Write(within(t), w); !errors.Is(err, want) {
+		if _, err := c.Write(within(t), w, Call{}); !errors.Is(err, want) {
 			t.Errorf("a deletion with %d bytes: %v", size, err)
 		}
 	}
@@ -177,7 +177,7 @@ func TestUploadsWithATrailer(t *testing.T) {
 		content := numbered(size)
 		w := withCRC32(putOf(content))
 		w.Header = []object.Field{{Name: "Content-Encoding", Value: "gzip"}}
-		if _, err := connect(t, s3.URL, nil).Write(within(t), w); err != nil {
+		if _, err := connect(t, s3.URL, nil).Write(within(t), w, Call{}); err != nil {
 			t.Fatal(size, err)
 		}
 		got := s3.stored()[0]

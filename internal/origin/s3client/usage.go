@@ -84,8 +84,8 @@ func (x *exchange) explain(u *Usage, err error) {
 		u.Cause = object.CauseCheck
 	case x.client.explainer != nil:
 		r := x.reply
-		r.Err, r.Motive = err, object.MotiveOf(x.caller)
-		r.IsBackground = object.PriorityOf(x.caller).Kind() == object.KindBackground
+		r.Err, r.Motive = err, x.call.Motive
+		r.IsBackground = x.call.Priority.Kind() == object.KindBackground
 		u.Cause, u.Avoidable = x.client.explainer(r)
 	}
 	if x.kind != permissionKind { // if a client signed the request, the client's identity is unknown until S3 responds

@@ -21,11 +21,11 @@ func TestReadsBelowAPrefix(t *testing.T) {
 	for _, key := range []string{"team-a/", "team-a/x", "team-a/y/1", "team-a/y/2", "team-ab/x", "team-b/x", "x"} {
 		s.Put(pattern.Object{Bucket: "b", Key: key, Size: int64(len(key))}, s3test.Meta{})
 	}
-	info, err := s.Head(within(t), object.Key{Name: "x"}, "")
+	info, err := s.Head(within(t), object.Key{Name: "x"}, Call{})
 	if err != nil || info.Size != int64(len("team-a/x")) {
 		t.Errorf("HEAD: %+v %v", info, err)
 	}
-	got, err := s.Get(within(t), object.Fetch{Key: object.Key{Name: "y/1"}})
+	got, err := s.Get(within(t), object.Fetch{Key: object.Key{Name: "y/1"}}, Call{})
 	if err != nil || got.Size != int64(len("team-a/y/1")) {
 		t.Fatalf("GET: %+v %v", got, err)
 	}
@@ -34,9 +34,9 @@ func TestReadsBelowAPrefix(t *testing.T) {
 		t.Errorf("the ledger gets %q", used)
 	}
 	for _, name := range []string{"", "../x", "y/../../x", "team-b/x"} {
-		_, err := s.Head(within(t), object.Key{Name: name}, "")
-		_, getErr := s.Get(within(t), object.Fetch{Key: object.Key{Name: name}})
-		_, tagErr := s.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: name}})
+		_, err := s.Head(within(t), object.Key{Name: name}, Call{})
+		_, getErr := s.Get(within(t), object.Fetch{Key: object.Key{Name: name}}, Call{})
+		_, tagErr := s.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: name}}, Call{})
 		for _, err := range []error{err, getErr, tagErr} {
 			refused := asOriginError(err)
 			if refused == nil || refused.Status != http.StatusNotFound && refused.Status != http.StatusBadRequest {
@@ -57,7 +57,7 @@ func TestReadsBelowAPrefix(t *testing.T) {
 		{object.List{MaxKeys: -1, After: "../"}, ""},
 	} {
 		for _, operation := range []object.Operation{object.ListObjects, object.ListObjectsV2} {
-			d, err := s.Query(within(t), object.Query{Operation: operation, List: c.list})
+			d, err := s.Query(within(t), object.Query{Operation: operation, List: c.list}, Call{})
 			if c.want == "" {
 				if asOriginError(err) == nil {
 					t.Errorf("%+v: %v", c.list, err)

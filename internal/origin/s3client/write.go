@@ -35,8 +35,9 @@ var (
 // The error tells whether the bucket may have changed. The bucket is unchanged after object.ErrUpload and
 // object.ErrNotBegun. It is also unchanged after an *object.OriginError that has Unsent set or a status below 500.
 // After any other error, S3 may have carried out the write.
-func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
-	c, err := c.forWrite(ctx, w)
+func (c *Client) Write(ctx context.Context, w *object.Write, call Call) (*object.Written, error) {
+	call.ReserveRoom = w.ReserveRoom
+	c, err := c.forWrite(ctx, w, call)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +59,7 @@ func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, e
 		return nil, err
 	}
 	defer free()
-	ctx, x := c.begin(ctx, writeKind, w.Key.Name)
+	ctx, x := c.begin(ctx, writeKind, w.Key.Name, call)
 	if mayTakeLong(w) {
 		ctx = x.silence.allowLong(ctx, c.longTimeout)
 	}

@@ -17,7 +17,7 @@ func TestS3GetsExactlyTheQuery(t *testing.T) {
 		s3 := newWriteLog(t, nil)
 		w := putOf([]byte("text"))
 		w.Query = query
-		_, err := connect(t, s3.URL, nil).Write(within(t), w)
+		_, err := connect(t, s3.URL, nil).Write(within(t), w, Call{})
 		switch stored := s3.stored(); {
 		case !sent && (!errors.Is(err, errQuery) || len(stored) > 0):
 			t.Errorf("%q: %v, and S3 got %d requests", query, err, len(stored))
@@ -35,24 +35,24 @@ func TestRequesterPays(t *testing.T) {
 		})
 		c := connect(t, s3.URL, func(o *Options) { o.RequesterPays = pays })
 		key := object.Key{Name: "k"}
-		_, _ = c.Head(within(t), key, "") // the empty answers do not matter
-		if got, err := c.Get(within(t), object.Fetch{Key: key}); err == nil {
+		_, _ = c.Head(within(t), key, Call{}) // the empty answers do not matter
+		if got, err := c.Get(within(t), object.Fetch{Key: key}, Call{}); err == nil {
 			got.Body.Close()
 		}
 		for _, operation := range []object.Operation{
 			object.ListObjectsV2, object.ListObjects, object.GetObjectTagging, object.GetObjectAttributes,
 		} {
-			_, _ = c.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
+			_, _ = c.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}}, Call{})
 		}
-		_ = c.Probe(within(t))
+		_ = c.Probe(within(t), Call{})
 		c.fetchCORS(within(t), object.CORSQuery{Origin: "https://app.test", Method: http.MethodGet}, "k")
 		w := putOf([]byte("text"))
 		w.Header = []object.Field{{Name: "x-amz-request-payer", Value: "the client's"}}
-		_, _ = c.Write(within(t), w)
+		_, _ = c.Write(within(t), w, Call{})
 		const own = 9
-		_, _ = c.Write(within(t), signedWrite(http.MethodDelete))
-		_, _ = c.Permit(within(t), signedWrite(http.MethodGet))
-		_, _ = c.listBuckets(within(t))
+		_, _ = c.Write(within(t), signedWrite(http.MethodDelete), Call{})
+		_, _ = c.Permit(within(t), signedWrite(http.MethodGet), Call{})
+		_, _ = c.listBuckets(within(t), Call{})
 		stored := s3.stored()
 		if len(stored) != own+3 {
 			t.Fatalf("%d requests", len(stored))
@@ -84,7 +84,7 @@ func TestATabIsSentUnchangedAndSignedAsASpace(t *testing.T) {
 	})
 	w := putOf([]byte("text"))
 	w.Header = append(w.Header, object.Field{Name: "X-Amz-Meta-A", Value: "a\tb \tc"})
-	if _, err := connect(t, s3.URL, nil).Write(within(t), w); err != nil || len(s3.stored()) != 1 {
+	if _, err := connect(t, s3.URL, nil).Write(within(t), w, Call{}); err != nil || len(s3.stored()) != 1 {
 		t.Errorf("got %v and %d uploads, want one upload", err, len(s3.stored()))
 	}
 }

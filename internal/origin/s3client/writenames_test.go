@@ -69,14 +69,14 @@ func TestWritesBelowAPrefix(t *testing.T) {
 	} {
 		received, answer = "", test.answer
 		w := writeOf(t, test.method, test.name, test.query, test.body)
-		written, err := c.Write(within(t), w)
+		written, err := c.Write(within(t), w, Call{})
 		if err != nil || received != test.received || string(written.Document) != test.want {
 			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v",
 				test.method, test.name, test.query, received, test.received, written, err)
 		}
 	}
 	answer = "<InitiateMultipartUploadResult><Key>team-b/k</Key></InitiateMultipartUploadResult>"
-	_, err := c.Write(within(t), &object.Write{Method: "POST", Key: object.Key{Name: "k"}, Query: "uploads="})
+	_, err := c.Write(within(t), &object.Write{Method: "POST", Key: object.Key{Name: "k"}, Query: "uploads="}, Call{})
 	if !errors.Is(err, object.ErrBroken) {
 		t.Errorf("an answer about another key: %v", err)
 	}
@@ -120,7 +120,7 @@ func TestWritesDoNotLeaveThePrefix(t *testing.T) {
 		{"POST", "", "delete=", deletes("<Key>../team-b/k</Key>"), 400},
 	} {
 		w := writeOf(t, test.method, test.name, test.query, test.body)
-		if _, err := c.Write(within(t), w); asOriginError(err) == nil || asOriginError(err).Status != test.status {
+		if _, err := c.Write(within(t), w, Call{}); asOriginError(err) == nil || asOriginError(err).Status != test.status {
 			t.Errorf("%s %s?%s %s: %v, want %d", test.method, test.name, test.query, test.body, err, test.status)
 		}
 	}

@@ -64,7 +64,7 @@ func TestSlowResults(t *testing.T) {
 						working++
 					}
 				}
-				written, err := client.Write(t.Context(), w)
+				written, err := client.Write(t.Context(), w, Call{})
 				status := 0
 				if refused := asOriginError(err); refused != nil {
 					status = refused.Status
@@ -115,7 +115,7 @@ func TestContentIsPassedOnAsItIs(t *testing.T) {
 	} {
 		s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, c.body) }))
 		t.Cleanup(s3.Close)
-		written, err := connect(t, s3.URL, func(*Options) {}).Write(within(t), writeOf(t, c.method, "k", c.query, ""))
+		written, err := connect(t, s3.URL, func(*Options) {}).Write(within(t), writeOf(t, c.method, "k", c.query, ""), Call{})
 		if err != nil || string(written.Document) != c.body {
 			t.Errorf("%q: %+v, %v", c, written, err)
 		}

@@ -58,10 +58,13 @@ func (f *fetcher) begin(o *outcome) bool {
 
 // read returns a result whose body is closed, or an empty one.
 func (f *fetcher) read(ctx context.Context, s span) (object.Result, error) {
-	ctx, cancel := inBackground(ctx)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	// With AcceptsPartial, a guess joins the GET of a client that reads ranges, and needs no HEAD after it.
-	req := &object.ReadRequest{Key: s.Path.key(), AcceptsPartial: true, NoReadAhead: true, RequestID: "prefetch"}
+	req := &object.ReadRequest{
+		Key: s.Path.key(), AcceptsPartial: true, NoReadAhead: true, RequestID: "prefetch",
+		Priority: object.NewPriority(object.KindBackground),
+	}
 	if !s.isWhole() {
 		req.Range = object.Range{Kind: object.FromTo, First: s.From, Last: s.To - 1}
 	}
@@ -78,11 +81,6 @@ func (f *fetcher) read(ctx context.Context, s span) (object.Result, error) {
 		f.node.Guessed(req.Key, res.Info.Version, s.From, s.To)
 	}
 	return *res, err
-}
-
-// inBackground returns the context for a request to S3 that yields to those of clients.
-func inBackground(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(object.WithPriority(ctx, object.NewPriority(object.KindBackground)), fetchTimeout)
 }
 
 // claim implements Prefetcher.Claim.

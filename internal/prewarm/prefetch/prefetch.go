@@ -209,7 +209,7 @@ func (p *Prefetcher) plan(tell func(*planner)) {
 }
 
 func (p *Prefetcher) list(l list) {
-	ctx, cancel := inBackground(p.tasks.ctx)
+	ctx, cancel := context.WithTimeout(p.tasks.ctx, fetchTimeout)
 	defer cancel()
 	key := l.prefix.key()
 	next, err := p.node.List(ctx, object.Query{

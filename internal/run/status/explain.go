@@ -98,7 +98,7 @@ func askS3(
 		// The operator's right to read this name says nothing about the other object.
 		return nil, 0, unknown("S3 was not asked, because some stores take this name for that of another object.")
 	}
-	info, err := s3.Head(ctx, key, "")
+	info, err := s3.Head(ctx, key, object.Attempt{})
 	if err == nil {
 		return info, http.StatusOK, nil
 	}

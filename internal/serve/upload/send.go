@@ -103,10 +103,10 @@ func (s *Sender) callWriter(ctx context.Context, x *serve.Exchange, w *object.Wr
 		return s.Writer.Write(ctx, w)
 	}
 	limits := x.Limits()
-	withRoom := object.WithDocumentRoom(ctx, func() error { return limits.Hold(ctx, serve.ListBytes) })
+	w.ReserveRoom = func() error { return limits.Hold(ctx, serve.ListBytes) }
 	var list *object.Written
 	err := limits.HoldAround(ctx, serve.ListBytes, func() (err error) {
-		list, err = s.Writer.Write(withRoom, w)
+		list, err = s.Writer.Write(ctx, w)
 		return err
 	})
 	return list, err

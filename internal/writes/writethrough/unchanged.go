@@ -53,7 +53,7 @@ func (v Versions) watchCached(ctx context.Context, key object.Key) (isUnchanged 
 		}
 		ctx, cancel := context.WithTimeout(ctx, compareFor)
 		defer cancel()
-		now, err := at.Head(ctx, key, "")
+		now, err := at.Head(ctx, key, object.Attempt{})
 		if err != nil || now.Replica { // a replica may lag behind
 			return false
 		}

@@ -17,12 +17,12 @@ import (
 // object.ErrBroken, or the context's error. The Origin must apply its own timeouts to every wait for S3. Safe for
 // concurrent use.
 type Origin interface {
-	// Head returns the object's info. This package does not use ifNoneMatch.
-	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
+	// Head returns the object's info.
+	Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error)
 	// Get starts one GET. The caller closes the response's Body, which returns exactly Length bytes or an error.
-	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
+	Get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*object.Fetched, error)
 	// Query returns a document, such as a list of names.
-	Query(ctx context.Context, q object.Query) (*object.Document, error)
+	Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error)
 }
 
 // Tier is a store outside the cluster that outlives its nodes, such as Redis. It holds one opaque record for each key.

@@ -229,8 +229,7 @@ func (f *queryFetch) send() (*document, error) {
 			reserved = first
 		}
 	}
-	ctx := object.WithAttempt(f.ctx, object.Attempt{Priority: object.PriorityOf(f.ctx), Wait: &f.wait})
-	ctx = object.WithDocumentRoom(ctx, func() (err error) {
+	reserveRoom := func() (err error) {
 		keepFirst()
 		// Reserve memory again only if the fetch holds none. It still holds memory if S3 responded quickly, or if this
 		// callback has already run for another replica's response.
@@ -238,10 +237,10 @@ func (f *queryFetch) send() (*document, error) {
 			reserved, err = documents.reserve(f.ctx, q)
 		}
 		return err
-	})
+	}
 	f.bucket.S3.CountRequest()
 	purgeIndex := f.markSent()
-	fetched, err := f.bucket.Origin.Query(ctx, *q)
+	fetched, err := f.bucket.Origin.Query(f.ctx, *q, object.Attempt{Wait: &f.wait, ReserveRoom: reserveRoom})
 	keepFirst()
 	if err != nil {
 		documents.budget.Release(q.Key.Bucket, reserved)

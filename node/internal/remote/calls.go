@@ -63,7 +63,8 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 // Confirm asks a node to check that S3 still has the object version that p names (see peerop.Confirmation). It reports
 // whether that node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
 func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
-	res, err := r.call(ctx, node, peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly})
+	op := peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly, Priority: p.Priority}
+	res, err := r.call(ctx, node, op)
 	return err == nil && res.Outcome != object.Hit, err
 }
 

@@ -22,7 +22,7 @@ type job struct {
 	// isAhead and isQueued.
 	refs     int
 	isAhead  bool // the job makes its variant in advance, and no client has requested it yet
-	isQueued bool // the job waits for the Deriver's workers or memory; see object.Queued
+	isQueued bool // the job waits for the Deriver's workers or memory; see object.Original.OnQueued
 
 	done     chan struct{} // closed when the fields below are set
 	content  content
@@ -95,8 +95,9 @@ func (j *job) findStored() bool {
 // derive makes the variant and stores it.
 func (j *job) derive(ctx context.Context, d Deriver) {
 	info := &j.source.res.Info
-	ctx = object.OnQueued(ctx, j.noteQueued)
-	derived, err := d.Derive(ctx, j.key, object.Original{Key: j.key.Source(), Info: info, Open: j.source.open})
+	j.source.onQueued = j.noteQueued
+	original := object.Original{Key: j.key.Source(), Info: info, Open: j.source.open, OnQueued: j.noteQueued}
+	derived, err := d.Derive(ctx, j.key, original)
 	if err != nil {
 		j.err = j.failure(ctx, err)
 		return

@@ -99,7 +99,7 @@ func TestAJobThatNeverHadAReaderGivesWay(t *testing.T) {
 			testkit.Must(t, o.makeAhead(variant(200)))
 		}
 		jobs := o.startedJobs()
-		object.Queued(jobs[1], r.secondWaits)
+		jobs[1].onQueued(r.secondWaits)
 		expectError(t, jobs[0].Err(), r.want)
 		proceed()
 		o.expectStored(variant(100), r.want == nil)
@@ -112,7 +112,7 @@ func TestAReaderThatJoinsAWaitingJobCancelsThoseWithoutAReader(t *testing.T) {
 		proceed := o.hold()
 		testkit.Must(t, o.makeAhead(variant(100)), o.makeAhead(variant(200)))
 		jobs := o.startedJobs()
-		object.Queued(jobs[1], true)
+		jobs[1].onQueued(true)
 		read := o.start(t.Context(), variant(200))
 		expectError(t, jobs[0].Err(), context.Canceled)
 		proceed()

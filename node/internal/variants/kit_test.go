@@ -82,7 +82,7 @@ type owner struct {
 
 	mu    sync.Mutex
 	reads []object.ReadRequest // of the source
-	jobs  []context.Context
+	jobs  []startedJob
 }
 
 // withOwner runs a test in a bubble, with a node that has no peers.
@@ -239,7 +239,7 @@ func (o *owner) sourceReads() []object.ReadRequest {
 // Derive implements variants.Deriver.
 func (o *owner) Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error) {
 	o.mu.Lock()
-	o.jobs = append(o.jobs, ctx)
+	o.jobs = append(o.jobs, startedJob{ctx, source.OnQueued})
 	o.mu.Unlock()
 	return o.derive(ctx, key, source)
 }
@@ -305,8 +305,14 @@ func (o *owner) hold() (proceed func()) {
 	}
 }
 
-// startedJobs returns the context of each job so far.
-func (o *owner) startedJobs() []context.Context {
+// startedJob is what the Deriver has got for a job.
+type startedJob struct {
+	context.Context
+	onQueued func(waits bool)
+}
+
+// startedJobs returns the jobs so far.
+func (o *owner) startedJobs() []startedJob {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Clone(o.jobs)

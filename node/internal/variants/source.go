@@ -40,10 +40,11 @@ type source struct {
 	res    *object.Result // the result of the read; access its Body only through s.first
 	// detach disconnects the read from the reader's context. It returns false if that context has already ended the
 	// read.
-	detach func() bool
-	cancel context.CancelFunc
-	first  *firstBody  // nil if res has no body
-	isLent atomic.Bool // true once takeFirst has been called
+	detach   func() bool
+	cancel   context.CancelFunc
+	first    *firstBody       // nil if res has no body
+	isLent   atomic.Bool      // true once takeFirst has been called
+	onQueued func(waits bool) // set by the job before it calls open
 }
 
 // openSource starts to read the source object of the variant that req asks for. At first the read ends when ctx ends.
@@ -98,7 +99,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 // read, and accepts a cached copy of any age.
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
-	req.Range, req.HeadOnly = r, false
+	req.Range, req.HeadOnly, req.OnQueued = r, false, &s.onQueued
 	req.CacheControl = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge}
 	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
@@ -170,7 +171,7 @@ func (b *lentBody) Close() error {
 // made from the source's current version.
 func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.ReadRequest {
 	source := sourceRequest(req)
-	source.HeadOnly = true
+	source.HeadOnly, source.Priority = true, req.Priority
 	if req.Purpose == object.ToOpen {
 		source.Purpose = object.ToOpen
 	}

@@ -54,7 +54,7 @@ func (b Bucket) list(ctx context.Context, prefix, token string) (objects []objec
 	q := object.Query{
 		Key: object.Key{Bucket: b.Name}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys},
 	}
-	page, err := retried(ctx, func() (*object.Document, error) { return b.Client.Query(ctx, q) })
+	page, err := retried(ctx, func() (*object.Document, error) { return b.Client.Query(ctx, q, s3client.Call{}) })
 	if err != nil {
 		return nil, "", err
 	}
@@ -63,7 +63,7 @@ func (b Bucket) list(ctx context.Context, prefix, token string) (objects []objec
 
 func (b Bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	got, err := retried(ctx, func() (*object.Fetched, error) {
-		return b.Client.Get(ctx, object.Fetch{Key: object.Key{Bucket: b.Name, Name: name}})
+		return b.Client.Get(ctx, object.Fetch{Key: object.Key{Bucket: b.Name, Name: name}}, s3client.Call{})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("get s3://%s/%s: %w", b.Name, name, err)

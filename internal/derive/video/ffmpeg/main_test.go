@@ -41,7 +41,7 @@ func open(t *testing.T, file []byte) (Runner, Source) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Runner{program, pool}, Source{index, videotest.Ranges(file), program.ID}
+	return Runner{program, pool}, Source{Index: index, Ranges: videotest.Ranges(file), ProgramID: program.ID}
 }
 
 // body returns a function that takes the results of a run that has to succeed.

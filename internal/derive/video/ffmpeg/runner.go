@@ -42,6 +42,7 @@ type Source struct {
 	Index     *mp4.Index
 	Ranges    mp4.Ranges // called only after the job has left the queue
 	ProgramID string
+	OnQueued  func(waits bool) // see worker.Job
 }
 
 // Video returns segment n of a rendition. It has the frames that the source's segment n shows, with their
@@ -206,7 +207,7 @@ func (r Runner) start(ctx context.Context, s Source, c worker.Command) (*worker.
 	if r.Program == nil || r.Program.ID != s.ProgramID {
 		return nil, fmt.Errorf("%w: ffmpeg is missing or differs from %s", object.ErrCannotDerive, s.ProgramID)
 	}
-	c.Program = r.Program.Path
+	c.Program, c.OnQueued = r.Program.Path, s.OnQueued
 	out, err := r.Pool.Run(ctx, c)
 	if exit, ok := errors.AsType[*worker.ExitError](err); ok {
 		if exit.Status == interrupted {
