@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 )
@@ -123,7 +124,7 @@ func TestShortBodyIsAnError(t *testing.T) {
 // shortPeer announces a longer body than it returns.
 type shortPeer struct{ info *object.Info }
 
-func (p shortPeer) Open(context.Context, string, *object.ReadRequest) (*object.Result, error) {
+func (p shortPeer) Do(context.Context, string, peerop.Operation) (*object.Result, error) {
 	return &object.Result{Info: *p.info, Length: p.info.Size, Body: io.NopCloser(strings.NewReader("short"))}, nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/origin"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/simkit"
@@ -46,7 +47,7 @@ type testCluster struct {
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
 	// answered, if set, is called with each answer between two nodes.
-	answered func(sender, node string, req *object.ReadRequest, a *object.Result)
+	answered func(sender, node string, op peerop.Operation, a *object.Result)
 	// refused, if set, is called when a node gets an error for its client from another one.
 	refused func()
 	fresh   object.Freshness
@@ -72,6 +73,28 @@ type testNode struct {
 func (n *testNode) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	own := *req
 	return n.Node.Open(ctx, &own)
+}
+
+// OpenLocal serves a read as if another node had sent it.
+func (n *testNode) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	return n.Perform(ctx, peerop.Read{ReadRequest: req})
+}
+
+// requestOf returns the request of an operation that is a read, and otherwise nil.
+func requestOf(op peerop.Operation) *object.ReadRequest {
+	read, _ := op.(peerop.Read)
+	return read.ReadRequest
+}
+
+// isForStored reports whether an operation concerns only what a node has stored, and so causes no request to S3.
+func isForStored(op peerop.Operation) bool {
+	switch op := op.(type) {
+	case peerop.Read:
+		return op.OnlyIfHave
+	case peerop.Offer, peerop.Question:
+		return true
+	}
+	return false
 }
 
 // testClock is the clock by which objects age. It moves only when the test says so. Timers use the bubble's clock.
@@ -324,7 +347,7 @@ type fakePeers struct {
 	broken map[string]int64
 	// with is the error with which answers break off; nil stands for ErrUnreachable.
 	with error
-	// refusing has the errors that Open returns instead of a node's answer.
+	// refusing has the errors that Do returns instead of a node's answer.
 	refusing map[string]error
 	// busyParts is how many requests for a pinned version get ErrBusy. Requests for stored bytes are not counted.
 	busyParts int
@@ -351,13 +374,16 @@ func (p *fakePeers) mend() {
 	clear(p.broken)
 }
 
-func (p *fakePeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+func (p *fakePeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
 	p.mu.Lock()
 	p.asked.Add(1)
 	after, broken := p.broken[name]
 	with := cmp.Or(p.with, object.ErrUnreachable)
 	refused := p.refusing[name]
-	if refused == nil && req.Pin != nil && !req.OnlyIfHave && p.busyParts > 0 && !req.Confirm {
+	_, fetchesAhead := op.(peerop.FetchAhead)
+	req := requestOf(op)
+	fetchesPart := fetchesAhead || req != nil && req.Pin != nil && !req.OnlyIfHave
+	if refused == nil && fetchesPart && p.busyParts > 0 {
 		p.busyParts--
 		refused = object.ErrBusy
 	}
@@ -369,16 +395,16 @@ func (p *fakePeers) Open(ctx context.Context, name string, req *object.ReadReque
 	if other == nil || broken && after == 0 {
 		return nil, object.ErrUnreachable
 	}
-	res, err := other.OpenLocal(ctx, req)
+	res, err := other.Perform(ctx, op)
 	if err != nil {
-		if !req.OnlyIfHave && p.cluster.refused != nil {
+		if !isForStored(op) && p.cluster.refused != nil {
 			p.cluster.refused()
 		}
 		return nil, err
 	}
 	res.OwnerSource = res.Source
 	if answered := p.cluster.answered; answered != nil {
-		answered(p.name, name, req, res)
+		answered(p.name, name, op, res)
 	}
 	if broken && res.Body != nil {
 		res.Body = &brokenBody{res.Body, after, with}

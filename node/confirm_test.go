@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node"
 )
 
@@ -112,11 +113,11 @@ type confirmLog struct {
 	asked *[]string
 }
 
-func (l confirmLog) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	if req.Confirm {
+func (l confirmLog) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	if _, isConfirmation := op.(peerop.Confirmation); isConfirmation {
 		*l.asked = append(*l.asked, name)
 	}
-	return l.Peers.Open(ctx, name, req)
+	return l.Peers.Do(ctx, name, op)
 }
 
 // keyWithOwners returns a key whose first extents have these owners.

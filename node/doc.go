@@ -22,7 +22,7 @@
 // # The path of a read
 //
 // Buckets.Open calls router.read, which tries the hot set, a plain hit on the disk (one that needs no request to S3)
-// and this node's copies, and then calls router.askOwner. On the owner, Node.OpenLocal decodes the request, and
+// and this node's copies, and then calls router.askOwner. On the owner, Node.Perform gets the operation, and
 // owner.perform passes a read on to owner.readCurrent. There finder.find returns the stored info, or waits in
 // infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the
 // client's node, a clusterBody reads further extents from their owners, or from other nodes that the owners name. Every

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 	"rookery/ring"
@@ -31,8 +32,8 @@ func TestOffersThatArriveBeforeTheGossip(t *testing.T) {
 					o.Ring = new(ring.Ring)
 					o.Ring.Store(ringOf(names))
 					rings[o.Name] = o.Ring
-					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
-						if req.OnlyIfHave && !req.Offer {
+					o.Peers = &watchedPeers{o.Peers, func(op peerop.Operation) {
+						if _, isOffer := op.(peerop.Offer); isForStored(op) && !isOffer {
 							time.Sleep(tc.responseDelay)
 						}
 					}}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -52,7 +53,7 @@ func TestInterruptedPartContinuesAtItsOwner(t *testing.T) {
 		others[0].peers.with = object.ErrInterrupted
 		others[0].peers.breakOff(owner.name(c), mib+777)
 		var senders []string
-		c.answered = func(_, name string, _ *object.ReadRequest, _ *object.Result) { senders = append(senders, name) }
+		c.answered = func(_, name string, _ peerop.Operation, _ *object.Result) { senders = append(senders, name) }
 		others[0].read(t, get("k"), o)
 		if want := slices.Repeat([]string{owner.name(c)}, 3); !slices.Equal(senders, want) {
 			t.Errorf("the parts came from %v, want %v", senders, want)

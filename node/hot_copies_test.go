@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 	"rookery/store"
@@ -144,9 +145,9 @@ type latePeerBody struct {
 	peers *latePeers
 }
 
-func (p *latePeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	res, err := p.Peers.Open(ctx, name, req)
-	if err == nil && res.Body != nil && (req.OnlyIfHave || !p.ofCopies) {
+func (p *latePeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	res, err := p.Peers.Do(ctx, name, op)
+	if err == nil && res.Body != nil && (isForStored(op) || !p.ofCopies) {
 		res.Body = &latePeerBody{res.Body, p}
 	}
 	return res, err

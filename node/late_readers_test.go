@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node"
 )
 
@@ -146,13 +147,13 @@ type pausedPeers struct {
 	gate, rest chan struct{}
 }
 
-func (p *pausedPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	if !p.on.Load() || req.Pin == nil || !req.OnlyIfHave {
-		return p.Peers.Open(ctx, name, req)
+func (p *pausedPeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	if req := requestOf(op); !p.on.Load() || req == nil || req.Pin == nil || !req.OnlyIfHave {
+		return p.Peers.Do(ctx, name, op)
 	}
 	p.came <- struct{}{}
 	<-p.gate
-	res, err := p.Peers.Open(ctx, name, req)
+	res, err := p.Peers.Do(ctx, name, op)
 	if err == nil {
 		res.Body = &pausedBody{res.Body, mib / 2, p.rest}
 	}

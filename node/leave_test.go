@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
@@ -197,8 +198,8 @@ func TestReadDuringOffer(t *testing.T) {
 			var during atomic.Pointer[func()]
 			c := newCluster(t, four, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
-						if req.OnlyIfHave && req.HeadOnly && !req.Offer {
+					o.Peers = &watchedPeers{o.Peers, func(op peerop.Operation) {
+						if req := requestOf(op); req != nil && req.OnlyIfHave && req.HeadOnly {
 							if meanwhile := during.Swap(nil); meanwhile != nil {
 								(*meanwhile)()
 							}

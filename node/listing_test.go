@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -164,8 +165,8 @@ func TestListCoversACopyOnItsWay(t *testing.T) {
 				others[0].read(t, get("k"), old)
 			}
 			now := c.put("k", "2", size, s3test.Meta{})
-			c.answered = func(_, _ string, req *object.ReadRequest, _ *object.Result) {
-				if req.Pin == nil {
+			c.answered = func(_, _ string, op peerop.Operation, _ *object.Result) {
+				if req := requestOf(op); req != nil && req.Pin == nil {
 					c.list(entryOf(now))
 					c.awaitLists(t)
 				}

@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/lib/machine"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/internal/lists"
 	"rookery/node/internal/variants"
@@ -20,10 +21,10 @@ import (
 	"rookery/store"
 )
 
-// Peers reads from other nodes. An error that matches object.ErrUnreachable means that the other node did not answer,
-// and the caller may ask a different node. Safe for concurrent use.
+// Peers sends operations to other nodes. An error that matches object.ErrUnreachable means that the other node did not
+// answer, and the caller may ask a different node. Safe for concurrent use.
 type Peers interface {
-	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
+	Do(ctx context.Context, node string, op peerop.Operation) (*object.Result, error)
 }
 
 // Announcer passes S3's object listings to the other nodes. Safe for concurrent use.

@@ -14,17 +14,13 @@ import (
 
 // This file has the owner's methods for the operations between nodes that package peerop defines, except for reads.
 
-// serve implements Node.OpenLocal. It is the only place where a request from another node is decoded.
-func (o *owner) serve(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+// serve implements Node.Perform.
+func (o *owner) serve(ctx context.Context, op peerop.Operation) (*object.Result, error) {
 	// PassedOver means that other nodes recently skipped this node, so its successors may have stored its objects.
 	// Record that fact, but only if this node knows the request's bucket. A node that lacks the bucket was skipped only
 	// for that bucket, so its successors have none of its objects from other buckets.
-	if req.PassedOver && o.validity.BucketOfRead(ctx, req.Key) != nil {
+	if subject := op.Subject(); subject.PassedOver && o.validity.BucketOfRead(ctx, subject.Key) != nil {
 		o.remote.NoteSelfSkipped()
-	}
-	op, err := peerop.Decode(req)
-	if err != nil {
-		return nil, err
 	}
 	return o.perform(ctx, op)
 }

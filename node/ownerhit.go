@@ -2,13 +2,12 @@ package node
 
 import (
 	"rookery/internal/object"
-	"rookery/internal/object/peerop"
 )
 
 // readHit implements Node.OpenHit. It is a fast path that performs only the steps of owner.read that are needed for a
 // hit in the hot set or on the disk. It returns nil for any request that needs more steps.
 func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
-	if req.Pin != nil || !peerop.IsRead(req) || req.Prewarm || req.PassedOver || req.PurgeMark.Applied != 0 ||
+	if req.Pin != nil || req.Prewarm || req.PassedOver || req.PurgeMark.Applied != 0 ||
 		o.validity.BucketOfRead(o.Tasks.Context, req.Key) == nil {
 		return nil
 	}

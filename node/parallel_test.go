@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node"
 	"rookery/ring"
 )
@@ -119,10 +120,8 @@ func TestFastGetIsNotSplit(t *testing.T) {
 			t.Fatal(err)
 		}
 		elapse(6 * time.Millisecond)
-		ahead := &object.ReadRequest{
-			Key: get("k").Key, Pin: new(res.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range,
-		}
-		_, err = n.OpenLocal(t.Context(), ahead)
+		ahead := peerop.Part{Key: get("k").Key, Pin: res.Info.Pin(), Bytes: getRange("k", 16*mib, 32*mib).Range}
+		_, err = n.Perform(t.Context(), peerop.FetchAhead{Part: ahead})
 		if err := errors.Join(err, check(res, s3.object)); err != nil || s3.gets != 1 {
 			t.Errorf("%d GETs: %v", s3.gets, err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit"
 	"rookery/node"
 	"rookery/ring"
@@ -17,8 +18,8 @@ import (
 // directPeers are the nodes of a synctest bubble.
 type directPeers map[string]*testNode
 
-func (p directPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	res, err := p[name].OpenLocal(ctx, req)
+func (p directPeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	res, err := p[name].Perform(ctx, op)
 	if err == nil {
 		res.OwnerSource = res.Source
 	}

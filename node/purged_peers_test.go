@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
@@ -54,12 +55,12 @@ func TestOwnerThatMissedPurge(t *testing.T) {
 // watchedPeers calls asked before each request.
 type watchedPeers struct {
 	node.Peers
-	asked func(req *object.ReadRequest)
+	asked func(peerop.Operation)
 }
 
-func (p *watchedPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	p.asked(req)
-	return p.Peers.Open(ctx, name, req)
+func (p *watchedPeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	p.asked(op)
+	return p.Peers.Do(ctx, name, op)
 }
 
 // If the owner applies the purge while the other node waits, it answers. No other node is asked,
@@ -73,13 +74,14 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 			var owner string
 			c = newPurged(t, three, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
+					o.Peers = &watchedPeers{o.Peers, func(op peerop.Operation) {
 						mu.Lock()
 						defer mu.Unlock()
-						marks = append(marks, req.PurgeMark.Applied)
-						if req.PurgeMark.Applied == c.number && c.number > 100 {
+						mark := op.Subject().Mark.Applied
+						marks = append(marks, mark)
+						if mark == c.number && c.number > 100 {
 							time.AfterFunc(time.Millisecond, func() {
-								c.states[owner].Apply(req.PurgeMark.Applied, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
+								c.states[owner].Apply(mark, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
 							})
 						}
 					}}
@@ -111,8 +113,8 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 // localPeers are the nodes of one process, by name.
 type localPeers map[string]*testNode
 
-func (p localPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	return p[name].OpenLocal(ctx, req)
+func (p localPeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	return p[name].Perform(ctx, op)
 }
 
 // An owner that does not apply the purge is waited for 500 ms, and then passed over.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node/internal/buckets"
 	"rookery/node/internal/remote"
 )
@@ -42,22 +43,23 @@ func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 	return n.inUse.Load().Open(ctx, req)
 }
 
-// OpenLocal serves a request from this node's store or from S3. It never forwards the request to another node, so a
-// read makes at most one hop between nodes. A variant needs one more hop if its source object must be read. If the
-// request has no Pin, this node acts as the key's owner. The result may end before the range does, at the first extent
-// that another node owns. If the request allows referrals, the result may name another node that has the bytes, instead
-// of containing them.
-func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	res, err := n.owner.serve(ctx, req)
-	if err == nil && req.Tree.Role != object.NoTree {
-		n.parts.trees.Refer(req, res)
+// Perform executes another node's operation with this node's store or with S3. It never forwards the operation, so a
+// read makes at most one hop between nodes. A variant needs one more hop if its source object must be read.
+//
+// If a read has no Pin, this node acts as the key's owner. The result may end before the range does, at the first
+// extent that another node owns. If the read allows referrals, the result may name another node that has the bytes,
+// instead of containing them.
+func (n *Node) Perform(ctx context.Context, op peerop.Operation) (*object.Result, error) {
+	res, err := n.owner.serve(ctx, op)
+	if read, isRead := op.(peerop.Read); isRead && err == nil && read.Tree.Role != object.NoTree {
+		n.parts.trees.Refer(read.ReadRequest, res)
 	}
 	return res, err
 }
 
 // OpenHit serves another node's request without waiting. It returns a result only for a hit that comes from memory or
 // needs one read of the disk. The argument most limits the result's length in bytes. In all other cases OpenHit returns
-// nil, and the caller uses OpenLocal.
+// nil, and the caller uses Perform.
 func (n *Node) OpenHit(req *object.ReadRequest, most int64) *object.Result {
 	return n.owner.readHit(req, most)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 )
@@ -16,8 +17,8 @@ type memoryPeers struct {
 	most int64
 }
 
-func (p memoryPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
-	res, err := p.Peers.Open(ctx, name, req)
+func (p memoryPeers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
+	res, err := p.Peers.Do(ctx, name, op)
 	if err != nil || res.Body == nil {
 		return res, err
 	}

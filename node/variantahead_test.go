@@ -13,7 +13,7 @@ import (
 func (n *testNode) askAhead(t *testing.T, name string, number int) {
 	t.Helper()
 	req := slice(name, number, int64(number)*100, 100)
-	req.HeadOnly, req.Ahead = true, true
+	req.HeadOnly, req.Purpose = true, object.ToMakeAhead
 	if res, err := n.Open(t.Context(), req); err != nil || res.Body != nil {
 		t.Fatalf("got %+v, %v, want an empty result", res, err)
 	}

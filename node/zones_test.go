@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 	"rookery/ring"
@@ -34,7 +35,7 @@ func inZones(auto bool, bytes *atomic.Int64) option {
 				o.SharedSize = func() int64 { return sharedSize }
 			}
 		}
-		c.answered = func(sender, node string, _ *object.ReadRequest, res *object.Result) {
+		c.answered = func(sender, node string, _ peerop.Operation, res *object.Result) {
 			if zoneOf(sender) != zoneOf(node) && res.Info.Size > sharedSize {
 				bytes.Add(res.Length)
 			}

@@ -52,7 +52,7 @@ type OriginError struct {
 	// Remembered is how much longer this error is cached; 0 if it comes directly from S3.
 	Remembered time.Duration
 	// PurgeIndex is the position in the purge log from before S3 was asked for a cached error. It is nil if the error
-	// is not cached, or comes from a node of 0.4.0.
+	// is not cached.
 	PurgeIndex *PurgeIndex
 	// Replica says that the response came from a replica other than the first, which may lag behind.
 	Replica bool

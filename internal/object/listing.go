@@ -11,16 +11,16 @@ type Listing struct {
 	Sent time.Time
 	// Replica is as in Info. Such a list renews nothing.
 	Replica bool
-	// IsOwn says that a node has requested the list for itself, or may have, like any node up to 0.6.0. Such a list
+	// IsOwn says that a node has requested the list for itself. Such a list
 	// renews nothing: it also has the objects that S3 denies, and no client has asked for it.
 	IsOwn   bool
 	Entries []ListEntry
 	// Scope says which objects do not exist unless they are among Entries. It is nil if the list has further pages, or
 	// if the bucket has no use for it.
 	Scope *ListScope
-	// Page is zero for a list that a client has signed for S3, and for one from a node of 0.4.0.
+	// Page is zero for a list that a client has signed for S3.
 	Page PageID
-	// LacksClasses says that the entries' Class is unknown, as in a list from a node of 0.5.0.
+	// LacksClasses says that the entries' Class is unknown, because the classes were too long to send.
 	LacksClasses bool
 }
 

@@ -33,9 +33,6 @@ type ReadRequest struct {
 	// PassedOver tells the receiving node that it was recently skipped because it did not respond. Other nodes served
 	// its keys meanwhile, and may have stored its objects.
 	PassedOver bool
-	// Offer, Spare, Ahead and Confirm encode the operations other than a read for the peer protocol. Use the types of
-	// package peerop instead of these flags.
-	Offer, Spare, Ahead, Confirm bool
 	// NoReadAhead says that the range must not be used to predict which bytes the reader will need next.
 	NoReadAhead bool
 	// Consumed is how many bytes the reader has received before this range. The node reads further ahead as Consumed
@@ -85,6 +82,9 @@ const (
 	ToRecheck Purpose = 3
 	// ToRevalidate is the owner's own read for ToRecheck. It is never sent to another node.
 	ToRevalidate Purpose = 4
+	// ToMakeAhead asks the client's node to have a variant made before a reader needs it. The result is empty, and the
+	// node does not wait for the variant. It is never sent to another node.
+	ToMakeAhead Purpose = 5
 )
 
 // OnlyStored reports whether the read must be served without a request to S3.
@@ -105,7 +105,7 @@ const (
 	SourceDisk   Source = 2
 	SourcePeer   Source = 3
 	SourceOrigin Source = 4
-	SourceRedis  Source = 5 // the tier outside the cluster; older nodes get SourceDisk instead
+	SourceRedis  Source = 5 // the tier outside the cluster
 )
 
 var sourceNames = [...]string{"none", "hot", "disk", "peer", "origin", "redis"}

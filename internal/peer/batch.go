@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
 )
 
@@ -58,8 +57,8 @@ type batch struct {
 }
 
 // isForBatch reports whether a request could be a small hit, and uses only features that batches support.
-func isForBatch(ctx context.Context, req *object.ReadRequest) bool {
-	if req.Pin != nil || req.Key.Variant != "" || !peerop.IsRead(req) || req.Prewarm ||
+func isForBatch(ctx context.Context, req call) bool {
+	if req.Pin != nil || req.Key.Variant != "" || req.flags != (opFlags{}) || req.Prewarm ||
 		req.PassedOver || req.PurgeMark.Applied != 0 || req.CacheControl.Strict() {
 		return false
 	}

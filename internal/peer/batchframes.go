@@ -44,7 +44,7 @@ func decodeBatch(b []byte) (request, error) {
 	var batch request
 	for f := fieldsOf(b); len(f.Rest()) > 0; {
 		r, err := decodeRequest(f.Next(uint64(f.u16())))
-		if err != nil || len(batch.batch) == maxBatch {
+		if err != nil || r.flags != (opFlags{}) || len(batch.batch) == maxBatch {
 			return request{}, fmt.Errorf("%w: batch", errFrame)
 		}
 		batch.batch = append(batch.batch, r.read)

@@ -18,6 +18,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
 	"rookery/internal/peer/slowpeers"
 )
@@ -161,20 +162,20 @@ func (c *Client) fits(conn *conn) bool {
 	return c.opts.Identity.trusts(latest, conn.Conn.(*tls.Conn).ConnectionState(), x509.ExtKeyUsageServerAuth)
 }
 
-// Open reads from a node. ctx applies to the whole response. When ctx ends, Open returns the context's error within
+// Do has a node perform an operation. ctx applies to the whole response. When ctx ends, Do returns its error within
 // twice promptTime, and a Read of the body that needs the connection returns the error at once. The caller closes the
-// Body. If the response is a cache hit with all bytes of a small object, Open may return the caller's req.Lent instead
+// Body. If the response is a cache hit with all bytes of a small object, Do may return the caller's req.Lent instead
 // of allocating a result.
 //
 // Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent them.
-// Open or a Read of the body returns object.ErrUnreachable if the node gave no usable response, so that the remaining
+// Do or a Read of the body returns object.ErrUnreachable if the node gave no usable response, so that the remaining
 // bytes must come from elsewhere. The possible causes are a failed connection, a refusal, a timeout, a malformed frame,
 // or an internal error that the other node has logged.
-func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+func (c *Client) Do(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	c.counters.requests.Inc()
 	ctx, traced := trace.Begin(ctx, trace.Peer, "ask a node")
 	traced.Text(trace.Node, node)
-	result, err := c.openMeasured(ctx, node, req)
+	result, err := c.openMeasured(ctx, node, callOf(op))
 	if _, isS3s := errors.AsType[*object.OriginError](err); isS3s {
 		traced.CountAs(trace.S3)
 	}
@@ -188,7 +189,7 @@ func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest)
 
 // open sends a request, in a batch or separately. It sends no requests to a node that has stopped responding, except
 // for an occasional probe.
-func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+func (c *Client) open(ctx context.Context, node string, req call) (*object.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, unreachable(ctx, err)
 	}
@@ -201,7 +202,7 @@ func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest)
 	} else if isForBatch(ctx, req) {
 		q := c.batcherOf(node)
 		defer q.leave()
-		b, index := q.enter(req)
+		b, index := q.enter(req.ReadRequest)
 		if result := c.openInBatch(node, q, b, index); result != nil {
 			return result, nil
 		}
@@ -211,14 +212,12 @@ func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest)
 
 // openAlone sends a request by itself, without a batch, on a pooled connection if there is one. It retries on a new
 // connection if the other node had closed the pooled connection, or if that connection is stuck (see shouldResend).
-func (c *Client) openAlone(
-	ctx context.Context, node string, req *object.ReadRequest, probe bool,
-) (*object.Result, error) {
+func (c *Client) openAlone(ctx context.Context, node string, req call, probe bool) (*object.Result, error) {
 	for tries := 1; ; tries++ {
-		conn, err := c.pool.get(ctx, node, tries > 1, isUrgent(req))
+		conn, err := c.pool.get(ctx, node, tries > 1, isUrgent(req.ReadRequest))
 		reused := conn != nil
 		if err == nil && !reused {
-			conn, err = c.connect(ctx, node, dialsFor(req, probe))
+			conn, err = c.connect(ctx, node, dialsFor(req.ReadRequest, probe))
 			c.pool.dialed(node)
 		}
 		if err != nil {
@@ -247,9 +246,7 @@ const maxTries = 3
 
 // exchange sends a request and reads the head of the response. If the response has a body, the body takes over the
 // connection. Otherwise exchange returns the connection to the pool or closes it.
-func (c *Client) exchange(
-	ctx context.Context, conn *conn, req *object.ReadRequest, mayResend bool,
-) (*object.Result, error) {
+func (c *Client) exchange(ctx context.Context, conn *conn, req call, mayResend bool) (*object.Result, error) {
 	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
 	h, err := c.roundTrip(ctx, b, req)
@@ -259,7 +256,7 @@ func (c *Client) exchange(
 		return nil, unreachable(ctx, err)
 	}
 	if h.err == nil && h.length > 0 {
-		return b.result(&h, req), nil
+		return b.result(&h, req.ReadRequest), nil
 	}
 	b.finish(true)
 	c.refuseBlocks(b)
@@ -267,13 +264,15 @@ func (c *Client) exchange(
 		return nil, h.err
 	}
 	result := new(object.Result)
-	h.fill(result, req)
+	h.fill(result, req.ReadRequest)
 	return result, nil
 }
 
 // roundTrip sends a request and returns the head, checked against the request.
-func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
-	r := request{read: req, blocks: c.acceptBlocks(b), client: payerOf(ctx), observed: observedBy(ctx)}
+func (c *Client) roundTrip(ctx context.Context, b *body, req call) (head, error) {
+	r := request{
+		read: req.ReadRequest, flags: req.flags, blocks: c.acceptBlocks(b), client: payerOf(ctx), observed: observedBy(ctx),
+	}
 	if b.conn.unchecked && req.Relayed {
 		r.uncheckedAbove = c.opts.UncheckedAbove
 	}
@@ -297,7 +296,7 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 		return head{}, err
 	}
 	h, err := decodeHead(payload, r.timed)
-	if err == nil && h.err == nil && !h.fits(req) {
+	if err == nil && h.err == nil && !h.fits(req.ReadRequest) {
 		err = fmt.Errorf("%w: the head does not match the request", errFrame)
 	}
 	if r.timed {

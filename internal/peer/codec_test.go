@@ -21,7 +21,7 @@ func requestSamples(t testing.TB) [][]byte {
 		{},
 		{
 			Key: object.Key{Bucket: "b", Name: "a/b", Version: "v", Part: 7}, HeadOnly: true,
-			RequestID: "r", PassedOver: true, Offer: true, Spare: true,
+			RequestID: "r", PassedOver: true,
 		},
 		{MaxSize: 7000, Range: object.Range{Kind: object.Suffix, Last: 1}},
 		{CacheControl: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
@@ -41,7 +41,11 @@ func requestSamples(t testing.TB) [][]byte {
 		}
 		all = append(all, b)
 	}
-	return all
+	offer, err := appendRequest(nil, request{read: &object.ReadRequest{HeadOnly: true}, flags: opFlags{offer: true, spare: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return append(all, offer)
 }
 
 func headSamples(t testing.TB) [][]byte {

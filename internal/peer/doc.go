@@ -10,7 +10,7 @@
 //
 // and then repeats
 //
-//	client: request{object.ReadRequest, time left}
+//	client: request{operation, time left}
 //	server: head{error} | head{result} [data{crcs, bytes}... end{error or ok}]
 //
 // While the owner waits for S3, before the head or between two frames, it sends wait{} frames

@@ -16,6 +16,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(bothModes{m}) }
@@ -45,11 +46,16 @@ func withBodies(t *testing.T, clear bool) {
 
 var testKey = []byte("a gossip key of 32 bytes, exactly")
 
-// handlerFunc is a function as a Handler.
+// handlerFunc is a Handler for reads.
 type handlerFunc func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 
-func (f handlerFunc) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	return f(ctx, req)
+func (f handlerFunc) Perform(ctx context.Context, op peerop.Operation) (*object.Result, error) {
+	return f(ctx, callOf(op).ReadRequest)
+}
+
+// Open sends a read.
+func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+	return c.Do(ctx, node, peerop.Read{ReadRequest: req})
 }
 
 func identity(t testing.TB, node string) *Identity {

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -13,32 +14,32 @@ import (
 )
 
 // overTheWire returns the operation that the receiving node decodes from a request of the node "sender".
-func overTheWire(t *testing.T, req *object.ReadRequest) (peerop.Operation, error) {
+func overTheWire(t *testing.T, req call) (peerop.Operation, error) {
 	t.Helper()
-	frame, err := appendRequest(nil, request{read: req})
+	frame, err := appendRequest(nil, request{read: req.ReadRequest, flags: req.flags})
 	testkit.Must(t, err)
 	received, err := decodeRequest(frame)
 	testkit.Must(t, err)
 	received.read.Asker = "sender"
-	return peerop.Decode(received.read)
+	return call{received.read, received.flags}.operation()
 }
 
 // wireFlags are the parts of a request that could select its operation.
 var wireFlags = []struct {
 	name string
-	set  func(*object.ReadRequest)
+	set  func(*call)
 }{
-	{"pin", func(r *object.ReadRequest) { r.Pin = &object.Pin{Size: 9} }},
-	{"variant", func(r *object.ReadRequest) { r.Key.Variant = "v" }},
-	{"offer", func(r *object.ReadRequest) { r.Offer = true }},
-	{"confirm", func(r *object.ReadRequest) { r.Confirm = true }},
-	{"ahead", func(r *object.ReadRequest) { r.Ahead = true }},
-	{"onlyIfHave", func(r *object.ReadRequest) { r.OnlyIfHave = true }},
-	{"headOnly", func(r *object.ReadRequest) { r.HeadOnly = true }},
-	{"spare", func(r *object.ReadRequest) { r.Spare = true }},
-	{"passedOver", func(r *object.ReadRequest) { r.PassedOver = true }},
-	{"child", func(r *object.ReadRequest) { r.Tree.Role = object.TreeChild }},
-	{"report", func(r *object.ReadRequest) { r.Tree.Role = object.TreeReport }},
+	{"pin", func(r *call) { r.Pin = &object.Pin{Size: 9} }},
+	{"variant", func(r *call) { r.Key.Variant = "v" }},
+	{"offer", func(r *call) { r.flags.offer = true }},
+	{"confirm", func(r *call) { r.flags.confirm = true }},
+	{"ahead", func(r *call) { r.flags.ahead = true }},
+	{"onlyIfHave", func(r *call) { r.OnlyIfHave = true }},
+	{"headOnly", func(r *call) { r.HeadOnly = true }},
+	{"spare", func(r *call) { r.flags.spare = true }},
+	{"passedOver", func(r *call) { r.PassedOver = true }},
+	{"child", func(r *call) { r.Tree.Role = object.TreeChild }},
+	{"report", func(r *call) { r.Tree.Role = object.TreeReport }},
 }
 
 // operationRules lists which flags an operation needs, and which it excludes. A request that matches no rule is a read.
@@ -73,11 +74,11 @@ func operationOf(t *testing.T, flags []string) peerop.Operation {
 
 func TestEachCombinationOfFlagsIsOneOperation(t *testing.T) {
 	for bits := range 1 << len(wireFlags) {
-		req := &object.ReadRequest{Key: object.Key{Bucket: "b", Name: "k"}}
+		req := call{ReadRequest: &object.ReadRequest{Key: object.Key{Bucket: "b", Name: "k"}}}
 		var flags []string
 		for i, flag := range wireFlags {
 			if bits>>i&1 == 1 {
-				flag.set(req)
+				flag.set(&req)
 				flags = append(flags, flag.name)
 			}
 		}
@@ -89,9 +90,6 @@ func TestEachCombinationOfFlagsIsOneOperation(t *testing.T) {
 		if reflect.TypeOf(got) != reflect.TypeOf(want) || errors.Is(err, object.ErrNotHeld) != (want == nil) {
 			t.Errorf("%v: got %T and the error %v, want %T", flags, got, err, want)
 		}
-		if _, isRead := want.(peerop.Read); peerop.IsRead(req) != isRead {
-			t.Errorf("%v: IsRead is %t, want %t", flags, !isRead, isRead)
-		}
 	}
 }
 
@@ -100,6 +98,8 @@ func TestOperationsKeepTheirFlagsAndArriveUnchanged(t *testing.T) {
 	key, pin := object.Key{Bucket: "b", Name: "k"}, object.Pin{Version: object.Version{1}, Size: 9, ETag: `"x"`}
 	variant, bytes := object.Key{Bucket: "b", Name: "k", Variant: "v"}, object.Range{Kind: object.FromTo, First: 2, Last: 5}
 	part := peerop.Part{Key: key, Pin: pin, Bytes: bytes, Mark: object.PurgeIndex{Applied: 7}, RequestID: "r"}
+	arrived := make(operationLog, 1)
+	client := startClient(t, startServer(t, ServerOptions{Handler: arrived}).Addr().String(), ClientOptions{Self: "sender"})
 	for _, c := range []struct {
 		op    peerop.Operation
 		flags string // the first two bytes of the frame, and whether it has Confirm
@@ -112,13 +112,28 @@ func TestOperationsKeepTheirFlagsAndArriveUnchanged(t *testing.T) {
 		{peerop.Confirmation{Part: part, MayLeaveEarly: true}, "0509 true"}, // 0.9.0 reads a purpose, and ignores it
 		{peerop.Question{Part: part}, "0701 true"},
 	} {
-		frame, err := appendRequest(nil, request{read: c.op.Request()})
+		sent := callOf(c.op)
+		frame, err := appendRequest(nil, request{read: sent.ReadRequest, flags: sent.flags})
 		testkit.Must(t, err)
-		if got := fmt.Sprintf("%x %t", frame[:2], c.op.Request().Confirm); got != c.flags {
+		if got := fmt.Sprintf("%x %t", frame[:2], sent.flags.confirm); got != c.flags {
 			t.Errorf("%+v has the flags %s, want %s", c.op, got, c.flags)
 		}
-		if got, err := overTheWire(t, c.op.Request()); got != c.op || err != nil {
-			t.Errorf("got %+v and the error %v, want %+v", got, err, c.op)
+		for passedOver, want := range map[bool]peerop.Operation{false: c.op, true: c.op.WithPassedOver()} {
+			_, err := client.Do(t.Context(), "owner", want)
+			if !errors.Is(err, object.ErrNotHeld) {
+				t.Fatalf("%+v: got the error %v, want that of the handler", want, err)
+			}
+			if got := <-arrived; got != want || got.Subject().PassedOver != passedOver {
+				t.Errorf("got %+v, want %+v with PassedOver %t", got, want, passedOver)
+			}
 		}
 	}
+}
+
+// operationLog is a Handler that passes on each operation, and refuses it.
+type operationLog chan peerop.Operation
+
+func (l operationLog) Perform(_ context.Context, op peerop.Operation) (*object.Result, error) {
+	l <- op
+	return nil, object.ErrNotHeld
 }

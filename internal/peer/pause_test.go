@@ -71,7 +71,7 @@ func trickle(t *testing.T, client *Client, pieces ...piece) *conn {
 
 // readOn reads an object on a connection, and checks its bytes.
 func readOn(t *testing.T, client *Client, c *conn, o pattern.Object) error {
-	a, err := client.exchange(t.Context(), c, &object.ReadRequest{Key: keyOf(o)}, false)
+	a, err := client.exchange(t.Context(), c, call{ReadRequest: &object.ReadRequest{Key: keyOf(o)}}, false)
 	if err != nil {
 		return err
 	}

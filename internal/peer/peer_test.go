@@ -93,7 +93,6 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 			Pin: &object.Pin{Version: object.Version{3}, Size: 7, ETag: `"e"`, PurgeIndex: purgeIndex},
 		},
 		{Key: object.Key{Bucket: "b", Name: "k"}, MaxSize: 7158, Range: object.Range{Kind: object.Suffix, Last: 3}},
-		{Key: object.Key{Bucket: "b", Name: "k"}, Offer: true, Spare: true, HeadOnly: true, OnlyIfHave: true, Pin: &object.Pin{Size: 7}},
 	}
 	for _, want := range requests {
 		want.Asker = "asker" // the server sets it from the certificate

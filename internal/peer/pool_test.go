@@ -208,7 +208,7 @@ func TestRequestsForStoredBytesGetAConnectionFirst(t *testing.T) {
 			}
 		}
 		offer := peerop.Offer{From: "asker"}
-		requests := []*object.ReadRequest{{}, offer.Request(), {}, {OnlyIfHave: true}}
+		requests := []*object.ReadRequest{{}, callOf(offer).ReadRequest, {}, {OnlyIfHave: true}}
 		served := make(chan int, len(requests))
 		for i, req := range requests {
 			go func() {

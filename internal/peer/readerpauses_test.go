@@ -44,7 +44,7 @@ func (r pausedRead) atEachLaterByte(t *testing.T, check func(t *testing.T, clien
 			synctest.Test(t, func(t *testing.T) {
 				client := startAlone(t)
 				conn := trickle(t, client, piece{0, slices.Concat(first, rest[:at])}, piece{r.silence, rest[at:]})
-				a, err := client.exchange(t.Context(), conn, req, false)
+				a, err := client.exchange(t.Context(), conn, call{ReadRequest: req}, false)
 				if err != nil {
 					t.Fatal(err)
 				}

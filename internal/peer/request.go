@@ -25,7 +25,7 @@ const (
 	requestPassedOver   = 1 << 3
 	requestCacheControl = 1 << 4
 	requestOffer        = 1 << 5
-	// requestSpare has two meanings. Together with requestOffer, it stands for object.ReadRequest.Spare. Alone, it
+	// requestSpare has two meanings. Together with requestOffer, it stands for peerop.Offer.IsSpare. Alone, it
 	// stands for Prewarm.
 	requestSpare  = 1 << 6
 	requestBlocks = 1 << 7
@@ -43,6 +43,7 @@ const (
 // request is an object.ReadRequest together with the other fields of its frame.
 type request struct {
 	read   *object.ReadRequest
+	flags  opFlags
 	batch  []*object.ReadRequest // the requests of a frameBatch; the other fields are then unused
 	budget time.Duration         // how long the client waits for the whole response; 0: no limit
 	blocks bool                  // the response may contain frameBlocks, which the client verifies
@@ -81,10 +82,10 @@ func (r *request) appendMain(dst []byte) ([]byte, error) {
 	if req.CacheControl != nil {
 		flags |= requestCacheControl
 	}
-	if req.Offer {
+	if r.flags.offer {
 		flags |= requestOffer
 	}
-	if hasSpareFlag(req) {
+	if r.hasSpareFlag() {
 		flags |= requestSpare
 	}
 	if r.blocks {
@@ -119,8 +120,8 @@ func (r *request) appendMain(dst []byte) ([]byte, error) {
 }
 
 // Each of these bytes introduces an optional part of a request. In order, the parts are Consumed alone, Consumed with
-// Confirm, uncheckedAbove, the Tree, and the client's name. The tracing options are optional too. They come last and
-// begin with 0 or 1, so a decoder can tell all parts apart by their first byte.
+// the flag confirm, uncheckedAbove, the Tree, and the client's name. The tracing options are optional too. They come
+// last and begin with 0 or 1, so a decoder can tell all parts apart by their first byte.
 const (
 	progressOnly    = 0x80
 	progressConfirm = 0x81
@@ -129,10 +130,10 @@ const (
 	partClient      = 0x84
 )
 
-// appendProgress encodes the request's fields Confirm and Consumed. It appends nothing if both are zero.
+// appendProgress encodes the flag confirm and the request's Consumed. It appends nothing if both are zero.
 func (r *request) appendProgress(dst []byte) []byte {
 	switch {
-	case r.read.Confirm:
+	case r.flags.confirm:
 		return appendInt(append(dst, progressConfirm), r.read.Consumed)
 	case r.read.Consumed > 0:
 		return appendInt(append(dst, progressOnly), r.read.Consumed)
@@ -141,15 +142,17 @@ func (r *request) appendProgress(dst []byte) []byte {
 }
 
 // progress decodes the part that appendProgress writes, if the request has that part.
-func (f *fields) progress(req *object.ReadRequest) {
+func (f *fields) progress() (confirm bool, consumed int64) {
 	rest := f.Rest()
 	hasProgress := len(rest) > 0 && (rest[0] == progressOnly || rest[0] == progressConfirm)
 	if !hasProgress {
-		return
+		return false, 0
 	}
-	if req.Confirm, req.Consumed = f.Byte() == progressConfirm, f.size(); !req.Confirm && req.Consumed == 0 {
+	confirm, consumed = f.Byte() == progressConfirm, f.size()
+	if !confirm && consumed == 0 {
 		f.Fail()
 	}
+	return confirm, consumed
 }
 
 // appendUnchecked encodes uncheckedAbove, unless it is zero.
@@ -174,9 +177,9 @@ func (f *fields) uncheckedAbove() int64 {
 }
 
 // hasSpareFlag reports whether a request is sent with requestSpare.
-func hasSpareFlag(req *object.ReadRequest) bool {
-	isPrewarmRead := req.Prewarm && !req.Offer
-	return req.Spare || isPrewarmRead
+func (r *request) hasSpareFlag() bool {
+	isPrewarmRead := r.read.Prewarm && !r.flags.offer
+	return r.flags.spare || isPrewarmRead
 }
 
 // kindByte returns the request's second byte, which holds the object.RangeKind and several flags.
@@ -188,7 +191,7 @@ func (r *request) kindByte() byte {
 	if r.read.AcceptsPartial {
 		kind |= requestPartial
 	}
-	if r.read.Ahead {
+	if r.flags.ahead {
 		kind |= requestAhead
 	}
 	if r.read.NoReadAhead {
@@ -208,15 +211,15 @@ func decodeRequest(b []byte) (request, error) {
 		HeadOnly:   flags&requestHeadOnly != 0,
 		OnlyIfHave: flags&requestOnlyIfHave != 0,
 		PassedOver: flags&requestPassedOver != 0,
-		Offer:      flags&requestOffer != 0,
-		Spare:      flags&requestSpare != 0 && flags&requestOffer != 0,
 		Prewarm:    flags&requestSpare != 0 && flags&requestOffer == 0,
 		Range:      object.Range{Kind: kind, First: f.size(), Last: f.size()},
 		Suspect:    f.id(),
 		PurgeMark:  f.purgeIndex(),
 		RequestID:  f.str(maxRequestIDBytes),
 	}
-	req.AcceptsPartial, req.Ahead = kindByte&requestPartial != 0, kindByte&requestAhead != 0
+	op := opFlags{offer: flags&requestOffer != 0, ahead: kindByte&requestAhead != 0}
+	op.spare = op.offer && flags&requestSpare != 0
+	req.AcceptsPartial = kindByte&requestPartial != 0
 	req.NoReadAhead = kindByte&requestExact != 0
 	req.Purpose = object.Purpose(kindByte & requestPurpose >> purposeShift)
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
@@ -232,7 +235,7 @@ func decodeRequest(b []byte) (request, error) {
 			f.Fail()
 		}
 	}
-	f.progress(req)
+	op.confirm, req.Consumed = f.progress()
 	uncheckedAbove := f.uncheckedAbove()
 	f.tree(req)
 	client, seen := f.payer(), f.observed()
@@ -242,8 +245,8 @@ func decodeRequest(b []byte) (request, error) {
 	}
 	req.Key = key
 	return request{
-		read: req, budget: budget, blocks: flags&requestBlocks != 0, uncheckedAbove: uncheckedAbove, client: client,
-		observed: seen,
+		read: req, flags: op, budget: budget, blocks: flags&requestBlocks != 0, uncheckedAbove: uncheckedAbove,
+		client: client, observed: seen,
 	}, nil
 }
 

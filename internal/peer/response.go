@@ -49,7 +49,11 @@ func (s *session) respond(own *responseContext, r *request) bool {
 
 // open gets the result from the handler, and sends it. It returns false if the connection must be closed.
 func (w *reply) open(r *request) bool {
-	a, err := w.session.server.opts.Handler.OpenLocal(w.ctx, r.read)
+	op, err := call{r.read, r.flags}.operation()
+	if err != nil {
+		return w.fail(err)
+	}
+	a, err := w.session.server.opts.Handler.Perform(w.ctx, op)
 	if err != nil {
 		return w.fail(err)
 	}

@@ -16,11 +16,11 @@ const sampleEvery = 250 * time.Millisecond
 
 // openMeasured calls c.open, and measures how fast the node sends the response and its body. If the node is too slow
 // and the bytes can come from elsewhere, openMeasured sends no request and returns object.ErrSlow.
-func (c *Client) openMeasured(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+func (c *Client) openMeasured(ctx context.Context, node string, req call) (*object.Result, error) {
 	if c.opts.Speeds == nil {
 		return c.open(ctx, node, req)
 	}
-	if hasOtherSource(req) && c.opts.PassesOver(node, req.Key.Bucket, req.OnlyIfHave) {
+	if hasOtherSource(req.ReadRequest) && c.opts.PassesOver(node, req.Key.Bucket, req.OnlyIfHave) {
 		return nil, object.ErrSlow
 	}
 	peer, began, kind := c.opts.Speeds.Peer(node), c.opts.Now(), slowpeers.Response
@@ -33,7 +33,7 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	if err != nil || res.Length == 0 && !req.HeadOnly {
 		return res, err
 	}
-	isStored, now := isStoredHit(req, res), c.opts.Now()
+	isStored, now := isStoredHit(req.ReadRequest, res), c.opts.Now()
 	took := now.Sub(began)
 	if isStored && took > slowpeers.S3Response && concurrent > 1 && peer.BeginPing(now) {
 		c.askForPing(node)
@@ -41,7 +41,8 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	if b, isStream := res.Body.(*body); isStream {
 		b.meter = &meter{
 			opts: &c.opts, pauses: &b.pauses, peer: peer, node: node, bucket: req.Key.Bucket, began: began,
-			isStored: isStored, isForCopy: req.OnlyIfHave, mayEnd: hasOtherSource(req) && b.pauses.isResumable,
+			isStored: isStored, isForCopy: req.OnlyIfHave,
+			mayEnd: hasOtherSource(req.ReadRequest) && b.pauses.isResumable,
 		}
 		b.meter.countResponse(took, concurrent)
 	} else if isStored {

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"rookery/internal/object"
-	"rookery/internal/object/peerop"
 	"rookery/internal/s3api"
 )
 
@@ -100,7 +99,7 @@ func (c *confirmer) Open(ctx context.Context, req *object.ReadRequest) (*object.
 
 // hasOwnTerms reports whether a request says itself whether S3 is asked, or is no read.
 func hasOwnTerms(req *object.ReadRequest) bool {
-	if !peerop.IsRead(req) || req.Purpose == object.ToRecheck {
+	if req.Purpose == object.ToMakeAhead || req.Purpose == object.ToRecheck {
 		return true
 	}
 	w := req.CacheControl

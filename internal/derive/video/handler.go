@@ -7,7 +7,6 @@ import (
 	"rookery/internal/derive/image"
 	"rookery/internal/derive/video/ffmpeg"
 	"rookery/internal/object"
-	"rookery/internal/object/peerop"
 	"rookery/internal/serve"
 )
 
@@ -190,7 +189,9 @@ func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address
 	last := min(a.number+int64(h.Ahead), int64(count-1))
 	for a.number < last {
 		a.number++
-		ahead := peerop.MakeAhead{Key: h.keyOf(x.Key(), a), CacheControl: control(x)}.Request()
+		ahead := &object.ReadRequest{
+			Key: h.keyOf(x.Key(), a), CacheControl: control(x), HeadOnly: true, Purpose: object.ToMakeAhead,
+		}
 		_, _ = x.Unchecked().LookUp(ctx, ahead) // the player's own request will get the error
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"rookery/internal/auth/certs"
 	"rookery/internal/config"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/peer"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
@@ -323,7 +324,8 @@ func TestAForgottenMemberIsRefused(t *testing.T) {
 			Resolve: func(string) (string, bool) { return seen.Members[0].PeerAddress, true },
 		})
 		defer client.Close()
-		_, err = client.Open(t.Context(), "rook-0", &object.ReadRequest{Key: object.Key{Bucket: "no such", Name: "o"}, HeadOnly: true})
+		req := &object.ReadRequest{Key: object.Key{Bucket: "no such", Name: "o"}, HeadOnly: true}
+		_, err = client.Do(t.Context(), "rook-0", peerop.Read{ReadRequest: req})
 		if stranger := strings.Contains(err.Error(), "not_a_member"); stranger || errors.Is(err, object.ErrUnknownBucket) {
 			return stranger
 		}

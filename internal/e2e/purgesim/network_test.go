@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/simkit"
 )
@@ -31,15 +32,16 @@ type route struct {
 
 type routeKey struct{}
 
-// Open asks another node about an object.
-func (p *peers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+// Do asks another node about an object.
+func (p *peers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
 	var requested history.Moment
 	sent := p.self.state.PurgeIndex()
 	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Result, error) {
 		requested = p.world.record.Now()
-		return i.node.OpenLocal(ctx, req)
+		return i.node.Perform(ctx, op)
 	})
-	if req.Pin == nil && req.Key.Variant == "" && (err == nil || isNotFound(err)) {
+	req, isRead := op.(peerop.Read)
+	if isRead && req.Pin == nil && req.Key.Variant == "" && (err == nil || isNotFound(err)) {
 		p.recordAnswer(ctx, from, history.Transfer{Key: withoutOriginID(req.Key), Version: numberOf(a), Requested: requested})
 		p.self.found.answered(req.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 )
 
 // closeDuringARead closes a node while one reader of a large object pauses, and another has left before its fetch
@@ -15,7 +16,7 @@ func (w *world) closeDuringARead() {
 	w.files = append(w.files, f)
 	w.put(f, f.content("first", f.size))
 	key := p.node.WithOriginID(f.key)
-	paused, err := p.node.OpenLocal(p.life, &object.ReadRequest{Key: key})
+	paused, err := p.node.Perform(p.life, peerop.Read{ReadRequest: &object.ReadRequest{Key: key}})
 	if err != nil {
 		w.fail(f, "%s got %v for a new object, want the object", p.Name, err)
 		return
@@ -25,7 +26,7 @@ func (w *world) closeDuringARead() {
 	gone, leave := context.WithCancel(p.life)
 	leave()
 	secondHalf := object.Range{Kind: object.FromTo, First: f.size / 2, Last: f.size - 1}
-	left, err := p.node.OpenLocal(gone, &object.ReadRequest{Key: key, Pin: new(paused.Info.Pin()), Range: secondHalf})
+	left, err := p.node.Perform(gone, peerop.Read{ReadRequest: &object.ReadRequest{Key: key, Pin: new(paused.Info.Pin()), Range: secondHalf}})
 	if err == nil {
 		left.Body.Close()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/node"
 )
 
@@ -41,8 +42,8 @@ type overLink struct {
 	link *link
 }
 
-func (o overLink) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	res, err := o.Node.OpenLocal(ctx, req)
+func (o overLink) Perform(ctx context.Context, op peerop.Operation) (*object.Result, error) {
+	res, err := o.Node.Perform(ctx, op)
 	if err == nil && res.Body != nil && o.link.rate.Load() > 0 {
 		res.Body = &linkBody{res.Body, ctx, o.link}
 	}

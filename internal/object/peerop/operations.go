@@ -1,17 +1,27 @@
 // Package peerop defines the operations that one node can request of another: a read, an offer, a fetch ahead, a
 // confirmation and a question.
 //
-// The peer protocol has only one kind of request, an object.ReadRequest, whose flags select the operation. flags.go
-// converts between requests and operations. All other code uses the types of this file, even when a node executes an
-// operation for itself.
+// A node also uses these types when it executes an operation for itself. Package peer encodes them for the wire.
 package peerop
 
 import "rookery/internal/object"
 
 // Operation is a Read, an Offer, a FetchAhead, a MakeAhead, a Confirmation or a Question.
 type Operation interface {
-	// Request returns the operation in the form of the peer protocol.
-	Request() *object.ReadRequest
+	// Subject returns the facts that every operation has.
+	Subject() Subject
+	// WithPassedOver returns a copy of the operation whose Subject has PassedOver.
+	WithPassedOver() Operation
+}
+
+// Subject says what an operation is about.
+type Subject struct {
+	Key    object.Key
+	Offset int64 // of the first byte
+	// Mark is the purge mark that the receiving node must have applied before it responds; zero for none.
+	Mark object.PurgeIndex
+	// PassedOver tells the receiving node that it was recently skipped, so other nodes may have stored its objects.
+	PassedOver bool
 }
 
 // Read requests the info or the bytes of an object. It is the only operation whose result can have a body.
@@ -25,7 +35,8 @@ type Offer struct {
 	Pin   object.Pin
 	Bytes object.Range // object.Whole offers the info
 	// IsSpare reports that no client has read the bytes since they were stored, so nothing should be evicted for them.
-	IsSpare bool
+	IsSpare    bool
+	PassedOver bool // see Subject
 }
 
 // Part identifies a range of one version of an object.
@@ -34,8 +45,16 @@ type Part struct {
 	Pin   object.Pin
 	Bytes object.Range
 	// Mark is the purge mark that the receiving node must have applied before it responds; zero for none.
-	Mark      object.PurgeIndex
-	RequestID string // only for logs; may be empty
+	Mark       object.PurgeIndex
+	RequestID  string // only for logs; may be empty
+	PassedOver bool   // see Subject
+}
+
+// ReadRequest returns the request that reads the part's bytes.
+func (p Part) ReadRequest() *object.ReadRequest {
+	return &object.ReadRequest{
+		Key: p.Key, Pin: new(p.Pin), Range: p.Bytes, PurgeMark: p.Mark, RequestID: p.RequestID, PassedOver: p.PassedOver,
+	}
 }
 
 // FetchAhead asks a node to fetch a part from S3 with parallel requests, because a reader will need it soon. The node
@@ -43,12 +62,10 @@ type Part struct {
 type FetchAhead struct{ Part }
 
 // MakeAhead asks a variant's owner to make and store the variant before a reader needs it, if there is room. The owner
-// responds without waiting for the job. A handler may also pass the result of MakeAhead.Request to the client's node,
-// which forwards the operation to the owner in the background.
+// responds without waiting for the job.
 type MakeAhead struct {
-	Key object.Key
-	// CacheControl has the directives of the client's request, or is nil. Only the client's node uses it.
-	CacheControl *object.CacheControl
+	Key        object.Key
+	PassedOver bool // see Subject
 }
 
 // Confirmation asks a node to check that S3 still has a version. Among the part's bytes that the node owns, it finds

@@ -42,7 +42,7 @@ func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 
 // mayHold reports whether another node has stored the byte range p or is fetching it.
 func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
-	res, cancel, err := r.askStored(ctx, node, peerop.Question{Part: partOf(p, "")}.Request())
+	res, cancel, err := r.askStored(ctx, node, peerop.Question{Part: partOf(p, "")})
 	if err != nil {
 		return false
 	}
@@ -53,9 +53,8 @@ func (r *Nodes) mayHold(ctx context.Context, node string, p *flight.Part) bool {
 // sendOffer asks another node to copy the metadata or bytes that o describes from this node, and waits until the copy
 // is complete.
 func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) error {
-	req := o.Request()
 	_, err := RetryBusy(ctx, timing.ShortBusyWait, func() (*object.Result, error) {
-		return r.peers.Open(ctx, node, req)
+		return r.peers.Do(ctx, node, *o)
 	})
 	return err
 }
@@ -87,5 +86,5 @@ func (r *Nodes) call(ctx context.Context, node string, op peerop.Operation) (*ob
 	if node == r.Name {
 		return r.Local(ctx, op)
 	}
-	return r.Send(ctx, node, op.Request())
+	return r.send(ctx, node, op)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
@@ -81,7 +82,7 @@ func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string
 // node cannot use the metadata.
 func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest) *object.Info {
 	newer, before := r.entries.NewerSince(req.Key), r.validity.PurgeIndex()
-	res, cancel, err := r.askStored(ctx, node, req)
+	res, cancel, err := r.askStored(ctx, node, peerop.Read{ReadRequest: req})
 	if err != nil {
 		return nil
 	}
@@ -112,7 +113,7 @@ func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 	extent := object.ExtentOf(from)
 	names := r.FormerOwners(r.Rings.ActingRing(key, extent, pin.Size), key, extent)
 	return askAll(ctx, r.Tasks, names, func(ctx context.Context, name string) *flight.Get {
-		res, cancel, err := r.askStored(ctx, name, storedBytesRequest(p))
+		res, cancel, err := r.askStored(ctx, name, peerop.Read{ReadRequest: storedBytesRequest(p)})
 		if err != nil {
 			return nil
 		}

@@ -26,9 +26,9 @@ import (
 	"rookery/ring"
 )
 
-// Peers reads from other nodes, as node.Peers describes.
+// Peers sends operations to other nodes, as node.Peers describes.
 type Peers interface {
-	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
+	Do(ctx context.Context, node string, op peerop.Operation) (*object.Result, error)
 }
 
 // Nodes sends requests to other nodes. It records which nodes have failed, and when each ring changed. Safe for
@@ -67,33 +67,36 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table
 // IsAlone reports whether this node cannot send requests to other nodes.
 func (r *Nodes) IsAlone() bool { return r.peers == nil }
 
-// Send sends a request to another node. It fails at once if the request requires a purge that the other node recently
-// failed to apply.
+// Send sends a read to another node. It fails at once if the read requires a purge that the other node recently failed
+// to apply.
 func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+	return r.send(ctx, node, peerop.Read{ReadRequest: req})
+}
+
+// send does the same as Send for any operation.
+func (r *Nodes) send(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	for _, watched := range r.Rings.InUse {
 		r.watchRing(watched)
 	}
-	sent, failed := r.Now(), r.failuresOf(node)
-	if failed.lacks(req.PurgeMark, sent) {
-		return nil, NotApplied(node, req.PurgeMark)
+	sent, failed, mark := r.Now(), r.failuresOf(node), op.Subject().Mark
+	if failed.lacks(mark, sent) {
+		return nil, NotApplied(node, mark)
 	}
 	if sent.Sub(failed.skipped) < timing.SkippedFor {
 		// PassedOver tells the other node that it was skipped. Every request during SkippedFor carries the flag, not
 		// only the first, because one request may be lost, or the other node may restart and forget the flag.
-		marked := *req
-		marked.PassedOver = true
-		req = &marked
+		op = op.WithPassedOver()
 	}
-	res, err := r.peers.Open(ctx, node, req)
+	res, err := r.peers.Do(ctx, node, op)
 	hasFailed := ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) && !errors.Is(err, object.ErrSlow)
-	if req.PurgeMark.Applied > 0 && hasFailed {
-		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = req.PurgeMark, r.Now() })
+	if mark.Applied > 0 && hasFailed {
+		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = mark, r.Now() })
 	}
 	if err != nil {
 		return nil, err
 	}
-	if req.Pin == nil {
-		r.setValidated(req.Key, res, sent)
+	if read, isRead := op.(peerop.Read); isRead && read.Pin == nil {
+		r.setValidated(read.Key, res, sent)
 	}
 	return res, nil
 }
@@ -148,16 +151,17 @@ func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
 // tracing. The request ends when this node closes, or when the caller calls cancel. The caller must call cancel once it
 // no longer needs the result.
 func (r *Nodes) askStored(
-	ctx context.Context, name string, req *object.ReadRequest,
+	ctx context.Context, name string, op peerop.Operation,
 ) (res *object.Result, cancel func(), err error) {
 	ctx, cancel = context.WithCancel(trace.Detach(r.Tasks.Context, ctx))
 	wait := timing.HandOffWait
-	owners := r.Rings.Owners(req.Key, object.ExtentOf(req.Range.First), 0)
+	subject := op.Subject()
+	owners := r.Rings.Owners(subject.Key, object.ExtentOf(subject.Offset), 0)
 	if len(owners) > 0 && owners[0] == name {
 		wait = timing.OwnerWait
 	}
 	timer := time.AfterFunc(wait, cancel)
-	res, err = r.Send(ctx, name, req)
+	res, err = r.send(ctx, name, op)
 	if !timer.Stop() && err == nil {
 		res.CloseBody()
 		err = object.ErrUnreachable
@@ -175,7 +179,7 @@ func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, pur
 	from, length := p.From, p.To-p.From
 	req := storedBytesRequest(p)
 	req.IsOnlySource = true
-	res, cancel, err := r.askStored(ctx, node, req)
+	res, cancel, err := r.askStored(ctx, node, peerop.Read{ReadRequest: req})
 	if err != nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func newOwner(t *testing.T, name string, owners *ring.Ring, peers remote.Peers) 
 	o.entries = entries.New(h, rules, flights)
 	others := remote.New(h, rules, o.entries, flights, peers)
 	others.Local = func(ctx context.Context, op peerop.Operation) (*object.Result, error) {
-		return o.route(ctx, o.bucket, op.Request())
+		return o.route(ctx, o.bucket, op.(peerop.Read).ReadRequest)
 	}
 	o.Reader = variants.New(h, rules, o.entries, flights, others, o.route)
 	o.AheadSlots = make(chan struct{}, 2) // the default depends on the machine

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"rookery/internal/object"
-	"rookery/internal/object/peerop"
 	"rookery/node/flight"
 	"rookery/node/internal/buckets"
 	"rookery/node/internal/entries"
@@ -81,8 +80,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
 	}
-	if !peerop.IsRead(req) {
-		// A client's only operation besides a read is peerop.MakeAhead, which makes the variant in advance.
+	if req.Purpose == object.ToMakeAhead {
 		return v.askAhead(b, req), nil
 	}
 	var suspect object.Version // a version of the source that may be outdated
@@ -175,8 +173,8 @@ func (v *Reader) readUnchanged(
 // variant is then made when its first reader arrives.
 const MaxAhead = 64
 
-// askAhead handles a client's request to make a variant in advance (peerop.MakeAhead). It returns at once, and passes
-// the request to the variant's owner in the background.
+// askAhead handles a client's request to make a variant in advance (object.ToMakeAhead). It returns at once, and
+// passes the request to the variant's owner in the background.
 func (v *Reader) askAhead(b *buckets.Bucket, req *object.ReadRequest) *object.Result {
 	if allowsStoring(req) && !req.OnlyStored() {
 		key := req.Key.Clone()

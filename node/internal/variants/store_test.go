@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/peerop"
 	"rookery/internal/testkit"
 	"rookery/ring"
 	"rookery/store"
@@ -60,7 +61,8 @@ func TestOnlyASmallVariantEntersTheHotSetWhenItIsMade(t *testing.T) {
 // formerOwner is the only other node. It sends only what it has stored.
 type formerOwner struct{ *owner }
 
-func (f formerOwner) Open(ctx context.Context, _ string, req *object.ReadRequest) (*object.Result, error) {
+func (f formerOwner) Do(ctx context.Context, _ string, op peerop.Operation) (*object.Result, error) {
+	req := op.(peerop.Read).ReadRequest
 	switch {
 	case req.Pin == nil:
 		return f.ReadCurrent(ctx, req)
