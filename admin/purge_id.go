@@ -74,7 +74,7 @@ func (f purgeFinder) likelySenders(ctx context.Context, id string) (tokens []str
 		slices.SortStableFunc(past, func(a, b history.Purge) int { return distance(ctx, &a) - distance(ctx, &b) })
 		for i := range past {
 			add(past[i].Token)
-			add("") // a node of 0.6.0 logs every id as it is
+			add("") // records of 0.6.0 have every id as it is
 		}
 	}
 	add("")

@@ -39,8 +39,8 @@
 // # Partial infos
 //
 // A partial info comes from the GET of a range, and lacks the checksums of the whole object. The node completes such an
-// info with a HEAD when a client wants these checksums, and before the node sends the info to a node of release 0.2.0.
-// If that HEAD fails, or the client allows no request to S3, the result has no checksums.
+// info with a HEAD when a client wants these checksums. If that HEAD fails, or the client allows no request to S3,
+// the result has no checksums.
 //
 // # Terms
 //

@@ -10,8 +10,7 @@ import (
 //
 // A block run is a part of a chunk: consecutive whole blocks that were fetched for a small read. The run is stored in a
 // chunk record. That record's chunk number is blockRunFlag plus the number of the run's first block in the object.
-// Releases up to 0.2.0 take the number for an ordinary chunk number. No object has that many chunks, so those releases
-// never look the record up, and evict it like any other record.
+// No object has that many chunks, so the number cannot be that of an ordinary chunk.
 const blockRunFlag = 1 << 31
 
 // blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if no block run can begin

@@ -88,7 +88,7 @@ func TestPutBlocksTakesWholeBlocksOfOneChunk(t *testing.T) {
 	}
 }
 
-// Releases up to 0.2.0 take an entry with another format than 1 or 2 for a miss.
+// The formats of index entries are on disks.
 func TestPartialInfoHasItsOwnEntryFormat(t *testing.T) {
 	s := mustOpen(t, small(t.TempDir(), newClock()))
 	defer mustClose(t, s)

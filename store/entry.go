@@ -22,8 +22,7 @@ import (
 const (
 	entryFormat = 1
 	infoFormat  = 2 // the format of an info's entry, which adds the purge index to format 1
-	// partialFormat has the same layout as infoFormat, and is used for an info with Partial set. The different number
-	// makes releases up to 0.2.0 treat the info as a miss, as they must.
+	// partialFormat has the same layout as infoFormat, and is used for an info with Partial set.
 	partialFormat     = 3
 	infoKeyBytes      = 1 + 16
 	chunkKeyBytes     = 1 + 16 + 16 + 4

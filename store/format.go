@@ -9,9 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 )
 
-// indexFormat is the Pebble format in which the index is written. Raise it only by hand, and only when older releases
-// can read the new format, as far back as an operator may downgrade. If Pebble raised the format automatically, older
-// releases could not read the index.
+// indexFormat is the Pebble format in which the index is written. Raise it only by hand, and only when the previous
+// release can read the new format. If Pebble raised the format automatically, a rollback could not read the index.
 const indexFormat = pebble.FormatValueSeparation
 
 // formatMarker is the name of the marker file in which Pebble records the format.

@@ -13,7 +13,7 @@ import (
 )
 
 // TestIndexFormatIsPinned fails if the format is raised. Before that, consider users who go
-// back to 0.1.0 or 0.2.0.
+// back to the previous release.
 func TestIndexFormatIsPinned(t *testing.T) {
 	s := mustOpen(t, small(t.TempDir(), newClock()))
 	defer mustClose(t, s)

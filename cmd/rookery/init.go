@@ -157,7 +157,7 @@ func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
 	return c.Validate()
 }
 
-// askAboutWrites asks two further questions. The input may end before them, as that of a script for 0.2.0 does.
+// askAboutWrites asks two further questions. A script's input may end before them.
 func (c *initCmd) askAboutWrites(in *bufio.Scanner, out io.Writer) {
 	writes, exclusive := yesOrNo(c.Writes || c.Exclusive), yesOrNo(c.Exclusive)
 	if askFor(in, out, "May clients with the key upload and delete?", &writes) && isYes(writes) {
@@ -166,7 +166,7 @@ func (c *initCmd) askAboutWrites(in *bufio.Scanner, out io.Writer) {
 	c.Writes, c.Exclusive = isYes(writes), isYes(writes) && isYes(exclusive)
 }
 
-// askAboutMemory asks a further question. A script for 0.5.0 ends before it, or has a spare yes or no.
+// askAboutMemory asks a further question. A script's input may end before it, or have a spare yes or no.
 func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
 	memory := cmp.Or(c.Memory, setup.ProposeMemory(os.DirFS("/")))
 	if askFor(in, out, "The memory of each node's cache", &memory) && strings.ContainsAny(memory, "0123456789") {
@@ -174,8 +174,8 @@ func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
 	}
 }
 
-// askAboutWriters asks the last question, until the reply is a lifetime, a profile or empty. A script for 0.8.0 ends
-// before it, or has a spare yes or no.
+// askAboutWriters asks the last question, until the reply is a lifetime, a profile or empty. A script's input may
+// end before it, or have a spare yes or no.
 func (c *initCmd) askAboutWriters(in *bufio.Scanner, out io.Writer) {
 	fmt.Fprint(out, `Who changes the objects straight at S3? Reply with a lifetime or a profile:
   none       anybody; S3 confirms each read of an S3 client, which saves bytes but no requests

@@ -28,7 +28,7 @@ type status struct {
 	Ready   admin.Ready   `json:"ready"`
 	Cluster admin.Cluster `json:"cluster"`
 	Stats   admin.Stats   `json:"stats"`
-	// Nodes is what each member reports of itself. NodesError says why it is missing, as with a node of 0.1.0.
+	// Nodes is what each member reports of itself. NodesError says why it is missing.
 	Nodes      []admin.NodeView `json:"nodes"`
 	NodesError string           `json:"nodes_error,omitempty"`
 	// Refusing has the buckets that refuse most requests.

@@ -44,7 +44,7 @@ func TestCompatLayersRemoveNoTier(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 started with all of these.
+// None of these mistakes may stop a node.
 func TestCompatStartsWithoutRedis(t *testing.T) {
 	const url = `redis_url: "redis://user:hunter2@h"`
 	for cache, why := range map[string]string{

@@ -39,8 +39,7 @@ type Sentinel struct {
 	PasswordFile string // the file that Password is from; "" for none
 }
 
-// redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section with other keys, such as
-// those of Yatagarasu, is still ignored.
+// redisSection declares cache.redis. A section with other keys, such as those of Yatagarasu, is ignored.
 func (c *Cache) redisSection() value {
 	v := optional(&c.Redis, (*Redis).keys, (*Redis).check, (*Redis).checkCluster, (*Redis).checkSecret).live()
 	var names []string

@@ -14,7 +14,7 @@ import (
 	"rookery/internal/purge"
 )
 
-// The fields in which a branch's object has its history. Release 0.4.0 ignores them.
+// The fields in which a branch's object has its history.
 const (
 	// historyField has ID@COMMIT@REPLACED for each snapshot, with blanks between them.
 	historyField = "X-Hub-History"

@@ -143,7 +143,7 @@ func (r *Reader) homeOf(ctx context.Context, n hubname.Name, info *object.Info) 
 	if err != nil || home == name {
 		return name
 	}
-	// A reserve keeps bytes by their name, so the file then gets its own copy. Release 0.4.0 stores such copies too.
+	// A reserve keeps bytes by their name, so the file then gets its own copy.
 	if own := r.reserveOf(name); own >= 0 && own != r.reserveOf(home) || f.Has(ctx, f.key(name), info, 0, 1) {
 		return name
 	}

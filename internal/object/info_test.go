@@ -178,7 +178,7 @@ func TestInfoGetAndPin(t *testing.T) {
 	}
 }
 
-// Releases up to 0.2.0 accept the formats 1 and 2, and must reject a partial info.
+// The formats are on disks, and a partial info has one of its own.
 func TestInfoFlags(t *testing.T) {
 	for format, flags := range map[byte][2]bool{1: {false, false}, 2: {true, false}, 3: {false, true}, 4: {true, true}} {
 		in := sampleInfo()

@@ -169,7 +169,7 @@ func TestKeysOfVariants(t *testing.T) {
 			}
 		}
 	}
-	// The bytes are on disks. Release 0.2.0 rejects them, because something follows the origin ID.
+	// The bytes are on disks.
 	encoded := Key{Bucket: "b", Name: "n", Variant: "k:x"}.AppendCanonical(nil)
 	if want := "\x01b\x01n\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03k:x"; string(encoded) != want {
 		t.Errorf("canonical bytes %q", encoded)

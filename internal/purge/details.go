@@ -26,7 +26,6 @@ type Details struct {
 	// Origin is the origin ID of the scope's bucket at the source's node, if the object certainly belongs to it.
 	Origin uint64
 	// Resets goes with the cause Quiet. The object may belong to the bucket, so streams get a reset without its name.
-	// Nodes of 0.3.0 ignore it.
 	Resets bool
 }
 

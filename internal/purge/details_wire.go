@@ -12,8 +12,7 @@ const (
 	causeBits = 0x0f
 	withSize  = 0x10
 	withTime  = 0x20
-	// withOrigin says that the version's text ends with the origin. 0.3.0 refuses further fields, but ignores this flag
-	// and shows versions to nobody.
+	// withOrigin says that the version's text ends with the origin.
 	withOrigin = 0x40
 	resets     = 0x80
 )

@@ -13,7 +13,7 @@ import (
 	"rookery/internal/peer/mesh"
 )
 
-// The paths between nodes. A node without ACME, such as one of 0.2.0, answers 404, and so never gets a key.
+// The paths between nodes. A node without ACME answers 404, and so never gets a key.
 const (
 	statePath = "/acme/state"
 	// changedPath makes a node fetch the state of the node in the query. It answers when it has stored it.

@@ -126,7 +126,7 @@ func TestNoOrderWithoutALeader(t *testing.T) {
 	})
 }
 
-// A leader of 0.2.0 answers 404, as one without ACME does.
+// A leader without ACME answers 404.
 func TestFirstNodeOrdersUnderALeaderWithoutACME(t *testing.T) {
 	inCluster(t, func(_ *testing.T, c *testCluster) {
 		c.start(nil, "n1")

@@ -11,8 +11,7 @@ const (
 	defaultRedisTTL    = "3600s"
 )
 
-// redis translates cache.cache_layers and cache.redis. Release 0.2.0 ignored both keys, so no mistake in them may
-// stop a node: Redis stays off then.
+// redis translates cache.cache_layers and cache.redis. A mistake in them does not stop a node: Redis stays off then.
 func (t *translator) redis(cache *section) {
 	layers, f := cache.take("cache_layers"), cache.take("redis")
 	isLayer := t.namesLayer(layers, "redis")

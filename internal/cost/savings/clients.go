@@ -11,7 +11,7 @@ import (
 
 // A node has a second ledger, whose accounts have a client in place of the prefix. It counts a client's requests where
 // they arrive. The node that sends a request to S3 charges it to the client whose read has started it. Some requests
-// have no such client, such as those of 0.6.0. Apportion divides these by how much each client needed S3.
+// have no such client. Apportion divides these by how much each client needed S3.
 
 // OfClients is the Options.Depth of a ledger of clients. Its keys are "" for anonymous clients, and otherwise a name,
 // with a zero byte and the issuer if there is one.

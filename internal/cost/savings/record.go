@@ -32,8 +32,7 @@ func (p period) encodeWithin(maxBytes int) []byte {
 }
 
 // An entry has a bit for each of 64 figures. An account with further figures has further entries, with the next page
-// number. These leave their first sharedBits unused, because releases up to 0.4.0 know no pages, and would add these to
-// their own figures.
+// number. These leave their first sharedBits unused, which is part of the stored format.
 const (
 	sharedBits  = 24
 	pageFigures = 64 - sharedBits

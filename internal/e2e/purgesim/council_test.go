@@ -133,8 +133,7 @@ func (s *modelSeat) leave() {
 	s.work.Wait()
 }
 
-// Release ends the lease without informing the council. The model waits 1.1 leases for every node, as a leader of
-// 0.2.0 does.
+// Release ends the lease without informing the council. The model waits 1.1 leases for every node.
 func (s *modelSeat) Release(context.Context) error {
 	s.leave()
 	s.state.Revoke()

@@ -49,7 +49,7 @@ const (
 	fromCache   source = iota // it has not waited for S3
 	fromS3                    // it has sent a GET
 	fromShared                // it has waited for the request of another read
-	_                         // a planner of 0.6.0 lists a folder after such reads, to renew its objects
+	_                         // unused; the later numbers are on the wire
 	revalidated               // it has sent a revalidation, and waited for it
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// meshPath receives messages. Nodes of 0.5.0 respond with 404.
+	// meshPath receives messages.
 	meshPath = "/prefetch"
 	// maxItems is how much waits for one node. More is dropped.
 	maxItems = 1024

@@ -53,7 +53,7 @@ func (s *replica) follow(f *leadership, id string) error {
 	defer context.AfterFunc(f.ctx, func() { conn.Close() })()
 	for a := new(response); ; {
 		err = conn.SetDeadline(time.Now().Add(2 * s.o.confirmEvery()))
-		if err == nil && !a.Repeats { // a 0.4.0 node responds only once per request, so ask it again
+		if err == nil && !a.Repeats { // no further response follows, so send a request
 			q := &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true}
 			err = writeMessage(conn, q)
 		}

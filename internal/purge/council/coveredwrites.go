@@ -54,8 +54,8 @@ func (r Register) PurgeWritten(
 }
 
 // leadersObeyHorizons reports whether, according to gossip, every possible leader takes this node's unpurged writes
-// into account when it grants leases (see horizon.go). Two kinds of leader ignore these writes: a leader that runs
-// 0.6.0, and the leader of a second council, which has no record that this node is writing.
+// into account when it grants leases (see horizon.go). Two kinds of leader ignore these writes: one with
+// IgnoresHorizons, and the leader of a second council, which has no record that this node is writing.
 func (c *Council) leadersObeyHorizons(s *replica) bool {
 	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
 		return false

@@ -222,7 +222,7 @@ func TestWritesThatTheProofDoesNotReachAreNotCovered(t *testing.T) {
 		"no claim": func(w *world, writer, _ *node) {
 			testkit.Must(w.t, writer.facts().DropClaims(w.t.Context(), writer.facts().Claims()))
 		},
-		"a node of 0.6.0":  func(w *world, _, other *node) { w.change(func() { other.ignoresHorizons = true }) },
+		"an outdated node": func(w *world, _, other *node) { w.change(func() { other.ignoresHorizons = true }) },
 		"an unknown voter": func(w *world, _, other *node) { w.change(func() { other.known = false }) },
 		"a closed council": func(_ *world, writer, _ *node) { time.AfterFunc(8*time.Second, func() { _ = writer.Close() }) },
 		"a disk that has failed": func(_ *world, writer, _ *node) {

@@ -79,7 +79,7 @@ func TestANodeWithoutAVoteLosesItsLeaseWithItsDisk(t *testing.T) {
 	})
 }
 
-// A leader of 0.4.0, or one with old gossip, may give the vote to a node that wants none.
+// A leader with old gossip may give the vote to a node that wants none.
 func TestAVoterSyncsEvenIfItWantsNoVote(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		nodes := w.start(2)

@@ -8,8 +8,7 @@ import (
 )
 
 // The details of a purge (purge.Details, such as its cause) are stored in raft.Log.Extensions, so that they are
-// committed together with the purge and the layout of the log entry's data does not change. Nodes that run 0.2.0 store
-// and replicate Extensions, but never read it.
+// committed together with the purge and the layout of the log entry's data does not change.
 //
 // The encoding begins with the byte detailsFormat. Then comes one item for each scope (set of purged objects) that has
 // details. An item is the scope's position among all scopes of the log entry, followed by the details.

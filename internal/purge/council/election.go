@@ -108,9 +108,9 @@ func (c *Council) requestVote(id string, q *request) *vote {
 	case err != nil:
 		return nil
 	case a.err() != nil && c.o.Founder && q.Op == opPropose:
-		// The other node takes no part in ballots, for example because it runs 0.3.0, so it will never vote for a
-		// competing proposer. This node is the default founder, and may therefore safely count the other node as
-		// agreeing.
+		// The other node takes no part in ballots, for example because it has cluster.founder, so it will never
+		// vote for a competing proposer. This node is the default founder, and may therefore safely count the other
+		// node as agreeing.
 		return &vote{Promised: q.Proposal.Ballot}
 	}
 	return a.Vote

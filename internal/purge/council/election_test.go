@@ -131,7 +131,7 @@ func TestNodesWithoutAFounderChooseOne(t *testing.T) {
 	}
 }
 
-// Nodes of 0.3.0 give no votes. They count for the default founder, as they always have, and for no other node.
+// Nodes that give no votes count for the default founder, and for no other node.
 func TestNodesThatDoNotElect(t *testing.T) {
 	for name, want := range map[string]int{"n-0": 1, "n-1": 0} {
 		bubble(t, func(t *testing.T, w *world) {

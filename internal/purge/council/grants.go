@@ -6,7 +6,7 @@ import "time"
 // messages from its earlier process may still arrive.
 type holder struct {
 	member  string // raft id
-	process string // a random id of the process; "" for nodes that run 0.2.0, which never release a lease
+	process string // a random id of the process
 }
 
 // holding is a leader's record of the lease of one process.

@@ -25,7 +25,6 @@ func sumOfMember(id string) memberSum {
 
 // appendLeaseless appends the leader's term and the list of members without a lease to an encoded tick. A listed member
 // holds no lease from this tick or from an earlier tick, and will never be granted a lease on the basis of those ticks.
-// Older releases ignore the appended bytes.
 //
 // Only the goroutine that proposes the ticks for leases may call appendLeaseless, and it must first dequeue the lease
 // requests that this tick serves. Any request that arrives afterwards is served by a later tick, so the list stays

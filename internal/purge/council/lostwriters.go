@@ -45,7 +45,7 @@ func (l lostClaim) isDue(now time.Time) bool {
 }
 
 // recordRequest records what a lease request says about the sender: its horizon (see horizon.go), and whether its lease
-// is about to end. A node that runs 0.6.0 sends no horizon, so the leader's applied index is used instead.
+// is about to end. If the request has no horizon, the leader's applied index is used instead.
 func (w *writers) recordRequest(from string, q *request, applied uint64) {
 	w.raiseHorizon(from, *cmp.Or(q.Horizon, &applied))
 	if q.Urgent {

@@ -22,7 +22,7 @@ type Member struct {
 	Draining    bool     // true if the node is leaving or has left the cluster
 	Failed      bool     // true if the node does not respond to gossip
 	NoVote      bool     // true if the node must not become a voter
-	// IgnoresHorizons is set for a node that runs release 0.6.0 or older. As the leader, such a node would grant leases
+	// IgnoresHorizons is set for a node whose gossip lacks the flag for horizons. As the leader, it would grant leases
 	// even while a member has writes whose purges are not committed (see horizon.go).
 	IgnoresHorizons bool
 }

@@ -21,8 +21,8 @@ type fact struct {
 // register holds the facts (records) about buckets. It maps each fact to the index of the log entry that last
 // set the fact. The register is a part of the state machine.
 //
-// Nodes that run 0.5.0 must be able to ignore the register. So changes to the register are stored in the Extensions of
-// log entries that have no data. In a snapshot, the encoded register is stored as if it were the oldest purge id.
+// Changes to the register are stored in the Extensions of log entries that have no data. In a snapshot, the
+// encoded register is stored as if it were the oldest purge id.
 type register map[fact]uint64
 
 // registerID is the prefix of the pseudo id that holds the encoded register in a snapshot's list of purge ids. No real

@@ -9,8 +9,7 @@ import (
 )
 
 // tracker tracks purges until no node can serve the purged objects any more. It normally asks the leader, which
-// collects the log index that each member has applied. If that request fails, or if the leader runs 0.4.0, the tracker
-// polls each member itself.
+// collects the log index that each member has applied. If that request fails, the tracker polls each member itself.
 type tracker struct {
 	o       *Options
 	id      string // this node's raft id

@@ -28,7 +28,7 @@ const (
 type request struct {
 	Op      string
 	Entries [][]byte      `json:",omitempty"` // for opPurge: the encoded log entries to commit
-	Details [][]byte      `json:",omitempty"` // for opPurge: the purge.Details of each entry; a 0.2.0 leader drops them
+	Details [][]byte      `json:",omitempty"` // for opPurge: the purge.Details of each entry
 	Number  uint64        `json:",omitempty"` // for opApplied, opCollect and opComplete: the log index to wait for
 	Wait    time.Duration `json:",omitempty"`
 	Repeat  bool          `json:",omitempty"` // for opApplied: keep responding whenever the index rises, or after Wait
@@ -41,8 +41,7 @@ type request struct {
 	Lags       bool   `json:",omitempty"`
 	Leadership string `json:",omitempty"` // for opRelease: the id of the leadership that the request is meant for
 	// Horizon is sent with opLease. It is the log index that the sender had applied when its oldest uncommitted purge
-	// began, or lower (see horizon.go). Nodes that run 0.6.0 do not send it and need none, because they never
-	// acknowledge a write before its purge is complete.
+	// began, or lower (see horizon.go).
 	Horizon *uint64 `json:",omitempty"`
 	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
 
@@ -59,7 +58,7 @@ type response struct {
 	Vote     *vote         `json:",omitempty"` // for opPropose and opRecover: the responder's vote for a founder
 	Number   uint64        `json:",omitempty"`
 	Lease    time.Duration `json:",omitempty"`
-	Next     time.Duration `json:",omitempty"` // for opLease: the time until the next request; a 0.4.0 leader omits it
+	Next     time.Duration `json:",omitempty"` // for opLease: the time until the next request
 	Repeats  bool          `json:",omitempty"` // for opApplied: true if further responses follow
 	Outcomes []outcome     `json:",omitempty"`
 	Standing *standing     `json:",omitempty"`

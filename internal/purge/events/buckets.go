@@ -29,7 +29,7 @@ func entryOf[T any](entries map[string]T, bucket string) T {
 }
 
 // mayName reports whether streams may get the name of an object that an order purges. A source that has checked the
-// object's store gives the origin. Sources of 0.3.0 do not, and details can be lost on their way into the log.
+// object's store gives the origin. Details can be lost on their way into the log.
 func (b Bucket) mayName(o *purge.Order, d *Details) bool {
 	switch {
 	case d.Origin != 0: // it differs while some nodes have reloaded and others have not

@@ -26,8 +26,8 @@ func TestNameOfAnotherStoreBecomesAReset(t *testing.T) {
 		"a checked notification":   {purge.WithholdingID, Details{Origin: 1}, named, named},
 		"an uncertain one":         {purge.WithholdingID, Details{Cause: purge.Quiet, Resets: true}, reset, reset},
 		"one without its details":  {purge.WithholdingID, Details{}, reset, reset},
-		"one through 0.3.0":        {purge.NotificationID, Details{Sequencer: "1"}, named, reset},
-		"a write through 0.3.0":    {purge.WriteID, Details{Version: "v"}, named, named},
+		"one without an origin":    {purge.NotificationID, Details{Sequencer: "1"}, named, reset},
+		"a write without origin":   {purge.WriteID, Details{Version: "v"}, named, named},
 		"a write without details":  {purge.WriteID, Details{}, named, reset},
 		"a write to other objects": {purge.WriteID, Details{Origin: 2}, reset, reset},
 	} {

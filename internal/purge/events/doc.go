@@ -21,8 +21,8 @@
 // # Release
 //
 // One goroutine waits until the newest entry with an event is complete. It asks the leader, which asks the members once
-// for all nodes; under a leader of 0.2.0 it asks the members itself. Entries without events are released without a
-// request. A reset and a new reader wait for the release too, because the client's next list must be current.
+// for all nodes. Entries without events are released without a request. A reset and a new reader wait for the release
+// too, because the client's next list must be current.
 //
 // # Beginnings
 //
@@ -34,6 +34,6 @@
 // applying entries from before the change, so the beginning waits for its next lease. So do the beginnings of a new
 // journal, and damaged ones.
 //
-// A node cannot see a change that was made and undone while it was down, or while it ran 0.3.0. An operator's purge has
-// no origin ID, so its name also reaches nodes that already show other objects under the bucket's name.
+// A node cannot see a change that was made and undone while it was down. An operator's purge has no origin ID, so
+// its name also reaches nodes that already show other objects under the bucket's name.
 package events

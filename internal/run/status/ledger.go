@@ -24,7 +24,7 @@ type LedgerKeeper struct {
 // The names of a node's ledgers. Each names a part of the store, and begins the paths for other nodes.
 const (
 	SavingsLedger = "savings"
-	ClientLedger  = "clients" // releases up to 0.5.0 ignore it
+	ClientLedger  = "clients"
 )
 
 // Start gives the ledger its disk and stores it regularly until stop is called. It works in the background, because a

@@ -142,7 +142,7 @@ func (e *Cache) DropInfo(key object.Key, v object.Version) {
 }
 
 // MarkSuspect forces the next read of the stored version v to revalidate it with S3. It does so by erasing the time of
-// validation in the stored info. The effect therefore survives a restart, and older releases treat the info as stale.
+// validation in the stored info. The effect therefore survives a restart.
 func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
 	if err := e.Store.Suspect(key, v); err != nil {
 		e.DropInfo(key, v)
