@@ -26,7 +26,10 @@ const releaseBar = 0.87
 // lists.
 func releaseRows() []row {
 	return []row{
-		{name: "cold-far", title: "2 KiB, cold, TLS and 20 ms", bar: releaseBar, contenders: eachCold("far/"), misses: true},
+		{
+			name: "cold-far", title: "2 KiB, cold, TLS and 20 ms", bar: releaseBar,
+			contenders: eachCold("far/"), misses: true,
+		},
 		{name: "list", title: "a list of 1,000 names", bar: releaseBar, contenders: eachLists, misses: true},
 	}
 }

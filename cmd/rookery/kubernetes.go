@@ -71,7 +71,8 @@ func (c *kubernetesRollCmd) Run(ctx context.Context, p *process) error {
 	}
 	defer client.Close()
 	rollout := kubernetes.Rollout{
-		Client: client, Namespace: c.Namespace, Sets: c.Sets, Selector: c.Selector, Timeout: c.Timeout, Progress: p.stdout,
+		Client: client, Namespace: c.Namespace, Sets: c.Sets, Selector: c.Selector,
+		Timeout: c.Timeout, Progress: p.stdout,
 	}
 	return rollout.Run(ctx)
 }

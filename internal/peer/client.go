@@ -271,7 +271,8 @@ func (c *Client) exchange(ctx context.Context, conn *conn, req call, mayResend b
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req call) (head, error) {
 	r := request{
-		read: req.ReadRequest, flags: req.flags, blocks: c.acceptBlocks(b), client: payerOf(ctx), observed: observedBy(ctx),
+		read: req.ReadRequest, flags: req.flags, blocks: c.acceptBlocks(b),
+		client: payerOf(ctx), observed: observedBy(ctx),
 	}
 	if b.conn.unchecked && req.Relayed {
 		r.uncheckedAbove = c.opts.UncheckedAbove

@@ -15,7 +15,8 @@ func TestConsumedArrives(t *testing.T) {
 	})
 	for _, want := range []int64{0, 1, 5 << 40} {
 		for _, maxSize := range []int64{0, 64} { // an optional field before it
-			if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true, Consumed: want, MaxSize: maxSize}); err != nil {
+			req := &object.ReadRequest{HeadOnly: true, Consumed: want, MaxSize: maxSize}
+			if _, err := client.Open(t.Context(), "owner", req); err != nil {
 				t.Fatal(err)
 			}
 			if got := <-arrived; got != want {

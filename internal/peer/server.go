@@ -20,9 +20,9 @@ import (
 // Handler serves the requests of other nodes, using this node's own cache or S3. It never asks a third node.
 type Handler interface {
 	// Perform executes one operation. The result follows the contract of object.Result, and the server closes its Body.
-	// ctx ends when the client disconnects, when the client's time limit is over, or when the server closes. Perform and
-	// any Read of the Body must then stop blocking. If the request names a version (it has a Pin), the result must have
-	// Info.Version and Info.PurgeIndex. Perform is called concurrently.
+	// ctx ends when the client disconnects, when the client's time limit is over, or when the server closes. Perform
+	// and any Read of the Body must then stop blocking. If the operation names a version (it has a Pin), the result
+	// must have Info.Version and Info.PurgeIndex. Perform is called concurrently.
 	Perform(ctx context.Context, op peerop.Operation) (*object.Result, error)
 }
 

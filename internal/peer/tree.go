@@ -6,7 +6,7 @@ import (
 	"rookery/internal/object"
 )
 
-// This file encodes the parts of requests and heads that belong to trees, in which nodes pass an object on to each other.
+// This file encodes the parts of requests and heads that belong to trees, in which nodes pass an object on.
 
 // In a request, the byte after partTree holds the object.TreeRole in its lowest three bits, and the flags below in its
 // other bits.

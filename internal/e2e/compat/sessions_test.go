@@ -72,7 +72,8 @@ var catalogKey = sigtest.Signer{AccessKey: "catalog", Secret: "the-secret-of-the
 // client may read the folder with the name of its subject.
 func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server) (all []*node) {
 	for i := range members {
-		accepts := fmt.Sprintf("sessions: true, sigv4: {keys: [{access_key: %s, secret_key: %s}]}, ", catalogKey.AccessKey, catalogKey.Secret)
+		accepts := fmt.Sprintf("sessions: true, sigv4: {keys: [{access_key: %s, secret_key: %s}]}, ",
+			catalogKey.AccessKey, catalogKey.Secret)
 		more := fmt.Sprintf("jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}\n", authtest.Secret)
 		more += "sessions: {keys: [{id: k1, secret: a-secret-of-at-least-thirty-two-bytes}]}\n"
 		buckets := fmt.Sprintf(`  - name: b

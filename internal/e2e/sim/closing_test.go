@@ -26,7 +26,8 @@ func (w *world) closeDuringARead() {
 	gone, leave := context.WithCancel(p.life)
 	leave()
 	secondHalf := object.Range{Kind: object.FromTo, First: f.size / 2, Last: f.size - 1}
-	left, err := p.node.Perform(gone, peerop.Read{ReadRequest: &object.ReadRequest{Key: key, Pin: new(paused.Info.Pin()), Range: secondHalf}})
+	rest := &object.ReadRequest{Key: key, Pin: new(paused.Info.Pin()), Range: secondHalf}
+	left, err := p.node.Perform(gone, peerop.Read{ReadRequest: rest})
 	if err == nil {
 		left.Body.Close()
 	}

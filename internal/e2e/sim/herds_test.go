@@ -222,7 +222,8 @@ func TestAParentPassesOnNoPurgedBytes(t *testing.T) {
 				Key: reader.process.Load().node.WithOriginID(h.file.key), Range: object.Range{Kind: object.FromTo, Last: 9},
 				Pin: h.pin(), OnlyIfHave: true, Tree: object.TreeRequest{Role: object.TreeChild},
 			}
-			if res, err := reader.process.Load().node.Perform(t.Context(), peerop.Read{ReadRequest: request}); !errors.Is(err, object.ErrNotHeld) {
+			res, err := reader.process.Load().node.Perform(t.Context(), peerop.Read{ReadRequest: request})
+			if !errors.Is(err, object.ErrNotHeld) {
 				t.Errorf("%s as a parent: got %+v and error %v, want ErrNotHeld", reader.Name, res, err)
 			}
 		}

@@ -53,7 +53,8 @@ type Part struct {
 // ReadRequest returns the request that reads the part's bytes.
 func (p Part) ReadRequest() *object.ReadRequest {
 	return &object.ReadRequest{
-		Key: p.Key, Pin: new(p.Pin), Range: p.Bytes, PurgeMark: p.Mark, RequestID: p.RequestID, PassedOver: p.PassedOver,
+		Key: p.Key, Pin: new(p.Pin), Range: p.Bytes, PurgeMark: p.Mark, RequestID: p.RequestID,
+		PassedOver: p.PassedOver,
 	}
 }
 
@@ -73,8 +74,8 @@ type MakeAhead struct {
 // version. The outcome is object.Hit if the node has sent no request.
 type Confirmation struct {
 	Part
-	// MayLeaveEarly says that the client may never read far into the object. If the first missing bytes are far from the
-	// object's start, the node holds their GET open without reading it. Nodes of 0.9.0 ignore the field.
+	// MayLeaveEarly says that the client may never read far into the object. If the first missing bytes are far from
+	// the object's start, the node holds their GET open without reading it. Nodes of 0.9.0 ignore the field.
 	MayLeaveEarly bool
 	// Priority is as in object.ReadRequest, so it is not sent to other nodes.
 	Priority *object.Priority

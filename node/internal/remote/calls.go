@@ -11,8 +11,8 @@ import (
 
 // This file sends the operations of package peerop, and interprets their results.
 
-// partOf converts a flight.Part to a peerop.Part. The purge mark, p.PurgeMark, identifies the newest purge that covers the
-// object. The node that receives the part must apply all purges up to that one before it responds.
+// partOf converts a flight.Part to a peerop.Part. The purge mark, p.PurgeMark, identifies the newest purge that
+// covers the object. The receiving node must apply all purges up to that one before it responds.
 func partOf(p *flight.Part, requestID string) peerop.Part {
 	return peerop.Part{
 		Key: p.Key, Pin: p.Pin, Mark: p.PurgeMark, RequestID: requestID,
