@@ -53,7 +53,7 @@ buckets:
 func TestCheckNamesAllMissingLinesInOneRun(t *testing.T) {
 	const sharedSecret = "sessions: {keys: [{id: k1, secret: the-secret-of-the-client-with-32-bytes}]}\n"
 	r := rookery(t, nil, "check", "--config", writeConfig(t, unstated+sharedSecret))
-	wanted := []string{"give the sessions a secret of their own"}
+	wanted := []string{"a client has the secret of sessions.keys"}
 	for _, comment := range regexp.MustCompile(`# (.*)`).FindAllStringSubmatch(unstated, -1) {
 		wanted = append(wanted, comment[1])
 	}

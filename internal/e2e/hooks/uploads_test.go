@@ -103,7 +103,8 @@ func TestOnlyImagesAsUploads(t *testing.T) {
 
 // The manual's text below the recipe has this hook.
 func TestALimitOnTheSizeOfUploads(t *testing.T) {
-	w := start(t, recipe(t, "Only images as uploads")+`        - {when: "content_length > 5", deny: true}`)
+	const hook = `        - {when: "content_length > 5", deny: true}` + "\n"
+	w := start(t, strings.Replace(recipe(t, "Only images as uploads"), "    auth:", hook+"    auth:", 1))
 	w.put("acme-photos/old.png", "image/png", "pixels")
 	w.checkUploads([]uploadCase{
 		{"at the limit", upload("PUT", "a.png", "pixel", kind, "image/png"), 200},
