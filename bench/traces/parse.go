@@ -59,7 +59,7 @@ func readTraces(dir string) (all []*Trace, err error) {
 
 // parse reads a trace: a line with the delays, a line with the names of the columns, and a line for each request.
 func parse(saved []byte) (*Trace, error) {
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(savedtext.UTF8(saved)))
+	text := savedtext.Text(saved)
 	first, rest, _ := strings.Cut(text, "\n")
 	link, err := parseLink(first)
 	if err != nil {

@@ -94,7 +94,7 @@ func localAdminOf(a *config.Admin) localAdmin {
 func withEnvironmentFile(path string, getenv config.Getenv) config.Getenv {
 	text, _ := os.ReadFile(path)
 	values := map[string]string{}
-	for line := range strings.Lines(strings.ReplaceAll(string(savedtext.UTF8(text)), "\r", "\n")) {
+	for line := range strings.Lines(savedtext.Text(text)) {
 		name, value, _ := strings.Cut(line, "=")
 		value = strings.TrimSpace(value)
 		if n := len(value); n >= 2 && value[0] == value[n-1] && strings.ContainsAny(value[:1], `"'`) {

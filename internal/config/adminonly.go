@@ -32,7 +32,7 @@ func ParseAdmin(text []byte, getenv Getenv) *Admin {
 
 // linesOfSection returns the line on which a key at the top begins, and the indented lines and comments that follow it.
 func linesOfSection(text []byte, key string) (lines []byte) {
-	for line := range strings.Lines(string(withLineFeeds(savedtext.UTF8(text)))) {
+	for line := range strings.Lines(savedtext.Text(text)) {
 		switch {
 		case lines == nil && strings.HasPrefix(line, key+":"), lines != nil && strings.ContainsAny(line[:1], " \t#\n"):
 			lines = append(lines, line...)

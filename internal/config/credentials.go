@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"rookery/internal/lib/savedtext"
 )
 
 // credentialKeys are the keys that are read from a shared credentials file of AWS.
@@ -48,13 +50,11 @@ func (f *CredentialsFile) fill(file secretFile, accessKey, secretKey *Secret) (p
 	return ""
 }
 
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
 // parseCredentials returns the keys of each profile. Lines before the first profile belong to default.
 func parseCredentials(text string) (profiles map[string]map[string]string, problem string) {
 	profiles = map[string]map[string]string{}
 	name, number := "default", 0
-	for line := range strings.Lines(lineEnds.Replace(text)) {
+	for line := range strings.Lines(savedtext.Text([]byte(text))) {
 		number++
 		line = withoutComment(line)
 		if line == "" {

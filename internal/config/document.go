@@ -42,11 +42,10 @@ var start = position{1, 1}
 
 // open parses the file and returns its top section, or nil after an error.
 func (d *document) open(text []byte) *section {
-	text = savedtext.UTF8(text)
-	if !d.checkText(text) {
+	if !d.checkText(savedtext.UTF8(text)) {
 		return nil
 	}
-	text = withLineFeeds(text)
+	text = []byte(savedtext.Text(text)) // the parser counts a CRLF after a comment as two lines
 	d.lines = strings.Split(string(text), "\n")
 	tokens := lexer.Tokenize(string(protect(text)))
 	if !d.checkSize(tokens) || !d.checkSpaces(tokens) {

@@ -46,7 +46,7 @@ const maxGossipKeys = 8
 func ParseGossipKeys(text []byte) ([][]byte, error) {
 	var keys [][]byte
 	number := 0
-	for line := range strings.Lines(lineEnds.Replace(string(savedtext.UTF8(text)))) {
+	for line := range strings.Lines(savedtext.Text(text)) {
 		number++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {

@@ -1,8 +1,6 @@
 package config
 
 import (
-	"bytes"
-
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/parser"
 
@@ -11,7 +9,7 @@ import (
 
 // LineOf returns the line of a key such as buckets[0].hooks.request[1] in a valid file; 0 if the file does not show it.
 func LineOf(text []byte, key string) int {
-	file, err := parser.ParseBytes(protect(withLineFeeds(savedtext.UTF8(text))), 0)
+	file, err := parser.ParseBytes(protect([]byte(savedtext.Text(text))), 0)
 	if err != nil {
 		return 0
 	}
@@ -25,6 +23,3 @@ func LineOf(text []byte, key string) int {
 	}
 	return node.GetToken().Position.Line
 }
-
-// withLineFeeds replaces each CRLF, which the parser counts as two lines after a comment. YAML reads both alike.
-func withLineFeeds(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) }

@@ -1,7 +1,6 @@
 package prewarm
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -46,33 +45,6 @@ func (b *boundedRows) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bareCRGuard fails at a bare CR outside of quotation marks. csv.Reader would join the rows around it.
-type bareCRGuard struct {
-	from     io.Reader
-	lines    int
-	last     byte
-	isQuoted bool
-	err      error
-}
-
-// Read implements io.Reader.
-func (g *bareCRGuard) Read(p []byte) (int, error) {
-	n, err := g.from.Read(p)
-	for _, b := range p[:n] {
-		switch {
-		case b == '\n':
-			g.lines++
-		case g.last == '\r' && b != '\r' && !g.isQuoted:
-			g.err = &savedtext.LineError{Line: g.lines + 1, Text: savedtext.BareCR}
-			return 0, g.err
-		case b == '"':
-			g.isQuoted = !g.isQuoted
-		}
-		g.last = b
-	}
-	return n, err
-}
-
 // readCSV reads a table with the columns that its header names, or else with the given ones.
 func (r *ListReader) readCSV(text io.Reader, given columns) error {
 	text, l := peekLayout(text)
@@ -84,8 +56,7 @@ func (r *ListReader) readCSV(text io.Reader, given columns) error {
 }
 
 func (r *ListReader) readRows(text io.Reader, l layout, c columns) error {
-	guard := &bareCRGuard{from: text}
-	bounded := &boundedRows{Reader: guard}
+	bounded := &boundedRows{Reader: savedtext.TableWithLineFeeds(text)}
 	rows := l.reader(bounded)
 	last := 0
 	for {
@@ -97,7 +68,7 @@ func (r *ListReader) readRows(text io.Reader, l layout, c columns) error {
 		case errors.Is(err, errLongRow):
 			return &savedtext.LineError{Line: last + 1, Text: "is too long, or lacks a closing quotation mark"}
 		case err != nil:
-			return cmp.Or(guard.err, err) // both name the line; the guard may have cut a row, and so caused err
+			return err // it names the line
 		}
 		last, _ = rows.FieldPos(0)
 		if !slices.ContainsFunc(row, func(cell string) bool { return strings.TrimSpace(cell) != "" }) {

@@ -46,7 +46,7 @@ func peekLayout(text io.Reader) (io.Reader, layout) {
 	from := bufio.NewReaderSize(savedtext.Reader(text), layoutBytes)
 	start, _ := from.Peek(layoutBytes) // an error comes again with the next read
 	l := layout{separator: noSeparator}
-	line, rest := firstLine(string(start))
+	line, rest := firstLine(savedtext.Text(start))
 	// Excel names the separator in a first line.
 	if named, ok := strings.CutPrefix(line, "sep="); ok && len(named) == 1 && strings.Contains(separators, named) {
 		l.skip = 1
@@ -70,7 +70,7 @@ func firstLine(text string) (line, rest string) {
 	for rest = text; strings.TrimSpace(line) == "" && rest != ""; {
 		line, rest, _ = strings.Cut(rest, "\n")
 	}
-	return strings.TrimRight(line, " \r"), rest
+	return strings.TrimRight(line, " "), rest
 }
 
 var betweenWords = strings.NewReplacer("_", "", " ", "")

@@ -81,13 +81,14 @@ func TestKeysThatLookLikeTables(t *testing.T) {
 
 func TestInvalidTables(t *testing.T) {
 	for text, problem := range map[string]string{
-		"key,size\na,b,1":        "line 2 has 3 columns, and the header has 2",
-		"key;size\n;1":           "line 2 has a key of 0 bytes",
-		"key\n\xff":              "line 2 has a key that is not UTF-8",
-		"bucket,key\nother,a":    "line 2 is not of the bucket",
-		"bucket,key\nacme,a b":   `for plain keys, use a header with "key" and no "bucket"`,
-		"eimer;datei\nacme;a":    `line 1 is a header with the column "key"`,
-		"img/a.jpg\nimg/b.jpg\n": `line 1 is a header with the column "key"`,
+		"key,size\na,b,1":                       "line 2 has 3 columns, and the header has 2",
+		"key;size\n;1":                          "line 2 has a key of 0 bytes",
+		"key\n\xff":                             "line 2 has a key that is not UTF-8",
+		"\xff\xfek\x00e\x00y\x00\r\x00\x00\xd8": "line 2 has a key that is not UTF-8",
+		"bucket,key\nother,a":                   "line 2 is not of the bucket",
+		"bucket,key\nacme,a b":                  `for plain keys, use a header with "key" and no "bucket"`,
+		"eimer;datei\nacme;a":                   `line 1 is a header with the column "key"`,
+		"img/a.jpg\nimg/b.jpg\n":                `line 1 is a header with the column "key"`,
 	} {
 		if got, err := namesIn("l.csv", text); err == nil || !strings.Contains(err.Error(), problem) || got != nil {
 			t.Errorf("%q: %q, %v", text, got, err)
@@ -108,9 +109,8 @@ func TestLongListsWithBareCRs(t *testing.T) {
 		if got, err := namesIn(c.file, c.first+"\r"+rest); err != nil || len(got) != rows {
 			t.Errorf("%q: got %d keys and %v, want %d", c, len(got), err, rows)
 		}
-		const want = "line 3 has a carriage return"
-		if _, err := namesIn(c.file, c.first+"\n"+c.row+"\n"+rest); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q with mixed line ends: got %v, want %q", c, err, want)
+		if got, err := namesIn(c.file, c.first+"\n"+c.row+"\r\n"+rest); err != nil || len(got) != rows+1 {
+			t.Errorf("%q with mixed line ends: got %d keys and %v, want %d", c, len(got), err, rows+1)
 		}
 	}
 }

@@ -1,41 +1,42 @@
 package savedtext
 
-import "bufio"
-
-// lineEnd is how the first line of a text ends.
-type lineEnd int
-
-const (
-	endUnknown lineEnd = iota
-	endInLF            // with or without a CR before it
-	endInCR
+import (
+	"bytes"
+	"io"
 )
 
-// lineFeedReader replaces each bare CR by LF if the first line ends in one. In other texts a bare CR may be part of a
-// name, so it stays.
+// WithLineFeeds returns a stream of UTF-8 text with LF for each line end.
+func WithLineFeeds(text io.Reader) io.Reader { return &lineFeedReader{from: text} }
+
+// TableWithLineFeeds is WithLineFeeds for CSV. A CR between quotation marks stays, because it belongs to its cell.
+func TableWithLineFeeds(text io.Reader) io.Reader { return &lineFeedReader{from: text, isTable: true} }
+
 type lineFeedReader struct {
-	from  *bufio.Reader
-	first lineEnd
+	from     io.Reader
+	isTable  bool
+	isQuoted bool
+	afterCR  bool // the last byte was a CR that became LF
 }
 
 // Read implements io.Reader.
 func (r *lineFeedReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
-	for i := 0; i < n && r.first != endInLF; i++ {
+	if !r.isTable && !r.afterCR && bytes.IndexByte(p[:n], '\r') < 0 {
+		return n, err
+	}
+	kept := p[:0]
+	for _, b := range p[:n] {
+		endsCRLF := r.afterCR && b == '\n'
+		r.afterCR = b == '\r' && !r.isQuoted
+		if r.isTable && b == '"' {
+			r.isQuoted = !r.isQuoted
+		}
 		switch {
-		case p[i] == '\n' && r.first == endUnknown:
-			r.first = endInLF
-		case p[i] == '\r' && !r.continuesWithLF(p[i+1:n]):
-			p[i], r.first = '\n', endInCR
+		case r.afterCR:
+			kept = append(kept, '\n')
+		case !endsCRLF:
+			kept = append(kept, b)
 		}
 	}
-	return n, err
-}
-
-// continuesWithLF reports whether the next byte is LF: the first of rest, or else the first unread one.
-func (r *lineFeedReader) continuesWithLF(rest []byte) bool {
-	if len(rest) == 0 {
-		rest, _ = r.from.Peek(1) // an error comes again with the next read
-	}
-	return len(rest) > 0 && rest[0] == '\n'
+	return len(kept), err
 }

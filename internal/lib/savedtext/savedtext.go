@@ -1,40 +1,54 @@
-// Package savedtext normalises text files as editors and shells save them: byte order marks,
-// UTF-16, other line ends, and blanks around lines.
+// Package savedtext reads text as editors and shells save it: in UTF-8, or in UTF-16 with a byte order mark, and with
+// lines that end in LF, CRLF or CR.
 package savedtext
 
 import (
 	"bytes"
-	"encoding/binary"
-	"unicode/utf16"
+	"io"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// UTF8 returns the text in UTF-8 and without a byte order mark. It decodes UTF-16 if the mark says so.
+// newDecoder returns a decoder that removes a byte order mark, and decodes UTF-16 if the mark says so. It replaces
+// damaged UTF-16 by U+FFFD, and leaves the bytes of any other text as they are.
+func newDecoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
+
+// UTF8 returns the text in UTF-8 and without a byte order mark.
 func UTF8(text []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(text, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(text, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(text, []byte("\ufeff"))
-	}
-	units := make([]uint16, len(text)/2-1)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i+2:])
-	}
-	return []byte(string(utf16.Decode(units)))
+	decoded, _, _ := transform.Bytes(newDecoder(), text) // the decoder accepts all bytes
+	return decoded
 }
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Text returns the text in UTF-8, without a byte order mark, and with LF for each line end.
+func Text(text []byte) string { return lineEnds.Replace(string(UTF8(text))) }
 
 // PEM returns a text of PEM blocks in the form that encoding/pem and crypto/tls accept. The text
 // may be several files joined together, each with its own byte order mark.
 func PEM(text []byte) []byte {
-	text = bytes.ReplaceAll(UTF8(text), []byte("\ufeff"), nil)
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	lines := bytes.Split(text, []byte("\n"))
+	lines := strings.Split(strings.ReplaceAll(Text(text), "\ufeff", ""), "\n")
 	for i := range lines {
-		lines[i] = bytes.TrimSpace(lines[i])
+		lines[i] = strings.TrimSpace(lines[i])
 	}
-	return bytes.Join(lines, []byte("\n"))
+	return []byte(strings.Join(lines, "\n"))
+}
+
+// Reader returns a stream of text in UTF-8 and without a byte order mark. Damaged UTF-16 becomes invalid UTF-8, so that
+// a caller finds damage in either encoding with utf8.Valid.
+func Reader(text io.Reader) io.Reader { return transform.NewReader(text, damageKeeper{newDecoder()}) }
+
+// damageKeeper replaces each U+FFFD that its decoder makes by invalid bytes. In a UTF-8 text that character stays,
+// because an object's name may contain it.
+type damageKeeper struct{ transform.Transformer }
+
+// Transform implements transform.Transformer.
+func (k damageKeeper) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = k.Transformer.Transform(dst, src, atEOF)
+	if isCopy := bytes.HasSuffix(src[:nSrc], dst[:nDst]); !isCopy {
+		copy(dst, bytes.ReplaceAll(dst[:nDst], []byte("\ufffd"), []byte("\xff\xff\xff")))
+	}
+	return nDst, nSrc, err
 }

@@ -11,7 +11,6 @@ var (
 	errParquet = errors.New("is a Parquet file: have AWS deliver the log as text or JSON")
 	errBatch   = errors.New("is part of a batch of events: give one event a line, " +
 		"as docs/features/estimate.md#logs shows")
-	errReturn = errors.New("has a carriage return in it: save the log with Unix or Windows line ends")
 )
 
 // parser parses the lines of one file. Each line may have another format.
@@ -31,8 +30,6 @@ func (p *parser) parse(line string, r *Request) error {
 		return errParquet
 	case strings.IndexByte(line, 0) >= 0:
 		return errBinary
-	case strings.IndexByte(line, '\r') >= 0:
-		return errReturn
 	case strings.HasPrefix(line, "#"):
 		if names, ok := strings.CutPrefix(line, "#Fields:"); ok {
 			p.columns = columnsOf(names)

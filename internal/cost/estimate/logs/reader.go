@@ -140,13 +140,13 @@ func (r *Reader) hasTrail() bool {
 func (r *Reader) open(file io.Reader) error {
 	r.packed.Reset(file)
 	if start, _ := r.packed.Peek(2); string(start) != "\x1f\x8b" { // an error comes again with the next read
-		r.text.Reset(savedtext.Reader(r.packed))
+		r.text.Reset(savedtext.WithLineFeeds(savedtext.Reader(r.packed)))
 		return nil
 	}
 	if err := r.gzip.Reset(r.packed); err != nil {
 		return err
 	}
-	r.text.Reset(savedtext.Reader(&r.gzip))
+	r.text.Reset(savedtext.WithLineFeeds(savedtext.Reader(&r.gzip)))
 	return nil
 }
 
@@ -162,14 +162,11 @@ func (r *Reader) countIfRepeated(firstLine string) {
 func (r *Reader) line() (string, error) {
 	line, err := r.text.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		start, cause := string(line[:maxExampleBytes]), errLong
-		if bytes.IndexByte(line, '\r') >= 0 {
-			cause = fmt.Errorf("%w, and %w", errLong, errReturn)
-		}
+		start := string(line[:maxExampleBytes])
 		for errors.Is(err, bufio.ErrBufferFull) {
 			_, err = r.text.ReadSlice('\n') // another error comes again with the next read
 		}
-		return start, cause
+		return start, errLong
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err

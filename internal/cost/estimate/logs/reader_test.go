@@ -210,7 +210,8 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		for name, saved := range map[string]string{
 			"Windows": windows, "no last line end": strings.TrimSpace(text), "blanks": "\n  " + strings.ReplaceAll(text, "\n", " \n\n"),
 			"UTF-16LE": inUTF16(windows, binary.LittleEndian), "UTF-16BE with gzip": packed(inUTF16(windows, binary.BigEndian)),
-			"bare CRs": strings.ReplaceAll(text, "\n", "\r"), "bare CRs with gzip": packed(strings.ReplaceAll(text, "\n", "\r")),
+			"mixed line ends": strings.Replace(strings.ReplaceAll(text, "\n", "\r"), "\r", "\n", 1),
+			"bare CRs":        strings.ReplaceAll(text, "\n", "\r"), "bare CRs with gzip": packed(strings.ReplaceAll(text, "\n", "\r")),
 			"joined": "\ufeff" + line + "\n\ufeff" + line, "joined gzip": packed(line+"\n") + packed(line),
 		} {
 			if got, s := readAll(t, saved); !reflect.DeepEqual(got, want) || s.Unreadable != 0 {
@@ -236,8 +237,6 @@ func TestUnreadableLinesAreCountedWithTheirCause(t *testing.T) {
 		jsonLine + jsonLine:                              "JSON is broken",
 		textStart + `key="a`:                             "quoted text",
 		textStart + "method=GET":                         "needs the fields time",
-		get + "\r" + get:                                 "carriage return",
-		strings.Repeat(get+"\r", 3000):                   "carriage return",
 		inUTF16(get, binary.LittleEndian):                "zero byte",
 		strings.Repeat("x", 3*maxLineBytes):              "more than 256 KiB",
 	} {
