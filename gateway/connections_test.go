@@ -43,7 +43,8 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 		files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 		o.TLS, d.trusted = gatewaytest.Certified(t, &files), &tls.Config{RootCAs: files.Pool(t)}
 	}
-	core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: d, Policy: serve.Policy{Routes: []serve.Route{{Bucket: "b", PathPrefix: "/"}}}})
+	policy := serve.Policy{Routes: []serve.Route{{Bucket: "b", PathPrefix: "/"}}}
+	core, err := gatewaytest.NewCore(gatewaytest.Options{Reader: d, Policy: policy})
 	if err != nil {
 		t.Fatal(err)
 	}

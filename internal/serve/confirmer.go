@@ -185,7 +185,8 @@ func (c *confirmer) isConfirmed(
 	}
 	// Two different variants can only be compared by their source.
 	source, err := c.Reader.Open(ctx, &object.ReadRequest{
-		Key: req.Key.Source(), HeadOnly: true, AcceptsPartial: true, CacheControl: req.CacheControl, RequestID: req.RequestID,
+		Key: req.Key.Source(), HeadOnly: true, AcceptsPartial: true,
+		CacheControl: req.CacheControl, RequestID: req.RequestID,
 	})
 	return err == nil && known.info.IsVariantOf(&source.Info) && got.IsVariantOf(&source.Info)
 }

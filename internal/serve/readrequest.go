@@ -68,7 +68,8 @@ func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.ReadReque
 	} else {
 		q.sent, read.Lent = true, &q.given
 	}
-	read.Key, read.HeadOnly, read.Range, read.CacheControl, read.RequestID = q.key, headOnly, rng, q.control, q.requestID
+	read.Key, read.HeadOnly, read.Range = q.key, headOnly, rng
+	read.CacheControl, read.RequestID = q.control, q.requestID
 	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose(rng)
 	read.Transient, read.Relayed = q.transient, q.sendsSpans && q.key.Variant == ""
 	return read

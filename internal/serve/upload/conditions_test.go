@@ -16,7 +16,9 @@ import (
 // newPassing returns a gateway whose bucket "written" passes all requests on.
 func newPassing(t *testing.T) (*gatewaytest.Gateway, *gatewaytest.RecordingS3) {
 	t.Helper()
-	return gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) { o.Policy.Routes[len(o.Policy.Routes)-1].Passthrough = serve.PassAll })
+	return gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
+		o.Policy.Routes[len(o.Policy.Routes)-1].Passthrough = serve.PassAll
+	})
 }
 
 func TestWritesKeepTheirConditions(t *testing.T) {
