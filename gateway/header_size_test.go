@@ -46,7 +46,9 @@ func TestHeadersAreBounded(t *testing.T) {
 // Even larger headers are not read; net/http answers them itself.
 func TestHugeHeadersAreNotRead(t *testing.T) {
 	const most = 16 << 10
-	f := gatewaytest.StartBehind(t, gateway.ServerOptions{MaxHeaderBytes: most}, func(o *gatewaytest.Options) { o.Policy.MaxHeaderBytes = most })
+	f := gatewaytest.StartBehind(t, gateway.ServerOptions{MaxHeaderBytes: most}, func(o *gatewaytest.Options) {
+		o.Policy.MaxHeaderBytes = most
+	})
 	f.Node.Hold(gatewaytest.Key("o"), "v", 100)
 	_, h2 := f.Secure()
 	head := "GET /public/o HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX-Pad: "
