@@ -119,7 +119,7 @@ func (w *world) startBalancer(t *testing.T) string {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", w.nodes[requests.Add(1)%int64(len(w.nodes))].Client
 		},
 		ModifyResponse: func(r *http.Response) error {
-			if r.Header.Get("X-Cache") == "HIT" {
+			if outcome := r.Header.Get("X-Cache"); outcome == "HIT" || outcome == "REVALIDATED" {
 				cached.Add(1)
 			}
 			return nil
@@ -128,7 +128,7 @@ func (w *world) startBalancer(t *testing.T) string {
 	t.Cleanup(func() {
 		server.Close()
 		transport.CloseIdleConnections()
-		t.Logf("%d requests, %d hits", requests.Load(), cached.Load())
+		t.Logf("%d requests, %d from the cache", requests.Load(), cached.Load())
 		if cached.Load() == 0 {
 			t.Error("the cache was not used")
 		}
