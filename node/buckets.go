@@ -62,7 +62,7 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 // bucket keeps the previous retry state if the retry policy is unchanged.
 func (n *Node) newBucket(name string, configured Bucket, before *Bucket) *Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
-	b.Name, b.Home, b.Count = name, h.Tasks, buckets.NewCounters(h.Metrics, name)
+	b.Name, b.Count = name, buckets.NewCounters(h.Metrics, name)
 	b.WarnOriginID, b.HasDateless304s = new(sync.Once), new(atomic.Bool)
 	if before != nil && before.OriginID == b.OriginID {
 		b.HasDateless304s = before.HasDateless304s

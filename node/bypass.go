@@ -14,7 +14,7 @@ import (
 // readBypass serves an object that a shared cache must not store. The GET that returned the object's info has a body
 // too, and one of the readers gets that body. Every other reader sends its own GET.
 func (o *owner) readBypass(
-	ctx context.Context, req *object.ReadRequest, f found, res *object.Result,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, res *object.Result,
 ) (*object.Result, error) {
 	res.Source, res.Outcome = object.SourceOrigin, object.Bypass
 	o.validity.Bucket(req.Key).Count.Result(res)
@@ -25,7 +25,6 @@ func (o *owner) readBypass(
 	if err != nil || from == to {
 		return res, err
 	}
-	b := o.validity.BucketOfRead(ctx, req.Key)
 	a := object.Attempt{Priority: req.Priority, Wait: new(object.Wait)}
 	get, err := o.getBypass(ctx, b, req, f, a)
 	for failures := 1; err != nil && ctx.Err() == nil && b.S3.Retry(ctx, failures, err) == nil; failures++ {
@@ -100,11 +99,11 @@ func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 // breaks off, this node fetches the rest from S3. Two kinds of body are not wrapped. For an object without a strong
 // ETag, the rest could belong to a different version. A variant (an object derived from another, such as a resized
 // image) does not exist at S3.
-func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res *object.Result) {
+func (r *router) resumeBypass(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, res *object.Result) {
 	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
 		return
 	}
-	res.Body = r.validity.BucketOfRead(ctx, req.Key).S3.Resuming(ctx, flight.Unstored{
+	res.Body = b.S3.Resuming(ctx, flight.Unstored{
 		Key: req.Key, Pin: res.Info.Pin(), VersionID: versionIDOf(req.Key, &res.Info),
 		Body: res.Body, From: res.Offset, To: res.Offset + res.Length, Priority: req.Priority,
 	})

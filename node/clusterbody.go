@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/host"
 	"rookery/node/internal/remote"
 	"rookery/node/internal/timing"
@@ -22,6 +23,7 @@ import (
 type clusterBody struct {
 	router *router
 	ctx    context.Context
+	bucket *buckets.Bucket
 	key    object.Key
 	pin    object.Pin
 	// versionID is S3's ID of the pinned version. It is "" if the body cannot be resumed by version ID.
@@ -59,10 +61,11 @@ type passedOn struct {
 	priority             *object.Priority
 }
 
-// extend replaces the body of a node's result with a clusterBody that covers the whole range [from, to).
+// extend replaces the body of a node's result with a clusterBody that covers the whole range.
 func (r *router) extend(
-	ctx context.Context, req *object.ReadRequest, res *object.Result, by responder, from, to int64,
+	ctx context.Context, bucket *buckets.Bucket, req *object.ReadRequest, res *object.Result, by responder,
 ) error {
+	from, to, _ := req.Range.Resolve(res.Info.Size) // complete has checked the range
 	node := by.node
 	beginsElsewhere := res.Length > 0 && res.Offset != from
 	if beginsElsewhere || res.Length < 0 || res.Length > to-from {
@@ -71,7 +74,7 @@ func (r *router) extend(
 	}
 	leased := r.validity.IsLeased(req.Key) // the lease must be checked before ReaderMark looks up the purges
 	b := &clusterBody{
-		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
+		router: r, ctx: ctx, bucket: bucket, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
 		mark:      r.validity.ReaderMark(req.Key, &res.Info),
 		asked:     by.asked, start: from, pos: from, end: to,
@@ -91,9 +94,9 @@ func (r *router) extend(
 		b.closePart()
 		return err
 	}
-	if r.mayFetchInParallel(ctx, req, res, to-from) {
+	if mayFetchInParallel(bucket, req, res, to-from) {
 		b.parallel = &parallel{
-			parts: r.validity.BucketOfRead(ctx, req.Key).Parallel, from: from, began: r.Now(),
+			parts: bucket.Parallel, from: from, began: r.Now(),
 			isOpenEnded: req.Range.Kind == object.FromTo && to == b.pin.Size,
 		}
 	}
@@ -287,7 +290,7 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 			continue
 		}
 		res, err := remote.RetryBusy(b.ctx, patience, func() (res *object.Result, err error) {
-			res, node, err = b.router.askOrStandIn(b.ctx, name, req, b.failed)
+			res, node, err = b.router.askOrStandIn(b.ctx, b.bucket, name, req, b.failed)
 			return res, err
 		})
 		if err == nil && !beginsRange(res, req.Range) {
@@ -305,7 +308,7 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 		}
 		b.setFailed(name)
 	}
-	return b.router.askOrStandIn(b.ctx, b.router.Name, req, b.failed)
+	return b.router.askOrStandIn(b.ctx, b.bucket, b.router.Name, req, b.failed)
 }
 
 // beginsRange reports whether a result contains the first bytes of a range, or a referral to another node that has
@@ -338,7 +341,7 @@ func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error
 	}
 	only := *req
 	only.OnlyIfHave = true
-	return b.router.owner.read(b.ctx, &only)
+	return b.router.owner.read(b.ctx, b.bucket, &only)
 }
 
 // use makes the body of res the current part. from is the name of the node that sends that body.

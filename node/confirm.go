@@ -62,7 +62,7 @@ func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 		asked[owner] = true
 		rest := b.rangeOf(from, b.end)
 		rest.MayLeaveEarly, rest.Priority = mayLeaveEarly, b.priority
-		switch hasAskedS3, err := b.router.remote.Confirm(ctx, owner, rest, b.requestID); {
+		switch hasAskedS3, err := b.router.remote.Confirm(ctx, b.bucket, owner, rest, b.requestID); {
 		case errors.Is(err, object.ErrGone):
 			return err
 		case err != nil, hasAskedS3:
@@ -98,7 +98,7 @@ func (b *clusterBody) fail(err error) error {
 		Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID,
 		Priority: b.priority,
 	}
-	if _, _, refusal := b.router.askOwner(b.ctx, req); b.versionID == "" || validity.IsAbsent(refusal) {
+	if _, _, refusal := b.router.askOwner(b.ctx, b.bucket, req); b.versionID == "" || validity.IsAbsent(refusal) {
 		return err
 	}
 	b.key.Version, b.info = b.versionID, nil

@@ -29,6 +29,9 @@
 // read checks the lease before it reads the purge marks (see Terms below). The other operations between nodes are in
 // operations.go.
 //
+// Each step gets the read's Bucket as an argument, so a read keeps its origin during a reload. The priority travels in
+// the object.ReadRequest, and reaches the Origin in an object.Attempt.
+//
 // # A new source of bytes
 //
 // For bytes that are not stored, a chunk fetch tries each byteSource (parts.go) before S3. Former owners and tiers are

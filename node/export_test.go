@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"time"
 
 	"rookery/internal/object"
@@ -60,7 +59,7 @@ func (n *Node) DocumentBytes() int64 { return n.lists.Bytes() }
 
 // Fetch fetches a whole object of several chunks from S3, without a reader.
 func (n *Node) Fetch(key object.Key) error {
-	b := n.parts.validity.BucketOfRead(context.Background(), key)
+	b := n.parts.validity.MatchingBucket(key)
 	info, err := b.Origin.Head(n.parts.Tasks.Context, key, object.Attempt{})
 	if err == nil {
 		n.parts.flights.FetchParts(n.parts.Tasks.Context, flight.Part{S3: b.S3, Key: key, Pin: info.Pin(), To: info.Size})

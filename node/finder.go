@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
@@ -39,23 +40,24 @@ func (f *found) chunks() *flight.ChunkFetch {
 
 // find returns the object's current info, from the store if the stored info is fresh, and otherwise from S3. Only the
 // key's owner, or the node that acts as the owner, calls find.
-func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, error) {
-	f, err := fd.findShared(ctx, req)
+func (fd *finder) find(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (found, error) {
+	f, err := fd.findShared(ctx, b, req)
 	if refusesOnlyBytes(req, err) {
 		// The reader needs only the info, but got the error of another reader's GET of an archived object. Send an
 		// unshared HEAD, because a shared retry might join such a GET again.
 		fd.entries.Negative.Remove(req.Key) // drop the cached error: the HEAD may show that the object is restored
-		return fd.findNoStore(ctx, req)
+		return fd.findNoStore(ctx, b, req)
 	}
 	return f, err
 }
 
 // findShared looks up the info. It may use a response from S3 that other readers have received or are waiting for.
-func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (found, error) {
+func (fd *finder) findShared(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (found, error) {
 	// The order matters. The node must check its lease after the read has arrived, and before it checks for purges.
 	// Only then does the read see every purge that completed before the read began.
 	need := infoNeed{
-		arrived: fd.fetches.requests.now(), afterArrival: !fd.validity.IsLeased(req.Key), complete: !req.AcceptsPartial,
+		bucket: b, arrived: fd.fetches.requests.now(),
+		afterArrival: !fd.validity.IsLeased(req.Key), complete: !req.AcceptsPartial,
 	}
 	changes := fd.entries.Changes(req.Key)
 	isPurged := false
@@ -83,7 +85,7 @@ func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (foun
 			return found{}, absent
 		}
 	}
-	if f, done, err := fd.findUnshared(ctx, req); done {
+	if f, done, err := fd.findUnshared(ctx, b, req); done {
 		return f, err
 	}
 	return fd.findAtS3(ctx, req, need)
@@ -91,12 +93,14 @@ func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (foun
 
 // findUnshared serves the two kinds of clients that cannot share a request to S3: clients that accept only stored
 // objects (only-if-cached), and clients that allow nothing to be stored (no-store). For other clients done is false.
-func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f found, done bool, err error) {
+func (fd *finder) findUnshared(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+) (f found, done bool, err error) {
 	switch {
 	case req.OnlyStored():
 		return found{}, true, object.ErrNotHeld
 	case req.CacheControl != nil && req.CacheControl.NoStore:
-		f, err = fd.findNoStore(ctx, req)
+		f, err = fd.findNoStore(ctx, b, req)
 		return f, true, err
 	}
 	return found{}, false, nil
@@ -106,15 +110,15 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 // single owner that all zones share for small objects. findSmall serves the object only if it is small and its info is
 // stored here. Otherwise findSmall returns ErrNotHeld. The requesting node's zone then fetches the object itself, and
 // hands it to this node if it is small (see ShareLater).
-func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
+func (fd *finder) findSmall(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (found, error) {
 	info, ok := fd.Store.Info(req.Key)
-	if !ok && fd.copyFormerInfo(ctx, req.Key) {
+	if !ok && fd.copyFormerInfo(ctx, b, req.Key) {
 		info, ok = fd.Store.Info(req.Key)
 	}
 	if !ok || info.Size > req.MaxSize {
 		return found{}, object.ErrNotHeld
 	}
-	f, err := fd.find(ctx, req)
+	f, err := fd.find(ctx, b, req)
 	if err == nil && f.Info.Size > req.MaxSize { // S3 has replaced the stored version with a larger one
 		if f.fetch != nil {
 			f.fetch.release()
@@ -126,9 +130,9 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 
 // copyFormerInfo copies an object's info from a node that was previously the key's owner in the ring of all zones. It
 // reports whether it succeeded, and does not ask S3.
-func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
+func (fd *finder) copyFormerInfo(ctx context.Context, b *buckets.Bucket, key object.Key) bool {
 	name := fd.remote.HolderOf(ctx, fd.Rings.Far, key)
-	return name != "" && fd.fetches.acceptInfo(ctx, &peerop.Offer{From: name, Key: key}) == nil
+	return name != "" && fd.fetches.acceptInfo(ctx, b, &peerop.Offer{From: name, Key: key}) == nil
 }
 
 // useInfo serves a stored info if the info is fresh, or is stale within the limits of RFC 5861. Otherwise it
@@ -137,7 +141,7 @@ func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 func (fd *finder) useInfo(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (found, error) {
-	life := fd.validity.Lifetime(req.Key, info)
+	b, life := need.bucket, fd.validity.Lifetime(req.Key, info)
 	f := validity.Found{Info: info, Life: life, Outcome: object.Hit, Source: object.SourceDisk}
 	if req.OnlyIfHave {
 		return handOver(req, f)
@@ -151,15 +155,15 @@ func (fd *finder) useInfo(
 		!fd.entries.SkipsPrecaution(req)
 	if use != object.UseNot && !isPrecaution {
 		if use == object.UseWhileRevalidating && !req.OnlyStored() {
-			fd.revalidateLater(ctx, req.Key, info)
+			fd.revalidateLater(ctx, b, req.Key, info)
 		}
 		return found{Found: s.UsedAs(use)}, nil
 	}
-	if other, done, err := fd.findUnshared(ctx, req); done {
+	if other, done, err := fd.findUnshared(ctx, b, req); done {
 		return other, err
 	}
 	if req.CacheControl.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole {
-		return fd.findRangeAlone(ctx, req, &s)
+		return fd.findRangeAlone(ctx, b, req, &s)
 	}
 	s.Requested = s.IsFreshButRefused(req)
 	waiting := ctx
@@ -170,7 +174,7 @@ func (fd *finder) useInfo(
 	}
 	cause := fd.validity.CauseOfRevalidation(req, &s, !need.afterArrival, isWhole)
 	shared, err := fd.revalidate(waiting, req, info, infoNeed{
-		arrived: need.arrived, afterArrival: s.IsSuspect || s.Requested, complete: need.complete,
+		bucket: b, arrived: need.arrived, afterArrival: s.IsSuspect || s.Requested, complete: need.complete,
 		motive:          fd.validity.Motive(req.Key, cause, info),
 		outlastsReaders: isPrecaution || req.Purpose == object.ToRevalidate,
 	})
@@ -187,8 +191,10 @@ func (fd *finder) useInfo(
 
 // findRangeAlone serves a confirmed range of an object without a strong ETag. S3 cannot confirm the stored bytes, and
 // replacing them would fetch the whole object for each range. So the reader gets its range from S3.
-func (fd *finder) findRangeAlone(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (found, error) {
-	f, err := fd.findNoStore(ctx, req)
+func (fd *finder) findRangeAlone(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, s *validity.Stored,
+) (found, error) {
+	f, err := fd.findNoStore(ctx, b, req)
 	if err != nil {
 		f.Found, err = s.WithoutS3(ctx, req, err)
 	}

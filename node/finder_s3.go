@@ -103,12 +103,12 @@ func coldRange(req *object.ReadRequest) object.Range {
 
 // findNoStore serves a client that sent no-store, with an unshared request to S3. The result is for this client alone,
 // and neither its info nor its bytes are stored.
-func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (found, error) {
+func (fd *finder) findNoStore(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (found, error) {
 	if err := fd.Gate.Enter(); err != nil {
 		return found{}, err
 	}
 	defer fd.Gate.Leave()
-	b, purgeIndex := fd.validity.BucketOfRead(ctx, req.Key), fd.validity.PurgeIndex()
+	purgeIndex := fd.validity.PurgeIndex()
 	a := object.Attempt{Priority: req.Priority, Motive: new(fd.validity.Motive(req.Key, object.CauseRequested, nil))}
 	info, get, err := requestAlone(ctx, b, req, a)
 	f := &infoFetch{ // f is not registered in the table of fetches, so no other reader can join it
@@ -205,8 +205,8 @@ func (fd *finder) revalidate(
 // one info fetch, however many readers there are. For an object of a single chunk, it also fetches the new bytes. A key
 // with a part number always gets a HEAD, because the node stores only the info of such a key, and a GET would describe
 // the whole object.
-func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
-	need := infoNeed{bucket: fd.validity.BucketOfRead(ctx, key), seen: info.Validated}
+func (fd *finder) revalidateLater(ctx context.Context, b *buckets.Bucket, key object.Key, info *object.Info) {
+	need := infoNeed{bucket: b, seen: info.Validated}
 	need.motive = fd.validity.Motive(key, object.CauseExpired, info)
 	if key.Part == 0 {
 		need.fallback = new(firstByte)
@@ -222,7 +222,7 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 // replica, and S3's response has the headers of the current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
-	b := fd.validity.BucketOfRead(ctx, req.Key)
+	b := need.bucket
 	if err != nil || from == to || !canConfirmWithGet(b, req, info) {
 		return
 	}

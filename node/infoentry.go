@@ -92,7 +92,6 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 		return share{}, err
 	}
 	defer t.Gate.Leave()
-	need.bucket = t.validity.BucketOfRead(ctx, key)
 	arrival := t.validity.PurgeIndex()
 	for {
 		f, err := t.enter(ctx, key, need)
@@ -235,15 +234,12 @@ func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
 // acceptInfo copies the info that another node has offered, by means of an info fetch. It does nothing if this node
 // already has the offered version. It compares the versions because the store may hold a different version, from an
 // earlier time when this node owned the key.
-func (t *infoFetches) acceptInfo(ctx context.Context, offered *peerop.Offer) error {
+func (t *infoFetches) acceptInfo(ctx context.Context, b *buckets.Bucket, offered *peerop.Offer) error {
 	info, ok := t.Store.Info(offered.Key)
 	if ok && info.Version == offered.Pin.Version && t.validity.CheckPurges(offered.Key, &info) == purge.Alive {
 		return nil
 	}
-	need := infoNeed{
-		bucket: t.validity.BucketOfRead(ctx, offered.Key), arrived: t.requests.now(),
-		offeredBy: offered.From,
-	}
+	need := infoNeed{bucket: b, arrived: t.requests.now(), offeredBy: offered.From}
 	f, err := t.enter(ctx, offered.Key, need)
 	if err != nil {
 		return err

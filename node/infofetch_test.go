@@ -99,8 +99,9 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 		if err := n.parts.Store.PutInfo(key, &info); err != nil {
 			t.Fatal(err)
 		}
+		b := n.Buckets().set.Configured("b")
 		for _, r := range []requestKind{headRequest, getRequest} {
-			c, err := n.owner.fetches.fetch(t.Context(), key, infoNeed{request: r, seen: info.Validated.Add(-1)})
+			c, err := n.owner.fetches.fetch(t.Context(), key, infoNeed{bucket: b, request: r, seen: info.Validated.Add(-1)})
 			if err != nil || c.info.ETag != info.ETag {
 				t.Fatalf("got %v", err)
 			}
@@ -108,7 +109,7 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := n.owner.fetches.fetch(ctx, key, infoNeed{request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
+		if _, err := n.owner.fetches.fetch(ctx, key, infoNeed{bucket: b, request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
 			t.Errorf("a reader that could not use this info got it again: %v", err)
 		}
 	})

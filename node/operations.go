@@ -10,37 +10,45 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // This file has the owner's methods for the operations between nodes that package peerop defines, except for reads.
 
 // serve implements Node.Perform.
 func (o *owner) serve(ctx context.Context, op peerop.Operation) (*object.Result, error) {
+	subject := op.Subject()
+	b := o.validity.MatchingBucket(subject.Key)
 	// PassedOver means that other nodes recently skipped this node, so its successors may have stored its objects.
 	// Record that fact, but only if this node knows the request's bucket. A node that lacks the bucket was skipped only
 	// for that bucket, so its successors have none of its objects from other buckets.
-	if subject := op.Subject(); subject.PassedOver && o.validity.BucketOfRead(ctx, subject.Key) != nil {
+	if subject.PassedOver && b != nil {
 		o.remote.NoteSelfSkipped()
 	}
-	return o.perform(ctx, op)
+	return o.perform(ctx, b, op)
 }
 
-// perform executes an operation for this node or for another node, and records a trace span.
-func (o *owner) perform(ctx context.Context, op peerop.Operation) (res *object.Result, err error) {
+// perform executes an operation for this node or for another node, and records a trace span. b is nil if this node
+// lacks the bucket.
+func (o *owner) perform(ctx context.Context, b *buckets.Bucket, op peerop.Operation) (res *object.Result, err error) {
 	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
+	if b == nil {
+		span.End(object.ErrUnknownBucket)
+		return nil, object.ErrUnknownBucket
+	}
 	switch op := op.(type) {
 	case peerop.Read:
-		res, err = o.readUntraced(ctx, op.ReadRequest)
+		res, err = o.readUntraced(ctx, b, op.ReadRequest)
 	case peerop.Offer:
-		res, err = o.accept(ctx, &op)
+		res, err = o.accept(ctx, b, &op)
 	case peerop.FetchAhead:
-		res, err = o.fetchAhead(ctx, &op)
+		res, err = o.fetchAhead(ctx, b, &op)
 	case peerop.MakeAhead:
-		res, err = o.makeAhead(ctx, &op)
+		res, err = o.makeAhead(b, &op)
 	case peerop.Confirmation:
-		res, err = o.confirm(ctx, &op)
+		res, err = o.confirm(ctx, b, &op)
 	case peerop.Question:
-		res, err = o.holds(ctx, &op)
+		res, err = o.holds(ctx, b, &op)
 	default:
 		err = fmt.Errorf("unknown operation %T", op)
 	}
@@ -59,11 +67,7 @@ func (o *owner) perform(ctx context.Context, op peerop.Operation) (res *object.R
 // accept copies an info or a chunk that another node offers, unless this node has it already. It sends no request to
 // S3. The copy keeps the original's purge index (its position in the purge log), so the same purges cover it on both
 // nodes.
-func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Result, error) {
-	b := o.validity.BucketOfRead(ctx, offered.Key)
-	if b == nil {
-		return nil, object.ErrUnknownBucket
-	}
+func (o *owner) accept(ctx context.Context, b *buckets.Bucket, offered *peerop.Offer) (*object.Result, error) {
 	if !o.Rings.Near.Load().Has(o.Name) {
 		return nil, fmt.Errorf("%s is leaving too: %w", o.Name, object.ErrUnreachable)
 	}
@@ -85,11 +89,13 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 	if isHandOver && !o.Store.AdmitsHandOver(offered.Key, chunk, offered.Pin.Size) {
 		return nil, refusal
 	}
-	accept := o.remote.AcceptChunk
+	var err error
 	if offered.Bytes.Kind == object.Whole {
-		accept = o.fetches.acceptInfo
+		err = o.fetches.acceptInfo(ctx, b, offered)
+	} else {
+		err = o.remote.AcceptChunk(ctx, offered)
 	}
-	switch err := accept(b.Within(ctx), offered); {
+	switch {
 	case errors.Is(err, object.ErrBusy):
 		return nil, err
 	case err != nil:
@@ -100,8 +106,8 @@ func (o *owner) accept(ctx context.Context, offered *peerop.Offer) (*object.Resu
 }
 
 // fetchAhead starts parallel fetches from S3 for the byte range op.Part, and does not wait for them.
-func (o *owner) fetchAhead(ctx context.Context, op *peerop.FetchAhead) (*object.Result, error) {
-	ctx, p, err := o.resolvePart(ctx, &op.Part)
+func (o *owner) fetchAhead(ctx context.Context, b *buckets.Bucket, op *peerop.FetchAhead) (*object.Result, error) {
+	p, err := o.resolvePart(ctx, b, &op.Part)
 	if err != nil {
 		return nil, err
 	}
@@ -110,12 +116,8 @@ func (o *owner) fetchAhead(ctx context.Context, op *peerop.FetchAhead) (*object.
 }
 
 // makeAhead starts the job that makes a variant, and does not wait for the job to finish.
-func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Result, error) {
-	b := o.validity.BucketOfRead(ctx, op.Key)
-	if b == nil {
-		return nil, object.ErrUnknownBucket
-	}
-	if err := o.variants.MakeAhead(b.Within(ctx), op.Key); err != nil {
+func (o *owner) makeAhead(b *buckets.Bucket, op *peerop.MakeAhead) (*object.Result, error) {
+	if err := o.variants.MakeAhead(b, op.Key); err != nil {
 		return nil, err
 	}
 	return new(object.Result), nil
@@ -123,8 +125,8 @@ func (o *owner) makeAhead(ctx context.Context, op *peerop.MakeAhead) (*object.Re
 
 // confirm checks that S3 still has a version, by sending the GET for the first missing bytes of the range op.Part. It
 // looks for missing bytes in the range's first extent, and then in the later extents that this node owns.
-func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.Result, error) {
-	ctx, p, err := o.resolvePart(ctx, &op.Part)
+func (o *owner) confirm(ctx context.Context, b *buckets.Bucket, op *peerop.Confirmation) (*object.Result, error) {
+	p, err := o.resolvePart(ctx, b, &op.Part)
 	if err != nil {
 		return nil, err
 	}
@@ -147,8 +149,8 @@ func (o *owner) confirm(ctx context.Context, op *peerop.Confirmation) (*object.R
 
 // holds answers another node's question whether this node has the byte range op.Part. The result is a hit if all these
 // bytes are stored or are being fetched, and a miss otherwise.
-func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result, error) {
-	_, p, err := o.resolvePart(ctx, &op.Part)
+func (o *owner) holds(ctx context.Context, b *buckets.Bucket, op *peerop.Question) (*object.Result, error) {
+	p, err := o.resolvePart(ctx, b, &op.Part)
 	if err != nil {
 		return nil, err
 	}
@@ -156,20 +158,16 @@ func (o *owner) holds(ctx context.Context, op *peerop.Question) (*object.Result,
 }
 
 // resolvePart converts another node's description of a byte range to a flight.Part. It first waits until this node has
-// applied the purge log up to the position part.Mark. The returned context carries the bucket of the part's key.
-func (o *owner) resolvePart(ctx context.Context, part *peerop.Part) (context.Context, *flight.Part, error) {
-	b := o.validity.BucketOfRead(ctx, part.Key)
-	if b == nil {
-		return nil, nil, object.ErrUnknownBucket
-	}
+// applied the purge log up to the position part.Mark.
+func (o *owner) resolvePart(ctx context.Context, b *buckets.Bucket, part *peerop.Part) (*flight.Part, error) {
 	if err := o.validity.AwaitPurge(ctx, part.Mark); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	from, to, err := part.Bytes.Resolve(part.Pin.Size)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return b.Within(ctx), &flight.Part{
+	return &flight.Part{
 		S3: b.S3, Key: part.Key, Pin: part.Pin, From: from, To: to,
 		PurgeMark: purge.Higher(o.validity.PurgeMark(part.Key, nil), part.Mark),
 	}, nil

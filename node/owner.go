@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/lists"
 	"rookery/node/internal/validity"
 )
@@ -27,23 +28,20 @@ type owner struct {
 // the disk cannot answer the read at once. The implementation is in a higher layer than owner, because it reads each
 // variant's source object through the router, like a client.
 type variantOwner interface {
-	ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
-	ReadPinned(context.Context, *object.ReadRequest, object.PurgeIndex, *object.Result) (*object.Result, error)
-	MakeAhead(ctx context.Context, key object.Key) error
+	ReadCurrent(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error)
+	ReadPinned(
+		ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
+	) (*object.Result, error)
+	MakeAhead(b *buckets.Bucket, key object.Key) error
 }
 
 // read executes a read for a client of this node.
-func (o *owner) read(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	return o.perform(ctx, peerop.Read{ReadRequest: req})
+func (o *owner) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	return o.perform(ctx, b, peerop.Read{ReadRequest: req})
 }
 
 // readUntraced executes a read, for a client or for another node, without recording a span.
-func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	b := o.validity.BucketOfRead(ctx, req.Key)
-	if b == nil {
-		return nil, object.ErrUnknownBucket
-	}
-	ctx = b.Within(ctx)
+func (o *owner) readUntraced(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Prewarm {
 		o.Store.Prewarm(req.Key)
 		background := *req
@@ -51,19 +49,19 @@ func (o *owner) readUntraced(ctx context.Context, req *object.ReadRequest) (*obj
 		req = &background
 	}
 	if req.Pin != nil {
-		return o.readPinned(ctx, req)
+		return o.readPinned(ctx, b, req)
 	}
 	if err := o.validity.AwaitPurge(ctx, req.PurgeMark); err != nil {
 		return nil, err
 	}
-	return o.readCurrent(ctx, req)
+	return o.readCurrent(ctx, b, req)
 }
 
 // readCurrent serves a request without a Pin, which asks for the object's current version.
-func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (o *owner) readCurrent(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	o.lists.CompareKey(&req.Key)
 	if req.Purpose == object.ToRecheck {
-		return o.recheck(ctx, req)
+		return o.recheck(ctx, b, req)
 	}
 	if res, err := o.entries.ReadHot(req); res != nil || err != nil {
 		return res, err
@@ -72,7 +70,7 @@ func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*obje
 		return res, nil
 	}
 	for restarts := 0; ; restarts++ {
-		res, err := o.findAndRead(ctx, req)
+		res, err := o.findAndRead(ctx, b, req)
 		if err == nil {
 			if err = o.entries.KeepLargeHot(req, res); err != nil {
 				res = nil
@@ -85,15 +83,15 @@ func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*obje
 }
 
 // findAndRead looks up the object's info, on this node's disk or at S3, and opens the bytes.
-func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Variant != "" {
-		return o.variants.ReadCurrent(ctx, req)
+		return o.variants.ReadCurrent(ctx, b, req)
 	}
 	find := o.finder.find
 	if req.MaxSize > 0 {
 		find = o.finder.findSmall
 	}
-	f, err := find(ctx, req)
+	f, err := find(ctx, b, req)
 	if err != nil {
 		return nil, err
 	}
@@ -102,30 +100,30 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	}
 	res := o.validity.Result(&f.Found)
 	if !f.Life.Keep {
-		return o.readBypass(ctx, req, f, res)
+		return o.readBypass(ctx, b, req, f, res)
 	}
 	res.Stored = f.Outcome == object.Miss && o.Store.Accepts(req.Key, f.Info.Size)
 	if !req.HeadOnly {
-		err := o.addBody(ctx, req, f, res)
+		err := o.addBody(ctx, b, req, f, res)
 		if errors.Is(err, object.ErrGone) && f.fetch != nil {
 			f.fetch.retire() // the version was replaced: keep new readers from joining this fetch, so that they ask S3
 		}
 		if err != nil {
 			return nil, err
 		}
-		o.remote.ShareLater(ctx, req.Key, res)
+		o.remote.ShareLater(b, req.Key, res)
 	} else if f.Outcome == object.Hit {
 		o.entries.PutHotInfo(req.Key, f.Info)
 	}
 	o.entries.NameSource(req.Key, res)
-	o.applyTier(ctx, req.Key, &f, res)
+	o.applyTier(b, req.Key, &f, res)
 	o.validity.Bucket(req.Key).Count.Result(res)
 	return res, nil
 }
 
 // readPinned serves a request with a Pin, which asks for bytes of one specific version.
-func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	ctx, p, err := o.resolvePart(ctx, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.PurgeMark})
+func (o *owner) readPinned(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	p, err := o.resolvePart(ctx, b, &peerop.Part{Key: req.Key, Pin: *req.Pin, Bytes: req.Range, Mark: req.PurgeMark})
 	switch {
 	case err != nil:
 		return nil, err
@@ -136,7 +134,7 @@ func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*objec
 	case req.Key.Variant != "" && !req.OnlyIfHave:
 		// The variant (a derived object) may have to be made first. A request with OnlyIfHave wants only stored bytes,
 		// so it skips this case and is served like a read of any other object.
-		return o.variants.ReadPinned(ctx, req, p.PurgeMark, storedResult(p))
+		return o.variants.ReadPinned(ctx, b, req, p.PurgeMark, storedResult(p))
 	}
 	return o.readPart(ctx, req, p)
 }
@@ -160,7 +158,7 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 			return nil, object.ErrNotHeld
 		}
 	}
-	if err := o.openBody(ctx, req, found{}, p.Pin, p.PurgeMark, res); err != nil {
+	if err := o.openBody(ctx, req, found{}, p, res); err != nil {
 		return nil, err
 	}
 	o.entries.NameSource(req.Key, res)
@@ -171,7 +169,11 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 // Resume implements entries.Resumer. It opens the rest of the object, starting at the offset in the parameter from. The
 // read uses the node's context and not the client's, because the gateway reuses the client's request after a hit.
 func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
-	res, err := o.readUntraced(o.Tasks.Context, &object.ReadRequest{
+	b := o.validity.MatchingBucket(key)
+	if b == nil {
+		return nil, object.ErrUnknownBucket
+	}
+	res, err := o.readUntraced(o.Tasks.Context, b, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), PurgeMark: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
 		Range: object.Range{Kind: object.FromTo, First: from, Last: info.Size - 1},
 	})

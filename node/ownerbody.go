@@ -6,12 +6,15 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // addBody adds the requested bytes to res, as far as this node owns them. The caller has checked the info against the
 // purges. Purges up to the info's purge index (its position in the purge log) do not affect the bytes, but a later
 // purge may cover them.
-func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
+func (o *owner) addBody(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, res *object.Result,
+) error {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
 		return err
@@ -26,7 +29,7 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 		return nil
 	}
 	if !setFetchedBody(f.chunks(), mark, res) && !o.entries.SetSmallBody(req.Key, &f.Found, res) {
-		if err := o.openBody(ctx, req, f, f.Info.Pin(), mark, res); err != nil {
+		if err := o.openBody(ctx, req, f, &flight.Part{S3: b.S3, Pin: f.Info.Pin(), PurgeMark: mark}, res); err != nil {
 			return err
 		}
 	}
@@ -95,13 +98,13 @@ func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Re
 }
 
 // openBody opens a body for the bytes that res.Offset and res.Length describe, from the store or from S3, and waits for
-// the first bytes. mark is the position of the newest purge that covers the object; openBody does not use bytes that
-// were fetched before that purge.
+// the first bytes. It takes only S3, Pin and PurgeMark from version.
 func (o *owner) openBody(
-	ctx context.Context, req *object.ReadRequest, f found, pin object.Pin, mark object.PurgeIndex, res *object.Result,
+	ctx context.Context, req *object.ReadRequest, f found, version *flight.Part, res *object.Result,
 ) error {
+	pin := version.Pin
 	b, err := o.flights.Open(ctx, flight.Part{
-		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: mark,
+		S3: version.S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: version.PurgeMark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
 		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(), Priority: req.Priority,
 	})

@@ -8,7 +8,7 @@ import (
 // hit in the hot set or on the disk. It returns nil for any request that needs more steps.
 func (o *owner) readHit(req *object.ReadRequest, most int64) *object.Result {
 	if req.Pin != nil || req.Prewarm || req.PassedOver || req.PurgeMark.Applied != 0 ||
-		o.validity.BucketOfRead(o.Tasks.Context, req.Key) == nil {
+		o.validity.MatchingBucket(req.Key) == nil {
 		return nil
 	}
 	short := *req

@@ -1,13 +1,13 @@
 package node
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/host"
 	"rookery/store"
 )
@@ -54,11 +54,9 @@ func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 }
 
 // mayFetchInParallel reports whether a read of length bytes is eligible for parallel fetches from S3.
-func (r *router) mayFetchInParallel(
-	ctx context.Context, req *object.ReadRequest, res *object.Result, length int64,
-) bool {
+func mayFetchInParallel(b *buckets.Bucket, req *object.ReadRequest, res *object.Result, length int64) bool {
 	return length > 2*flight.PartBytes && res.Info.Strong() && !req.OnlyStored() && req.Key.Variant == "" &&
-		r.validity.BucketOfRead(ctx, req.Key).Parallel > 1
+		b.Parallel > 1
 }
 
 // fetchAhead asks the owners to prefetch the next parts. It does so each time that the reader has read lapBytes and was
@@ -84,12 +82,12 @@ func (b *clusterBody) fetchAhead() {
 	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
 		nodes, parts = append(nodes, b.fetcherOf(from)), append(parts, b.rangeOf(from, object.ExtentEnd(from, to)))
 	}
-	ctx := b.router.validity.BucketOfRead(b.ctx, b.key).Within(trace.ForClient(b.router.Tasks.Context, b.ctx))
+	ctx := trace.ForClient(b.router.Tasks.Context, b.ctx)
 	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
 		for i, node := range nodes {
 			// Ignore the error. If the prefetch fails, the reader fetches the bytes when it reaches them.
-			_ = b.router.remote.FetchAhead(ctx, node, parts[i], b.requestID)
+			_ = b.router.remote.FetchAhead(ctx, b.bucket, node, parts[i], b.requestID)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/timing"
 )
 
@@ -43,7 +44,7 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 // recheck runs on the key's owner, and serves a request whose Purpose is object.ToRecheck. It revalidates the object
 // with S3. But if another recheck of the key began less than timing.RecheckEvery ago, this request waits for that
 // recheck to finish, and is then served like an ordinary read.
-func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (o *owner) recheck(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	own := *req
 	own.Purpose = object.ToRead
 	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
@@ -56,5 +57,5 @@ func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.R
 			return nil, ctx.Err()
 		}
 	}
-	return o.readUntraced(ctx, &own)
+	return o.readUntraced(ctx, b, &own)
 }

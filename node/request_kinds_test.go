@@ -1,13 +1,16 @@
 package node_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"testing"
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 	"rookery/node"
 )
 
@@ -41,6 +44,115 @@ func TestRequestsSayWhatTheyAreFor(t *testing.T) {
 			n.read(t, row.req, o)
 			if got := s3.kinds(); !slices.Equal(got, row.want) {
 				t.Errorf("got the kinds %v, want %v", got, row.want)
+			}
+		})
+	}
+}
+
+// attempt is what a request has told the origin.
+type attempt struct {
+	kind  object.RequestKind
+	cause object.Cause
+}
+
+// noMotive stands for the cause of a request without a motive.
+const noMotive = object.CauseCount
+
+func (s *timedS3) attempts() (all []attempt) {
+	for _, r := range s.requests() {
+		a := attempt{r.kind, noMotive}
+		if r.motive != nil {
+			a.cause = r.motive.Cause
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+func TestPriorityAndMotiveReachEachRequest(t *testing.T) {
+	const first, resume, background = object.KindFirst, object.KindResume, object.KindBackground
+	const uncached, expired, requested = object.CauseUncached, object.CauseExpired, object.CauseRequested
+	const stale, staleButUsable = 2 * time.Hour, time.Hour + time.Second
+	noStore := &object.CacheControl{NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	low, key, ofVariant := object.NewPriority(background), get("k").Key, variant("k", 100).Key
+	lastByte := object.Range{Kind: object.Suffix, Last: 1}
+	for name, row := range map[string]struct {
+		req        object.ReadRequest
+		size       int64
+		breaksAt   int64         // of the first body
+		cachedFor  time.Duration // since a client has sent the same request; 0 for a cold cache
+		isUnstored bool
+		want       []attempt
+	}{
+		"a client's miss":   {req: object.ReadRequest{Key: key}, want: []attempt{{first, uncached}}},
+		"a background miss": {req: object.ReadRequest{Key: key, Priority: low}, want: []attempt{{background, uncached}}},
+		"a background HEAD and a gap": {
+			req:  object.ReadRequest{Key: key, Range: lastByte, Priority: low},
+			want: []attempt{{background, uncached}, {background, noMotive}},
+		},
+		"prewarming a gap": {
+			req:  object.ReadRequest{Key: key, Range: lastByte, Prewarm: true},
+			want: []attempt{{background, uncached}, {background, object.CausePrewarm}},
+		},
+		"a background revalidation": {
+			req: object.ReadRequest{Key: key, Priority: low}, cachedFor: stale, want: []attempt{{background, expired}},
+		},
+		"a revalidation without a reader": {
+			req: object.ReadRequest{Key: key}, cachedFor: staleButUsable, want: []attempt{{background, expired}},
+		},
+		"an unshared GET": {
+			req: object.ReadRequest{Key: key, CacheControl: noStore, Priority: low}, want: []attempt{{background, requested}},
+		},
+		"an unshared HEAD": {
+			req:  object.ReadRequest{Key: key, HeadOnly: true, CacheControl: noStore, Priority: low},
+			want: []attempt{{background, requested}},
+		},
+		"a range that is not stored": {
+			req: object.ReadRequest{Key: key, Range: lastByte, Priority: low}, isUnstored: true,
+			want: []attempt{{background, uncached}, {background, uncached}},
+		},
+		"a broken body that is not stored": {
+			req: object.ReadRequest{Key: key, Priority: low}, isUnstored: true, breaksAt: 100,
+			want: []attempt{{background, uncached}, {background, noMotive}},
+		},
+		"a broken small body": {
+			req: object.ReadRequest{Key: key, Priority: low}, breaksAt: 100,
+			want: []attempt{{background, uncached}, {first, uncached}}, // a chunk fetch that adopts a GET begins as a client's
+		},
+		"a broken large body": {
+			req: object.ReadRequest{Key: key}, size: 2 * mib, breaksAt: mib + 1,
+			want: []attempt{{first, uncached}, {resume, noMotive}},
+		},
+		"the source of a variant, which any reader may share": {
+			req: object.ReadRequest{Key: ofVariant, Priority: low}, want: []attempt{{first, uncached}},
+		},
+		"the revalidation of a variant": {
+			req: object.ReadRequest{Key: ofVariant, Priority: low}, cachedFor: stale, want: []attempt{{background, expired}},
+		},
+	} {
+		runInBubble(t, name, func(t *testing.T) {
+			n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) {
+				b.Freshness.StaleWhileRevalidate, b.Freshness.Unstored = time.Minute, row.isUnstored
+			}), func(o *node.Options) { o.Deriver = deriverOn{new(fakeDeriver), ""} })
+			s3.put("k", "1", cmp.Or(row.size, 1000))
+			read := func(req object.ReadRequest) {
+				res, err := n.Open(t.Context(), &req)
+				testkit.Must(t, err)
+				defer res.CloseBody()
+				if res.Body != nil {
+					_, err = io.Copy(io.Discard, res.Body)
+					testkit.Must(t, err)
+				}
+			}
+			if row.cachedFor > 0 {
+				read(object.ReadRequest{Key: row.req.Key})
+				elapse(row.cachedFor)
+			}
+			s3.serve(connection{rate: 10 * mib}, connection{rate: 10 * mib, breaksAt: row.breaksAt})
+			read(row.req)
+			elapse(time.Second)
+			if got := s3.attempts(); !slices.Equal(got, row.want) {
+				t.Errorf("got the kinds and causes %v, want %v", got, row.want)
 			}
 		})
 	}

@@ -47,22 +47,24 @@ func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 	}
 	req.Key = req.Key.Clone() // clone the key's strings, because the caches keep the key after the request has ended
 	req.Tree = r.trees.Ask(req)
-	return r.readWithRestarts(b.Within(ctx), req)
+	return r.readWithRestarts(ctx, b, req)
 }
 
 // readWithRestarts reads from this node's copy of the object, or else from the key's owner. It starts again if S3 has
 // replaced the version meanwhile.
-func (r *router) readWithRestarts(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (r *router) readWithRestarts(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+) (*object.Result, error) {
 	for restarts := 0; ; restarts++ {
 		asked := r.Now()
-		res, from, err := r.readCopy(ctx, req)
+		res, from, err := r.readCopy(ctx, b, req)
 		if res == nil && err == nil {
-			res, from, err = r.askOwner(ctx, req)
+			res, from, err = r.askOwner(ctx, b, req)
 		}
 		if err != nil {
 			return nil, err
 		}
-		err = r.complete(ctx, req, res, responder{from, asked})
+		err = r.complete(ctx, b, req, res, responder{from, asked})
 		if err == nil {
 			return res, nil
 		}
@@ -93,7 +95,9 @@ func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *o
 // readCopy returns a result with the object's info if this node has a copy of the first requested byte. The result may
 // have no body, in which case router.extend later reads the bytes from the copy. res is nil if both the info and the
 // bytes must come from the key's owner.
-func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
+func (r *router) readCopy(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+) (res *object.Result, node string, err error) {
 	info := r.copies.Info(req.Key)
 	// The order matters. The node must check its lease before it checks the copy against the purges. Only then does the
 	// read see every purge that completed before the read began.
@@ -107,7 +111,7 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 	headOnly := *req
 	headOnly.HeadOnly, headOnly.Tree = true, object.TreeRequest{}
 	asked := r.Now()
-	res, node, err = r.askOwner(ctx, &headOnly)
+	res, node, err = r.askOwner(ctx, b, &headOnly)
 	if req.HeadOnly || err != nil {
 		return res, node, err
 	}
@@ -121,7 +125,9 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 
 // askOwner sends req to the key's owner. If the owner does not answer, askOwner tries the owner's successors, and
 // finally this node. The return value node is the name of the node that answered.
-func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
+func (r *router) askOwner(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+) (res *object.Result, node string, err error) {
 	var room [host.MaxCandidates]host.Candidate
 	// notShared becomes true when the single owner that all zones share for small objects has replied that it does not
 	// have this object.
@@ -136,7 +142,7 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 			small.MaxSize = r.Rings.SharedSize()
 			own = &small
 		}
-		res, node, err := r.askOrStandIn(ctx, c.Node, own, nil)
+		res, node, err := r.askOrStandIn(ctx, b, c.Node, own, nil)
 		switch {
 		case c.IfShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
@@ -149,7 +155,7 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 			return res, node, err
 		}
 	}
-	res, node, err = r.askOrStandIn(ctx, r.Name, req, nil)
+	res, node, err = r.askOrStandIn(ctx, b, r.Name, req, nil)
 	r.Rings.Learn(req.Key, res)
 	return res, node, err
 }
@@ -157,10 +163,12 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 // askNode sends a request to one node, which may be this node, and counts the result in the metrics. Another node may
 // return a version that this node has already purged. askNode then repeats the request once, and includes the position
 // of that purge, so that the other node applies the purge first.
-func (r *router) askNode(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+func (r *router) askNode(
+	ctx context.Context, b *buckets.Bucket, node string, req *object.ReadRequest,
+) (*object.Result, error) {
 	switch {
 	case node == r.Name:
-		return r.owner.read(ctx, req)
+		return r.owner.read(ctx, b, req)
 	case r.remote.IsAlone():
 		return nil, object.ErrUnreachable
 	case req.Pin == nil:
@@ -228,7 +236,9 @@ type responder struct {
 
 // complete extends a node's result to the whole range, and keeps a copy of a popular small object in the hot
 // set. On an error the result's body is closed.
-func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *object.Result, by responder) error {
+func (r *router) complete(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, res *object.Result, by responder,
+) error {
 	switch {
 	case res.Info.Unchanged:
 		return nil
@@ -236,7 +246,7 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 		r.copies.KeepInfo(req, res, by.asked)
 		return nil
 	case res.Outcome == object.Bypass:
-		r.resumeBypass(ctx, req, res)
+		r.resumeBypass(ctx, b, req, res)
 		return nil
 	}
 	from, to, err := req.Range.Resolve(res.Info.Size)
@@ -251,13 +261,13 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 		return nil
 	}
 	hasAll := res.Offset == from && res.Length == to-from
-	if hasAll && by.node == r.Name && !r.mayNeedHelp(ctx, req, res) {
+	if hasAll && by.node == r.Name && !mayNeedHelp(b, req, res) {
 		return nil
 	}
 	if !hasAll || !res.InMemory() || res.Info.Size > store.HotMax {
 		// Another node may have to send some of the bytes, so wrap the body in a clusterBody, which can ask other
 		// nodes.
-		if err := r.extend(ctx, req, res, by, from, to); err != nil {
+		if err := r.extend(ctx, b, req, res, by); err != nil {
 			return err
 		}
 	}
@@ -276,8 +286,8 @@ func (r *router) keep(req *object.ReadRequest, res *object.Result, by responder)
 
 // mayNeedHelp reports whether a body from this node must be wrapped in a clusterBody. Only a clusterBody can fetch the
 // bytes in parallel, or resume the read by version ID after the object was overwritten.
-func (r *router) mayNeedHelp(ctx context.Context, req *object.ReadRequest, res *object.Result) bool {
-	if res.Stored && r.mayFetchInParallel(ctx, req, res, res.Length) {
+func mayNeedHelp(b *buckets.Bucket, req *object.ReadRequest, res *object.Result) bool {
+	if res.Stored && mayFetchInParallel(b, req, res, res.Length) {
 		return true
 	}
 	return !res.InMemory() && !req.OnlyStored() && versionIDOf(req.Key, &res.Info) != ""

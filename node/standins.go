@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/remote"
 )
 
@@ -18,13 +19,13 @@ import (
 // responds, and is not in the map failed. The return value from is the name of the node whose result or error is
 // returned.
 func (r *router) askOrStandIn(
-	ctx context.Context, node string, req *object.ReadRequest, failed map[string]bool,
+	ctx context.Context, b *buckets.Bucket, node string, req *object.ReadRequest, failed map[string]bool,
 ) (res *object.Result, from string, err error) {
 	sent := req
 	if len(r.standIns(node, req)) > 0 {
 		sent = withoutS3(req)
 	}
-	res, err = r.askNode(ctx, node, sent)
+	res, err = r.askNode(ctx, b, node, sent)
 	isMiss := sent != req && errors.Is(err, object.ErrNotHeld)
 	if sent != req && err == nil && res.Outcome == object.Stale {
 		// The node cannot use S3, so it would never refresh its stale result. Treat the result as a miss.
@@ -38,13 +39,13 @@ func (r *router) askOrStandIn(
 		if failed[name] {
 			continue
 		}
-		if res, err := r.askNode(ctx, name, req); !remote.ShouldSkip(ctx, err) {
+		if res, err := r.askNode(ctx, b, name, req); !remote.ShouldSkip(ctx, err) {
 			r.remote.Skip(node)
 			return res, name, err
 		}
 	}
 	if isMiss {
-		res, err = r.askNode(ctx, node, req)
+		res, err = r.askNode(ctx, b, node, req)
 	}
 	return res, node, err
 }

@@ -1,11 +1,11 @@
 package node
 
 import (
-	"context"
 	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/tiers"
 	"rookery/node/internal/validity"
 )
@@ -40,7 +40,7 @@ func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
 // applyTier handles the external cache (the Tier) for a result whose bytes did not come with its info fetch. If the
 // result comes from the tier's record, applyTier reports the tier as the source, even if S3 has revalidated the record.
 // If the bytes come from a separate request to S3, applyTier writes the object's record to the tier.
-func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *object.Result) {
+func (o *owner) applyTier(b *buckets.Bucket, key object.Key, f *found, res *object.Result) {
 	if f.chunks() != nil {
 		return
 	}
@@ -58,7 +58,7 @@ func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *ob
 		return
 	}
 	if res.Source == object.SourceOrigin || res.Outcome == object.Miss {
-		if b := o.validity.BucketOfRead(ctx, key); o.tiers.Takes(b, key, res.Info.Size) {
+		if o.tiers.Takes(b, key, res.Info.Size) {
 			info, isWhole := res.Info, res.Length == res.Info.Size
 			o.tiers.Write(tiers.Write{Bucket: b, Key: key, Info: &info, IsFetched: true, IsWhole: isWhole})
 		}

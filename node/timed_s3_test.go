@@ -53,6 +53,7 @@ type timedRequest struct {
 	object.Fetch
 	isHead bool
 	kind   object.RequestKind
+	motive *object.Motive
 	at     time.Time
 	sent   int64 // bytes
 	isOpen bool
@@ -117,6 +118,7 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest, a object.Attempt) 
 	if len(s.next) > 0 {
 		c, s.next = s.next[0], s.next[1:]
 	}
+	r.motive = a.Motive
 	r.at, r.kind, s.log = time.Now(), a.Priority.Kind(), append(s.log, r)
 	s.mu.Unlock()
 	if c.queued > 0 {

@@ -34,7 +34,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	uploaded, s3 := *b, *b.S3
 	uploaded.Origin, uploaded.S3, uploaded.IsUpload = &upload{b.Origin, key, etag, body}, &s3, true
 	s3.Getter = uploaded.Origin
-	res, err := n.owner.read(uploaded.Within(ctx), &object.ReadRequest{Key: key})
+	res, err := n.owner.read(ctx, &uploaded, &object.ReadRequest{Key: key})
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)
 	}

@@ -2,6 +2,7 @@ package mirror_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,24 @@ func TestThePlainDescriptionStandsInWhileTheHubFails(t *testing.T) {
 		got, err := s.try(object.ReadRequest{Key: key(name)})
 		if expect(t, "it is served", err == nil, r.isServed); err == nil {
 			expect(t, "the description", string(got.body), string(plain.body))
+		}
+	})
+}
+
+func TestReadsForARequestHaveItsPriority(t *testing.T) {
+	names := map[string]func(commit string) string{
+		"a branch that has moved": func(string) string { return mainBranch },
+		"a file that has moved":   func(commit string) string { return file(commit, "config.json") },
+	}
+	forRules(t, names, func(t *testing.T, s *site, name func(string) string) {
+		commit := s.commit(model)
+		s.hub.Rename(repo, otherRepo)
+		s.read(mainBranch)
+		s.cache.kinds = nil
+		_, err := s.Origin.Head(t.Context(), key(name(commit)), object.Attempt{Priority: object.NewPriority(object.KindBackground)})
+		testkit.Must(t, err)
+		if got := slices.Compact(s.cache.kinds); !slices.Equal(got, []object.RequestKind{object.KindBackground}) {
+			t.Errorf("the cache got reads of the kinds %v, want only background reads", got)
 		}
 	})
 }

@@ -289,6 +289,7 @@ type cache struct {
 
 	mu      sync.Mutex
 	objects map[object.Key]cached
+	kinds   []object.RequestKind // of the reads
 }
 
 type cached struct {
@@ -351,6 +352,9 @@ func (c *cache) setField(name, field, value string) {
 
 func (c *cache) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	req.Key.OriginID = c.originID
+	c.mu.Lock()
+	c.kinds = append(c.kinds, req.Priority.Kind())
+	c.mu.Unlock()
 	o, ok := c.get(req.Key)
 	life, outcome := object.Freshness{}.Lifetime(&o.info), object.Hit
 	isEnough := ok && (req.HeadOnly || o.isWhole())

@@ -20,9 +20,9 @@
 //     throttles of a bucket's only replica while it serves other requests.
 //   - If they are configured, retry.Race hedges a late request, and a rate limit delays requests (rate.go).
 //
-// The object.Attempt of a request gives its kind. One table has the rules for each kind (kinds.go), and the
-// limit and the rate limit share the code of the queue. A request for the remainder of a partly delivered body goes
-// first and is never refused. Parallel parts and read-ahead never wait.
+// The object.Attempt of a request gives its kind. One table has the rules for each kind (kinds.go), and the limit and
+// the rate limit share the code of the queue. A request for the remainder of a partly delivered body goes first and is
+// never refused. Parallel parts and read-ahead never wait. The replica's client gets the attempt in an s3client.Call.
 //
 // When a protection refuses a request, the error is a 503 with object.OriginError.Unsent, which is not retried. Cache
 // hits never reach the protections, and stale-if-error treats a refusal like a failure of S3. Package retry decides

@@ -10,7 +10,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
-	"rookery/node/internal/host"
 )
 
 // Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has the requested version),
@@ -74,10 +73,7 @@ type Bucket struct {
 
 	// The node sets the following fields.
 
-	Name string
-	// Home identifies the node that this bucket belongs to. Several nodes in one process may pass contexts to each
-	// other, so a bucket found in a context may belong to another node.
-	Home      *host.Tasks
+	Name      string
 	S3        *flight.S3
 	Count     *Counters
 	TierCount *TierCounters // nil without a Tier
@@ -99,24 +95,6 @@ type Bucket struct {
 // instead. A tier also holds no keys with a part number, because no bytes are cached under such keys.
 func (b *Bucket) HasTier(key object.Key) bool {
 	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
-}
-
-// fromKey is the context key under which Within stores a read's Bucket.
-type fromKey struct{}
-
-// Within returns a context that carries b. A read with this context keeps using b, even if the configuration is
-// reloaded during the read.
-func (b *Bucket) Within(ctx context.Context) context.Context {
-	if Of(ctx) == b {
-		return ctx
-	}
-	return context.WithValue(ctx, fromKey{}, b)
-}
-
-// Of returns the Bucket that Within has stored in ctx, or nil.
-func Of(ctx context.Context) *Bucket {
-	b, _ := ctx.Value(fromKey{}).(*Bucket)
-	return b
 }
 
 // Set maps names to the buckets of one configuration, including the buckets that a reload has removed. Immutable.

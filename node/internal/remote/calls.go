@@ -6,6 +6,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/timing"
 )
 
@@ -61,30 +62,34 @@ func (r *Nodes) sendOffer(ctx context.Context, node string, o *peerop.Offer) err
 
 // Confirm asks a node to check that S3 still has the object version that p names (see peerop.Confirmation). It reports
 // whether that node has sent a request to S3. The error is object.ErrGone if S3 no longer has the version.
-func (r *Nodes) Confirm(ctx context.Context, node string, p *flight.Part, requestID string) (asked bool, err error) {
+func (r *Nodes) Confirm(
+	ctx context.Context, b *buckets.Bucket, node string, p *flight.Part, requestID string,
+) (asked bool, err error) {
 	op := peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly, Priority: p.Priority}
-	res, err := r.call(ctx, node, op)
+	res, err := r.call(ctx, b, node, op)
 	return err == nil && res.Outcome != object.Hit, err
 }
 
 // FetchAhead asks a node to prefetch the byte range p from S3 (see peerop.FetchAhead). It does not wait for the bytes.
-func (r *Nodes) FetchAhead(ctx context.Context, node string, p *flight.Part, requestID string) error {
-	_, err := r.call(ctx, node, peerop.FetchAhead{Part: partOf(p, requestID)})
+func (r *Nodes) FetchAhead(
+	ctx context.Context, b *buckets.Bucket, node string, p *flight.Part, requestID string,
+) error {
+	_, err := r.call(ctx, b, node, peerop.FetchAhead{Part: partOf(p, requestID)})
 	return err
 }
 
 // MakeAhead asks a node to make and store the variant that key names before a reader needs it (see peerop.MakeAhead).
 // It does not wait until the variant is made.
-func (r *Nodes) MakeAhead(ctx context.Context, node string, key object.Key) error {
-	_, err := r.call(ctx, node, peerop.MakeAhead{Key: key})
+func (r *Nodes) MakeAhead(ctx context.Context, b *buckets.Bucket, node string, key object.Key) error {
+	_, err := r.call(ctx, b, node, peerop.MakeAhead{Key: key})
 	return err
 }
 
 // call executes an operation on the named node. If the name is this node's own, call executes the operation directly,
-// without encoding it.
-func (r *Nodes) call(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
+// with the bucket b.
+func (r *Nodes) call(ctx context.Context, b *buckets.Bucket, node string, op peerop.Operation) (*object.Result, error) {
 	if node == r.Name {
-		return r.Local(ctx, op)
+		return r.Local(ctx, b, op)
 	}
 	return r.send(ctx, node, op)
 }

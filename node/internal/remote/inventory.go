@@ -78,11 +78,20 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 	return &res.Info
 }
 
+// call executes an operation on a node, which uses the bucket of its current configuration.
+func (v Inventory) call(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
+	r := v.nodes
+	if node == r.Name {
+		return r.Local(ctx, r.validity.MatchingBucket(op.Subject().Key), op)
+	}
+	return r.send(ctx, node, op)
+}
+
 // lookUp executes an operation on a node, with a timeout. The operation's result must have no body.
 func (v Inventory) lookUp(ctx context.Context, node string, op peerop.Operation) (*object.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.InventoryWait)
 	defer cancel()
-	return v.nodes.call(ctx, node, op)
+	return v.call(ctx, node, op)
 }
 
 // memoField is the header field that holds the text of a memo (see PutMemo).
@@ -185,7 +194,7 @@ func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser 
 	for _, node := range v.holders(p.Key, object.ExtentOf(p.From), p.Pin.Size) {
 		req := RequestFor(p, "")
 		req.OnlyIfHave, req.IsOnlySource = true, true
-		res, err := v.nodes.call(ctx, node, peerop.Read{ReadRequest: req})
+		res, err := v.call(ctx, node, peerop.Read{ReadRequest: req})
 		if err != nil {
 			continue
 		}

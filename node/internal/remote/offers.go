@@ -14,6 +14,7 @@ import (
 	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/ring"
 	"rookery/store"
 )
@@ -164,14 +165,14 @@ func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
 // ShareLater hands a small object that this node has just fetched or revalidated to the object's owner in the ring of
 // all zones. It does nothing for objects that are not shared between zones. The transfer runs in the background.
 // Afterwards this node keeps at most a copy in its hot set (its in-memory cache).
-func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Result) {
+func (r *Nodes) ShareLater(b *buckets.Bucket, key object.Key, res *object.Result) {
 	isFetched := res.Stored && res.Source == object.SourceOrigin
 	isNew := isFetched || res.Outcome == object.Revalidated
 	if len(r.Rings.InUse) < 2 || !isNew || res.Collapsed || !res.Info.Strong() ||
 		r.Rings.RingOf(res.Info.Size) != r.Rings.Far {
 		return
 	}
-	if r.validity.BucketOfRead(ctx, key).IsUpload || r.Rings.Owns(key, 0, res.Info.Size) {
+	if b.IsUpload || r.Rings.Owns(key, 0, res.Info.Size) {
 		return // StoreUpload itself hands an uploaded object to its owner
 	}
 	info := res.Info

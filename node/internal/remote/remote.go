@@ -19,6 +19,7 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/entries"
 	"rookery/node/internal/host"
 	"rookery/node/internal/timing"
@@ -35,8 +36,8 @@ type Peers interface {
 // concurrent use.
 type Nodes struct {
 	host.Host
-	// Local executes an operation on this node. Set it before the first request.
-	Local func(ctx context.Context, op peerop.Operation) (*object.Result, error)
+	// Local executes an operation on this node; b is nil for an unknown bucket. Set it before the first request.
+	Local func(ctx context.Context, b *buckets.Bucket, op peerop.Operation) (*object.Result, error)
 	// Sharing tracks the objects that this node is handing to their owner for all zones (see ShareLater).
 	Sharing host.Backlog
 

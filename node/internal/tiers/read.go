@@ -110,8 +110,8 @@ func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 
 // OpenHeld opens the byte range p from a record that other reads already hold in memory, without a request to the tier.
 // It returns nil if there is no such record.
-func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
-	if !t.Takes(t.validity.BucketOfRead(ctx, p.Key), p.Key, p.Pin.Size) {
+func (t *Records) OpenHeld(_ context.Context, p *flight.Part) *flight.Get {
+	if !t.Takes(t.validity.MatchingBucket(p.Key), p.Key, p.Pin.Size) {
 		return nil
 	}
 	return t.body(t.Retain(p.Key), p)
@@ -122,7 +122,7 @@ func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
 // while this node is writing the record to the tier, because the caller may be that very write, which reads the object
 // to build the record.
 func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
-	b := t.validity.BucketOfRead(ctx, p.Key)
+	b := t.validity.MatchingBucket(p.Key)
 	if !t.Takes(b, p.Key, p.Pin.Size) || t.isWriting(p.Key) {
 		return nil
 	}

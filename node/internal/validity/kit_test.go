@@ -96,7 +96,7 @@ func newFixture(t *testing.T, steps ...step) *fixture {
 	f.Purges.Pass(100)
 	f.Purges.Grant(council, start, 24*time.Hour)
 	f.bucket = &buckets.Bucket{
-		Name: "b", Home: h.Tasks, TagHeaders: []string{tagHeader}, WarnOriginID: new(sync.Once),
+		Name: "b", TagHeaders: []string{tagHeader}, WarnOriginID: new(sync.Once),
 		Freshness: object.Freshness{Default: lifetime, StaleWhileRevalidate: staleWhileRevalidate, StaleIfError: staleIfError},
 	}
 	f.Buckets.Store(&buckets.Set{"b": f.bucket})

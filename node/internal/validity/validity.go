@@ -3,7 +3,6 @@
 package validity
 
 import (
-	"context"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -25,18 +24,13 @@ type Rules struct {
 }
 
 // Bucket returns the key's bucket in the current configuration. Use it to get the freshness and purge settings. To send
-// a request to S3, use BucketOfRead instead.
+// a request to S3, use the bucket with which the read began.
 func (v *Rules) Bucket(key object.Key) *buckets.Bucket { return v.Buckets.Load().Find(key.Bucket) }
 
-// BucketOfRead returns the bucket's settings as they were when the read began, even if the configuration has been
-// reloaded since. For a read from another node, it returns the bucket of the current configuration. It returns nil if
-// no bucket matches both the key's bucket name and its origin ID (Key.OriginID, which identifies the bucket at S3).
-func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucket {
-	b := buckets.Of(ctx)
-	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.OriginID == key.OriginID {
-		return b
-	}
-	b = v.Buckets.Load().Configured(key.Bucket)
+// MatchingBucket returns the bucket for work that does not come with one, such as another node's read. That is the
+// bucket of the current configuration which has the key's bucket name and origin ID, or nil.
+func (v *Rules) MatchingBucket(key object.Key) *buckets.Bucket {
+	b := v.Buckets.Load().Configured(key.Bucket)
 	switch {
 	case b == nil:
 		return nil

@@ -8,12 +8,11 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/internal/buckets"
-	"rookery/node/internal/host"
 	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
 
-func TestWhichBucketAReadUses(t *testing.T) {
+func TestWhichBucketAnotherNodeGets(t *testing.T) {
 	// After a reload, the fixture's bucket is the old one.
 	reloaded := func(name string, originID uint64) step {
 		return func(f *fixture) {
@@ -22,10 +21,6 @@ func TestWhichBucketAReadUses(t *testing.T) {
 			f.Buckets.Store(&buckets.Set{name: &b})
 		}
 	}
-	wildcard := func(f *fixture) { f.bucket.Name = object.Every }
-	otherName := func(f *fixture) { f.bucket.Name = "other" }
-	otherNode := func(f *fixture) { f.bucket.Home = host.NewTasks() }
-	newOriginID := func(f *fixture) { f.key.OriginID = 7 }
 	removed := func(f *fixture) { f.bucket.IsRemoved = true }
 	describe := func(f *fixture, b *buckets.Bucket) string {
 		switch b {
@@ -38,29 +33,19 @@ func TestWhichBucketAReadUses(t *testing.T) {
 	}
 
 	rules[string]{
-		"a read keeps the bucket that it began with":       {given{reloaded("b", 0)}, "old"},
-		"a read keeps its bucket if the origin ID changes": {given{reloaded("b", 7)}, "old"},
-		"a read keeps a bucket that is removed":            {given{removed}, "old"},
-		"a read keeps the wildcard bucket":                 {given{wildcard, reloaded("b", 0)}, "old"},
-		"a context's bucket of another name is ignored":    {given{otherName, reloaded("b", 0)}, "new"},
-		"a context's bucket of another origin is ignored":  {given{reloaded("b", 7), newOriginID}, "new"},
-		"a context's bucket of another node is ignored":    {given{reloaded("b", 0), otherNode}, "new"},
-	}.check(t, func(f *fixture) string { return describe(f, f.BucketOfRead(f.bucket.Within(f.t.Context()), f.key)) })
-
-	rules[string]{
 		"a peer gets the bucket in use":                   {given{reloaded("b", 0)}, "new"},
 		"a peer gets the wildcard bucket for other names": {given{reloaded(object.Every, 0)}, "new"},
 		"a peer gets no bucket for an unknown name":       {given{reloaded("other", 0)}, "none"},
 		"a peer gets no bucket that is removed":           {given{removed}, "none"},
 		"a peer gets no bucket with another origin ID":    {given{reloaded("b", 7)}, "none"},
-	}.check(t, func(f *fixture) string { return describe(f, f.BucketOfRead(f.t.Context(), f.key)) })
+	}.check(t, func(f *fixture) string { return describe(f, f.MatchingBucket(f.key)) })
 }
 
 func TestAnotherOriginIDIsLoggedOnce(t *testing.T) {
 	f := newFixture(t)
 	f.key.OriginID++
 	for range 3 {
-		f.BucketOfRead(t.Context(), f.key)
+		f.MatchingBucket(f.key)
 	}
 	expect(t, "warnings", strings.Count(f.log.String(), "level=WARN"), 1)
 }

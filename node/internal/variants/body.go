@@ -8,15 +8,16 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // ReadPinned serves a request that names one version of a variant (req.Pin), by adding the body to res. It makes the
 // variant again if the bytes are not stored, or if they date from before the purge that the parameter mark identifies.
 func (v *Reader) ReadPinned(
-	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) (*object.Result, error) {
-	if v.openStored(ctx, req, mark, res) != nil {
-		return v.remake(ctx, req.Key, res.Info.Version, res.Offset, res.Offset+res.Length)
+	if v.openStored(ctx, b, req, mark, res) != nil {
+		return v.remake(ctx, b, req.Key, res.Info.Version, res.Offset, res.Offset+res.Length)
 	}
 	v.entries.NameSource(req.Key, res)
 	v.validity.Bucket(req.Key).Count.Result(res)
@@ -26,10 +27,10 @@ func (v *Reader) ReadPinned(
 // remake makes a variant again for a reader that has already begun to read one version of it. The error is
 // object.ErrGone if the new job produces different bytes.
 func (v *Reader) remake(
-	ctx context.Context, key object.Key, version object.Version, from, to int64,
+	ctx context.Context, b *buckets.Bucket, key object.Key, version object.Version, from, to int64,
 ) (*object.Result, error) {
 	rest := object.Range{Kind: object.FromTo, First: from, Last: to - 1}
-	res, err := v.make(ctx, &object.ReadRequest{Key: key, Range: rest}, evenIfStored)
+	res, err := v.make(ctx, b, &object.ReadRequest{Key: key, Range: rest}, evenIfStored)
 	switch {
 	case err == nil && res.Info.Version == version:
 		return res, nil
@@ -44,7 +45,7 @@ func (v *Reader) remake(
 // openStored sets the body of res to the stored bytes in the range that res.Offset and res.Length describe. It never
 // starts a fetch. Bytes that date from before the purge that the parameter mark identifies count as not stored.
 func (v *Reader) openStored(
-	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) error {
 	key, from, to := req.Key, res.Offset, res.Offset+res.Length
 	stored, err := v.flights.Open(ctx, flight.Part{
@@ -56,7 +57,9 @@ func (v *Reader) openStored(
 	case req.OnlyStored():
 		res.Body = stored
 	default:
-		res.Body = &body{reader: v, ctx: ctx, key: key, version: res.Info.Version, pos: from, end: to, stored: stored}
+		res.Body = &body{
+			reader: v, ctx: ctx, bucket: b, key: key, version: res.Info.Version, pos: from, end: to, stored: stored,
+		}
 	}
 	return nil
 }
@@ -66,6 +69,7 @@ func (v *Reader) openStored(
 type body struct {
 	reader   *Reader
 	ctx      context.Context
+	bucket   *buckets.Bucket
 	key      object.Key
 	version  object.Version
 	pos, end int64
@@ -83,7 +87,7 @@ func (b *body) Read(p []byte) (int, error) {
 	if !errors.Is(err, object.ErrNotHeld) {
 		return n, err
 	}
-	res, err := b.reader.remake(b.ctx, b.key, b.version, b.pos, b.end)
+	res, err := b.reader.remake(b.ctx, b.bucket, b.key, b.version, b.pos, b.end)
 	if err != nil {
 		return 0, err
 	}

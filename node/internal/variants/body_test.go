@@ -16,7 +16,7 @@ func (o *owner) openPinned(ctx context.Context, req *object.ReadRequest) (*objec
 	if err != nil {
 		return nil, err
 	}
-	return o.ReadPinned(ctx, req, o.purges.PurgeMark(req.Key, nil), &object.Result{
+	return o.ReadPinned(ctx, o.bucket, req, o.purges.PurgeMark(req.Key, nil), &object.Result{
 		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, PurgeIndex: pin.PurgeIndex},
 		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
 	})

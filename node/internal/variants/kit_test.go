@@ -126,7 +126,7 @@ func newOwner(t *testing.T, name string, owners *ring.Ring, peers remote.Peers) 
 		Tasks: host.NewTasks(), Now: now, Log: slog.New(slog.DiscardHandler), Metrics: set,
 	}
 	o.bucket = &buckets.Bucket{
-		Name: sourceKey.Bucket, TagHeaders: []string{tagHeader}, Home: h.Tasks, Count: buckets.NewCounters(set, sourceKey.Bucket),
+		Name: sourceKey.Bucket, TagHeaders: []string{tagHeader}, Count: buckets.NewCounters(set, sourceKey.Bucket),
 		Freshness: object.Freshness{Default: freshFor, StaleWhileRevalidate: whileRevalidating, StaleIfError: whileFailing},
 	}
 	rules := &validity.Rules{Host: h, Purges: o.purges}
@@ -134,8 +134,8 @@ func newOwner(t *testing.T, name string, owners *ring.Ring, peers remote.Peers) 
 	flights := flight.New(flight.Options{Context: h.Tasks.Context, Store: s, Purges: o.purges, Gate: h.Gate, Now: now, Bytes: 16 * mib})
 	o.entries = entries.New(h, rules, flights)
 	others := remote.New(h, rules, o.entries, flights, peers)
-	others.Local = func(ctx context.Context, op peerop.Operation) (*object.Result, error) {
-		return o.route(ctx, o.bucket, op.(peerop.Read).ReadRequest)
+	others.Local = func(ctx context.Context, b *buckets.Bucket, op peerop.Operation) (*object.Result, error) {
+		return o.route(ctx, b, op.(peerop.Read).ReadRequest)
 	}
 	o.Reader = variants.New(h, rules, o.entries, flights, others, o.route)
 	o.AheadSlots = make(chan struct{}, 2) // the default depends on the machine
@@ -178,9 +178,9 @@ func (o *owner) loseChunk(key object.Key, chunk int64) {
 }
 
 // route implements variants.Read. Each read of the source is a miss that is being stored.
-func (o *owner) route(ctx context.Context, _ *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+func (o *owner) route(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Variant != "" {
-		return o.ReadCurrent(ctx, req)
+		return o.ReadCurrent(ctx, b, req)
 	}
 	o.mu.Lock()
 	o.reads = append(o.reads, *req)
@@ -385,7 +385,7 @@ func (o *owner) get(req *object.ReadRequest, want object.Outcome) result {
 // makeAhead asks for a variant without a reader, and returns when all goroutines are blocked.
 func (o *owner) makeAhead(req *object.ReadRequest) error {
 	defer synctest.Wait()
-	return o.MakeAhead(o.t.Context(), req.Key)
+	return o.MakeAhead(o.bucket, req.Key)
 }
 
 func (o *owner) expectStored(req *object.ReadRequest, want bool) {

@@ -7,6 +7,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/validity"
 )
 
@@ -15,24 +16,24 @@ var errOutdated = errors.New("the variant is outdated")
 
 // ReadCurrent runs on a variant's owner, and serves a request for the current version (one without req.Pin). It returns
 // the stored variant, or makes the variant.
-func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (v *Reader) ReadCurrent(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	unleased := !v.validity.IsLeased(req.Key) // the lease must be checked before the purge marks are read
 	f, ok := v.lookup(ctx, req)
 	switch {
 	case !ok:
-		return v.make(ctx, req, ifMissing)
+		return v.make(ctx, b, req, ifMissing)
 	case req.OnlyIfHave:
 		// Serve the variant unchecked, because the requesting node checks its age and the purges itself.
-		return v.serveCounted(ctx, req, f)
+		return v.serveCounted(ctx, b, req, f)
 	}
 	s := v.validity.CheckInfo(req.Key, f, unleased)
-	res, err := v.useStored(ctx, req, &s)
+	res, err := v.useStored(ctx, b, req, &s)
 	switch {
 	case errors.Is(err, object.ErrNotHeld):
 		// The stored bytes are lost, or the client allows no request to S3. v.make handles both cases.
-		return v.make(ctx, req, evenIfStored)
+		return v.make(ctx, b, req, evenIfStored)
 	case errors.Is(err, errOutdated):
-		if res, err = v.make(ctx, req, ifMissing); err == nil {
+		if res, err = v.make(ctx, b, req, ifMissing); err == nil {
 			res.Changed = res.Outcome == object.Miss
 		}
 	}
@@ -65,15 +66,17 @@ func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 // useStored serves a stored variant that is fresh or may be served stale. It also serves an older variant after
 // confirming that the source object has not changed. To confirm this, useStored reads the source's info through the
 // cache. That read decides whether a request goes to S3, and whether the request runs in the background.
-func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
+func (v *Reader) useStored(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, s *validity.Stored,
+) (*object.Result, error) {
 	use := s.Use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
 		!v.validity.ConfirmsOpen(req, s.Info, s.Life, s.Age, func() bool { return true }) {
-		return v.serveCounted(ctx, req, s.UsedAs(use))
+		return v.serveCounted(ctx, b, req, s.UsedAs(use))
 	}
-	source, err := v.readSource(ctx, v.validity.BucketOfRead(ctx, req.Key), confirmationRequest(req, s.Info))
+	source, err := v.readSource(ctx, b, confirmationRequest(req, s.Info))
 	if err != nil {
-		return v.withoutSource(ctx, req, s, err)
+		return v.withoutSource(ctx, b, req, s, err)
 	}
 	info := renewedBy(&source.Info, s.Info)
 	if info == nil || !v.validity.Lifetime(req.Key, info).Keep || !v.hasBytes(req, info) {
@@ -82,20 +85,20 @@ func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *vali
 	if allowsStoring(req) {
 		v.putInfo(req.Key, info)
 	}
-	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
+	return v.serve(ctx, b, req, v.confirmed(req.Key, info, source))
 }
 
 // withoutSource is called when reading the source's info has failed with err. It serves the stored variant if the
 // variant may be used without confirmation, as under stale-if-error. Otherwise it returns an error.
 func (v *Reader) withoutSource(
-	ctx context.Context, req *object.ReadRequest, s *validity.Stored, err error,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, s *validity.Stored, err error,
 ) (*object.Result, error) {
 	switch use := s.Use(req); {
 	case validity.IsAbsent(err):
 		v.entries.DropInfo(req.Key, s.Info.Version)
 		return nil, err
 	case use != object.UseNot && validity.IsServerError(err) && ctx.Err() == nil:
-		return v.serve(ctx, req, s.UsedAs(use))
+		return v.serve(ctx, b, req, s.UsedAs(use))
 	case errors.Is(err, object.ErrNotHeld):
 		return nil, err
 	}
@@ -103,17 +106,17 @@ func (v *Reader) withoutSource(
 	if err != nil {
 		return nil, err
 	}
-	return v.serve(ctx, req, f)
+	return v.serve(ctx, b, req, f)
 }
 
 // notHeld returns the error for a request that accepts only a stored variant, when no variant is stored. The error is
 // normally object.ErrNotHeld. If the node has cached a 404 or 403 from S3 for the source object, notHeld returns that
 // error instead.
-func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
+func (v *Reader) notHeld(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) error {
 	source := sourceRequest(req)
 	if cached, _ := v.entries.Negative.Get(source.Key); cached != nil && !req.OnlyIfHave {
 		source.HeadOnly = true
-		if _, err := v.remote.Local(ctx, peerop.Read{ReadRequest: source}); validity.IsAbsent(err) {
+		if _, err := v.remote.Local(ctx, b, peerop.Read{ReadRequest: source}); validity.IsAbsent(err) {
 			return err
 		}
 	}
@@ -137,8 +140,10 @@ func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Res
 
 // serveCounted calls serve, and counts the result in the metrics. It is used for reads that did not need the source.
 // All other reads are already counted as reads of the source.
-func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
-	res, err := v.serve(ctx, req, f)
+func (v *Reader) serveCounted(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f validity.Found,
+) (*object.Result, error) {
+	res, err := v.serve(ctx, b, req, f)
 	if err == nil {
 		v.validity.Bucket(req.Key).Count.Result(res)
 	}
@@ -147,7 +152,9 @@ func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f va
 
 // serve returns a result with a stored variant. The error is object.ErrNotHeld if the first requested byte is not
 // stored.
-func (v *Reader) serve(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
+func (v *Reader) serve(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f validity.Found,
+) (*object.Result, error) {
 	res, err := v.result(req, &f)
 	switch {
 	case err != nil:
@@ -157,7 +164,7 @@ func (v *Reader) serve(ctx context.Context, req *object.ReadRequest, f validity.
 	case req.HeadOnly:
 		v.entries.PutHotInfo(req.Key, f.Info)
 	case res.Length > 0 && !v.entries.SetSmallBody(req.Key, &f, res):
-		if err := v.openStored(ctx, req, v.validity.ReaderMark(req.Key, f.Info), res); err != nil {
+		if err := v.openStored(ctx, b, req, v.validity.ReaderMark(req.Key, f.Info), res); err != nil {
 			return nil, err
 		}
 	}

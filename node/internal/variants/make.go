@@ -7,6 +7,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/validity"
 )
 
@@ -28,16 +29,16 @@ const (
 // make reads the source, and then joins or starts the job that makes the variant from that version of the source. It
 // returns the job's variant.
 func (v *Reader) make(
-	ctx context.Context, req *object.ReadRequest, when occasion,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, when occasion,
 ) (*object.Result, error) {
 	deriver := *v.deriver.Load()
 	switch {
 	case req.OnlyStored():
-		return nil, v.notHeld(ctx, req)
+		return nil, v.notHeld(ctx, b, req)
 	case deriver == nil:
 		return nil, object.ErrCannotDerive
 	}
-	s, err := v.openSource(ctx, req)
+	s, err := v.openSource(ctx, b, req)
 	if err != nil {
 		return nil, err
 	}
@@ -51,9 +52,9 @@ func (v *Reader) make(
 		f.Outcome, f.Source, f.Collapsed = object.Miss, s.res.Source, joined
 		return v.serveDerived(ctx, req, j, f, when)
 	}
-	res, err := v.serve(ctx, req, f)
+	res, err := v.serve(ctx, b, req, f)
 	if errors.Is(err, object.ErrNotHeld) {
-		return v.make(ctx, req, evenIfStored)
+		return v.make(ctx, b, req, evenIfStored)
 	}
 	return res, err
 }
@@ -73,7 +74,7 @@ func (v *Reader) serveDerived(
 	res.Stored = j.isStored
 	prefersDisk := res.Stored && res.Length > object.BlockBytes && when == ifMissing
 	mark := v.validity.ReaderMark(req.Key, f.Info)
-	if res.Length > 0 && (!prefersDisk || v.openStored(ctx, req, mark, res) != nil) {
+	if res.Length > 0 && (!prefersDisk || v.openStored(ctx, j.source.bucket, req, mark, res) != nil) {
 		j.lend(res)
 	}
 	return res, nil

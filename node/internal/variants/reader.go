@@ -130,7 +130,7 @@ func (v *Reader) readOnce(
 func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	req.Key = req.Key.Clone() // the job may outlive the request
 	for restarts := 0; ; restarts++ {
-		res, err := v.make(b.Within(ctx), req, ifMissing)
+		res, err := v.make(ctx, b, req, ifMissing)
 		if !errors.Is(err, object.ErrGone) || restarts == validity.MaxRestarts {
 			return res, err
 		}
@@ -178,14 +178,14 @@ const MaxAhead = 64
 func (v *Reader) askAhead(b *buckets.Bucket, req *object.ReadRequest) *object.Result {
 	if allowsStoring(req) && !req.OnlyStored() {
 		key := req.Key.Clone()
-		v.Asking.Start(v.Tasks, key, object.Version{}, func() { v.sendAhead(b.Within(v.Tasks.Context), key) })
+		v.Asking.Start(v.Tasks, key, object.Version{}, func() { v.sendAhead(v.Tasks.Context, b, key) })
 	}
 	return new(object.Result)
 }
 
 // sendAhead asks for a variant to be made in advance. It calls MakeAhead on the node from which a reader would get the
 // variant.
-func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
+func (v *Reader) sendAhead(ctx context.Context, b *buckets.Bucket, key object.Key) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AheadTimeout)
 	defer cancel()
 	var room [host.MaxCandidates]host.Candidate
@@ -193,22 +193,22 @@ func (v *Reader) sendAhead(ctx context.Context, key object.Key) {
 		if v.remote.IsAlone() {
 			break
 		}
-		err := v.remote.MakeAhead(ctx, c.Node, key)
+		err := v.remote.MakeAhead(ctx, b, c.Node, key)
 		if !errors.Is(err, object.ErrCannotDerive) && !remote.ShouldSkip(ctx, err) {
 			return
 		}
 	}
 	// Ignore any error, because the variant's first reader will get the same error.
-	_ = v.remote.MakeAhead(ctx, v.Name, key)
+	_ = v.remote.MakeAhead(ctx, b, v.Name, key)
 }
 
 // MakeAhead runs on a variant's owner, and starts to make the variant before any client reads it (peerop.MakeAhead). It
 // does not wait for the job.
-func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
+func (v *Reader) MakeAhead(b *buckets.Bucket, key object.Key) error {
 	if *v.deriver.Load() == nil {
 		return object.ErrCannotDerive
 	}
-	ctx = v.validity.BucketOfRead(ctx, key).Within(v.Tasks.Context)
+	ctx := v.Tasks.Context
 	whole := &object.ReadRequest{Key: key}
 	v.Making.Start(v.Tasks, key, object.Version{}, func() {
 		// Skip the job if the variant is already stored, or might not be storable. The variant's size is not known yet,
@@ -222,7 +222,7 @@ func (v *Reader) MakeAhead(ctx context.Context, key object.Key) error {
 		case <-ctx.Done():
 			return
 		}
-		_, _ = v.make(ctx, &object.ReadRequest{Key: key, HeadOnly: true}, withoutReader)
+		_, _ = v.make(ctx, b, &object.ReadRequest{Key: key, HeadOnly: true}, withoutReader)
 	})
 	return nil
 }

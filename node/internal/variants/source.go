@@ -49,8 +49,8 @@ type source struct {
 
 // openSource starts to read the source object of the variant that req asks for. At first the read ends when ctx ends.
 // After source.detach is called, the read outlives ctx, and ends when the node closes. The caller closes the source.
-func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
-	s := &source{reader: v, bucket: v.validity.BucketOfRead(ctx, req.Key), req: sourceRequest(req)}
+func (v *Reader) openSource(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*source, error) {
+	s := &source{reader: v, bucket: b, req: sourceRequest(req)}
 	own, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
 	s.cancel, s.detach = cancel, context.AfterFunc(ctx, cancel)
 	var err error

@@ -65,7 +65,7 @@ func (f formerOwner) Do(ctx context.Context, _ string, op peerop.Operation) (*ob
 	req := op.(peerop.Read).ReadRequest
 	switch {
 	case req.Pin == nil:
-		return f.ReadCurrent(ctx, req)
+		return f.ReadCurrent(ctx, f.bucket, req)
 	case !f.entries.IsStored(req.Key, *req.Pin, 0, req.Pin.Size, req.PurgeMark):
 		return nil, object.ErrNotHeld
 	}
