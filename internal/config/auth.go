@@ -224,10 +224,7 @@ func (a *BucketAuth) check(s *section) {
 	case (signatures || a.hasOtherKeys(s)) && !s.has("enabled"):
 		s.missing("enabled")
 	case !a.Enabled:
-		if signatures || a.S3.Enabled || a.Certificates != nil || a.Sessions || s.section("jwt").hasIssuer() {
-			s.doc.warn(s.where("enabled"), "%s: is false, so everybody may read, and the bucket's credentials have "+
-				"no effect: say enabled: true, or remove them", s.key("enabled"))
-		}
+		a.warnUnused(s)
 		*a = BucketAuth{}
 	case a.S3.Enabled:
 		a.leaveToS3(s)
@@ -243,5 +240,14 @@ func (a *BucketAuth) check(s *section) {
 	}
 	if !a.S3.Enabled {
 		a.S3 = S3Access{}
+	}
+}
+
+// warnUnused warns of credentials in a public bucket.
+func (a *BucketAuth) warnUnused(s *section) {
+	hasKeys := len(a.SigV4)+len(a.SignedURLs.Keys) > 0
+	if hasKeys || a.S3.Enabled || a.Certificates != nil || a.Sessions || s.section("jwt").hasIssuer() {
+		s.doc.warn(s.where("enabled"), "%s: is false, so everybody may read, and the bucket's credentials have "+
+			"no effect: say enabled: true, or remove them", s.key("enabled"))
 	}
 }

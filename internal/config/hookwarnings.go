@@ -23,14 +23,7 @@ func (b *Bucket) warnHooks(s *section) {
 		switch h := &b.Hooks.Request[i]; {
 		case h.Hide:
 		case h.Deny:
-			if opener := b.openerOf(i); opener >= 0 && !hook.has("hide") {
-				s.doc.fail(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
-					"applies, and the result of a rewrite is not checked. %s, or accept that with hide: false",
-					hook.name(), opener, hideAdvice(h))
-			} else if !hook.has("hide") && h.Match != "" && h.When == "" && b.isListed() {
-				s.doc.warn(hook.keyAt("deny"), "%s: lists still show the names that it denies. Say hide: true, "+
-					"or accept that with hide: false", hook.name())
-			}
+			b.checkDeny(i, hook)
 		case h.Transform != "" && !hook.has("hide") && b.listsForS3Clients():
 			hook.fail("transform", "lists have the size of the original, so S3 clients such as mc mirror may save cut "+
 				"files. %s, or accept that with hide: false", hideAdvice(h))
@@ -41,6 +34,22 @@ func (b *Bucket) warnHooks(s *section) {
 			s.doc.warn(hook.at, "%s: %s gives errors a lifetime too, so caches keep a 404 or a passing failure: "+
 				"add status < 400 to when", hook.name(), name)
 		}
+	}
+}
+
+// checkDeny reports how clients could learn of the objects that the hook at i denies, unless the hook states hide.
+func (b *Bucket) checkDeny(i int, hook *section) {
+	if hook.has("hide") {
+		return
+	}
+	h := &b.Hooks.Request[i]
+	if opener := b.openerOf(i); opener >= 0 {
+		hook.doc.fail(hook.keyAt("deny"), "%s: request[%d] may get around it: only the first hook that matches "+
+			"applies, and the result of a rewrite is not checked. %s, or accept that with hide: false",
+			hook.name(), opener, hideAdvice(h))
+	} else if h.Match != "" && h.When == "" && b.isListed() {
+		hook.doc.warn(hook.keyAt("deny"), "%s: lists still show the names that it denies. Say hide: true, "+
+			"or accept that with hide: false", hook.name())
 	}
 }
 

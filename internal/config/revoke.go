@@ -28,6 +28,7 @@ func (c *Config) RevokedBy(waiting *Config) *Config {
 			is = &waiting.Buckets[k]
 		}
 		b.revoke(is)
+		b.Auth.JWT.Enabled = b.Auth.JWT.Enabled && (next.JWT.Enabled || len(b.Auth.JWT.Issuers) > 0)
 		b.Auth.Sessions = b.Auth.Sessions && len(next.Sessions.Keys) > 0
 	}
 	if c.source != nil && waiting.source != nil { // WithSecrets parses the text again, and must revoke again
@@ -54,7 +55,8 @@ func (b *Bucket) revoke(waiting *Bucket) {
 	is := &waiting.Auth
 	if !b.Auth.Enabled && is.Enabled { // the new credentials must work, because their holders could read until now
 		b.Auth = BucketAuth{
-			Enabled: true, Public: true, Challenge: is.Challenge, JWT: is.JWT, SigV4: is.SigV4, SignedURLs: is.SignedURLs,
+			Enabled: true, Public: true, Challenge: is.Challenge,
+			JWT: is.JWT, SigV4: is.SigV4, SignedURLs: is.SignedURLs,
 		}
 	}
 	b.Auth.revoke(is)
@@ -143,7 +145,8 @@ func (f *IPFilter) narrow(waiting *IPFilter) {
 	within := func(inner, outer netip.Prefix) (netip.Prefix, bool) {
 		return inner, outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
 	}
-	if both := union(remaining(f.Allow, waiting.Allow, within), remaining(waiting.Allow, f.Allow, within)); both != nil {
+	both := union(remaining(f.Allow, waiting.Allow, within), remaining(waiting.Allow, f.Allow, within))
+	if both != nil {
 		f.Allow = both
 	} else { // an empty list would allow all
 		f.Block = union(f.Block, f.Allow)
