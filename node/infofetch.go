@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/internal/retry"
 	"rookery/node/flight"
 	"rookery/node/internal/tiers"
 )
@@ -27,7 +28,7 @@ type infoFetch struct {
 	attempt object.Attempt
 	// inBackground is true if no reader waits for the info fetch. The fetch still downloads a small object completely.
 	inBackground bool
-	watch        flight.Watch
+	watch        retry.Watch
 	record       *tiers.Record // the object's record from the external cache, kept for the readers; may be nil
 	// storing is locked while the fetch compares its answer with the object's entry in a listing (the field listed),
 	// and then stores the answer.
@@ -202,7 +203,7 @@ func (f *infoFetch) gets(r object.Range) bool {
 	return overlaps(f.part) || slices.ContainsFunc(f.shownParts, overlaps) || f.prev != nil && f.prev.gets(r)
 }
 
-// s3 returns the bucket's S3 client with this fetch's flight.Watch attached. The Watch sends a second request if the
+// s3 returns the bucket's S3 client with this fetch's retry.Watch attached. The Watch sends a second request if the
 // first is far slower than usual.
 func (f *infoFetch) s3() *flight.S3 { return f.bucket.S3.Under(&f.watch) }
 

@@ -189,7 +189,7 @@ func (b *Body) Read(p []byte) (n int, err error) {
 				return 0, fmt.Errorf("read stored chunk: %w", err)
 			}
 			b.unreadable = n == 0
-		} else if n, err = b.readFill(room, off); b.stall.IsFinal(b.part.S3.rules(), b.kind, err) {
+		} else if n, err = b.readFill(room, off); b.stall.IsFinal(b.part.S3.Retries, b.kind, err) {
 			return 0, err
 		}
 		if n > 0 {
@@ -241,7 +241,7 @@ func (b *Body) locate() error {
 			if err != nil {
 				return err
 			}
-			if b.fill, err = b.awaitFetch(); b.stall.IsFinal(b.part.S3.rules(), b.kind, err) {
+			if b.fill, err = b.awaitFetch(); b.stall.IsFinal(b.part.S3.Retries, b.kind, err) {
 				return err
 			}
 		}

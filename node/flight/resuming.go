@@ -30,12 +30,12 @@ type Unstored struct {
 func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
 	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
-	r.s3 = s.Under((*Watch)(&r.watch))
+	r.s3 = s.Under(&r.watch)
 	r.s3.Context = own
 	r.watch.Priority.Set(u.Priority.Kind())
 	r.watch.Priority.Replace(object.KindFirst, object.KindRest)
 	if u.Body != nil {
-		r.watch.BeginBody(s.rules(), func() { r.isStopped.Store(true) }, nil)
+		r.watch.BeginBody(s.Retries, func() { r.isStopped.Store(true) }, nil)
 	}
 	return r
 }
@@ -93,7 +93,7 @@ func (r *resuming) open() error {
 	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin, object.Attempt{})
 	if err == nil {
 		r.Body, r.endGet, r.slot = g.Body, g.cancel, g.Slot
-		r.watch.BeginBody(r.s3.rules(), g.cancel, nil)
+		r.watch.BeginBody(r.s3.Retries, g.cancel, nil)
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (r *resuming) retry(err error) error {
 		r.Key.Version, r.VersionID = r.VersionID, ""
 		return nil
 	}
-	if err = r.s3.rules().Resume(r.s3.Context, &r.watch, &r.failures, err); r.reader.Err() != nil {
+	if err = r.s3.Resume(r.s3.Context, &r.watch, &r.failures, err); r.reader.Err() != nil {
 		return r.reader.Err()
 	}
 	return AsOrigin(err)

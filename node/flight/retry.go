@@ -18,36 +18,10 @@ type Retry = retry.Policy
 // DefaultStallLimit is the default of Retry.StallLimit.
 const DefaultStallLimit = timing.StallLimit
 
-// Retries decides whether a failed request to a bucket's S3 is retried. It is no alias, so that a release does not
-// freeze all methods of retry.Retries. Safe for concurrent use.
-type Retries retry.Retries
-
-// NewRetries returns the Retries for one bucket, and registers their metrics with the bucket's name as a label.
-func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *Retries {
-	return (*Retries)(retry.New(p, timing.Retries(), bucket, now, set))
+// NewRetries returns the retry state of one bucket, and registers its metrics with the bucket's name as a label.
+func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *retry.Retries {
+	return retry.New(p, timing.Retries(), bucket, now, set)
 }
-
-func (r *Retries) rules() *retry.Retries { return (*retry.Retries)(r) }
-
-// UsualTime returns how long S3 usually takes to begin a response.
-func (r *Retries) UsualTime() time.Duration { return r.rules().UsualTime() }
-
-// CountRequest counts a request to S3 for the retry budget. It must be called for every request.
-func (r *Retries) CountRequest() { r.rules().CountRequest() }
-
-// Retry waits until the request may be sent again and returns nil, or returns the error that ends the read.
-func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
-	return r.rules().Retry(ctx, failures, err)
-}
-
-// Watch times and hedges the requests of a shared fetch. The zero value is ready to use. Safe for concurrent use.
-type Watch retry.Watch
-
-// Arrive notifies the watch of a new reader.
-func (w *Watch) Arrive() { (*retry.Watch)(w).Arrive() }
-
-// Join is like Arrive. isRepeat is true if the new reader wants the same bytes as an earlier one.
-func (w *Watch) Join(isRepeat bool) { (*retry.Watch)(w).Join(isRepeat) }
 
 // IsTemporary reports whether the same request may succeed the next time.
 func IsTemporary(err error) bool { return retry.IsTemporary(err) }
@@ -60,12 +34,12 @@ func AsOrigin(err error) error { return retry.AsOrigin(err) }
 func (s *stream) watchBody() {
 	f := s.fetch
 	if f.singleGet {
-		f.watch.BeginBody(f.s3.rules(), func() {}, func() { f.isGivenUp.Store(true) })
+		f.watch.BeginBody(f.s3.Retries, func() {}, func() { f.isGivenUp.Store(true) })
 		return
 	}
 	r, end := &retry.Hedges[*Get]{StopSlow: s.body.cancel, Discard: (*Get).Close}, s.end
 	s.hedges = r
-	f.watch.BeginBody(f.s3.rules(), s.body.cancel, func() {
+	f.watch.BeginBody(f.s3.Retries, s.body.cancel, func() {
 		f.get.unanswered.Add(1)
 		r.Start(f.ctx, f.table.work.Go, func(ctx context.Context) (*Get, error) {
 			return f.sendHedge(ctx, min(f.get.readTo.Load(), end-1), end)

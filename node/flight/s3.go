@@ -25,7 +25,7 @@ type Getter interface {
 // S3 sends requests to one bucket's origin, under the bucket's retry policy. Safe for concurrent use.
 type S3 struct {
 	Getter
-	*Retries
+	*retry.Retries
 	// Context is the node's context. All GETs are cancelled when it ends.
 	Context context.Context
 	// FormerBytes counts the bytes that came from an object's former owner instead of from S3.
@@ -39,9 +39,9 @@ type S3 struct {
 // Under returns a copy of s for a fetch that several readers share. The Watch w times the copy's requests, and sends a
 // second request if one is too slow. It also supplies their object.Attempt, except for the Motive. The contexts of these
 // requests must end when the node closes, and not before.
-func (s *S3) Under(w *Watch) *S3 {
+func (s *S3) Under(w *retry.Watch) *S3 {
 	own := *s
-	own.watch = (*retry.Watch)(w)
+	own.watch = w
 	return &own
 }
 
@@ -55,7 +55,7 @@ func (s *S3) hasSpare() bool {
 func (s *S3) Head(
 	ctx context.Context, send func(context.Context, object.Attempt) (*object.Info, error),
 ) (*object.Info, error) {
-	a := retry.Send(ctx, s.rules(), s.watch, send, func(*object.Info) {})
+	a := retry.Send(ctx, s.Retries, s.watch, send, func(*object.Info) {})
 	a.Cancel()
 	return a.Value, a.Err
 }
@@ -122,7 +122,7 @@ func (s *S3) get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*Ge
 			watched.Motive = a.Motive
 			return s.Get(ctx, fetch, watched)
 		}
-		sent := retry.Send(detached, s.rules(), s.watch, send, func(late *object.Fetched) { late.Body.Close() })
+		sent := retry.Send(detached, s.Retries, s.watch, send, func(late *object.Fetched) { late.Body.Close() })
 		if sent.Err != nil {
 			sent.Cancel()
 			return nil, sent.Err

@@ -153,7 +153,7 @@ func (s *stream) open() error {
 		sent := t.now()
 		a := object.Attempt{Motive: cmp.Or(f.motive(s.offset), f.infoMotive)}
 		fetch := object.Fetch{Key: f.key, From: s.offset, To: s.end, OnRefusal: new(f.refuse)}
-		body, err := f.s3.Under((*Watch)(&f.watch)).Part(f.ctx, fetch, f.pin, a)
+		body, err := f.s3.Under(&f.watch).Part(f.ctx, fetch, f.pin, a)
 		if err == nil {
 			s.use(body, object.SourceOrigin, sent)
 		} else if err := s.retry(err); err != nil {
@@ -171,7 +171,7 @@ func (s *stream) retry(err error) error {
 	if f.singleGet {
 		return AsOrigin(err)
 	}
-	return f.s3.rules().RetryFetch(f.ctx, &f.watch, &s.failures, err)
+	return f.s3.RetryFetch(f.ctx, &f.watch, &s.failures, err)
 }
 
 // pause waits until a reader needs more bytes, or the fetch should end. The GET normally stays open, so that the pause
