@@ -67,7 +67,9 @@ func (n *Node) newBucket(name string, configured Bucket, before *Bucket) *Bucket
 	if before != nil && before.OriginID == b.OriginID {
 		b.HasDateless304s = before.HasDateless304s
 	}
-	b.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: b.Count.FormerBytes, IsSparse: b.IsSparse}
+	b.S3 = &flight.S3{
+		Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: b.Count.FormerBytes, IsSparse: b.IsSparse,
+	}
 	if before == nil || before.Retry != b.Retry {
 		b.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
 	} else {

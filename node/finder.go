@@ -148,11 +148,8 @@ func (fd *finder) useInfo(
 	}
 	s := fd.validity.CheckInfo(req.Key, f, need.afterArrival)
 	use := s.Use(req)
-	// A precaution is the revalidation of an info that is still usable. Its only purpose is to keep a client's download
-	// from mixing the bytes of two versions.
 	isWhole := func() bool { return fd.entries.WasWhollyStored(req.Key, info) }
-	isPrecaution := use != object.UseNot && fd.validity.ConfirmsOpen(req, info, s.Life, s.Age, isWhole) &&
-		!fd.entries.SkipsPrecaution(req)
+	isPrecaution := fd.needsPrecaution(req, &s, use, isWhole)
 	if use != object.UseNot && !isPrecaution {
 		if use == object.UseWhileRevalidating && !req.OnlyStored() {
 			fd.revalidateLater(ctx, b, req.Key, info)
@@ -162,7 +159,7 @@ func (fd *finder) useInfo(
 	if other, done, err := fd.findUnshared(ctx, b, req); done {
 		return other, err
 	}
-	if req.CacheControl.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole {
+	if isWeakConfirmedRange(req, info) {
 		return fd.findRangeAlone(ctx, b, req, &s)
 	}
 	s.Requested = s.IsFreshButRefused(req)
@@ -187,6 +184,20 @@ func (fd *finder) useInfo(
 		return found{Found: f}, err
 	}
 	return fd.revalidated(req.Key, s.Found, shared), nil
+}
+
+// needsPrecaution reports whether an info must be revalidated although it is still usable. The only purpose of such a
+// precaution is to keep a client's download from mixing the bytes of two versions.
+func (fd *finder) needsPrecaution(
+	req *object.ReadRequest, s *validity.Stored, use object.Use, isWhole func() bool,
+) bool {
+	return use != object.UseNot && fd.validity.ConfirmsOpen(req, s.Info, s.Life, s.Age, isWhole) &&
+		!fd.entries.SkipsPrecaution(req)
+}
+
+// isWeakConfirmedRange reports whether a read is for a confirmed range of an object without a strong ETag.
+func isWeakConfirmedRange(req *object.ReadRequest, info *object.Info) bool {
+	return req.CacheControl.IsConfirming() && !info.Strong() && coldRange(req).Kind != object.Whole
 }
 
 // findRangeAlone serves a confirmed range of an object without a strong ETag. S3 cannot confirm the stored bytes, and

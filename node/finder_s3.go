@@ -63,7 +63,8 @@ func (fd *finder) isOutdated(f share, life object.Lifetime) bool {
 
 // coldNeed fills in need for a reader of an object that has no stored info. It chooses the request and its range.
 func (fd *finder) coldNeed(req *object.ReadRequest, need infoNeed) infoNeed {
-	need.part, need.takesRecord, need.afterArrival = coldRange(req), true, need.afterArrival || req.CacheControl.Strict()
+	need.part, need.takesRecord = coldRange(req), true
+	need.afterArrival = need.afterArrival || req.CacheControl.Strict()
 	need.takesFormer, need.priority = req.CacheControl.IsConfirming(), req.Priority
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:

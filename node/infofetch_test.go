@@ -95,7 +95,9 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, key, pin := newInfoFetchNode(t)
 		n.Use(n.Prepare(map[string]Bucket{"b": {Origin: hangingOrigin{}, Freshness: object.Freshness{Default: 1 << 40}}}))
-		info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.parts.Now(), PurgeIndex: n.parts.validity.PurgeIndex()}
+		info := object.Info{
+			Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.parts.Now(), PurgeIndex: n.parts.validity.PurgeIndex(),
+		}
 		if err := n.parts.Store.PutInfo(key, &info); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +111,8 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := n.owner.fetches.fetch(ctx, key, infoNeed{bucket: b, request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
+		if _, err := n.owner.fetches.fetch(ctx, key,
+			infoNeed{bucket: b, request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
 			t.Errorf("a reader that could not use this info got it again: %v", err)
 		}
 	})

@@ -175,7 +175,9 @@ func (o *owner) resolvePart(ctx context.Context, b *buckets.Bucket, part *peerop
 
 // pinnedResult returns a result that describes the version that pin names, and has no body. Its outcome is object.Miss.
 func pinnedResult(pin *object.Pin) *object.Result {
-	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, PurgeIndex: pin.PurgeIndex}}
+	return &object.Result{
+		Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, PurgeIndex: pin.PurgeIndex},
+	}
 }
 
 // hitOrMiss returns the result of an operation whose only response is yes (a hit) or no (a miss).

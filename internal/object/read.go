@@ -57,8 +57,8 @@ type ReadRequest struct {
 	Tree    TreeRequest
 	// Priority is that of the read's requests to S3; nil stands for a client's. It is not sent to other nodes.
 	Priority *Priority
-	// OnQueued becomes Attempt.OnQueued of a HEAD that only this read waits for. It may be nil, and is not sent to other
-	// nodes. It is a pointer so that a ReadRequest stays comparable.
+	// OnQueued becomes Attempt.OnQueued of a HEAD that only this read waits for. It may be nil, and is not sent to
+	// other nodes. It is a pointer so that a ReadRequest stays comparable.
 	OnQueued *func(waits bool)
 	// RequestID is only for logs.
 	RequestID string

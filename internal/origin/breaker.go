@@ -180,10 +180,7 @@ func refuse(why error, code, message string, wait time.Duration) error {
 
 // settle counts the result of a request that admit let through. hasFailover says that another replica is healthy.
 func (b *breaker) settle(ctx context.Context, p pass, err error, hasFailover bool) {
-	signal := signalOf(ctx, err)
-	if signal == bad && hasFailover && isTimeout(err) {
-		signal = hung
-	}
+	signal := signalForBreaker(ctx, err, hasFailover)
 	if errors.Is(err, s3client.ErrCredentials) {
 		b.requestProbe()
 	}

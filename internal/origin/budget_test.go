@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
 func newBudget(slots int) *Budget {

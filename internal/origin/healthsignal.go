@@ -45,6 +45,15 @@ func signalOf(ctx context.Context, err error) healthSignal {
 	return good
 }
 
+// signalForBreaker is like signalOf, but returns hung for a timeout while another replica is healthy.
+func signalForBreaker(ctx context.Context, err error, hasFailover bool) healthSignal {
+	signal := signalOf(ctx, err)
+	if signal == bad && hasFailover && isTimeout(err) {
+		return hung
+	}
+	return signal
+}
+
 // isTimeout reports whether a request has failed because S3 sent nothing for too long.
 func isTimeout(err error) bool {
 	if refused, ok := errors.AsType[*object.OriginError](err); ok {

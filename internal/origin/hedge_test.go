@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rookery/internal/origin/s3client"
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/retry"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )

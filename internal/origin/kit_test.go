@@ -93,7 +93,9 @@ func runInBubble(t *testing.T, name string, test func(*testing.T)) {
 }
 
 // ofKind returns an attempt with a priority.
-func ofKind(kind object.RequestKind) object.Attempt { return object.Attempt{Priority: object.NewPriority(kind)} }
+func ofKind(kind object.RequestKind) object.Attempt {
+	return object.Attempt{Priority: object.NewPriority(kind)}
+}
 
 // read gets the whole object and checks it.
 func (c *testOrigin) read(ctx context.Context, a object.Attempt) (*object.Info, error) {

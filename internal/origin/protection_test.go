@@ -132,7 +132,8 @@ func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
 			o.s3[0].Everything(&c.stub)
 			for i, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
 				key := object.Key{Bucket: "route", Name: strconv.Itoa(i)}
-				_, err := o.Query(testkit.Context(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}}, object.Attempt{})
+				_, err := o.Query(testkit.Context(t),
+					object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}}, object.Attempt{})
 				var refused *object.OriginError
 				if err == nil || errors.As(err, &refused) != (c.opens || c.stub.Status != 0) {
 					t.Errorf("%d: %v", operation, err)

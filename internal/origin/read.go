@@ -23,7 +23,8 @@ func (o *Origin) Head(ctx context.Context, key object.Key, a object.Attempt) (*o
 
 // Query calls s3client.Client.Query. It chooses the replica as Head does.
 func (o *Origin) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
-	document, by, err := try(ctx, o, o.forMetadata(), a, func(m *replica, call s3client.Call) (*object.Document, error) {
+	p := o.forMetadata()
+	document, by, err := try(ctx, o, p, a, func(m *replica, call s3client.Call) (*object.Document, error) {
 		return m.Query(ctx, q, call)
 	})
 	if err != nil {

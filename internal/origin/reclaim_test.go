@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"rookery/internal/origin/s3client"
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )

@@ -138,7 +138,8 @@ func TestAReplicaThatIsBehind(t *testing.T) {
 			t.Error("the old version is not marked")
 		}
 		var same *object.NotModified
-		if _, err := o.Get(testkit.Context(t), object.Fetch{Key: o.key, IfNoneMatch: s3test.ETag(old)}, object.Attempt{}); !errors.As(err, &same) || !same.Replica {
+		if _, err := o.Get(testkit.Context(t),
+			object.Fetch{Key: o.key, IfNoneMatch: s3test.ETag(old)}, object.Attempt{}); !errors.As(err, &same) || !same.Replica {
 			t.Errorf("the 304 of the old version is not marked: %v", err)
 		}
 		o.s3[1].Put(pattern.Object{Bucket: "b", Key: "other"}, s3test.Meta{})
@@ -167,7 +168,8 @@ func (c *testOrigin) resumesAfterAStall() {
 	if _, err := c.read(testkit.Context(c.t), object.Attempt{}); err == nil {
 		c.t.Fatal("it did not stall")
 	}
-	rest, err := c.Get(testkit.Context(c.t), object.Fetch{Key: c.key, From: 1000, To: c.object.Size, IfMatch: s3test.ETag(c.object)}, object.Attempt{})
+	rest, err := c.Get(testkit.Context(c.t),
+		object.Fetch{Key: c.key, From: 1000, To: c.object.Size, IfMatch: s3test.ETag(c.object)}, object.Attempt{})
 	if err != nil {
 		c.t.Fatal(err)
 	}

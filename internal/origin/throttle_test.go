@@ -176,8 +176,12 @@ func TestOnlyRefusalsOfChangingKeysKeepOptionalWorkBack(t *testing.T) {
 }
 
 func TestAnotherReplicaSaysWhatIsCurrentOnlyAfterTheWait(t *testing.T) {
-	head := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) { return o.Head(ctx, o.key, a) }
-	get := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) { return o.read(ctx, a) }
+	head := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) {
+		return o.Head(ctx, o.key, a)
+	}
+	get := func(ctx context.Context, o *testOrigin, a object.Attempt) (*object.Info, error) {
+		return o.read(ctx, a)
+	}
 	for name, c := range map[string]struct {
 		read   func(context.Context, *testOrigin, object.Attempt) (*object.Info, error)
 		isNear bool

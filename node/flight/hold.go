@@ -54,7 +54,8 @@ func (f *ChunkFetch) holdForLater(arrived time.Time) {
 // bytes after it. Later readers rely on the result as on a GET of the fetch.
 func (f *ChunkFetch) probe(ctx context.Context, offset int64, p *object.Priority) error {
 	t, sent := f.table, f.table.now()
-	get, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: offset, To: offset + 1}, f.pin, object.Attempt{Priority: p})
+	oneByte := object.Fetch{Key: f.key, From: offset, To: offset + 1}
+	get, err := f.s3.Part(ctx, oneByte, f.pin, object.Attempt{Priority: p})
 	if err != nil {
 		return err
 	}

@@ -37,8 +37,8 @@ type S3 struct {
 }
 
 // Under returns a copy of s for a fetch that several readers share. The Watch w times the copy's requests, and sends a
-// second request if one is too slow. It also supplies their object.Attempt, except for the Motive. The contexts of these
-// requests must end when the node closes, and not before.
+// second request if one is too slow. It also supplies their object.Attempt, except for the Motive. The contexts of
+// these requests must end when the node closes, and not before.
 func (s *S3) Under(w *retry.Watch) *S3 {
 	own := *s
 	own.watch = w

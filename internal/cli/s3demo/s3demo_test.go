@@ -105,14 +105,17 @@ func TestConditions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, IfNoneMatch: info.ETag}, s3client.Call{}); !errors.Is(err, object.ErrNotModified) {
+	if _, err := c.Get(testkit.Context(t),
+		object.Fetch{Key: key, IfNoneMatch: info.ETag}, s3client.Call{}); !errors.Is(err, object.ErrNotModified) {
 		t.Error(err)
 	}
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: key, To: 10, IfMatch: `"another"`}, s3client.Call{}); !errors.Is(err, object.ErrGone) {
+	if _, err := c.Get(testkit.Context(t),
+		object.Fetch{Key: key, To: 10, IfMatch: `"another"`}, s3client.Call{}); !errors.Is(err, object.ErrGone) {
 		t.Error(err)
 	}
 	var refused *object.OriginError
-	if _, err := c.Get(testkit.Context(t), object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}, s3client.Call{}); !errors.As(err, &refused) ||
+	if _, err := c.Get(testkit.Context(t),
+		object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}, s3client.Call{}); !errors.As(err, &refused) ||
 		refused.Code != "NoSuchKey" {
 		t.Error(err)
 	}
@@ -147,7 +150,8 @@ func TestSignatures(t *testing.T) {
 		refused.Status != 502 || refused.Code != "SignatureDoesNotMatch" {
 		t.Error(err)
 	}
-	if _, err := wrong.Head(testkit.Context(t), object.Key{Name: "five.bin"}, s3client.Call{}); !errors.As(err, &refused) || refused.Status != 502 {
+	if _, err := wrong.Head(testkit.Context(t),
+		object.Key{Name: "five.bin"}, s3client.Call{}); !errors.As(err, &refused) || refused.Status != 502 {
 		t.Error(err)
 	}
 	r, _ := http.NewRequest(http.MethodPut, s.URL+"/"+Bucket+"/mine", strings.NewReader("x"))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -162,4 +163,29 @@ func TestLimitsHoldUnderLoad(t *testing.T) {
 		})
 	}
 	clients.Wait()
+}
+
+func TestOnlyWorkThatWaitsReportsItsWait(t *testing.T) {
+	p := newPool(t, Options{Limits: Limits{Memory: 200 * mib, Workers: 1, Queue: 1, Timeout: time.Hour}})
+	held, err := p.Reserve(t.Context(), 0, func(bool) { t.Error("a reservation without a wait has reported one") })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.Release()
+	for name, run := range map[string]func(context.Context, func(bool)){
+		"a reservation": func(ctx context.Context, onQueued func(bool)) { _, _ = p.Reserve(ctx, 0, onQueued) },
+		"a job":         func(ctx context.Context, onQueued func(bool)) { _, _ = p.Do(ctx, Job{OnQueued: onQueued}) },
+		"a command":     func(ctx context.Context, onQueued func(bool)) { _, _ = p.Run(ctx, Command{OnQueued: onQueued}) },
+	} {
+		var got []bool
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		run(ctx, func(waits bool) {
+			got = append(got, waits)
+			cancel()
+		})
+		cancel()
+		if !slices.Equal(got, []bool{true, false}) {
+			t.Errorf("%s has reported %v, want the beginning and the end of its wait", name, got)
+		}
+	}
 }

@@ -177,7 +177,8 @@ func TestDetailsOfErrors(t *testing.T) {
 				"<ArgumentValue>&lt;b</ArgumentValue><BucketName>acme</BucketName><AWSAccessKeyId>AK</AWSAccessKeyId></Error>")
 	}))
 	defer s.Close()
-	_, err := connect(t, s.URL, nil).Write(within(t), &object.Write{Method: "PUT", Key: object.Key{Name: "k"}, Hash: "UNSIGNED-PAYLOAD"}, Call{})
+	_, err := connect(t, s.URL, nil).Write(within(t),
+		&object.Write{Method: "PUT", Key: object.Key{Name: "k"}, Hash: "UNSIGNED-PAYLOAD"}, Call{})
 	if e := asOriginError(err); e == nil || e.Details != "<ArgumentName>a</ArgumentName><ArgumentValue>&lt;b</ArgumentValue>" {
 		t.Errorf("%+v", err)
 	}

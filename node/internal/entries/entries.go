@@ -35,7 +35,7 @@ type Cache struct {
 	Unstorable    host.KeySet
 	changes       [4096]atomic.Uint64         // counts changes of stored infos; many keys share a counter (see Changes)
 	wholes        [4096]atomic.Pointer[whole] // many keys share an element (see WasWhollyStored)
-	readingForHot sync.Map                    // the object.Hash of each large object that is being read into the hot set
+	readingForHot sync.Map                    // the hashes of the large objects that are being read into the hot set
 
 	mu sync.Mutex
 	// newer records when S3 last responded about each key. The time is used to detect an outdated info from a node that

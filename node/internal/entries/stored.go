@@ -152,7 +152,8 @@ type whole struct {
 func (e *Cache) WasWhollyStored(key object.Key, info *object.Info) bool {
 	hash, now := key.Hash(), e.Now()
 	slot := &e.wholes[slotOf(hash, len(e.wholes))]
-	if w := slot.Load(); w != nil && w.key == hash && w.version == info.Version && now.Sub(w.at) < timing.JustConfirmed {
+	w := slot.Load()
+	if w != nil && w.key == hash && w.version == info.Version && now.Sub(w.at) < timing.JustConfirmed {
 		return true
 	}
 	if !e.IsWhollyStored(key, info) {

@@ -195,7 +195,8 @@ func listLifetime(b *buckets.Bucket, d *document) *object.Lifetime {
 // documentResult returns res with a document as its body. Closing the body releases the document.
 func documentResult(d *document, res object.Result) *object.Result {
 	res.Info = object.Info{
-		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), PurgeIndex: d.purgeIndex, Replica: d.Replica,
+		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)),
+		PurgeIndex: d.purgeIndex, Replica: d.Replica,
 	}
 	res.Length = res.Info.Size
 	body := &documentBody{release: sync.OnceFunc(d.release)}

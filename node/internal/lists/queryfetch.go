@@ -262,7 +262,9 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 // entries with their caches. It then drops the parsed entries, because the memory budget counts only a document's text.
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
-	list := &object.Listing{Bucket: key.Bucket, OriginID: key.OriginID, Sent: f.sent, Replica: d.Replica, Entries: d.Entries}
+	list := &object.Listing{
+		Bucket: key.Bucket, OriginID: key.OriginID, Sent: f.sent, Replica: d.Replica, Entries: d.Entries,
+	}
 	f.cache.mu.Lock()
 	list.IsOwn = f.isOwn
 	f.cache.mu.Unlock()

@@ -136,7 +136,9 @@ func (r *Nodes) IsElsewhere(ctx context.Context, key object.Key, info *object.In
 	} else if owners := r.Rings.Owners(key, extent, info.Size); !r.IsAlone() {
 		names = owners[:min(1, len(owners))]
 	}
-	p := &flight.Part{Key: key, Pin: info.Pin(), PurgeMark: r.validity.PurgeMark(key, info), From: offset, To: offset + 1}
+	p := &flight.Part{
+		Key: key, Pin: info.Pin(), PurgeMark: r.validity.PurgeMark(key, info), From: offset, To: offset + 1,
+	}
 	mayHold := func(ctx context.Context, name string) bool { return r.mayHold(ctx, name, p) }
 	return askAll(ctx, r.Tasks, names, mayHold, nil)
 }

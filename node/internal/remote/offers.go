@@ -113,7 +113,8 @@ func bytesOf(r *store.Record) (from, to int64) {
 // successors.
 func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
 	offered := &peerop.Offer{
-		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, PurgeIndex: record.PurgeIndex},
+		From: r.Name, Key: record.Key,
+		Pin:     object.Pin{Version: record.Version, Size: record.Size, PurgeIndex: record.PurgeIndex},
 		IsSpare: !record.Read && !record.Reserved,
 	}
 	if record.Chunk != store.InfoRecord {
@@ -159,7 +160,9 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 // RecordOf returns the store.Record to pass to Offer for one chunk of a version. If chunk is store.InfoRecord, the
 // record describes the version's info.
 func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
-	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, PurgeIndex: info.PurgeIndex, Read: true}
+	return &store.Record{
+		Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, PurgeIndex: info.PurgeIndex, Read: true,
+	}
 }
 
 // ShareLater hands a small object that this node has just fetched or revalidated to the object's owner in the ring of

@@ -33,7 +33,8 @@ func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Byt
 func (u *Bytes) Keep(ctx context.Context, key object.Key, etag string, header []object.Field, body []byte) error {
 	size := int64(len(body))
 	info := &object.Info{
-		Version: object.VersionOf(etag, size), Size: size, ETag: etag, Header: header, PurgeIndex: u.validity.PurgeIndex(),
+		Version: object.VersionOf(etag, size), Size: size, ETag: etag, Header: header,
+		PurgeIndex: u.validity.PurgeIndex(),
 	}
 	if !u.savesGet(key, info) {
 		return nil

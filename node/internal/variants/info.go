@@ -51,8 +51,9 @@ func contentOf(variant *object.Info) content {
 // with the source.
 func (c content) info(source *object.Info) *object.Info {
 	info := &object.Info{
-		Version: object.VariantVersion(source.Version, c.etag, c.size), Size: c.size, ETag: c.etag, Unchanged: c.unchanged,
-		LastModified: source.LastModified, Validated: source.Validated, PurgeIndex: source.PurgeIndex, Replica: source.Replica,
+		Version: object.VariantVersion(source.Version, c.etag, c.size), Size: c.size, ETag: c.etag,
+		Unchanged: c.unchanged, LastModified: source.LastModified, Validated: source.Validated,
+		PurgeIndex: source.PurgeIndex, Replica: source.Replica,
 		Header: make([]object.Field, 0, len(source.Header)+2),
 	}
 	if c.unchanged {

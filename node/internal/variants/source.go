@@ -18,7 +18,9 @@ import (
 // cache directives. Some variants are made from only a few ranges of their source (see object.SpreadVariant). For such
 // a variant, the returned request asks only for the source's info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
-	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, CacheControl: req.CacheControl, RequestID: req.RequestID}
+	source := &object.ReadRequest{
+		Key: req.Key.Source(), AcceptsPartial: true, CacheControl: req.CacheControl, RequestID: req.RequestID,
+	}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
 		source.HeadOnly, source.NoReadAhead = true, true
 	}
@@ -100,7 +102,9 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly, req.OnQueued = r, false, &s.onQueued
-	req.CacheControl = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge}
+	req.CacheControl = &object.CacheControl{
+		NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge,
+	}
 	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
 	case err != nil:
