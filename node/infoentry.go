@@ -84,9 +84,9 @@ type requestClock struct{ sent atomic.Uint64 }
 func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
 func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
-// fetch joins the key's info fetch in progress or starts a new one, and returns that fetch once S3 or a former owner
-// has answered it. The returned fetch may hold a chunk fetch, which reads the body of a GET. The reader releases the
-// returned fetch when it no longer needs these bytes.
+// fetch joins the key's info fetch in progress or starts a new one, and returns that fetch once a former owner, the
+// external cache or S3 has answered it. The returned fetch may hold a chunk fetch, which reads the body of a GET. The
+// reader releases the returned fetch when it no longer needs these bytes.
 func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
 	if err := t.Gate.Enter(); err != nil {
 		return share{}, err

@@ -18,7 +18,7 @@ type HotObject struct {
 	// Alive is the purge index at which a reader last checked the object and found that it was not purged. Readers
 	// update it.
 	Alive atomic.Pointer[object.PurgeIndex]
-	// Prepared belongs to the gateway, which caches the object's header lines in it.
+	// Prepared belongs to package serve, which caches the object's header lines in it.
 	Prepared object.Prepared
 
 	key     object.Key

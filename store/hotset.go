@@ -10,7 +10,7 @@ import (
 )
 
 // hotOverhead is an estimate of an object's memory apart from its key, headers and body: the
-// HotObject, otter's node and table entries, and the header lines that the gateway has prepared.
+// HotObject, otter's node and table entries, and the header lines that package serve has prepared.
 // hotFieldOverhead is added for each header field.
 const (
 	hotOverhead      = 768

@@ -112,10 +112,10 @@ func (c *Cluster) checkPeerTLS(t *PeerTLS, s *section) {
 	}
 }
 
-// checkCopies keeps at least half of the disk for the node's own objects.
-// isWeight has the limits of package cluster.
+// isWeight reports whether package cluster accepts w as a weight.
 func isWeight(w float64) bool { return w == 0 || w >= 0.001 && w <= 1e6 }
 
+// checkCopies keeps at least half of the disk for the node's own objects.
 func (c *Cluster) checkCopies(s *section) {
 	const most = 0.5
 	if c.Copies > most {

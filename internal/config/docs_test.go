@@ -18,10 +18,10 @@ const manual = "../../docs/reference/configuration.md"
 // longSecret is long enough for HS512.
 const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
-// docsEnvironment has all variables of the examples in the docs.
 // clientSecret is for access keys, whose secrets must be their own.
 const clientSecret = "client-" + longSecret
 
+// docsEnvironment has all variables of the examples in the docs.
 func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "CI_TOKEN", "c1-t0k3n", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,

@@ -112,7 +112,7 @@ func many(count int, size int64) (all []object.Listed) {
 	return all
 }
 
-// read returns how often the nodes have read an object's bytes.
+// reads returns how often the nodes have read an object's bytes.
 func (n *network) reads() (all int) {
 	for _, f := range n.fakes {
 		f.mu.Lock()

@@ -29,7 +29,8 @@ var errPartOfVariant = &s3api.Error{
 	Status: 400, Code: "InvalidRequest", Message: "A derived object has no parts: leave out partNumber.",
 }
 
-// readVariant is the handler after Route.Variants. It checks the grant again, because they may have changed x.Op.
+// readVariant is the handler that follows those in Route.Variants. It checks the grant again, because those handlers
+// may have changed x.Op.
 func readVariant(ctx context.Context, x *Exchange) error {
 	v := &x.Variant
 	if !x.access.isGranted() {

@@ -112,7 +112,7 @@ func (g *Get) EndWith(ctx context.Context) {
 	}
 }
 
-// get sends one GET, which is cancelled when ctx ends or the node closes. s.watch may hedge that of a shared fetch.
+// get sends one GET, which is cancelled when ctx ends or the node closes. s.watch, if set, may hedge the GET.
 func (s *S3) get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*Get, error) {
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)

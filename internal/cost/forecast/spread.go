@@ -2,7 +2,8 @@ package forecast
 
 import "math"
 
-// Part has the counts of some objects.
+// Part counts the misses and the traffic of a group of objects, such as the small ones. Its arrays have one element for
+// each simulated capacity in Factors.
 type Part struct {
 	Misses  [len(Factors)]float64 `json:"misses"`
 	Bytes   [len(Factors)]float64 `json:"bytes"`   // of the misses
@@ -26,8 +27,8 @@ type Cost struct {
 	Between float64 // bytes between zones
 }
 
-// Spread predicts the cost if the cluster's zones have owners of their own, or if all have the same: for small
-// objects and for large ones.
+// Spread says, for small objects and for large ones, whether each zone has its own owners (apart). Otherwise all zones
+// share the same owners.
 type Spread struct{ SmallApart, LargeApart bool }
 
 // Predict returns the cost with another spread than today's. It is the highest that is likely.

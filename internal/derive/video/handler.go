@@ -90,7 +90,7 @@ func (h *handler) serveMaster(ctx context.Context, x *serve.Exchange, info *obje
 	return h.serveCurrent(ctx, x, address{part: partMaster}, info)
 }
 
-// wish returns those of the client's cache directives that apply to the handler's own reads too.
+// control returns those of the client's cache directives that apply to the handler's own reads too.
 func control(x *serve.Exchange) *object.CacheControl {
 	c := x.Objects().CacheControl()
 	if c == nil {

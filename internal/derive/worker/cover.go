@@ -10,7 +10,7 @@ import (
 // environment tells a worker where to write its counts for make cover.
 func environment() []string { return []string{"GOCOVERDIR=" + os.Getenv("GOCOVERDIR")} }
 
-// endIdle lets a worker exit by itself at the end of its input, because a killed process writes no counts.
+// dismiss lets a worker exit by itself at the end of its input, because a killed process writes no counts.
 func (w *process) dismiss() {
 	w.closePipes()
 	time.AfterFunc(10*time.Second, w.kill)

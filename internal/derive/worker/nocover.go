@@ -5,5 +5,5 @@ package worker
 // environment returns the variables of a worker: none, because the node's may hold secrets.
 func environment() []string { return []string{} }
 
-// endIdle ends a worker that has no job.
+// dismiss ends a worker that has no job.
 func (w *process) dismiss() { w.kill() }

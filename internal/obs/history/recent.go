@@ -40,7 +40,8 @@ func (r *Recent) Sample(now time.Time, total Buckets) {
 	r.samples = append(r.samples, bucketsAt{now, total})
 }
 
-// Since returns what total has more than the oldest sample. It leaves out buckets and statuses without responses.
+// Since returns how much the counts in total have grown since the oldest sample. It leaves out buckets and statuses
+// without new responses.
 func (r *Recent) Since(total Buckets) Buckets {
 	before, recent := r.oldest(), Buckets{}
 	for name, now := range total {

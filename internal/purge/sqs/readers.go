@@ -27,7 +27,7 @@ type Node interface {
 	AwaitComplete(ctx context.Context, number uint64) error
 	// Open reads an object as for a client.
 	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
-	// Busy returns why clients need the node's resources, or S3's; "" if they do not.
+	// Busy returns the reason why background reads of a bucket should wait, or "" if the node and S3 have room.
 	Busy(bucket string) string
 }
 

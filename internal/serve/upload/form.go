@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// maxFormFields is the size of everything before a form's file, as in S3.
+	// maxFormFields limits the bytes of a form that precede its file. S3 has the same limit.
 	maxFormFields = 20 << 10
 	// maxHeldForm is the size of a form whose file is read to its end before S3 gets it.
 	maxHeldForm = 8 << 20
