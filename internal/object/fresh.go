@@ -57,8 +57,8 @@ const (
 	ConfirmAlways
 )
 
-// Windows are the three times of a response; nil leaves a time as it is. Override.Fresh overrides no-cache,
-// but no field overrides no-store or private.
+// Windows say for how long a response is fresh, and for how long it may then be served stale. A nil field changes
+// nothing. As an override, Fresh also applies to a response with no-cache, but not to one with no-store or private.
 type Windows struct {
 	Fresh, StaleWhileRevalidate, StaleIfError *time.Duration
 }

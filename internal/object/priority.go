@@ -77,7 +77,7 @@ func (p *Priority) Raise(k RequestKind) {
 	p.set(max(k, p.Kind()))
 }
 
-// Replace changes the kind if it is old.
+// Replace changes the kind to k if it equals the parameter old.
 func (p *Priority) Replace(old, k RequestKind) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ReadRequest describes a read. The gateway sends it to its node, and a node sends it to the owner of an extent. It
+// ReadRequest describes a read. Package serve sends it to its node, and a node sends it to an extent's owner. It
 // must not be changed once it has been passed on.
 type ReadRequest struct {
 	Key      Key
@@ -148,7 +148,7 @@ type Result struct {
 	//
 	// A response to another node may have fewer bytes than the Range. It begins at the range's first byte, and covers
 	// only the extents that the responding node owns, or only the stored bytes of these extents. The caller then
-	// requests the rest. A gateway always gets the whole Range.
+	// requests the rest. Package serve always gets the whole Range.
 	Body   io.ReadCloser
 	Offset int64
 	Length int64
@@ -206,7 +206,7 @@ func (r *Result) CloseBody() {
 	}
 }
 
-// Prepared caches the header lines that a gateway sends with each response for an object, for as long
+// Prepared caches the header lines that a node sends with each response for an object, for as long
 // as the object is in memory. Safe for concurrent use.
 type Prepared struct {
 	Whole     atomic.Pointer[[]byte] // for a 200

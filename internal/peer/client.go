@@ -164,7 +164,7 @@ func (c *Client) fits(conn *conn) bool {
 
 // Do has a node perform an operation. ctx applies to the whole response. When ctx ends, Do returns its error within
 // twice promptTime, and a Read of the body that needs the connection returns the error at once. The caller closes the
-// Body. If the response is a cache hit with all bytes of a small object, Do may return the caller's req.Lent instead
+// Body. If the response is a cache hit with all bytes of a small object, Do may return the request's Lent instead
 // of allocating a result.
 //
 // Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent them.

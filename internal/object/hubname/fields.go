@@ -6,7 +6,7 @@ import (
 	"rookery/internal/object"
 )
 
-// These fields are in the infos of a mirror's objects. The gateway does not pass them on to clients.
+// These fields are in the infos of a mirror's objects. Clients do not get them.
 const (
 	// CommitField has the commit of a Ref.
 	CommitField = "X-Repo-Commit"

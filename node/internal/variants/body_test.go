@@ -85,7 +85,7 @@ func TestABodyForOnlyIfCachedEndsAtALostChunk(t *testing.T) {
 	withOwner(t, func(t *testing.T, o *owner) {
 		req := variant(mib + 100)
 		o.get(req, object.Miss)
-		res, err := o.Open(t.Context(), o.bucket, wishing(req, onlyIfCached))
+		res, err := o.Open(t.Context(), o.bucket, withControl(req, onlyIfCached))
 		testkit.Must(t, err)
 		defer res.CloseBody()
 		o.loseChunk(req.Key, 1)

@@ -51,7 +51,7 @@ func TestTheDeriverDecidesTheTypeAndTheEncoding(t *testing.T) {
 	}, func(t *testing.T, o *owner, r rule) {
 		o.put("1", 5000, field("Content-Type", "image/png"), field("Content-Encoding", "gzip"))
 		o.gives(r.made)
-		for _, req := range []*object.ReadRequest{variant(0), wishing(variant(0), noCache)} { // made, and renewed
+		for _, req := range []*object.ReadRequest{variant(0), withControl(variant(0), noCache)} { // made, and renewed
 			got := o.read(req)
 			testkit.Must(t, got.err)
 			expect(t, "Content-Type", got.Info.Get("Content-Type"), r.mediaType)

@@ -28,7 +28,7 @@ func TestAJobThatStoresOutlivesItsReaders(t *testing.T) {
 func TestAJobThatStoresNothingEndsWithItsLastReader(t *testing.T) {
 	forRules(t, map[string][]*object.ReadRequest{
 		"a job for one client": {transient(variant(100))},
-		"a shared job":         {wishing(variant(100), noStore), wishing(variant(100), noStore)},
+		"a shared job":         {withControl(variant(100), noStore), withControl(variant(100), noStore)},
 	}, func(t *testing.T, o *owner, readers []*object.ReadRequest) {
 		o.hold()
 		var leaves []func()

@@ -330,7 +330,7 @@ func variant(size int64) *object.ReadRequest {
 	return &object.ReadRequest{Key: key}
 }
 
-func wishing(req *object.ReadRequest, c *object.CacheControl) *object.ReadRequest {
+func withControl(req *object.ReadRequest, c *object.CacheControl) *object.ReadRequest {
 	with := *req
 	with.CacheControl = c
 	return &with

@@ -22,7 +22,7 @@ func TestAFreshVariantNeedsNeitherItsSourceNorAJob(t *testing.T) {
 		o.sourceReads()
 		o.pass(freshFor - time.Second)
 		for _, c := range []*object.CacheControl{nil, noStore, onlyIfCached} {
-			expect(t, "made", o.get(wishing(req, c), object.Hit).Made, false)
+			expect(t, "made", o.get(withControl(req, c), object.Hit).Made, false)
 		}
 		expect(t, "reads of the source", len(o.sourceReads()), 0)
 		expect(t, "counted hits", o.bucket.Count.Disk.Get(), 3)
@@ -87,7 +87,7 @@ func TestAClientsNoStoreRenewsNoVariant(t *testing.T) {
 	withOwner(t, func(t *testing.T, o *owner) {
 		o.get(variant(100), object.Miss)
 		o.pass(expired)
-		o.get(wishing(variant(100), noStore), object.Revalidated)
+		o.get(withControl(variant(100), noStore), object.Revalidated)
 		o.get(variant(100), object.Revalidated)
 	})
 }
@@ -146,7 +146,7 @@ func TestOnlyIfCachedGetsTheCached404OfTheSource(t *testing.T) {
 	withOwner(t, func(t *testing.T, o *owner) {
 		o.sourceErr = errMissing
 		o.entries.Negative.Put(sourceKey, errMissing, o.purges.PurgeIndex(), time.Minute)
-		expectError(t, o.read(wishing(variant(100), onlyIfCached)).err, errMissing)
+		expectError(t, o.read(withControl(variant(100), onlyIfCached)).err, errMissing)
 	})
 }
 

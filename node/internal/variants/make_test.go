@@ -40,9 +40,9 @@ func TestAReaderStartsItsOwnJob(t *testing.T) {
 		"for another version of the source":  {plain, plain, func(o *owner) { o.put("2", 5000) }},
 		"for other headers of the source":    {plain, plain, func(o *owner) { o.info.LastModified = time.Unix(2e8, 0).UTC() }},
 		"after a purge":                      {plain, plain, func(o *owner) { o.source.Version = "2"; o.purge(sourceOnly) }},
-		"if the other job stores nothing":    {wishing(plain, noStore), plain, nil},
-		"if its variant is for one client":   {wishing(plain, noStore), transient(plain), nil},
-		"if the other job is for one client": {transient(plain), wishing(plain, noStore), nil},
+		"if the other job stores nothing":    {withControl(plain, noStore), plain, nil},
+		"if its variant is for one client":   {withControl(plain, noStore), transient(plain), nil},
+		"if the other job is for one client": {transient(plain), withControl(plain, noStore), nil},
 	}, func(t *testing.T, o *owner, r rule) {
 		proceed := o.hold()
 		first, wantFirst := o.start(t.Context(), r.first), o.current(r.first)
@@ -70,7 +70,7 @@ func TestAJobUsesAVariantThatWasStoredSinceItsReaderLooked(t *testing.T) {
 
 func TestAReaderOfStoredVariantsStartsNoJob(t *testing.T) {
 	forRules(t, map[string]*object.ReadRequest{
-		"a client with only-if-cached": wishing(variant(100), onlyIfCached),
+		"a client with only-if-cached": withControl(variant(100), onlyIfCached),
 		"another node":                 {Key: variant(100).Key, OnlyIfHave: true},
 	}, func(t *testing.T, o *owner, req *object.ReadRequest) {
 		expectError(t, o.read(req).err, object.ErrNotHeld)
@@ -97,7 +97,7 @@ func TestAVariantIsNotStored(t *testing.T) {
 	}
 	forRules(t, map[string]rule{
 		"if it is for one client":      {transient(variant(100)), nil},
-		"if its client sends no-store": {wishing(variant(100), noStore), nil},
+		"if its client sends no-store": {withControl(variant(100), noStore), nil},
 		"if its source is private":     {variant(100), []object.Field{field("Cache-Control", "private")}},
 	}, func(t *testing.T, o *owner, r rule) {
 		o.put("1", 5000, r.source...)

@@ -31,7 +31,7 @@ func (o *owner) opens(after func(), ranges ...object.Range) {
 
 func TestOneReadWithTheReadersDirectivesBringsTheWholeSource(t *testing.T) {
 	withOwner(t, func(t *testing.T, o *owner) {
-		req := wishing(ranged(variant(100), 10, 19), noCache)
+		req := withControl(ranged(variant(100), 10, 19), noCache)
 		req.RequestID = "r"
 		o.get(req, object.Miss)
 		want := object.ReadRequest{Key: sourceKey, AcceptsPartial: true, CacheControl: noCache, RequestID: "r"}
@@ -86,7 +86,7 @@ func TestAFurtherReadOfTheSourceAcceptsAnyAgeAndKeepsNoStore(t *testing.T) {
 		"no-store is kept":    noStore,
 	}, func(t *testing.T, o *owner, c *object.CacheControl) {
 		o.opens(func() {}, object.Range{}, someBytes)
-		testkit.Must(t, o.read(wishing(variant(0), c)).err)
+		testkit.Must(t, o.read(withControl(variant(0), c)).err)
 		want := object.CacheControl{NoStore: c.NoStore, MaxAge: object.NoLimit, MaxStale: object.AnyAge}
 		expect(t, "the directives", *o.sourceReads()[1].CacheControl, want)
 	})

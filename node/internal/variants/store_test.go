@@ -94,7 +94,7 @@ func TestANewOwnerCopiesAVariantFromTheFormerOne(t *testing.T) {
 				o := newOwner(t, "new", owners, formerOwner{former})
 				testkit.Must(t, former.read(req).err)
 				r.change(former, o)
-				isCopied := !o.get(wishing(req, r.control), r.want).Made
+				isCopied := !o.get(withControl(req, r.control), r.want).Made
 				expect(t, "all bytes are counted as handed over", o.bucket.Count.FormerBytes.Get() == mib+5, isCopied)
 				former.expectJobs(1)
 			})
