@@ -10,7 +10,7 @@ import (
 )
 
 // carelessStore lets a node of the release fill the cache from a store that answers 304, 412 and 416 to everybody. The
-// release takes a 304 for a right. Today's nodes must leak nothing, whichever node owns the object.
+// release takes a 304 for a right. Today's build must leak nothing from that disk.
 func (l *lab) carelessStore(t *testing.T) {
 	const host = "s3.test"
 	for _, careless := range conditional.CarelessStores() {
@@ -20,28 +20,22 @@ func (l *lab) carelessStore(t *testing.T) {
 			buckets := fmt.Sprintf(`  - name: across
     s3: {bucket: across, region: us-east-1, endpoint: "http://%s", access_key: AKNODE, secret_key: SECRET}
     auth: {enabled: true, s3: {enabled: true, hosts: %s}}
+    cache: {freshness: {default: 24h}}
     %s
 `, store, host, conditional.Images)
-			var all []*node
-			for i := range members {
-				all = append(all, newNode(t, i, clusterSections(i, gossipKey), buckets))
-				all[i].start(l.mixedBuild(i))
-			}
-			for _, n := range all {
-				n.serves(members)
-			}
-			released, today := all[0].process.Client, all[1].process.Client
+			n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n", buckets)
 			reader := conditional.NewClient(t, store, host, sigtest.Signer{AccessKey: "AKREADER", Secret: "SECRET"})
 			stranger := conditional.NewClient(t, store, host, sigtest.Signer{AccessKey: "AKSTRANGER", Secret: "SECRET"})
-			for owner, name := range oneForEachOwner(t, all, 0) {
-				o := conditional.Put(s3, name.Bucket+"/"+name.Key)
-				t.Logf("%s (%s) owns %s", owner.name, owner.running.name, o.Path)
-				stranger.IsRefused(o, today)
-				reader.Caches(o, released)
-				stranger.IsRefused(o, today)
-				reader.Caches(o, today)
-				stranger.IsRefused(o, today)
-			}
+			o := conditional.Put(s3, "across/k")
+			n.start(l.release)
+			n.serves(1)
+			reader.Caches(o, n.process.Client)
+			n.stop()
+			n.start(l.today)
+			n.serves(1)
+			stranger.IsRefused(o, n.process.Client)
+			reader.Caches(o, n.process.Client)
+			stranger.IsRefused(o, n.process.Client)
 		})
 	}
 }

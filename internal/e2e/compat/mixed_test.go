@@ -27,5 +27,3 @@ func (m *mixed) settle() {
 		})
 	}
 }
-
-
