@@ -35,6 +35,7 @@ disk   15    5       1.5 GiB of 50.0 GiB, 24 segments
 peer   0     0       -
 
 origin     5 requests, 5.0 MiB received
+confirmed  0 of its clients' hits needed a request to S3
 collapsed  7 readers waited for another's request
 bypassed   1 answers were not for the cache
 flights    0, holding 0 B

@@ -71,8 +71,8 @@ func node(t *testing.T, change func(*admin.Options)) (env map[string]string) {
 		Ready:  func() admin.Ready { return admin.Ready{Ready: true} },
 		Cluster: func() admin.Cluster {
 			return admin.Cluster{Fingerprint: "scheme", Generation: 1, Members: []admin.Member{
-				{Name: "rook-0", State: "ready", Zone: "eu-1a", PeerAddress: "10.0.0.1:7947", Version: "v1"},
-				{Name: "rook-1", State: "joining"},
+				{Name: "rook-0", State: "ready", Weight: 1, Zone: "eu-1a", PeerAddress: "10.0.0.1:7947", Version: "v1"},
+				{Name: "rook-1", State: "joining", Weight: 1},
 			}}
 		},
 		Nodes: func(context.Context) []admin.NodeView {

@@ -63,7 +63,7 @@ func TestOldCommandLine(t *testing.T) {
 	}
 }
 
-// The translated file passes check, and check names the ways to use an old one.
+// The translated file passes check. The old one does not say who may read, and check names the ways to use it.
 func TestMigrate(t *testing.T) {
 	old := writeConfig(t,
 		fmt.Sprintf(strings.ReplaceAll(oldFile, "node: {data_dir: %q}", "# %s"), 8088, "http://127.0.0.1:9000", 9090, "x"))
@@ -74,7 +74,8 @@ func TestMigrate(t *testing.T) {
 	if is := rookery(t, nil, "check", "--config", writeConfig(t, r.stdout)); is.code != exitDone || is.stderr != "" {
 		t.Errorf("check of the new file: %+v\n%s", is, r.stdout)
 	}
-	if is := rookery(t, nil, "check", "--config", old); is.code != exitDone ||
+	if is := rookery(t, nil, "check", "--config", old); is.code != exitFailed ||
+		!strings.Contains(is.stderr, "say who may read the bucket") ||
 		strings.Count(is.stderr, "rookery migrate FILE translates it") != 1 {
 		t.Errorf("check of the old file: %+v", is)
 	}

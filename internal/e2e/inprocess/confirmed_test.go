@@ -322,7 +322,8 @@ func TestVariantsAndGraphQLConfirmEachSourceOnce(t *testing.T) {
 	}
 }
 
-// Requests that are signed at the same time are identical, so the node remembers the permission of the first one.
+// Requests that are signed at the same time are identical, so the node could use the first one's permission. Each still
+// reaches S3 itself.
 func TestAPermissionConfirmsOnlyItsOwnRead(t *testing.T) {
 	t.Parallel()
 	cluster := newUnchosen(t, 1, fmt.Sprintf(
@@ -339,13 +340,13 @@ func TestAPermissionConfirmsOnlyItsOwnRead(t *testing.T) {
 			for range 3 { // the client's own request answers the first misses of a part
 				read.send(c, 0, o, signedAt(1))
 			}
-			for _, wantKey := range []string{aliceKey, "AKNODE"} {
+			for range 2 {
 				c.S3.Forget()
 				wantVersion(read.send(c, 0, o, signedAt(2)), read.status, o)
 				c.wantRequestsWithoutBytes(1)
 				for _, r := range c.S3.Requests() {
-					if got := r.Header.Get("Authorization"); !strings.Contains(got, wantKey) {
-						t.Errorf("S3 has got %v with %q, want the key %s", r, got, wantKey)
+					if got := r.Header.Get("Authorization"); !strings.Contains(got, aliceKey) {
+						t.Errorf("S3 has got %v with %q, want the key %s", r, got, aliceKey)
 					}
 				}
 			}
