@@ -59,7 +59,10 @@ func (r *memoryRecords) list(key object.Key) (all []Record) {
 	}
 	if info := r.info; info != nil {
 		all = append(all,
-			Record{Key: key, Version: info.Version, Size: info.Size, Chunk: InfoRecord, PurgeIndex: info.PurgeIndex, Read: true})
+			Record{
+				Key: key, Version: info.Version, Size: info.Size, Chunk: InfoRecord,
+				PurgeIndex: info.PurgeIndex, Read: true,
+			})
 	}
 	return all
 }

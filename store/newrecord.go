@@ -26,7 +26,9 @@ func newInfoRecord(key object.Key, info *object.Info) (*newRecord, error) {
 	both = append([]byte(nil), both...)
 	r := &newRecord{
 		hash: hash, payload: both[len(canonical):],
-		info: infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial},
+		info: infoEntry{
+			version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial,
+		},
 	}
 	r.h = header{
 		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.PurgeIndex,

@@ -141,7 +141,8 @@ func (w *recordWalk) inMemory() bool {
 			continue
 		}
 		r := Record{
-			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, PurgeIndex: o.Info.PurgeIndex, Read: true,
+			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord,
+			PurgeIndex: o.Info.PurgeIndex, Read: true,
 		}
 		if w.isLast(r) {
 			return false

@@ -261,7 +261,8 @@ func (g *segment) entryFor(at location, h *header) ([]byte, error) {
 		return nil, err
 	}
 	e := infoEntry{
-		location: at, version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial,
+		location: at, version: info.Version, validated: info.Validated,
+		purgeIndex: info.PurgeIndex, partial: info.Partial,
 	}
 	return e.append(nil), nil
 }

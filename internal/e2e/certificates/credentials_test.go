@@ -58,7 +58,8 @@ func TestOtherCredentialsComeFirst(t *testing.T) {
 func TestRequiredCertificates(t *testing.T) {
 	const required = "certificates: {required: true, claims: " + ofRender + "}"
 	w := start(t, withTLS,
-		inproc.Bucket("both", "auth: {enabled: true, "+tokens+", "+keys+", signed_urls: {keys: [{id: k, secret: url-"+secret+"}]}, "+required+"}")+
+		inproc.Bucket("both", "auth: {enabled: true, "+tokens+", "+keys+
+			", signed_urls: {keys: [{id: k, secret: url-"+secret+"}]}, "+required+"}")+
 			inproc.Bucket("alone", "auth: {enabled: true, "+required+"}")+
 			inproc.Bucket("public", "auth: {enabled: true, public: true, "+tokens+", "+required+"}")+
 			inproc.Bucket("judged", "auth: {enabled: true, s3: {enabled: true, hosts: inner.test}, "+required+"}"))

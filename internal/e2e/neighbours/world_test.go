@@ -105,5 +105,6 @@ func decide(w http.ResponseWriter, r *http.Request) {
 func (w *world) purge(t *testing.T, bucket string, keys []string) {
 	t.Helper()
 	order := fmt.Sprintf(`{"bucket": %q, "keys": ["%s"], "wait": "1m"}`, bucket, strings.Join(keys, `", "`))
-	web.Do(t, w.Via, http.MethodPost, w.AdminURL+"/admin/cache/purge", web.Body(order), web.Bearer("admin-"+secret)).RequireStatus(http.StatusOK)
+	web.Do(t, w.Via, http.MethodPost, w.AdminURL+"/admin/cache/purge", web.Body(order), web.Bearer("admin-"+secret)).
+		RequireStatus(http.StatusOK)
 }

@@ -40,7 +40,9 @@ func (v Versions) Watch(ctx context.Context, key object.Key) (isUnchanged func(c
 func (v Versions) watchCached(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool) {
 	cached, err := v.Node.Open(ctx, &object.ReadRequest{
 		Key: key, HeadOnly: true,
-		CacheControl: &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
+		CacheControl: &object.CacheControl{
+			OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second,
+		},
 	})
 	if err != nil || cached.Info.ETag == "" {
 		return nil
