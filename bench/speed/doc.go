@@ -33,6 +33,7 @@
 //   - "4k-log": as "4k", while each server writes its access log to a file.
 //   - "signed-log": as "4k-log", each request signed anew with all the headers that boto3 sends.
 //   - "signed-log-disk": the same requests for the objects of "8k".
+//   - "signed-log-range": the same requests for the ranges of "range". nginx ignores the signatures.
 //   - "hooks": as "4k", while only Rookery rewrites the name and sets a header.
 //   - "session": as "signed", with a session for each client, which has a pod's claims.
 //   - "policy": as "session", but from AssumeRole, with a policy of ten statements of which only the last matches.
@@ -41,6 +42,10 @@
 //     such setting, so it inherits a listener with "TCP_NOTSENT_LOWAT".
 //   - "cold", "cold-signed": objects of 2 KiB, each read once. In "cold-signed", Rookery alone signs its requests to
 //     S3.
+//   - "cold-tls": as "cold-signed", with TLS 1.3 from both servers to the origin.
+//   - "confirmed": as "signed", but without a chosen lifetime, so that the origin confirms each read. Each client has
+//     64 objects of its own, so no two share a confirmation. nginx has no cache, and passes each request on.
+//   - "confirmed-tls": as "confirmed", with TLS to the origin. Rookery signs its requests to it.
 //   - "cold-far": as "cold-signed", from an origin with TLS that answers after 20 ms, beside the previous release.
 //   - "list": uncached pages of 1,000 names, beside the previous release.
 //   - "upload": PUTs of 8 MiB with a token, four at a time. nginx relays them through a buffer of 256 KiB.

@@ -89,6 +89,15 @@ func (r *result) noteMisses() {
 	}
 }
 
+// checkAskedOnce sets Fault unless the origin had one request for each answer. It leaves 1 % for hedges.
+func (r *result) checkAskedOnce() {
+	for _, c := range r.Columns {
+		if c.Misses < 0.99 || c.Misses > 1.01 {
+			r.Fault = fmt.Sprintf("invalid: %s asked the origin %.2f times for each answer", c.Name, c.Misses)
+		}
+	}
+}
+
 // measure runs interleaved rounds of all contenders, after a round to warm up.
 func (r *row) measure(ctx context.Context, servers []*server, o *options) (*result, error) {
 	all, err := r.contenders(ctx, servers, o.clients)
@@ -126,10 +135,13 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 	for i, c := range all {
 		found.Columns = append(found.Columns, c.column(rounds.Column(rates, i)))
 	}
-	if !r.misses {
-		found.checkHits(all)
-	} else {
+	switch {
+	case r.asksOnce:
+		found.checkAskedOnce()
+	case r.misses:
 		found.noteMisses()
+	default:
+		found.checkHits(all)
 	}
 	return found, nil
 }

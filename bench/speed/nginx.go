@@ -83,6 +83,7 @@ func (s *setup) nginxAccessLog(dir string) string {
 // makes no pauses, so that it disturbs one round at most.
 func nginxConfig(shared *setup, dir, address string) string {
 	encryption, ssl := shared.nginxTLS()
+	scheme, upstream := shared.nginxOrigin()
 	manager := ""
 	if shared.diskMiB != 0 { // by default it deletes 2,000 files a second at most, and the cache outgrows max_size
 		manager = " manager_files=100000 manager_threshold=1s"
@@ -110,7 +111,8 @@ http {
 		listen %[2]s;
 		%[5]s
 		location / {
-			proxy_pass http://origin;
+			proxy_pass %[9]s://origin;
+			proxy_ssl_protocols TLSv1.3;
 			proxy_http_version 1.1;
 			proxy_set_header Connection "";
 			proxy_cache bench;
@@ -119,8 +121,16 @@ http {
 		}
 	}
 }
-`, dir, address+" backlog=4096"+ssl, shared.origin.Address, shared.nginxAccessLog(dir), encryption,
-		cmp.Or(shared.diskMiB, diskMiB), manager, max(1, shared.workers))
+`, dir, address+" backlog=4096"+ssl, upstream, shared.nginxAccessLog(dir), encryption,
+		cmp.Or(shared.diskMiB, diskMiB), manager, max(1, shared.workers), scheme)
+}
+
+// nginxOrigin returns how and where nginx reads from the origin.
+func (s *setup) nginxOrigin() (scheme, address string) {
+	if s.tlsOrigin != "" {
+		return "https", s.tlsOrigin
+	}
+	return "http", s.origin.Address
 }
 
 // nginxTLS returns the directives of a server for TLS, and what follows the address of listen. Both are "" without TLS.

@@ -3,12 +3,18 @@
 package speed
 
 import (
+	"encoding/pem"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"rookery/bench/s3sim"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/nodes"
 )
 
 // bucket is the origin's bucket and the first segment of every path.
@@ -24,8 +30,8 @@ var sizes = map[string]int64{
 func objectAt(path string) (pattern.Object, bool) {
 	key, found := strings.CutPrefix(path, "/"+bucket+"/")
 	kind, rest, _ := strings.Cut(key, "/")
-	if kind == "signed" && strings.HasPrefix(rest, "8k/") {
-		kind = "8k"
+	if inner, _, nested := strings.Cut(rest, "/"); kind == "signed" && nested {
+		kind = inner
 	}
 	size, known := sizes[kind]
 	return pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}, found && known
@@ -44,6 +50,23 @@ func startOrigin(address string) (*origin, error) {
 
 // requests returns the number of requests that the origin has received.
 func (s *origin) requests() int64 { return int64(s.Counts().Requests()) }
+
+// overTLS serves the origin with TLS too, after a delay, and writes the certificate to the file ca in dir. The caller
+// closes the server.
+func (s *origin) overTLS(dir string, delay time.Duration) (_ *httptest.Server, ca string, err error) {
+	encrypted := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if nodes.Pause(r.Context(), delay) == nil {
+			s.ServeHTTP(w, r)
+		}
+	}))
+	ca = filepath.Join(dir, "ca.pem")
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: encrypted.Certificate().Raw})
+	if err := os.WriteFile(ca, certificate, 0o600); err != nil {
+		encrypted.Close()
+		return nil, "", err
+	}
+	return encrypted, ca, nil
+}
 
 func openObject(r *http.Request, _ string) io.ReadSeeker {
 	if object, found := objectAt(r.URL.Path); found {

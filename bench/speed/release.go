@@ -4,15 +4,9 @@ package speed
 
 import (
 	"context"
-	"encoding/pem"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"time"
 
-	"rookery/internal/testkit/nodes"
 	"rookery/internal/testkit/releases"
 )
 
@@ -51,17 +45,11 @@ func compareWithRelease(ctx context.Context, o *options, shared *setup) (_ []*re
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	far := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if nodes.Pause(r.Context(), farDelay) == nil {
-			shared.origin.ServeHTTP(w, r)
-		}
-	}))
-	defer far.Close()
-	ca := filepath.Join(shared.dir, "ca.pem")
-	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: far.Certificate().Raw})
-	if err := os.WriteFile(ca, certificate, 0o600); err != nil {
+	far, ca, err := shared.origin.overTLS(shared.dir, farDelay)
+	if err != nil {
 		return nil, err
 	}
+	defer far.Close()
 	own := *shared
 	own.more = fmt.Sprintf(releaseBuckets, bucket, far.URL, ca, accessKey, secretKey, listedBucket, shared.origin.URL)
 	return compareServers(ctx, o, &own, rows, startRookery, startRelease)

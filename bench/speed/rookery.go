@@ -78,11 +78,15 @@ func rookeryConfig(shared *setup, dir, address, admin string) string {
 	if shared.hooks != "" {
 		hooks = "\n    hooks: " + shared.hooks
 	}
+	lifetime := ", freshness: {default: 1h}"
+	if shared.noLifetime {
+		lifetime = ""
+	}
 	return fmt.Sprintf(`
 node: {name: bench, data_dir: %[1]q}
 server: {address: 127.0.0.1, port: %[2]s, drain: 0s, timeouts: {idle: 1h}%[3]s}
 admin: {address: 127.0.0.1, port: %[4]s, token: bench}
-cache: {memory: %[5]dMiB, disk: %[6]dMiB, freshness: {default: 1h}}
+cache: {memory: %[5]dMiB, disk: %[6]dMiB%[14]s}
 log: {access: %[7]t, level: %[10]s}
 buckets:
   - name: %[8]s
@@ -91,7 +95,7 @@ buckets:
   - name: signed
     path_prefix: /%[8]s/signed
     s3: {bucket: %[8]s, prefix: signed/, region: us-east-1, endpoint: "http://%[9]s", anonymous: true, path_style: true}
-    auth: {enabled: true, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
+    auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
   - name: keyed
     path_prefix: /%[8]s/2k/keyed
     auth: {enabled: false}
@@ -100,5 +104,5 @@ buckets:
        access_key: %[11]s, secret_key: %[12]s}
 `, filepath.Join(dir, "data"), port(address), shared.nodeTLS(), port(admin),
 		cmp.Or(shared.memoryMiB, memoryMiB), cmp.Or(shared.diskMiB, diskMiB), shared.logs, bucket,
-		shared.origin.Address, level, accessKey, secretKey, hooks) + shared.more
+		shared.origin.Address, level, accessKey, secretKey, hooks, lifetime) + shared.more
 }

@@ -17,6 +17,7 @@ type row struct {
 	contenders func(ctx context.Context, servers []*server, clients int) ([]*contender, error)
 	open       bool // send requests at the fixed rate of -rate (an open loop)
 	misses     bool // the requests are meant to reach the origin
+	asksOnce   bool // each request must reach the origin exactly once
 }
 
 // contender is a column of a row: a load, and the servers whose CPU time counts.
@@ -64,10 +65,16 @@ func loggedRows() []row {
 
 // loggedFromDisk returns the rows for servers that write access logs, and a node with 128 MiB of cache.memory.
 func loggedFromDisk() []row {
-	return []row{{
-		name: "signed-log-disk", title: "8 KiB, boto3, log, disk",
-		contenders: eachAtRandom("signed/8k", 60_000, newFromBoto3),
-	}}
+	return []row{
+		{
+			name: "signed-log-disk", title: "8 KiB, boto3, log, disk",
+			contenders: eachAtRandom("signed/8k", 60_000, newFromBoto3),
+		},
+		{
+			name: "signed-log-range", title: "16 KiB ranges, boto3, log",
+			contenders: eachAtRandom("signed/64m", 12, newRangeFromBoto3),
+		},
+	}
 }
 
 // fromFiles returns the rows whose bar is for an nginx that limits its unsent bytes as a node does.

@@ -40,6 +40,9 @@ type setup struct {
 	// memoryMiB and diskMiB replace the usual cache.memory of a node and size of a disk cache, unless they are 0.
 	memoryMiB, diskMiB int
 	workers            int // of nginx; 0 is 1
+	// noLifetime leaves out a node's cache.freshness.default, so that the origin confirms each read of an S3 client.
+	noLifetime bool
+	tlsOrigin  string // the address at which nginx reads from the origin with TLS; "" for none
 }
 
 // inDirectory returns a copy of the setup with a new directory below its own.

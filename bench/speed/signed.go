@@ -49,15 +49,30 @@ func newSignedBy(keys *sigtest.Signer, path string) *target {
 }
 
 // newFromBoto3 returns a request with all header fields of boto3's GetObject, in their order and spelling.
-func newFromBoto3(path string, _ *rand.Rand) *target {
-	const names = "host;x-amz-checksum-mode;x-amz-content-sha256;x-amz-date"
+func newFromBoto3(path string, _ *rand.Rand) *target { return withFields(path, boto3Fields(path, "")) }
+
+// newRangeFromBoto3 works like newRange, but with the header fields of boto3.
+func newRangeFromBoto3(path string, random *rand.Rand) *target {
+	t := newRange(path, random)
+	t.request = requestFor(path, boto3Fields(path, fmt.Sprintf("bytes=%d-%d", t.from, t.from+t.length-1)))
+	return t
+}
+
+// boto3Fields returns the header lines of boto3's GetObject. byteRange is the value of Range, or empty.
+func boto3Fields(path, byteRange string) string {
+	names := "host;x-amz-checksum-mode;x-amz-content-sha256;x-amz-date"
+	var signedRange, sentRange string
+	if byteRange != "" {
+		names = "host;range;x-amz-checksum-mode;x-amz-content-sha256;x-amz-date"
+		signedRange, sentRange = "range:"+byteRange+"\n", "Range: "+byteRange+"\r\n"
+	}
 	keys, now := &sigtest.Signer{AccessKey: accessKey, Secret: secretKey}, time.Now().UTC().Format(amzDate)
-	signed := fmt.Sprintf("host:bench\nx-amz-checksum-mode:ENABLED\nx-amz-content-sha256:%s\nx-amz-date:%s\n",
-		emptyPayload, now)
-	return withFields(path, fmt.Sprintf("Accept-Encoding: identity\r\nx-amz-checksum-mode: ENABLED\r\n"+
+	signed := fmt.Sprintf("host:bench\n%sx-amz-checksum-mode:ENABLED\nx-amz-content-sha256:%s\nx-amz-date:%s\n",
+		signedRange, emptyPayload, now)
+	return fmt.Sprintf("Accept-Encoding: identity\r\n%sx-amz-checksum-mode: ENABLED\r\n"+
 		"User-Agent: %s\r\nX-Amz-Date: %s\r\nX-Amz-Content-SHA256: %s\r\nAuthorization: %s\r\n"+
 		"amz-sdk-invocation-id: %036d\r\namz-sdk-request: attempt=1\r\n",
-		boto3Agent, now, emptyPayload, authorization(keys, path, now, signed, names), invocations.Add(1)))
+		sentRange, boto3Agent, now, emptyPayload, authorization(keys, path, now, signed, names), invocations.Add(1))
 }
 
 // authorization returns the Authorization field of a GET without a query. fields has the canonical lines of the signed

@@ -38,7 +38,7 @@ func checkRows(only string) error {
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
 		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows(),
 		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows(),
-		loggedFromDisk())
+		loggedFromDisk(), confirmedRows(), confirmedOverTLS(), coldOverTLS())
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -63,8 +63,8 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareLight,
-		compareLogged, compareLoggedFromDisk, compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles,
-		compareMirror)
+		compareConfirmed, compareConfirmedOverTLS, compareColdOverTLS, compareLogged, compareLoggedFromDisk,
+		compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles, compareMirror)
 	var leading []*result
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,

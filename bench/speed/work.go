@@ -103,10 +103,11 @@ func (l *load) pass(ctx context.Context, from, to int, next func(client, n int) 
 // withFields returns a request for a whole object with further header lines.
 func withFields(path, lines string) *target {
 	object, _ := objectAt(path)
-	return &target{
-		request: []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n" + lines + "\r\n"),
-		status:  "200", object: object, length: object.Size,
-	}
+	return &target{request: requestFor(path, lines), status: "200", object: object, length: object.Size}
+}
+
+func requestFor(path, lines string) []byte {
+	return []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n" + lines + "\r\n")
 }
 
 func newWhole(path string, _ *rand.Rand) *target { return withFields(path, "") }

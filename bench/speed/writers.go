@@ -115,14 +115,14 @@ func checkUpload(r *http.Request, _ string) error {
 	return nil
 }
 
-// startPassingNginx starts an nginx that passes uploads on while they arrive.
+// startPassingNginx starts an nginx that has no cache, and passes uploads on while they arrive.
 func startPassingNginx(ctx context.Context, shared *setup) (*server, error) {
 	s, dir, err := shared.newServer("nginx")
 	if err != nil {
 		return nil, err
 	}
 	const unbuffered = "client_max_body_size 0; client_body_buffer_size 256k; proxy_request_buffering off;"
-	config := fmt.Sprintf(relayingConfig,
-		dir, shared.nginxAccessLog(dir), shared.origin.Address, s.address, unbuffered, "http")
+	scheme, upstream := shared.nginxOrigin()
+	config := fmt.Sprintf(relayingConfig, dir, shared.nginxAccessLog(dir), upstream, s.address, unbuffered, scheme)
 	return s, s.runNginx(ctx, shared, config)
 }
