@@ -62,6 +62,11 @@ type infoEntry struct {
 	partial    bool // a copy of object.Info.Partial
 }
 
+// entryOf returns the index entry of an info, without a location.
+func entryOf(info *object.Info) infoEntry {
+	return infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial}
+}
+
 // confirm stores the time and the purge index of a revalidation in the entry. Revalidations may be recorded out of
 // order, so confirm keeps the stored purge index if it is newer than the given one. That comparison applies only if
 // both come from the same council (the group of nodes that keeps the log of purges).

@@ -146,8 +146,7 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	if h.size <= HotMax || h.bytes() > headBytesMax {
 		return
 	}
-	h.key = h.key.Clone()
-	h.key.Bucket = strings.Clone(h.key.Bucket)
+	h.key = cloneKey(h.key)
 	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
@@ -165,6 +164,13 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	}
 	set.tags[way].Store(tag)
 	set.heads[way].Store(h)
+}
+
+// cloneKey returns a key that shares no memory with its argument.
+func cloneKey(key object.Key) object.Key {
+	key = key.Clone()
+	key.Bucket = strings.Clone(key.Bucket)
+	return key
 }
 
 // choose returns the slot for a new head. If hasMemory is set, the cache has memory for one more head, and choose

@@ -23,7 +23,7 @@ type HotObject struct {
 
 	key     object.Key
 	weight  int64
-	wasRead atomic.Bool // true once Store.Hot has returned this entry
+	wasRead atomic.Bool // true once Store.Hot has returned this entry, or an earlier one of the same version
 	// counted is how many bytes the entry adds to hotSet.used. A body larger than HotMax is not included, because the
 	// field large accounts for that body. counted is guarded by the lock that the otter cache holds for the entry's
 	// key.

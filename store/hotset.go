@@ -111,7 +111,10 @@ func (h *hotSet) offer(key object.Key, info *object.Info, body []byte) {
 	o := &HotObject{Info: *info, Body: body, key: key, weight: hotWeight(key, info, cap(body))}
 	o.large = h.newLargeBody(body)
 	hash := key.Hash()
-	_, held := h.cache.GetEntryQuietly(hash)
+	old, held := h.cache.GetEntryQuietly(hash)
+	if held && old.Value.Info.Version == info.Version {
+		o.wasRead.Store(old.Value.wasRead.Load())
+	}
 	if held || h.hasRoom(o.weight) || h.admission.admits(hash, o.weight, h.max) {
 		h.replace(o)
 	}

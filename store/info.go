@@ -68,7 +68,7 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 }
 
 // Renew records that S3 confirmed the info of version v at the given time. It writes only the index entry, and returns
-// ErrMiss if no info of version v is stored.
+// ErrMiss if no info of version v is stored. With Options.Background, that write may be delayed by a second.
 //
 // The caller must have read purgeIndex before it sent the request to S3. Renew stores purgeIndex with the info, but
 // keeps the stored purge index if that one is from the same council and is newer.
@@ -107,7 +107,7 @@ func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEnt
 	if s.tiers.isOffDisk(key) {
 		return s.hot.changeInfo(key, v, change)
 	}
-	return s.infos.renew(key.Hash(), v, change)
+	return s.infos.renew(key, v, change)
 }
 
 // DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version matches any

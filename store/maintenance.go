@@ -58,10 +58,11 @@ func (m *maintenance) run(ticks <-chan time.Time) {
 	}
 }
 
-// tick does the background work that is due. It checks the disks, reopens a failed index, syncs the index, and counts
-// the bytes of reserves. If Pebble's files have grown so much that no room is left for a new segment, it evicts
-// segments. It also forgets which blocks were verified too long ago, builds the index's Bloom filter, and verifies the
-// checksums of some records. Once for each newly opened index, it caches the locations of small objects.
+// tick does the background work that is due. It checks the disks, reopens a failed index, releases the held changes to
+// infos, syncs the index, and counts the bytes of reserves. If Pebble's files have grown so much that no room is left
+// for a new segment, it evicts segments. It also forgets which blocks were verified too long ago, builds the index's
+// Bloom filter, and verifies the checksums of some records. Once for each newly opened index, it caches the locations
+// of small objects.
 func (m *maintenance) tick() {
 	m.verifier.expire(m.segments.sorted(), m.now())
 	m.extra.check()
@@ -72,7 +73,7 @@ func (m *maintenance) tick() {
 		m.updateFilter()
 		return
 	}
-	m.queued.retry()
+	m.queued.release()
 	if m.full.isProbeDue(m.now()) {
 		m.probe(ix)
 	}
@@ -127,7 +128,7 @@ func (m *maintenance) reopen() {
 		return
 	}
 	m.full.clear()
-	m.queued.retry()
+	m.queued.release()
 	m.log.Info("index reopened")
 }
 

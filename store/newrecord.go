@@ -24,12 +24,7 @@ func newInfoRecord(key object.Key, info *object.Info) (*newRecord, error) {
 		return nil, err
 	}
 	both = append([]byte(nil), both...)
-	r := &newRecord{
-		hash: hash, payload: both[len(canonical):],
-		info: infoEntry{
-			version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial,
-		},
-	}
+	r := &newRecord{hash: hash, payload: both[len(canonical):], info: entryOf(info)}
 	r.h = header{
 		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.PurgeIndex,
 		payload: uint32(len(r.payload)), key: both[:len(canonical)],

@@ -25,11 +25,14 @@ type infoChange struct {
 	isDropped bool
 	record    *newRecord // the new record, or nil; the record itself is never modified
 	entry     infoEntry
+	// stored holds the key and the info of the record on the disk, so that lookups need not read them again. It may be
+	// nil.
+	stored *head
 }
 
 func (c *infoChange) bytes() int64 {
 	if c.record == nil {
-		return changeBytes
+		return changeBytes + c.stored.bytes()
 	}
 	return 2*changeBytes + c.record.h.recordBytes()
 }
@@ -37,12 +40,16 @@ func (c *infoChange) bytes() int64 {
 // queuedInfo holds the latest change to a key's info until the change has been written to the disk.
 type queuedInfo struct {
 	infoChange
-	revision int // incremented whenever a new change replaces the queued one
+	revision int  // incremented whenever a new change replaces the queued one
+	isHeld   bool // true if the change is not in the backlog, and waits for queuedInfos.release
 }
 
 // queuedInfos is an infoTable that writes in the background, through the backlog. Lookups see a change at once. Each
 // key has at most one queued change, and a later change replaces the queued one, so changes cannot be reordered. If the
 // index refuses a change, the change is kept until the index works again. A queuedInfos is safe for concurrent use.
+//
+// A change that only makes an info newer is held until the next tick of the maintenance loop, so an object that S3
+// confirms for each read costs one write a second. If a crash loses such a change, the info looks older than it is.
 type queuedInfos struct {
 	stored  storedInfos
 	backlog *backlog
@@ -56,8 +63,6 @@ type queuedInfos struct {
 	mu    sync.Mutex
 	byKey map[object.Hash]*queuedInfo
 	bytes int64
-	// failed lists the keys whose change the index refused. The method retry queues these changes again.
-	failed []object.Hash
 }
 
 // has reports whether a key's info has a queued change. q may be nil.
@@ -86,6 +91,8 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 		return object.Info{}, false
 	}
 	switch {
+	case c.stored != nil && c.stored.key == key:
+		info, ok = *c.stored.info, true
 	case c.record == nil:
 		info, ok = q.stored.get(key)
 	case bytes.Equal(c.record.h.key, canonical):
@@ -117,25 +124,43 @@ func (q *queuedInfos) put(r *newRecord) error {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.set(r.hash, infoChange{record: r, entry: r.info})
+	q.set(r.hash, infoChange{record: r, entry: r.info}, false)
 	return nil
 }
 
-func (q *queuedInfos) renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
+func (q *queuedInfos) renew(key object.Key, v object.Version, change func(*infoEntry) bool) error {
+	hash := key.Hash()
 	if !q.has(hash) {
 		if err := q.awaitRoom(); err != nil {
 			return err
 		}
 	}
-	return q.update(hash, func(c infoChange) error {
+	read := func(object.Hash) (infoChange, error) { return q.readRecord(key) }
+	return q.update(hash, read, func(c infoChange) error {
 		if c.entry.version != v {
 			return ErrMiss
 		}
-		if change(&c.entry) {
-			q.set(hash, c)
+		if before := c.entry.validated; change(&c.entry) {
+			q.set(hash, c, c.entry.validated.After(before) && q.bytes < queuedInfoBytes/2)
 		}
 		return nil
 	})
+}
+
+// readEntry returns the state of a stored info, from its index entry.
+func (q *queuedInfos) readEntry(hash object.Hash) (c infoChange, err error) {
+	c.entry, err = q.stored.reader.infoEntry(hash)
+	return c, err
+}
+
+// readRecord returns the state of a stored info, with the info itself if its record can be read. Unlike readEntry, it
+// needs no lookup in Pebble for an info that was just read.
+func (q *queuedInfos) readRecord(key object.Key) (infoChange, error) {
+	info, ok := q.stored.get(key)
+	if !ok {
+		return q.readEntry(key.Hash())
+	}
+	return infoChange{entry: entryOf(&info), stored: &head{key: cloneKey(key), info: &info}}, nil
 }
 
 func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
@@ -151,7 +176,7 @@ func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
 // that invalidate the info. Those changes must not be refused, so invalidate never waits for room in the queue. If the
 // index cannot be read, invalidate drops the info instead of calling do.
 func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
-	err := q.update(hash, func(c infoChange) error {
+	err := q.update(hash, q.readEntry, func(c infoChange) error {
 		do(c)
 		return nil
 	})
@@ -170,7 +195,7 @@ func (q *queuedInfos) setInvalid(hash object.Hash, c infoChange) {
 		q.stored.db.outage.Store(q.now().UnixNano() + 1)
 		return
 	}
-	q.set(hash, c)
+	q.set(hash, c, false)
 }
 
 // awaitRoom returns at once while the queued changes take less than queuedInfoBytes. Otherwise it waits until those
@@ -194,9 +219,11 @@ func (q *queuedInfos) awaitRoom() error {
 }
 
 // update calls the function do with the current state of a key's info, and holds mu during the call. The current state
-// is the key's queued change or, if no change is queued, its index entry. update returns ErrMiss if there is no info,
-// and ErrFull if the index cannot be read.
-func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error {
+// is the key's queued change or, if no change is queued, the result of the function read. update returns ErrMiss if
+// there is no info, and ErrFull if the index cannot be read.
+func (q *queuedInfos) update(
+	hash object.Hash, read func(object.Hash) (infoChange, error), do func(infoChange) error,
+) error {
 	var c infoChange
 	var err error
 	for lookedAt := int64(-1); ; {
@@ -212,7 +239,7 @@ func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error 
 		}
 		q.mu.Unlock()
 		lookedAt = written
-		c.entry, err = q.stored.reader.infoEntry(hash)
+		c, err = read(hash)
 	}
 	defer q.mu.Unlock()
 	switch {
@@ -224,18 +251,27 @@ func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error 
 	return do(c)
 }
 
-// set queues a change. The caller holds mu.
-func (q *queuedInfos) set(hash object.Hash, c infoChange) {
+// set queues a change. If mayHold is set, the change is held, unless it replaces one that is already in the backlog.
+// The caller holds mu.
+func (q *queuedInfos) set(hash object.Hash, c infoChange, mayHold bool) {
 	one := q.byKey[hash]
 	if one == nil {
-		one = new(queuedInfo)
+		one = &queuedInfo{isHeld: true}
 		q.byKey[hash], q.bytes = one, q.bytes+one.bytes()
 		q.queued[hash[0]].Add(1)
-		q.backlog.add(func() { q.write(hash) })
+	}
+	if one.isHeld && !mayHold {
+		q.schedule(hash, one)
 	}
 	q.bytes += c.bytes() - one.bytes()
 	one.infoChange = c
 	one.revision++
+}
+
+// schedule adds the write of a key's change to the backlog. The caller holds mu.
+func (q *queuedInfos) schedule(hash object.Hash, one *queuedInfo) {
+	one.isHeld = false
+	q.backlog.add(func() { q.write(hash) })
 }
 
 // write writes a key's queued change to the disk.
@@ -249,9 +285,9 @@ func (q *queuedInfos) write(hash object.Hash) {
 	defer q.mu.Unlock()
 	switch {
 	case one.revision != was.revision:
-		q.backlog.add(func() { q.write(hash) })
+		q.schedule(hash, one)
 	case errors.Is(err, ErrFull):
-		q.failed = append(q.failed, hash)
+		one.isHeld = true
 	default:
 		delete(q.byKey, hash)
 		q.bytes -= one.bytes()
@@ -270,7 +306,7 @@ func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 			return nil
 		}
 	case !c.isDropped:
-		return q.stored.renew(hash, c.entry.version, func(e *infoEntry) bool {
+		return q.stored.renewEntry(hash, c.entry.version, func(e *infoEntry) bool {
 			e.validated, e.purgeIndex = c.entry.validated, c.entry.purgeIndex
 			return true
 		})
@@ -278,15 +314,16 @@ func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	return q.stored.drop(hash, object.Version{})
 }
 
-// retry queues the changes again that the index refused earlier. q may be nil.
-func (q *queuedInfos) retry() {
+// release adds the held changes to the backlog: the renewals, and the changes that the index has refused. q may be nil.
+func (q *queuedInfos) release() {
 	if q == nil {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, hash := range q.failed {
-		q.backlog.add(func() { q.write(hash) })
+	for hash, one := range q.byKey {
+		if one.isHeld {
+			q.schedule(hash, one)
+		}
 	}
-	q.failed = nil
 }

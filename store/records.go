@@ -52,7 +52,7 @@ func (r *Record) setBytes(number uint32, length int) {
 // no other caller.
 func (s *Store) Records(ctx context.Context) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
-		s.backlog.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() || s.backlog.pace.isBehind() })
+		s.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() || s.backlog.pace.isBehind() })
 		w := recordWalk{
 			hot: s.hot, db: s.db, segments: s.segments, liveness: s.liveness, openChunk: s.Chunk, log: s.opt.Log,
 			reserves: s.reclaimer.reserves.plan.Load(), ctx: ctx, yield: yield,

@@ -260,9 +260,7 @@ func (g *segment) entryFor(at location, h *header) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := infoEntry{
-		location: at, version: info.Version, validated: info.Validated,
-		purgeIndex: info.PurgeIndex, partial: info.Partial,
-	}
+	e := entryOf(&info)
+	e.location = at
 	return e.append(nil), nil
 }

@@ -165,13 +165,20 @@ func (s *Store) startBackground() {
 
 // Flush waits until the changes that were queued before the call have been written (see Options.Background). It does
 // not sync the changes to the disk.
-func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
+func (s *Store) Flush() { s.flush(func() bool { return false }) }
+
+// flush is like Flush, but stops waiting when giveUp returns true.
+func (s *Store) flush(giveUp func() bool) {
+	s.reader.queued.release()
+	s.backlog.flush(giveUp)
+}
 
 // Close waits for the maintenance loop and the queued changes, and closes the files. It drops the records that are
 // still queued after 3 s. A chunk that is still open keeps its file open until the chunk is closed. No other method of
 // the store may be running when Close is called.
 func (s *Store) Close() error {
 	s.maintenance.close()
+	s.reader.queued.release()
 	s.backlog.close()
 	s.unregisterGauges()
 	s.writer.seal()

@@ -13,7 +13,7 @@ type infoTable interface {
 	get(key object.Key) (object.Info, bool)
 	put(r *newRecord) error
 	// renew calls change with the entry of an info of version v, and stores the entry if change returns true.
-	renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error
+	renew(key object.Key, v object.Version, change func(*infoEntry) bool) error
 	// drop deletes an info if it is of version v. The zero version matches any version.
 	drop(hash object.Hash, v object.Version) error
 }
@@ -29,7 +29,11 @@ func (s storedInfos) get(key object.Key) (object.Info, bool) { return s.reader.i
 
 func (s storedInfos) put(r *newRecord) error { return s.inserter.put(r) }
 
-func (s storedInfos) renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
+func (s storedInfos) renew(key object.Key, v object.Version, change func(*infoEntry) bool) error {
+	return s.renewEntry(key.Hash(), v, change)
+}
+
+func (s storedInfos) renewEntry(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
 	return s.change(hash, func(ix *index, entryKey []byte, e infoEntry) error {
 		switch {
 		case e.version != v || !s.reader.segments.has(e.segment):

@@ -79,23 +79,41 @@ func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) 
 	return o
 }
 
-// SetSmallBody reads a small object from disk, and sets the requested range as the body of res. It may also add the
-// object to the hot set. It returns false if the object is not small or not stored.
+// SetSmallBody reads a small object from memory or from the disk, and sets the requested range as the body of res. It
+// may also add the object to the hot set, or renew it there. It returns false if the object is not small or not stored.
 func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Result) bool {
 	info := f.Info
 	if info.Size > store.HotMax {
 		return false
 	}
-	body, err := e.SmallBody(key, info)
-	if err != nil {
-		return false
+	source, body := object.SourceHot, e.confirmedHotBody(key, f)
+	if body == nil {
+		var err error
+		if body, err = e.SmallBody(key, info); err != nil {
+			return false
+		}
+		source = object.SourceDisk
 	}
-	if e.Store.IsWorthHot(key, info) && e.Rings.Owns(key, 0, info.Size) {
+	if (source == object.SourceHot || e.Store.IsWorthHot(key, info)) && e.Rings.Owns(key, 0, info.Size) {
 		e.PutHot(key, info, body, f.Changes)
 	}
-	res.Source, res.Stored = object.SourceDisk, false
+	res.Source, res.Stored = source, false
 	res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
 	return true
+}
+
+// confirmedHotBody returns the bytes of a version that S3 has just confirmed, if they are in the hot set and no purge
+// covers them. Otherwise it returns nil. It leaves hits to ReadHot, because the gateway reuses a request after a hit
+// from memory, and an info fetch may still refer to this one.
+func (e *Cache) confirmedHotBody(key object.Key, f *validity.Found) []byte {
+	if f.Outcome != object.Revalidated {
+		return nil
+	}
+	hot, ok := e.Store.Hot(key)
+	if !ok || !IsSameObject(&hot.Info, f.Info) || e.validity.CheckPurges(key, &hot.Info) != purge.Alive {
+		return nil
+	}
+	return hot.Body
 }
 
 // SmallBody reads an object of one chunk from disk. It returns an error if the object is not stored, or was

@@ -120,6 +120,27 @@ func TestWhichSmallBodiesAreReadForAnInfo(t *testing.T) {
 	}.check(t, (*fixture).setSmallBody)
 }
 
+func TestWhereAConfirmedBodyComesFrom(t *testing.T) {
+	const none = object.SourceOrigin
+	rules[object.Source]{
+		"it comes from the hot set":               {given{inHotSet}, object.SourceHot},
+		"a purge of another key changes nothing":  {given{inHotSet, purged(another)}, object.SourceHot},
+		"it comes from the disk if it is not hot": {nil, object.SourceDisk},
+		"an info in the hot set has no bytes":     {given{func(f *fixture) { f.Store.PutHotInfo(f.key, f.info) }}, object.SourceDisk},
+		"bytes that are purged by name are gone":  {given{inHotSet, purged(byName)}, none},
+		"bytes that are purged by tag are gone":   {given{inHotSet, purged(byTag)}, none},
+		"the bytes of another version are unused": {given{inHotSet, newVersion}, none},
+	}.check(t, func(f *fixture) object.Source {
+		f.do(after(2*lifetime), confirmed, infoStored)
+		res := &object.Result{Offset: 5, Length: 95, Source: none}
+		if f.SetSmallBody(f.key, &validity.Found{Info: f.info, Outcome: object.Revalidated}, res) {
+			f.expectBytes(res, 5, 100)
+			expect(f.t, "the next reader has a hit in memory", f.isHotHit(), true)
+		}
+		return res.Source
+	}, onDisk)
+}
+
 func TestWhichSmallBodiesEnterTheHotSet(t *testing.T) {
 	rules[bool]{
 		"the node's own object does":     {nil, true},
