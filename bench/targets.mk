@@ -28,6 +28,11 @@ bench-ratio: ## Compare the hit ratios of memory and disk with simulated LRU, S3
 bench-hop: build-pgo ## Compare hits through another node with hits at their owner (the rows hop* of make bench)
 	$(BENCH) speed -only hop,hop-first,hop-clear $(ARGS)
 
+.PHONY: bench-wide
+bench-wide: build-pgo ## Compare HEADs, lists, small PUTs, deletes, 404s, tokens and prewarming with nginx, and time purges
+	@bench/speed/install
+	$(BENCH) speed -only wide -rounds 5 -for 400ms $(ARGS)
+
 .PHONY: bench-store
 bench-store: ## Measure reads from the store (Go benchmarks; the comparison with Pebble is in docs/dev/benchmarks.md)
 	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench '^BenchmarkDisk' ./node

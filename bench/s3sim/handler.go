@@ -29,6 +29,8 @@ func (s *Server) ServeHTTP(to http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodPut && s.options.Receive != nil:
 		s.receive(w, r, key)
+	case r.Method == http.MethodPost && r.URL.Query().Has("delete") && s.options.Delete != nil:
+		w.document(http.StatusOK, s.options.Delete(r.Body))
 	case !isRead(r):
 		w.refuse(http.StatusMethodNotAllowed, "MethodNotAllowed")
 	case key == "" && s.options.List != nil:

@@ -46,6 +46,8 @@ type Options struct {
 	Receive func(r *http.Request, key string) error
 	// List replaces Server.List, and serves the lists of all buckets.
 	List func(query url.Values) []byte
+	// Delete returns the result of DeleteObjects in any bucket. Without it, the server refuses such requests.
+	Delete func(body io.Reader) []byte
 }
 
 // Counts are the requests that S3 has received, and the bytes that it has sent.

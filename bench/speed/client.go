@@ -28,6 +28,8 @@ type target struct {
 	// The answer has length bytes of the object, from the byte at from on.
 	from, length int64
 	body         []byte // these bytes; nil computes them for each check
+	// isDocument means that each server writes its own body, so only the status is checked.
+	isDocument bool
 }
 
 // newTarget returns a request for the whole object of a path such as /bench/4k/17.
@@ -102,7 +104,20 @@ func (c *client) get(t *target) error {
 	if err := t.checkHead(c.buffer[:head+2]); err != nil {
 		return err
 	}
+	if t.isDocument {
+		return c.skipBody(t, c.buffer[:head+2], n-head-4)
+	}
 	return c.readBody(t, c.buffer[head+4:n], c.conn)
+}
+
+// skipBody discards the rest of a body, of which some bytes have been read already.
+func (c *client) skipBody(t *target, head []byte, read int) error {
+	length, err := strconv.Atoi(string(field(head, "\r\ncontent-length:")))
+	if err != nil {
+		return fmt.Errorf("%s has no length: %q", t.object.Key, head)
+	}
+	_, err = io.CopyN(io.Discard, c.conn, int64(length-read))
+	return err
 }
 
 // readBody reads the rest of a body. piece is its beginning, which has been read already.

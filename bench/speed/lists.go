@@ -7,40 +7,44 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
+	"strconv"
 	"sync"
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit/s3test"
 )
 
-const (
-	listedBucket = "listed"
-	listedNames  = 1000
-)
+const listedBucket = "listed"
 
 // eachLists returns contenders of which each client lists a folder of its own, so that no two share a request to S3.
-func eachLists(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
-	lists := make([]*target, clients)
-	for i := range lists {
-		prefix := fmt.Sprintf("events/day-%d/", i)
-		page := pageOf(prefix)
-		lists[i] = &target{
-			request: []byte("GET /" + listedBucket + "?list-type=2&prefix=" + prefix + " HTTP/1.1\r\nHost: b\r\n\r\n"),
-			status:  "200", object: pattern.Object{Key: prefix}, length: int64(len(page)), body: page,
+// entry is the bucket's name at the servers, and names is the length of each page.
+func eachLists(entry string, names int) func(context.Context, []*server, int) ([]*contender, error) {
+	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
+		lists := make([]*target, clients)
+		for i := range lists {
+			prefix := fmt.Sprintf("events/day-%d/", i)
+			page := pageOf(prefix, names)
+			lists[i] = &target{
+				request: requestFor(fmt.Sprintf("/%s?list-type=2&max-keys=%d&prefix=%s", entry, names, prefix), ""),
+				status:  "200", object: pattern.Object{Key: prefix}, length: int64(len(page)), body: page,
+			}
+			if entry != listedBucket { // a node changes the bucket's name
+				lists[i].length, lists[i].isDocument = 0, true
+			}
 		}
+		return each(ctx, servers, clients, func() func(client, request int) *target {
+			return func(client, _ int) *target { return lists[client] }
+		})
 	}
-	return each(ctx, servers, clients, func() func(client, request int) *target {
-		return func(client, _ int) *target { return lists[client] }
-	})
 }
 
 // pageOf returns a full page of ListObjectsV2, with the elements and the escapes that AWS writes.
-func pageOf(prefix string) []byte {
+func pageOf(prefix string, names int) []byte {
 	page := fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>`+"\n"+
 		`<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Name>%s</Name><Prefix>%s</Prefix>`+
 		"<KeyCount>%d</KeyCount><MaxKeys>%[3]d</MaxKeys><IsTruncated>false</IsTruncated>",
-		listedBucket, prefix, listedNames)
-	for i := range listedNames {
+		listedBucket, prefix, names)
+	for i := range names {
 		sum := sha256.Sum256(fmt.Append(nil, prefix, i))
 		page = fmt.Appendf(page, "<Contents><Key>%spart-%05d-%x.parquet</Key><LastModified>%s</LastModified>"+
 			"<ETag>&quot;%x&quot;</ETag><ChecksumAlgorithm>CRC64NVME</ChecksumAlgorithm>"+
@@ -51,13 +55,14 @@ func pageOf(prefix string) []byte {
 }
 
 // pages keeps the origin's pages, so that the origin is not the slowest part of a row. Safe for concurrent use.
-type pages struct{ byPrefix sync.Map }
+type pages struct{ byQuery sync.Map }
 
 func (p *pages) list(query url.Values) []byte {
-	prefix := query.Get("prefix")
-	page, ok := p.byPrefix.Load(prefix)
+	prefix, most := query.Get("prefix"), query.Get("max-keys")
+	page, ok := p.byQuery.Load(most + " " + prefix)
 	if !ok {
-		page, _ = p.byPrefix.LoadOrStore(prefix, pageOf(prefix))
+		names, _ := strconv.Atoi(most) // without it, the page is empty
+		page, _ = p.byQuery.LoadOrStore(most+" "+prefix, pageOf(prefix, names))
 	}
 	return page.([]byte)
 }

@@ -180,9 +180,12 @@ func (r *row) run(ctx context.Context, c *contender, o *options) (answered int64
 		return 0, 0, err
 	}
 	fetched, read := o.fetches(), c.diskBytes()
-	if r.open {
+	switch {
+	case c.job != nil:
+		answered, err = c.repeatJob(ctx, o.duration)
+	case r.open:
 		answered, err = c.load.runAt(ctx, o.rate, o.duration)
-	} else {
+	default:
 		answered, err = c.load.run(ctx, o.duration)
 	}
 	if err != nil {

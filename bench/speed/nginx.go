@@ -116,7 +116,7 @@ http {
 			proxy_http_version 1.1;
 			proxy_set_header Connection "";
 			proxy_cache bench;
-			proxy_cache_valid 200 1d;
+			proxy_cache_valid 200 404 1d;
 			add_header X-Cache $upstream_cache_status;
 		}
 	}

@@ -44,7 +44,9 @@ func etagOf(o pattern.Object) string { return `"` + o.Key + `"` }
 type origin struct{ *s3sim.Server }
 
 func startOrigin(address string) (*origin, error) {
-	s, err := s3sim.Start(address, s3sim.Options{Open: openObject, Receive: checkUpload, List: new(pages).list})
+	s, err := s3sim.Start(address, s3sim.Options{
+		Open: openObject, Receive: checkUpload, List: new(pages).list, Delete: deleteAll,
+	})
 	return &origin{s}, err
 }
 

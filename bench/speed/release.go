@@ -24,7 +24,10 @@ func releaseRows() []row {
 			name: "cold-far", title: "2 KiB, cold, TLS and 20 ms", bar: releaseBar,
 			contenders: eachCold("far/"), misses: true,
 		},
-		{name: "list", title: "a list of 1,000 names", bar: releaseBar, contenders: eachLists, misses: true},
+		{
+			name: "list", title: "a list of 1,000 names", bar: releaseBar,
+			contenders: eachLists(listedBucket, 1000), misses: true,
+		},
 	}
 }
 

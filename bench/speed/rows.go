@@ -27,6 +27,8 @@ type contender struct {
 	load     *load
 	prepare  func(ctx context.Context) error // runs before each round and is not measured; may be nil
 	measured traffic
+	// job replaces the load's requests, unless it is nil. A round repeats it. It returns how many answers it is worth.
+	job func(ctx context.Context) (int64, error)
 }
 
 // traffic is what a contender has done in the rounds.

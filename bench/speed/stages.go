@@ -25,7 +25,7 @@ func chosen(only string, rows []row) []row {
 
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
-	names := []string{diskRow, evictionRow, fillRow, victimRow, smallPutRow}
+	names := []string{diskRow, evictionRow, fillRow, victimRow, smallPutRow, wideRows}
 	for _, r := range uncachedRows() {
 		names = append(names, r.name)
 	}
@@ -38,7 +38,8 @@ func checkRows(only string) error {
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
 		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows(),
 		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows(),
-		loggedFromDisk(), confirmedRows(), confirmedOverTLS(), coldOverTLS())
+		loggedFromDisk(), confirmedRows(), confirmedOverTLS(), coldOverTLS(), wideHits(), widePassed(), warmRows(),
+		purgeRows())
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -76,7 +77,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 		return nil, err
 	}
 	last, err := runStages(ctx, o, shared,
-		compareEncrypted, compareHTTP2, new(cluster).compare, (&cluster{clear: true}).compare)
+		compareEncrypted, compareHTTP2, new(cluster).compare, (&cluster{clear: true}).compare, compareWide)
 	return slices.Concat(leading, plainResults, last), err
 }
 

@@ -96,11 +96,16 @@ const sumField = "X-Amz-Meta-Sum"
 func newUpload(name string, size int64) *target {
 	o := pattern.Object{Bucket: bucket, Key: "written/" + name, Version: "1", Size: size}
 	body := o.Bytes(0, size)
+	head := fmt.Appendf(nil, "PUT /%s/%s HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer %s\r\n"+
+		"%s: %d\r\nContent-Length: %d\r\n\r\n", bucket, o.Key, writerToken(),
+		sumField, crc32.Checksum(body, castagnoli), size)
+	return &target{request: append(head, body...), status: "200", object: o}
+}
+
+func writerToken() string {
 	claims := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "bench"})
 	token, _ := claims.SignedString([]byte(secretKey)) // it fails only for a key of another type
-	head := fmt.Appendf(nil, "PUT /%s/%s HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer %s\r\n"+
-		"%s: %d\r\nContent-Length: %d\r\n\r\n", bucket, o.Key, token, sumField, crc32.Checksum(body, castagnoli), size)
-	return &target{request: append(head, body...), status: "200", object: o}
+	return token
 }
 
 // checkUpload reads a PUT at the origin, and compares its checksum.
