@@ -17,24 +17,31 @@ import (
 const listedBucket = "listed"
 
 // eachLists returns contenders of which each client lists a folder of its own, so that no two share a request to S3.
-// entry is the bucket's name at the servers, and names is the length of each page.
-func eachLists(entry string, names int) func(context.Context, []*server, int) ([]*contender, error) {
-	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
-		lists := make([]*target, clients)
-		for i := range lists {
-			prefix := fmt.Sprintf("events/day-%d/", i)
-			page := pageOf(prefix, names)
-			lists[i] = &target{
-				request: requestFor(fmt.Sprintf("/%s?list-type=2&max-keys=%d&prefix=%s", entry, names, prefix), ""),
-				status:  "200", object: pattern.Object{Key: prefix}, length: int64(len(page)), body: page,
-			}
-			if entry != listedBucket { // a node changes the bucket's name
-				lists[i].length, lists[i].isDocument = 0, true
-			}
-		}
-		return each(ctx, servers, clients, func() func(client, request int) *target {
-			return func(client, _ int) *target { return lists[client] }
-		})
+// names is the length of each page.
+func eachLists(names int) func(context.Context, []*server, int) ([]*contender, error) {
+	return eachRepeats(1, func(n int) *target {
+		t := newList(listedBucket, n, names)
+		t.body = pageOf(t.object.Key, names)
+		t.length = int64(len(t.body))
+		return t
+	})
+}
+
+// eachCachedLists returns contenders that list eight folders, whose pages a node need not compress.
+func eachCachedLists(names int) func(context.Context, []*server, int) ([]*contender, error) {
+	return eachRepeats(1, func(n int) *target {
+		t := newList("cached", n%8, names)
+		t.isDocument = true // a node changes the bucket's name
+		return t
+	})
+}
+
+// newList returns the request for a page, without the expected body.
+func newList(bucket string, folder, names int) *target {
+	prefix := fmt.Sprintf("events/day-%d/", folder)
+	return &target{
+		request: requestFor(fmt.Sprintf("/%s?list-type=2&max-keys=%d&prefix=%s", bucket, names, prefix), ""),
+		status:  "200", object: pattern.Object{Key: prefix},
 	}
 }
 

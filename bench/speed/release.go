@@ -26,7 +26,7 @@ func releaseRows() []row {
 		},
 		{
 			name: "list", title: "a list of 1,000 names", bar: releaseBar,
-			contenders: eachLists(listedBucket, 1000), misses: true,
+			contenders: eachLists(1000), misses: true,
 		},
 	}
 }

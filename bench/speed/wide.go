@@ -30,8 +30,8 @@ func wideHits() []row {
 		{name: "jwt", title: "4 KiB, 32 tokens", contenders: eachWithTokens("4k", 32)},
 		{name: "jwt-many", title: "4 KiB, 20,000 tokens", contenders: eachWithTokens("4k", 20_000)},
 		{name: "jwt-large", title: "1 MiB, 32 tokens", contenders: eachWithTokens("1m", 32)},
-		{name: "list-hit-10", title: "a cached list of 10", contenders: eachLists("cached", 10)},
-		{name: "list-hit-1000", title: "a cached list of 1,000", contenders: eachLists("cached", 1000)},
+		{name: "list-hit-10", title: "a cached list of 10", contenders: eachCachedLists(10)},
+		{name: "list-hit-1000", title: "a cached list of 1,000", contenders: eachCachedLists(1000)},
 	}
 }
 
@@ -41,14 +41,17 @@ func widePassed() []row {
 	return []row{
 		{name: "head-s3", title: "HEAD, confirmed", contenders: eachFromSDK("4k", head), asksOnce: true},
 		{name: "404-s3", title: "404, confirmed", contenders: eachFromSDK("none", newMissing), asksOnce: true},
-		{name: "list-10", title: "a list of 10", contenders: eachLists(listedBucket, 10), asksOnce: true},
-		{name: "list-1000", title: "a list of 1,000", contenders: eachLists(listedBucket, 1000), asksOnce: true},
+		{name: "list-10", title: "a list of 10", contenders: eachLists(10), asksOnce: true},
+		{name: "list-1000", title: "a list of 1,000", contenders: eachLists(1000), asksOnce: true},
 		{name: "put-1k", title: "PUT of 1 KiB", contenders: eachPuts(1 << 10), asksOnce: true},
 		{name: "put-256k", title: "PUT of 256 KiB", contenders: eachPuts(256 << 10), asksOnce: true},
 		{name: "delete-1", title: "DeleteObjects of 1", contenders: eachDeletes(1), asksOnce: true},
 		{name: "delete-1000", title: "DeleteObjects of 1,000", contenders: eachDeletes(1000), asksOnce: true},
 	}
 }
+
+// idleBuckets are configured beside wideBuckets, so that a cost for each bucket shows.
+const idleBuckets = 100
 
 const wideBuckets = `  - name: %[4]s
     anonymous_lists: true
@@ -89,6 +92,9 @@ func compareWide(ctx context.Context, o *options, shared *setup) ([]*result, err
 			own.more = fmt.Sprintf(wideBuckets+writtenBucket, bucket, at, secretKey, listedBucket) +
 				fmt.Sprintf(tokenBucket, bucket, at, secretKey, "4k") +
 				fmt.Sprintf(tokenBucket, bucket, at, secretKey, "1m")
+			for i := range idleBuckets {
+				own.more += fmt.Sprintf(readyBucket, fmt.Sprint("idle-", i), at)
+			}
 			return compareServers(ctx, o, own, rows, starts...)
 		}
 	}
