@@ -25,6 +25,8 @@ type slowDisks struct {
 	opt Options
 	// takes returns how long an operation takes.
 	takes atomic.Pointer[func(errorfs.Op) time.Duration]
+	// fails returns the error of an operation.
+	fails atomic.Pointer[func(errorfs.Op) error]
 }
 
 // tickedFS is a simulatedFS.
@@ -57,6 +59,9 @@ func (d *slowDisks) String() string { return "slow disks" }
 func (d *slowDisks) MaybeError(op errorfs.Op) error {
 	if takes := d.takes.Load(); takes != nil && !strings.Contains(op.Path, "index") {
 		time.Sleep((*takes)(op))
+	}
+	if fails := d.fails.Load(); fails != nil && !strings.Contains(op.Path, "index") {
+		return (*fails)(op)
 	}
 	return nil
 }
@@ -236,7 +241,8 @@ func TestReadsOfAHungDiskAreMisses(t *testing.T) {
 
 // queue queues an object's only chunk.
 func (o thing) queue(s *Store) *Write {
-	return s.QueueBlocks(&Blocks{Key: o.key(), Version: o.version(), Size: o.Size, Data: o.chunk(0)}, func(error) {})
+	return s.QueueBlocks(
+		&Blocks{Key: o.key(), Version: o.version(), Size: o.Size, PurgeIndex: o.purgeIndex(), Data: o.chunk(0)}, func(error) {})
 }
 
 func TestOnlyADiskThatStaysBehindSkipsBytes(t *testing.T) {

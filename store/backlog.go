@@ -40,14 +40,15 @@ type writeQueue struct {
 
 	mu       sync.Mutex
 	jobs     []func()
+	group    openGroup // the writes that follow the jobs
 	isClosed bool
 }
 
-func newBacklog(p *pace, lanes int) *backlog {
+func newBacklog(p *pace, lanes int, writeGroup func([]member)) *backlog {
 	b := &backlog{pace: p, queues: make([]writeQueue, 1+lanes)}
 	for i := range b.queues {
 		q := &b.queues[i]
-		q.wake = make(chan struct{}, 1)
+		q.wake, q.group.write = make(chan struct{}, 1), writeGroup
 		b.workers.Go(func() { b.run(q) })
 	}
 	return b
@@ -56,17 +57,22 @@ func newBacklog(p *pace, lanes int) *backlog {
 // add adds a job to the first queue, which is the queue for infos and small objects.
 func (b *backlog) add(job func()) { b.queues[0].add(job) }
 
-// queueOf returns the queue for writing a chunk. All writes of the same index entry go to the same queue.
-func (b *backlog) queueOf(r *newRecord) *writeQueue {
-	if r.h.size <= HotMax {
-		return &b.queues[0]
+// join adds the write of an info or of a small object's bytes to the first queue. n is the size of its record.
+func (b *backlog) join(m member, n int64) { b.queues[0].join(m, n) }
+
+// addWrite queues the write of a chunk. All writes of the same index entry go to the same queue.
+func (b *backlog) addWrite(w *Write) {
+	if w.h.size <= HotMax {
+		b.join(w, w.h.recordBytes())
+		return
 	}
-	n := binary.LittleEndian.Uint64(r.hash[8:]) + uint64(object.ChunkOf(offsetOf(r.h.chunk)))
-	return &b.queues[n%uint64(len(b.queues))]
+	n := binary.LittleEndian.Uint64(w.hash[8:]) + uint64(object.ChunkOf(offsetOf(w.h.chunk)))
+	b.queues[n%uint64(len(b.queues))].add(func() { w.of.inserter.putGroup([]member{w}) })
 }
 
 func (q *writeQueue) add(job func()) {
 	q.mu.Lock()
+	q.completeGroup()
 	q.jobs = append(q.jobs, job)
 	q.mu.Unlock()
 	q.signal()
@@ -155,6 +161,7 @@ func (b *backlog) close() {
 	for i := range b.queues {
 		q := &b.queues[i]
 		q.mu.Lock()
+		q.completeGroup()
 		q.isClosed = true
 		q.mu.Unlock()
 		q.signal()

@@ -41,10 +41,10 @@ func (r *reclaimer) retireAll(ix *index, v *victim) {
 		// of their own. So write the copies to the stream for new records.
 		t.to = r.writer.active()
 	}
-	var evicted int
+	evicted, one := 0, new(retired)
 	err := v.walk(0, func(offset int64, h *header) error {
 		r.turns.step()
-		one := &retired{newRecord{h: *h, hash: hashOfKey(h)}, location{v.id, uint32(offset), h.payload}}
+		*one = retired{newRecord{h: *h, hash: hashOfKey(h)}, location{v.id, uint32(offset), h.payload}}
 		if t.keep(one) || t.copyIfWanted(one) {
 			return nil
 		}

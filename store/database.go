@@ -3,6 +3,7 @@ package store
 import (
 	"crypto/rand"
 	"errors"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -79,6 +80,21 @@ func (d *database) bytes() int64 {
 // stripe returns the lock that must be held to change the index entry.
 func (d *database) stripe(entryKey []byte) *ioLock {
 	return &d.stripes[int(entryKey[1])%len(d.stripes)]
+}
+
+// lockAll takes the locks of the records' index entries in ascending order, and returns a function that unlocks them.
+func (d *database) lockAll(records []*newRecord) (unlock func()) {
+	var needed uint64
+	for _, r := range records {
+		needed |= 1 << (int(r.hash[0]) % len(d.stripes))
+	}
+	each := func(do func(*ioLock)) {
+		for left := needed; left != 0; left &= left - 1 {
+			do(&d.stripes[bits.TrailingZeros64(left)])
+		}
+	}
+	each((*ioLock).Lock)
+	return func() { each((*ioLock).Unlock) }
 }
 
 // dropIf deletes an index entry if it still points to the record at loc.

@@ -68,6 +68,9 @@
 // the option each caller does its own writes and evictions, which makes tests and the benchmark of hit ratios
 // repeatable.
 //
+// Infos and small objects are written in groups that share one commit, and wait up to 5 ms for each other (group.go). A
+// renewal of an info stays in memory for up to a second, so that one write stands for all renewals in that time.
+//
 // After a failed write the store reopens the index. If the disk still refuses writes, the store opens the index
 // read-only, and changes to infos stay queued.
 //
@@ -75,7 +78,7 @@
 //
 //	reclaimer.mu      held while a segment is reclaimed or the index is reopened
 //	stream.mu         guards the end of an open segment; the active stream is locked after any other
-//	database.stripes  held while an index entry is compared and changed
+//	database.stripes  held while an index entry is compared and changed; several in ascending order
 //
 // A hit takes none of these locks. The reader looks up a segment in the table of segments, and holds a reference to the
 // segment during the read.

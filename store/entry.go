@@ -42,6 +42,9 @@ const (
 
 var errEntry = errors.New("malformed index entry")
 
+// indexEntry is an encoded index entry.
+type indexEntry struct{ key, value []byte }
+
 // location is the position of a record in the segments.
 type location struct {
 	segment uint64

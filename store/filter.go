@@ -32,13 +32,13 @@ func (f *filter) mayHave(key []byte) bool {
 	return b == nil || b.mayHave(xxh3.Hash(key))
 }
 
-// add adds a key to the filter. Call add before the key is written to the index, and call the method added after the
-// write.
-func (f *filter) add(key []byte) {
+// add adds the keys of entries to the filter. Call add before they are written to the index, and call the method added
+// after the write.
+func (f *filter) add(entries []indexEntry) {
 	f.writing.RLock()
 	for _, b := range [...]*bloom{f.now.Load(), f.next.Load()} {
-		if b != nil {
-			b.add(xxh3.Hash(key))
+		for i := 0; b != nil && i < len(entries); i++ {
+			b.add(xxh3.Hash(entries[i].key))
 		}
 	}
 }

@@ -253,33 +253,30 @@ func (ix *index) get(dst, key []byte) ([]byte, error) {
 	return dst, err
 }
 
-// set writes the entry of a record and, in the same batch, the position up to which the segments
-// are indexed.
-func (ix *index) set(key, value []byte, t tail) error {
-	return ix.writeEntry(key, func(b batch) error {
-		if err := b.Set(key, value, nil); err != nil {
-			return err
-		}
-		var scratch [maxEntryBytes]byte
-		return b.Set([]byte(tailKey), t.append(scratch[:0]), nil)
-	})
-}
-
-// update writes the index entry of a record. Unlike the method set, it does not change the tail, the position up to
-// which the segments are indexed.
-func (ix *index) update(key, value []byte) error {
-	return ix.writeEntry(key, func(b batch) error { return b.Set(key, value, nil) })
-}
-
-// writeEntry writes the index entry of a record. Before the write it adds the key to the Bloom filter. After the write
-// it removes the old entry from the caches in front of Pebble.
-func (ix *index) writeEntry(key []byte, fill func(batch) error) error {
-	ix.filter.add(key)
+// set writes the entries of records in one batch. If t is not nil, the batch also has the tail, the position up to
+// which the segments are indexed. Before the write, set adds the keys to the Bloom filter. After the write it removes
+// the old entries from the caches in front of Pebble.
+func (ix *index) set(entries []indexEntry, t *tail) error {
+	ix.filter.add(entries)
 	defer ix.filter.added()
-	defer ix.forget(key)
-	defer ix.isDirty.Store(true)
-	return ix.write(fill, pebble.NoSync)
+	err := ix.write(func(b batch) (err error) {
+		for _, e := range entries {
+			err = errors.Join(err, b.Set(e.key, e.value, nil))
+		}
+		if t != nil {
+			err = errors.Join(err, b.Set([]byte(tailKey), t.append(make([]byte, 0, locationBytes)), nil))
+		}
+		return err
+	}, pebble.NoSync)
+	ix.isDirty.Store(true)
+	for _, e := range entries {
+		ix.forget(e.key)
+	}
+	return err
 }
+
+// update writes the index entry of one record, and does not change the tail.
+func (ix *index) update(key, value []byte) error { return ix.set([]indexEntry{{key, value}}, nil) }
 
 // sync makes all entries that have been written so far durable.
 func (ix *index) sync() error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"syscall"
 	"time"
 
@@ -28,34 +29,62 @@ type inserter struct {
 // put appends a record and updates the index entry to point to it. It evicts old segments if there is no room. It
 // returns ErrFull if the disk accepts no data, and another error if the record is too large.
 func (n *inserter) put(r *newRecord) error {
-	h := &r.h
-	if len(h.key) > maxKeyBytes || h.recordBytes() > n.segmentBytes {
-		return fmt.Errorf("store: a record of %d bytes with a key of %d bytes does not fit into a segment of %d bytes",
-			h.recordBytes(), len(h.key), n.segmentBytes)
-	}
+	n.putAll([]*newRecord{r})
+	return r.err
+}
+
+// putAll is like put for several records, and sets the field err of each. An info goes to the same stream as the chunk
+// that follows it.
+func (n *inserter) putAll(records []*newRecord) {
 	now := n.now()
-	if n.full.is(now) {
-		return ErrFull
+	isFull := n.full.is(now)
+	for i, r := range records {
+		switch h := &r.h; {
+		case len(h.key) > maxKeyBytes || h.recordBytes() > n.segmentBytes:
+			r.err = fmt.Errorf("store: a record of %d bytes with a key of %d bytes does not fit into a segment of %d bytes",
+				h.recordBytes(), len(h.key), n.segmentBytes)
+		case isFull:
+			r.err = ErrFull
+		default:
+			r.complete(now)
+			if r.lanes, r.err = n.lanesFor(r, now), nil; i > 0 && r.follows(records[i-1]) {
+				records[i-1].lanes = r.lanes
+			}
+		}
 	}
-	r.complete(now)
-	to := n.lanesFor(r, now)
-	err := n.writer.append(to, r)
+	for _, to := range [...]*lanes{n.writer.probation, n.writer.main} {
+		rest := slices.DeleteFunc(slices.Clone(records), func(r *newRecord) bool { return r.err != nil || r.lanes != to })
+		for len(rest) > 0 {
+			rest = rest[n.putSome(to, rest, now):]
+		}
+	}
+}
+
+// putSome appends the first records to a group of streams, and returns their number. If it cannot append any, all
+// records have failed.
+func (n *inserter) putSome(to *lanes, records []*newRecord, now time.Time) int {
+	count, err := n.writer.append(to, records)
 	for n.mayRetry(err) {
-		err = n.writer.append(to, r)
+		count, err = n.writer.append(to, records)
 	}
 	if errors.Is(err, syscall.ENOSPC) && n.full.mayGiveUpSegment(now) && n.reclaimer.reclaimAny() {
-		if err = n.writer.append(to, r); err == nil {
+		if count, err = n.writer.append(to, records); err == nil {
 			n.full.keptRoom()
 		}
 	}
 	if err != nil {
-		return n.refuse(err)
+		err = n.refuse(err)
+		for _, r := range records {
+			r.err = err
+		}
+		return len(records)
 	}
+	bytes := bytesOf(records[:count])
 	n.full.clear()
-	n.counts.written.Add(int(h.recordBytes()))
-	n.reclaimer.budget.earn(h.recordBytes())
+	n.counts.written.Add(int(bytes))
+	n.reclaimer.budget.earn(bytes)
 	n.reclaimer.makeRoomAhead()
-	return nil
+	return count
 }
 
 // lanesFor counts a new record as a cache miss, and returns the group of streams to write it to. Most records go to

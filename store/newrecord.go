@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"time"
 
 	"rookery/internal/object"
@@ -12,6 +13,13 @@ type newRecord struct {
 	hash    object.Hash // the hash of the object's key
 	payload []byte
 	info    infoEntry // an info's index entry, without its location; unused for a chunk
+
+	// Only the goroutine that writes the record uses the following fields.
+
+	sums   [4 * HotMax / object.BlockBytes]byte // the memory of h.sums, unless the payload is larger
+	lanes  *lanes                               // the streams that the record is meant for
+	placed location                             // where the record was written
+	err    error                                // the result of inserter.putAll
 }
 
 // newInfoRecord returns the record of an info. It shares no memory with its arguments.
@@ -39,24 +47,38 @@ func newBytesRecord(b *Blocks, number uint32) *newRecord {
 		kind: kindChunk, version: b.Version, chunk: number, size: b.Size, purgeIndex: b.PurgeIndex,
 		payload: uint32(len(b.Data)),
 	}
-	r.h.key, r.hash = appendKey(nil, b.Key)
+	key, hash := appendKey(make([]byte, 0, 512), b.Key)
+	r.h.key, r.hash = bytes.Clone(key), hash
 	return r
 }
 
 // complete adds the time and the checksums to the header.
 func (r *newRecord) complete(now time.Time) {
-	r.h.written, r.h.sums = now, appendSums(nil, r.payload)
+	r.h.written, r.h.sums = now, appendSums(r.sums[:0], r.payload)
+}
+
+// bytesOf returns the total length of some records.
+func bytesOf(records []*newRecord) (n int64) {
+	for _, r := range records {
+		n += r.h.recordBytes()
+	}
+	return n
 }
 
 // entryKey appends the record's index key to dst.
 func (r *newRecord) entryKey(dst []byte) []byte { return r.h.entryKey(dst, r.hash) }
 
-// entry appends the record's index entry to dst.
-func (r *newRecord) entry(dst []byte, at location) []byte {
+// follows reports whether the record holds bytes of the object whose info is in the record before.
+func (r *newRecord) follows(before *newRecord) bool {
+	return r.h.kind == kindChunk && before.h.kind == kindInfo && r.hash == before.hash && r.h.version == before.h.version
+}
+
+// entryValue appends the index entry of a record that was written to dst.
+func (r *newRecord) entryValue(dst []byte) []byte {
 	if r.h.kind != kindInfo {
-		return at.append(dst)
+		return r.placed.append(dst)
 	}
 	e := r.info
-	e.location = at
+	e.location = r.placed
 	return e.append(dst)
 }

@@ -21,21 +21,20 @@ var errCanceled = errors.New("the write was canceled")
 // Write is a queued write of a chunk or block run. Until it completes, reads get the bytes from memory. It is safe for
 // concurrent use.
 type Write struct {
+	*newRecord
 	of    *queuedChunks
 	entry [maxEntryKey]byte
-	h     header // the record's header, without the blocks' checksums
 	done  func(error)
 
-	record atomic.Pointer[newRecord] // nil once the write has begun or was canceled
+	isTaken atomic.Bool // true once the write has begun or was canceled
 
-	mu   sync.RWMutex
-	data []byte // the bytes to write; nil once the write has ended
+	mu sync.RWMutex // guards the record's payload, which is nil once the write has ended
 }
 
 // Cancel cancels the write if it has not begun, and reports whether it did. The write's done function then receives an
 // error. w may be nil.
 func (w *Write) Cancel() bool {
-	if w == nil || w.record.Swap(nil) == nil {
+	if w == nil || w.isTaken.Swap(true) {
 		return false
 	}
 	w.end(errCanceled)
@@ -64,12 +63,15 @@ func (s *Store) Skips() bool {
 	return s.chunks != nil && s.opt.Now().Sub(time.Unix(0, s.chunks.skippedAt.Load())) < skipsFor
 }
 
-func (w *Write) run() {
+// begin implements member.
+func (w *Write) begin() *newRecord {
 	if w.of.backlog.isLate() {
 		w.Cancel()
-	} else if r := w.record.Swap(nil); r != nil {
-		w.end(w.of.inserter.put(r))
 	}
+	if w.isTaken.Swap(true) {
+		return nil
+	}
+	return w.newRecord
 }
 
 // end finishes the write in two steps. First it calls w.done, which gives the buffer back to the caller that queued the
@@ -77,7 +79,7 @@ func (w *Write) run() {
 // the write in the queue can already get the bytes from the caller that queued it.
 func (w *Write) end(err error) {
 	w.mu.Lock()
-	w.data = nil
+	w.payload = nil
 	w.done(err)
 	w.mu.Unlock()
 	w.of.remove(w)
@@ -87,10 +89,10 @@ func (w *Write) end(err error) {
 func (w *Write) readAt(p []byte, off int64) (int, bool) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
-	if w.data == nil {
+	if w.payload == nil {
 		return 0, false
 	}
-	return copy(p, w.data[off:]), true
+	return copy(p, w.payload[off:]), true
 }
 
 // queuedChunks tracks the chunks and block runs that wait in the backlog, so that lookups find them. It is safe for
@@ -115,14 +117,13 @@ func (q *queuedChunks) add(r *newRecord, done func(error)) *Write {
 		done(err)
 		return nil
 	}
-	w := &Write{of: q, h: r.h, done: done, data: r.payload}
+	w := &Write{newRecord: r, of: q, done: done}
 	r.entryKey(w.entry[:0])
-	w.record.Store(r)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.byEntry[w.entry] = w
 	q.queued[r.hash[0]].Add(1)
-	q.backlog.queueOf(r).add(w.run)
+	q.backlog.addWrite(w)
 	return w
 }
 

@@ -23,7 +23,7 @@ const (
 // the info's index entry, and record, if it is not nil, replaces the info's record.
 type infoChange struct {
 	isDropped bool
-	record    *newRecord // the new record, or nil; the record itself is never modified
+	record    *newRecord // the new record, or nil; its key and payload are never modified
 	entry     infoEntry
 	// stored holds the key and the info of the record on the disk, so that lookups need not read them again. It may be
 	// nil.
@@ -40,7 +40,10 @@ func (c *infoChange) bytes() int64 {
 // queuedInfo holds the latest change to a key's info until the change has been written to the disk.
 type queuedInfo struct {
 	infoChange
+	of       *queuedInfos
+	hash     object.Hash
 	revision int  // incremented whenever a new change replaces the queued one
+	begun    int  // the revision that is being written
 	isHeld   bool // true if the change is not in the backlog, and waits for queuedInfos.release
 }
 
@@ -256,62 +259,73 @@ func (q *queuedInfos) update(
 func (q *queuedInfos) set(hash object.Hash, c infoChange, mayHold bool) {
 	one := q.byKey[hash]
 	if one == nil {
-		one = &queuedInfo{isHeld: true}
+		one = &queuedInfo{of: q, hash: hash, isHeld: true}
 		q.byKey[hash], q.bytes = one, q.bytes+one.bytes()
 		q.queued[hash[0]].Add(1)
-	}
-	if one.isHeld && !mayHold {
-		q.schedule(hash, one)
 	}
 	q.bytes += c.bytes() - one.bytes()
 	one.infoChange = c
 	one.revision++
+	if one.isHeld && !mayHold {
+		one.schedule()
+	}
 }
 
-// schedule adds the write of a key's change to the backlog. The caller holds mu.
-func (q *queuedInfos) schedule(hash object.Hash, one *queuedInfo) {
-	one.isHeld = false
-	q.backlog.add(func() { q.write(hash) })
+// schedule adds the change to the backlog. Only a new record waits for a group. The caller holds queuedInfos.mu.
+func (one *queuedInfo) schedule() {
+	n := int64(groupBytes)
+	if one.isHeld = false; one.record != nil {
+		n = one.record.h.recordBytes()
+	}
+	one.of.backlog.join(one, n)
 }
 
-// write writes a key's queued change to the disk.
-func (q *queuedInfos) write(hash object.Hash) {
+// begin implements member. It writes a change without a record itself.
+func (one *queuedInfo) begin() *newRecord {
+	q := one.of
 	q.mu.Lock()
-	one := q.byKey[hash]
-	was := *one
+	c := one.infoChange
+	one.begun = one.revision
 	q.mu.Unlock()
-	err := q.apply(hash, &was.infoChange)
+	switch {
+	case c.record == nil && !c.isDropped:
+		one.finish(q.stored.renewEntry(one.hash, c.entry.version, func(e *infoEntry) bool {
+			e.validated, e.purgeIndex = c.entry.validated, c.entry.purgeIndex
+			return true
+		}))
+	case c.isDropped, q.backlog.isLate():
+		one.finish(q.stored.drop(one.hash, object.Version{}))
+	default:
+		c.record.info = c.entry
+		return c.record
+	}
+	return nil
+}
+
+// end implements member. If the record was not written, end deletes the key's previous info, which is now outdated.
+func (one *queuedInfo) end(err error) {
+	if err != nil {
+		err = one.of.stored.drop(one.hash, object.Version{})
+	}
+	one.finish(err)
+}
+
+// finish removes the change from the queue, unless it was replaced during its write or the index has refused it.
+func (one *queuedInfo) finish(err error) {
+	q := one.of
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case one.revision != was.revision:
-		q.schedule(hash, one)
+	case one.revision != one.begun:
+		one.schedule()
 	case errors.Is(err, ErrFull):
 		one.isHeld = true
 	default:
-		delete(q.byKey, hash)
+		delete(q.byKey, one.hash)
 		q.bytes -= one.bytes()
-		q.written[hash[0]].Add(1)
-		q.queued[hash[0]].Add(-1)
+		q.written[one.hash[0]].Add(1)
+		q.queued[one.hash[0]].Add(-1)
 	}
-}
-
-// apply writes a change to the disk. If the change contains a new info record and that record cannot be written, apply
-// deletes the key's previous info, which is now outdated.
-func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
-	switch {
-	case c.record != nil:
-		r := *c.record
-		if r.info = c.entry; !q.backlog.isLate() && q.stored.put(&r) == nil {
-			return nil
-		}
-	case !c.isDropped:
-		return q.stored.renewEntry(hash, c.entry.version, func(e *infoEntry) bool {
-			e.validated, e.purgeIndex = c.entry.validated, c.entry.purgeIndex
-			return true
-		})
-	}
-	return q.stored.drop(hash, object.Version{})
 }
 
 // release adds the held changes to the backlog: the renewals, and the changes that the index has refused. q may be nil.
@@ -321,9 +335,9 @@ func (q *queuedInfos) release() {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for hash, one := range q.byKey {
+	for _, one := range q.byKey {
 		if one.isHeld {
-			q.schedule(hash, one)
+			one.schedule()
 		}
 	}
 }

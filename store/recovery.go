@@ -241,7 +241,7 @@ func (r *recovery) replay(ix *index, seg *segment, t tail) error {
 			return nil // skip the corrupt record, so that it stays out of the index
 		}
 		key := h.entryKey(nil, object.Hash(xxh3.Hash128(h.key).Bytes()))
-		return ix.set(key, entry, tail{segment: seg.id, end: uint32(offset + h.recordBytes())})
+		return ix.set([]indexEntry{{key, entry}}, &tail{segment: seg.id, end: uint32(offset + h.recordBytes())})
 	})
 	return err
 }

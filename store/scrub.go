@@ -37,9 +37,6 @@ type scrubber struct {
 	lastTick int64  // the value of popularity.clock at the last tick
 }
 
-// indexEntry is a copy of an index entry. It stays valid after the iterator is closed.
-type indexEntry struct{ key, value []byte }
-
 // verifySome verifies the records of the next index entries, including all their blocks, and deletes
 // the entries whose records are corrupt or missing. After the last entry it starts again with the
 // first.

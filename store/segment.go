@@ -123,25 +123,37 @@ func parseSegmentName(name string) (uint64, bool) {
 	return id, err == nil
 }
 
-// write writes the record at the end of the segment. It does not increase the segment's size, so a partly written
-// record is ignored. If the header and the payload need separate writes, write calls giveUp between the two, and stops
-// if giveUp returns an error.
-func (g *segment) write(h *header, payload []byte, giveUp func() error) error {
-	buf := getBuffer()
-	defer buffers.Put(buf)
-	h.segment = g.id
-	head := h.append(buf[:0])
-	if len(head)+len(payload) <= len(buf) {
-		head = append(head, payload...)
-		payload = nil
+// write writes records at the end of the segment, and sets their locations. It does not increase the segment's size, so
+// partly written records are ignored. If it needs several system calls, write calls giveUp between them, and stops if
+// giveUp returns an error.
+func (g *segment) write(records []*newRecord, giveUp func() error) (err error) {
+	buf := pieces.Get().(*[pieceBytes]byte)
+	defer pieces.Put(buf)
+	b, offset, hasBegun := buf[:0], g.size.Load(), false
+	flush := func(p []byte) {
+		if err == nil && len(p) > 0 && hasBegun {
+			err = giveUp()
+		}
+		if err == nil && len(p) > 0 {
+			_, err = g.file.Write(p)
+			hasBegun = true
+		}
+		b = b[:0]
 	}
-	_, err := g.file.Write(head)
-	if err == nil && len(payload) > 0 {
-		if err = giveUp(); err == nil {
-			_, err = g.file.Write(payload)
+	for _, r := range records {
+		if len(b)+bufferBytes > len(buf) {
+			flush(b)
+		}
+		r.h.segment, r.placed = g.id, location{segment: g.id, offset: uint32(offset), payload: r.h.payload}
+		offset += r.h.recordBytes()
+		if b = r.h.append(b); r.h.recordBytes() <= bufferBytes {
+			b = append(b, r.payload...)
+		} else {
+			flush(b)
+			flush(r.payload)
 		}
 	}
-	if err != nil {
+	if flush(b); err != nil {
 		return fmt.Errorf("write to %s: %w", g.path, err)
 	}
 	return nil

@@ -150,7 +150,7 @@ func (s *Store) startBackground() {
 	_, isSimulated := s.opt.FS.(simulatedFS)
 	s.writer.pace = newPace(isSimulated)
 	s.space.mostAhead = maxLanes
-	s.backlog = newBacklog(s.writer.pace, len(s.writer.main.further))
+	s.backlog = newBacklog(s.writer.pace, len(s.writer.main.further), s.inserter.putGroup)
 	infos := &queuedInfos{
 		stored: storedInfos{s.db, s.reader, s.inserter}, backlog: s.backlog, refusal: s.refusal, now: s.opt.Now,
 		byKey: make(map[object.Hash]*queuedInfo),

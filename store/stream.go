@@ -14,6 +14,9 @@ type stream struct {
 
 	mu  ioLock   // held while a record is written
 	seg *segment // the segment being appended to; nil if the next append must create one
+	// entries and entryBytes are the memory that writer.index reuses.
+	entries    []indexEntry
+	entryBytes []byte
 }
 
 // end stops appending to the stream's segment, which may then be evicted. The caller holds mu.

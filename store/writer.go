@@ -16,8 +16,8 @@ var errLimps = errors.New("its writes take more than " + limpsAfter.String())
 // writer is the part of the store that appends records to its streams, and indexes them. It never evicts: without room
 // it returns errNoRoom.
 //
-// A stream's appends are serialised, and each record is indexed before the next one is written. So a segment has no
-// gaps, except for a failed write at its end. Readers never lock a stream.
+// A stream's appends are serialised, and the records of one append are indexed before the next begins. So a segment has
+// no gaps, except for a failed write at its end. Readers never lock a stream.
 //
 // The index stores a position called the tail. The tail belongs to one stream, the active stream (see the method
 // active), and says up to where that stream's records are indexed. After a crash, recovery replays the records after
@@ -57,10 +57,11 @@ func (w *writer) seal() {
 	}
 }
 
-// append writes a new record to one stream of the given group, normally to.first. If the record is a large chunk and
-// to.first is already writing a large chunk, append uses a free stream from to.further instead of waiting.
-func (w *writer) append(to *lanes, r *newRecord) error {
-	isLargeChunk := r.h.kind == kindChunk && r.h.payload > HotMax
+// append writes the first of some new records to one stream of the given group, normally to.first, and returns their
+// number. If they begin with a large chunk and to.first is already writing a large chunk, append uses a free stream
+// from to.further instead of waiting.
+func (w *writer) append(to *lanes, records []*newRecord) (int, error) {
+	isLargeChunk := records[0].h.kind == kindChunk && records[0].h.payload > HotMax
 	var lane *stream
 	if isLargeChunk && len(to.further) > 0 {
 		if to.isBusy.CompareAndSwap(false, true) {
@@ -70,22 +71,23 @@ func (w *writer) append(to *lanes, r *newRecord) error {
 		}
 	}
 	if lane != nil {
-		err := w.appendNew(lane, r)
+		count, err := w.appendNew(lane, records)
 		lane.mu.Unlock()
 		if !errors.Is(err, errNoRoom) {
-			return err
+			return count, err
 		}
 	}
 	to.first.mu.Lock()
 	defer to.first.mu.Unlock()
-	return w.appendNew(&to.first, r)
+	return w.appendNew(&to.first, records)
 }
 
-// appendNew writes and indexes a new record. The caller holds the stream's lock.
-func (w *writer) appendNew(to *stream, r *newRecord) error {
-	ix := w.db.usable()
+// appendNew writes and indexes the first of some new records (see fitting), and returns their number. The caller holds
+// the stream's lock.
+func (w *writer) appendNew(to *stream, records []*newRecord) (int, error) {
+	ix, r := w.db.usable(), records[0]
 	if ix == nil {
-		return errIndexClosed
+		return 0, errIndexClosed
 	}
 	entryKey, room := r.entryKey(make([]byte, 0, maxEntryKey)), r.h.recordBytes()
 	isSmall := r.h.kind == kindChunk && r.h.size <= HotMax && isInSlots(entryKey) &&
@@ -98,16 +100,26 @@ func (w *writer) appendNew(to *stream, r *newRecord) error {
 		err = w.bringInfoNear(ix, to, entryKey, &r.h)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
-	at, err := w.write(to, r)
-	if err != nil {
-		return err
+	records = fitting(records, w.space.segmentBytes-to.seg.size.Load())
+	if err := w.write(ix, to, records); err != nil {
+		return 0, err
 	}
-	mu := w.db.stripe(entryKey)
-	mu.Lock()
-	defer mu.Unlock()
-	return w.index(ix, to, r, at)
+	defer w.db.lockAll(records)()
+	return len(records), w.index(ix, to, records)
+}
+
+// fitting returns the records that can be written together with the first one, in room bytes. They end before a chunk
+// that does not follow its info, because that info may have to be copied first (see bringInfoNear).
+func fitting(records []*newRecord, room int64) []*newRecord {
+	for i, r := range records {
+		room -= r.h.recordBytes()
+		if i > 0 && (room < 0 || r.h.kind == kindChunk && !r.follows(records[i-1])) {
+			return records[:i]
+		}
+	}
+	return records
 }
 
 // appendCopy writes a copy of a record, and returns the copy's segment and location. If the index no longer points to
@@ -134,28 +146,26 @@ func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original locati
 	}
 	// Ignore the error: parsing fails for a chunk's entry, but only an info's record needs r.info.
 	r.info, _ = parseInfoEntry(value)
-	at, err := w.writeAndIndex(ix, to, r)
-	if err != nil {
-		return nil, at, err
+	if err := w.writeAndIndex(ix, to, r); err != nil {
+		return nil, location{}, err
 	}
-	return to.seg, at, nil
+	return to.seg, r.placed, nil
 }
 
 // writeAndIndex writes a record and points the index to it. The caller holds the stream's lock and the entry's stripe
 // lock.
-func (w *writer) writeAndIndex(ix *index, to *stream, r *newRecord) (location, error) {
-	at, err := w.write(to, r)
-	if err != nil {
-		return at, err
+func (w *writer) writeAndIndex(ix *index, to *stream, r *newRecord) error {
+	records := []*newRecord{r}
+	if err := w.write(ix, to, records); err != nil {
+		return err
 	}
-	return at, w.index(ix, to, r, at)
+	return w.index(ix, to, records)
 }
 
-// write writes a record to the stream's segment, which has room for it. After a failure, the stream appends nothing
+// write writes records to the stream's segment, which has room for them. After a failure, the stream appends nothing
 // more to that segment. The caller holds the stream's lock.
-func (w *writer) write(to *stream, r *newRecord) (location, error) {
-	seg, h := to.seg, &r.h
-	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
+func (w *writer) write(ix *index, to *stream, records []*newRecord) error {
+	seg, bytes := to.seg, bytesOf(records)
 	began := w.pace.begin()
 	giveUp := func() error {
 		if w.pace.look(seg.volume, began); w.space.avoids(seg.volume) {
@@ -164,36 +174,54 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 		return nil
 	}
 	var err error
-	offDisk := w.pace.run(func() { err = seg.write(h, r.payload, giveUp) })
-	w.pace.end(seg.volume, began, offDisk, h.recordBytes())
+	offDisk := w.pace.run(func() { err = seg.write(records, giveUp) })
+	w.pace.end(seg.volume, began, offDisk, bytes)
 	if err != nil {
 		defer to.end()
-		return at, errors.Join(err, w.segments.discardEmpty(seg))
+		// Some records may be whole in the file. Move the tail behind them, or recovery could bring back an info that
+		// has been dropped since. Ignore the error: a failed index keeps such drops queued.
+		if len(records) > 1 {
+			_ = ix.set(nil, w.tailOf(to, bytes))
+		}
+		return errors.Join(err, w.segments.discardEmpty(seg))
 	}
 	// Tell the verifier that this append has changed the file's size and change time, so that the segment's records can
 	// soon be sent directly from the file again. A record smaller than a block is never sent that way itself, but its
 	// append must be reported too if the verifier already tracks the file for earlier, larger records.
-	if h.payload >= object.BlockBytes || seg.state.Load() != nil {
+	if bytes >= object.BlockBytes || seg.state.Load() != nil {
 		w.verifier.observeAppend(seg)
 	}
 	seg.use.Wrote(w.popularity.now())
-	seg.size.Add(h.recordBytes())
-	return at, nil
+	seg.size.Add(bytes)
+	return nil
 }
 
-// index makes the index point to a record that was just written. The caller holds the stream's lock and the entry's
-// stripe lock.
-func (w *writer) index(ix *index, to *stream, r *newRecord, at location) (err error) {
-	entryKey, value := r.entryKey(make([]byte, 0, maxEntryKey)), r.entry(make([]byte, 0, maxEntryBytes), at)
-	if to == w.active() {
-		err = ix.set(entryKey, value, tail{segment: at.segment, end: uint32(to.seg.size.Load())})
-	} else {
-		err = ix.update(entryKey, value)
+// tailOf returns the position that lies n bytes behind the last record of a stream. It returns nil unless the stream is
+// the active one.
+func (w *writer) tailOf(s *stream, n int64) *tail {
+	if s != w.active() {
+		return nil
 	}
-	if err == nil {
-		ix.cacheLocation(entryKey, &r.h, value)
+	return &tail{segment: s.seg.id, end: uint32(s.seg.size.Load() + n)}
+}
+
+// index makes the index point to records that were just written, with one commit. The caller holds the stream's lock
+// and the entries' stripe locks.
+func (w *writer) index(ix *index, to *stream, records []*newRecord) error {
+	entries, b := to.entries[:0], to.entryBytes[:0]
+	for _, r := range records {
+		key := r.entryKey(b)
+		both := r.entryValue(key)
+		entries, b = append(entries, indexEntry{both[len(b):len(key)], both[len(key):]}), both
 	}
-	return err
+	to.entries, to.entryBytes = entries, b
+	if err := ix.set(entries, w.tailOf(to, 0)); err != nil {
+		return err
+	}
+	for i, e := range entries {
+		ix.cacheLocation(e.key, &records[i].h, e.value)
+	}
+	return nil
 }
 
 // bringInfoNear keeps a small object's info close to its chunk, so that one read gets both records. It is called just
@@ -224,6 +252,5 @@ func (w *writer) bringInfoNear(ix *index, to *stream, entryKey []byte, chunk *he
 		return nil
 	}
 	w.counts.written.Add(int(f.h.recordBytes()))
-	_, err := w.writeAndIndex(ix, to, info)
-	return err
+	return w.writeAndIndex(ix, to, info)
 }
