@@ -45,7 +45,7 @@ type link struct {
 }
 
 func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
-	l := &link{Conn: raw, socket: socketOf(raw), buffers: b, stall: stall}
+	l := &link{Conn: sockets.NewConn(raw), socket: sockets.Of(raw), buffers: b, stall: stall}
 	l.onReady = l.transfer
 	return l
 }

@@ -3,8 +3,6 @@ package peer
 import (
 	"errors"
 	"io"
-	"net"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -12,19 +10,6 @@ import (
 	"rookery/internal/lib/sockets"
 	"rookery/internal/object"
 )
-
-// socketOf returns the socket of a connection, or nil if it has none.
-func socketOf(conn net.Conn) syscall.RawConn {
-	tcp, ok := conn.(syscall.Conn)
-	if !ok {
-		return nil
-	}
-	socket, err := tcp.SyscallConn()
-	if err != nil {
-		return nil
-	}
-	return socket
-}
 
 // flushWith writes the bytes that s.below has buffered, followed by either the bytes in the argument more or the file
 // range in span. Afterwards the caller may reuse the buffer that it passed to s.below.Gather.

@@ -4,8 +4,9 @@ import (
 	"context"
 	"net"
 	"sync"
-	"syscall"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 // earlyAnswer is how long to wait for S3's response after a write to the connection has failed.
@@ -17,6 +18,7 @@ const earlyAnswer = time.Second
 // connection. Transport closes it after reading the response, or after failing to read one.
 type lenientConn struct {
 	net.Conn
+	fast    *sockets.Conn // reads and writes Conn
 	closing sync.Once
 	closed  chan struct{}
 	large   largeUploads // limits the large upload buffers; shared by all the Client's connections
@@ -37,12 +39,14 @@ func lenient(plain dial) dial {
 		if err != nil {
 			return nil, err
 		}
-		return &lenientConn{Conn: conn, closed: make(chan struct{}), large: large}, nil
+		return &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), large: large}, nil
 	}
 }
 
+func (c *lenientConn) Read(p []byte) (int, error) { return c.fast.Read(p) }
+
 func (c *lenientConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
+	n, err := c.fast.Write(p)
 	if err != nil {
 		late := time.NewTimer(earlyAnswer)
 		defer late.Stop()
@@ -97,9 +101,7 @@ func (c *lenientConn) countUploads(change int) {
 	if c.uploads += change; c.uploads > 0 {
 		limit = 0
 	}
-	if socket, ok := c.Conn.(syscall.Conn); ok {
-		if raw, err := socket.SyscallConn(); err == nil {
-			_ = limitAcks(raw, limit) // fails only on a closed connection
-		}
+	if socket := sockets.Of(c.Conn); socket != nil {
+		_ = limitAcks(socket, limit) // fails only on a closed connection
 	}
 }
