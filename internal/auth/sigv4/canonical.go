@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/textproto"
 	"slices"
 	"strings"
 
@@ -206,7 +207,7 @@ func FieldNames(h authn.Header) ([]string, error) {
 
 // appendCollapsed appends a value without the blanks around it, and with one space in place of several.
 func appendCollapsed(b []byte, value string) []byte {
-	value = strings.Trim(value, " \t")
+	value = textproto.TrimString(value)
 	if !strings.Contains(value, "  ") {
 		return append(b, value...)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/textproto"
 	"net/url"
 	"slices"
 	"strconv"
@@ -204,7 +205,7 @@ func (q *signedRequest) readFields(value string) (credential string, err error) 
 	var seen [len(names)]bool
 	hasOthers := false
 	for field := range strings.SplitSeq(value, ",") {
-		name, value, ok := strings.Cut(strings.Trim(field, " \t"), "=")
+		name, value, ok := strings.Cut(textproto.TrimString(field), "=")
 		switch i := slices.Index(names[:], name); {
 		case !ok, i >= 0 && seen[i]:
 			return "", errors.New("the Authorization header has a repeated or malformed field")
