@@ -6,15 +6,15 @@ import "rookery/internal/object"
 // from the file.
 const shortRangeBytes = 32 << 10
 
-// ReadShortRange reads the info and a short range of a large object in one call. The range must lie within one chunk,
-// and the object must have a strong ETag. ReadShortRange calls accept with the hit before it reads the bytes, and
-// returns nil if accept returns false. A nil result does not mean that the range is not stored; the caller must then
-// use Info and Chunk.
+// ReadShortRange reads the info and a short range of a large object in one call. The range must lie within one extent
+// (see object.ExtentBytes), and the object must have a strong ETag. ReadShortRange calls accept with the hit before it
+// reads the bytes, and returns nil if accept returns false. A nil result does not mean that the range is not stored;
+// the caller must then use Info and Chunk.
 //
 // ReadShortRange also returns nil for a client that seems to read sequentially, so that the client uses the ordinary
-// read path, which can read ahead. It serves the range only if the info, the chunk and the following chunk were all
+// read path, which can read ahead. It serves the range only if the info, its chunks and the following chunk were all
 // read recently, and a sequential client has not read the following chunk yet. The following chunk is checked only if
-// it lies in the same extent (see object.ExtentBytes).
+// it lies in the same extent.
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
@@ -23,7 +23,7 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 }
 
 // readShortRange implements ReadShortRange. It returns a hit only if accept returns true, and if the cache of record
-// headers (see heads) has both the info and the chunk. Otherwise it returns nil.
+// headers (see heads) has both the info and the chunks. Otherwise it returns nil.
 func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
@@ -37,21 +37,27 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 	}
 	info := known.info
 	from, to, err := want.Resolve(info.Size)
-	chunk, end := object.ChunkOf(from), object.ChunkEnd(from, info.Size)
-	if err != nil || from == to || to-from > shortRangeBytes || to > end || chunk >= maxChunksStored {
+	chunk, extentEnd := object.ChunkOf(to-1), object.ExtentEnd(from, info.Size)
+	if err != nil || from == to || to-from > shortRangeBytes || to > extentEnd || chunk >= maxChunksStored {
 		return nil
 	}
-	if end < object.ExtentEnd(from, info.Size) &&
+	if object.ChunkEnd(to-1, info.Size) < extentEnd &&
 		ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
 		return nil
 	}
 	h := ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk)), key)
-	if h == nil {
+	// The first bytes may lie in the chunk before. A hit has one purge index, so the two chunks must have the same.
+	before, split := h, max(0, chunk*object.ChunkBytes-from)
+	if split > 0 {
+		before = ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk-1)), key)
+	}
+	if h == nil || before == nil || before.purgeIndex != h.purgeIndex {
 		return nil
 	}
 	o := newHit(to - from)
 	o.Info, o.PurgeIndex, o.Offset, o.Body = *info, h.purgeIndex, from, o.buffer[:to-from]
-	if !accept(o) || !r.countInfo(known) || !r.readFrom(ix, h, o.Body, from%object.ChunkBytes) {
+	if !accept(o) || !r.countInfo(known) || !r.readFrom(ix, before, o.Body[:split], from) ||
+		!r.readFrom(ix, h, o.Body[split:], from+split) {
 		o.Release()
 		return nil
 	}
@@ -83,16 +89,19 @@ func (r *reader) countInfo(h *head) bool {
 	return true
 }
 
-// readFrom fills p from offset off of the chunk that h describes, and counts the request. It returns false if the chunk
-// was evicted or is damaged.
+// readFrom fills p from the chunk that h describes, and counts the request unless p is empty. off is an offset in the
+// object. readFrom returns false if the chunk was evicted or is damaged.
 func (r *reader) readFrom(ix *index, h *head, p []byte, off int64) bool {
+	if len(p) == 0 {
+		return true
+	}
 	seg := r.segments.acquire(h.at.segment)
 	if seg == nil {
 		return false
 	}
 	defer r.segments.release(seg)
 	c := Chunk{reader: r, ix: ix, seg: seg, head: h}
-	if _, err := c.ReadAt(p, off); err != nil {
+	if _, err := c.ReadAt(p, off%object.ChunkBytes); err != nil {
 		return false
 	}
 	r.popularity.countRead(seg, h.at, h.entry[:chunkKeyBytes])

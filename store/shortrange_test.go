@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"testing"
 
 	"rookery/internal/object"
@@ -42,11 +43,12 @@ func TestShortRanges(t *testing.T) {
 		{2*object.ChunkBytes - 100, 100, 1},
 		{o.Size - 500, 500, 1},
 		{5, shortRangeBytes + 1, 0},
-		{object.ChunkBytes - 1, 2, 0},
+		{object.ChunkBytes - 1, 2, 2},
+		{2*object.ChunkBytes - 9000, 9500, 2},
 		{o.Size, 1, 0},
 	} {
 		reads = 0
-		if has := o.hasShortRange(t, s, c.from, c.n); has != (c.reads == 1) || reads != c.reads {
+		if has := o.hasShortRange(t, s, c.from, c.n); has != (c.reads > 0) || reads != c.reads {
 			t.Errorf("%d bytes at %d: %t, and %d reads were counted", c.n, c.from, has, reads)
 		}
 	}
@@ -57,5 +59,38 @@ func TestShortRanges(t *testing.T) {
 	}
 	if err := s.DropInfo(o.key(), o.version()); err != nil || o.hasShortRange(t, s, o.Size-1, 1) {
 		t.Errorf("a range of a dropped info; %v", err)
+	}
+}
+
+// A purge may cover one of two chunks, and a hit has only one purge index.
+func TestShortRangeNeedsOnePurgeIndex(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	for older := range int64(2) {
+		o := newThing(fmt.Sprint("k", older), "v", object.ChunkBytes+500)
+		if err := s.PutInfo(o.key(), new(o.info())); err != nil {
+			t.Fatal(err)
+		}
+		s.Info(o.key())
+		for n := range int64(2) {
+			index := o.purgeIndex()
+			if n == older {
+				index.Applied--
+			}
+			if err := s.PutChunk(o.key(), o.version(), o.Size, n, index, o.chunk(n)); err != nil {
+				t.Fatal(err)
+			}
+			chunk, err := s.Chunk(o.key(), o.version(), n)
+			if err != nil {
+				t.Fatal(err)
+			}
+			chunk.Close()
+		}
+		if !o.hasShortRange(t, s, (1-older)*object.ChunkBytes, 100) {
+			t.Errorf("chunk %d is older: got no range of the other chunk", older)
+		}
+		if o.hasShortRange(t, s, object.ChunkBytes-1, 2) {
+			t.Errorf("chunk %d is older: got a range across both chunks, want none", older)
+		}
 	}
 }
