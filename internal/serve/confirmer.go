@@ -20,13 +20,16 @@ type confirmer struct {
 	// named are the conditions of a range with If-Match or If-Range, or nil. They are set before the first read.
 	named *s3api.Conditions
 
-	mu      sync.Mutex
-	sources map[object.Key]*confirmation
+	mu sync.Mutex
+	// Most requests read one object, which has the first confirmation. The map has those of the others.
+	first  *confirmation
+	others map[object.Key]*confirmation
 }
 
 // confirmation is what S3 has said about one object during a request.
 type confirmation struct {
-	turn chan struct{} // has an element while a read uses the other fields
+	source object.Key
+	turn   chan struct{} // has an element while a read uses the other fields
 	// info is the object's, one of its parts' or one of its variants'. It is nil until S3 has confirmed a version.
 	info      *object.Info
 	isVariant bool
@@ -62,13 +65,39 @@ func (c *confirmer) confirmationOf(key object.Key) *confirmation {
 	source := object.Key{Name: key.Name, Version: key.Version}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.sources == nil {
-		c.sources = map[object.Key]*confirmation{}
+	switch {
+	case c.first == nil:
+		c.first = newConfirmation(source)
+		return c.first
+	case c.first.source == source:
+		return c.first
+	case c.others == nil:
+		c.others = map[object.Key]*confirmation{}
 	}
-	if c.sources[source] == nil {
-		c.sources[source] = &confirmation{turn: make(chan struct{}, 1)}
+	if c.others[source] == nil {
+		c.others[source] = newConfirmation(source)
 	}
-	return c.sources[source]
+	return c.others[source]
+}
+
+func newConfirmation(source object.Key) *confirmation {
+	return &confirmation{source: source, turn: make(chan struct{}, 1)}
+}
+
+// awaitTurn waits until no other read uses the confirmation. It calls ctx.Done only if it must wait, because that call
+// starts the request's timers.
+func (k *confirmation) awaitTurn(ctx context.Context) error {
+	select {
+	case k.turn <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case k.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Open implements Reader.
@@ -77,12 +106,10 @@ func (c *confirmer) Open(ctx context.Context, req *object.ReadRequest) (*object.
 		return c.Reader.Open(ctx, req)
 	}
 	known := c.confirmationOf(req.Key)
-	select {
-	case known.turn <- struct{}{}:
-		defer func() { <-known.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := known.awaitTurn(ctx); err != nil {
+		return nil, err
 	}
+	defer func() { <-known.turn }()
 	var res *object.Result
 	var err error
 	switch {

@@ -209,6 +209,7 @@ func (o *Objects) storedInfo(ctx context.Context, key object.Key) (*object.Info,
 // any read, unless the object came from memory, or the node has used the memory lent to it.
 func (o *Objects) mayBeInUse() bool {
 	e, found := o.event, o.response.found
-	plainHit := found != nil && e.Outcome == object.Hit && (e.Source == object.SourceHot || found == &o.read.given)
-	return o.response.page != nil || o.unchecked.sharesContext || !e.Answered.IsZero() && !plainHit
+	isFromMemory := found != nil && e.Outcome == object.Hit && e.Source == object.SourceHot
+	isReleased := e.Answered.IsZero() || isFromMemory || found == &o.read.given
+	return o.response.page != nil || o.unchecked.sharesContext || !isReleased
 }
