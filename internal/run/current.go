@@ -71,7 +71,7 @@ func (c *current) reliesOnPurges(key object.Key) bool {
 }
 
 // twins returns an object under its names in all buckets that show it.
-func (c *current) twins(of object.Key) []object.Key { return c.config().Views().Twins(of) }
+func (c *current) twins(of object.Key) []object.Key { return c.get().views.Twins(of) }
 
 // prices returns the prices in use and their currency.
 func (c *current) prices() (savings.Prices, string) {

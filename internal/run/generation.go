@@ -20,6 +20,7 @@ import (
 type generation struct {
 	number  uint64 // the first is 1
 	cfg     *config.Config
+	views   object.Views              // of cfg; a write needs them for each of its names
 	origins map[string]*origin.Origin // by bucket name
 	mirrors map[string]*mirror.Mirror // by bucket name
 	redis   *redis.Tier               // nil for none
@@ -110,7 +111,9 @@ func newDraft(before *generation, cfg *config.Config) *draft {
 	if before == nil {
 		before = &generation{cfg: new(config.Config)}
 	}
-	next := generation{number: before.number + 1, cfg: cfg, admin: adminSettings(cfg), end: func() {}}
+	next := generation{
+		number: before.number + 1, cfg: cfg, views: cfg.Views(), admin: adminSettings(cfg), end: func() {},
+	}
 	return &draft{before: before, next: next}
 }
 

@@ -84,4 +84,4 @@ func (w writeBuckets) Find(name string) (writes.Bucket, bool) {
 	return writes.Bucket{Origin: at, Endpoint: endpoint, OriginID: b.OriginID()}, true
 }
 
-func (w writeBuckets) Views() object.Views { return w.of.cfg.Views() }
+func (w writeBuckets) Views() object.Views { return w.of.views }
