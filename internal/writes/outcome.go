@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"bytes"
 	"encoding/xml"
 	"errors"
 	"net/http"
@@ -38,7 +39,8 @@ func changedBy(req *object.Write, written *object.Written) []string {
 		XMLName xml.Name                     `xml:"DeleteResult"`
 		Errors  []struct{ Key, Code string } `xml:"Error"`
 	}
-	if req.Key.Name != "" || xml.Unmarshal(written.Document, &result) != nil {
+	mayHaveErrors := bytes.Contains(written.Document, []byte("Error")) // much cheaper than parsing
+	if req.Key.Name != "" || !mayHaveErrors || xml.Unmarshal(written.Document, &result) != nil {
 		return req.Changes
 	}
 	refusals, all := map[string]int{}, 0 // a name is there once for each of its versions

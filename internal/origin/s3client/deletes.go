@@ -45,36 +45,46 @@ func (v *view) deletesAtS3(w *object.Write) error {
 type deletesBody struct {
 	left    object.Deletes
 	text    bytes.Buffer // XML that has been encoded but not yet read
-	encoder *xml.Encoder // writes to text; nil once the whole body has been encoded
+	isEnded bool         // the whole body has been encoded
 }
 
 func newDeletesBody(list object.Deletes) *deletesBody {
 	b := &deletesBody{left: list}
-	b.encoder = xml.NewEncoder(&b.text)
 	b.text.WriteString("<Delete>")
 	return b
 }
 
 func (b *deletesBody) Read(p []byte) (int, error) {
-	for b.text.Len() < len(p) && b.encoder != nil {
-		if err := b.encodeNext(); err != nil {
-			return 0, err
-		}
+	for b.text.Len() < len(p) && !b.isEnded {
+		b.encodeNext()
 	}
 	return b.text.Read(p)
 }
 
-func (b *deletesBody) encodeNext() (err error) {
-	switch {
-	case len(b.left.Objects) > 0:
-		err = b.encoder.EncodeElement(&b.left.Objects[0], xml.StartElement{Name: xml.Name{Local: "Object"}})
-		b.left.Objects = b.left.Objects[1:]
-	case b.left.Quiet != "":
-		err = b.encoder.EncodeElement(b.left.Quiet, xml.StartElement{Name: xml.Name{Local: "Quiet"}})
-		b.left.Quiet = ""
-	default:
+func (b *deletesBody) encodeNext() {
+	if len(b.left.Objects) == 0 {
+		b.encode("Quiet", b.left.Quiet)
 		b.text.WriteString("</Delete>")
-		b.encoder = nil
+		b.isEnded = true
+		return
 	}
-	return err
+	o := &b.left.Objects[0]
+	b.left.Objects = b.left.Objects[1:]
+	b.text.WriteString("<Object>")
+	b.encode("Key", o.Key)
+	b.encode("VersionId", o.VersionID)
+	b.encode("ETag", o.ETag)
+	b.encode("LastModifiedTime", o.LastModifiedTime)
+	b.encode("Size", o.Size)
+	b.text.WriteString("</Object>")
+}
+
+// encode appends an element, unless its value is empty.
+func (b *deletesBody) encode(name, value string) {
+	if value == "" {
+		return
+	}
+	b.text.Write(appendAll(b.text.AvailableBuffer(), "<", name, ">"))
+	_ = xml.EscapeText(&b.text, []byte(value)) // a bytes.Buffer does not fail
+	b.text.Write(appendAll(b.text.AvailableBuffer(), "</", name, ">"))
 }
