@@ -103,7 +103,7 @@ type Client struct {
 	// view translates the names in all requests and responses. Exported methods take the names that clients see, and
 	// translate them into S3 keys for internal use.
 	view      view
-	sdk       *s3.Client // sends queries, such as lists
+	sdk       *s3.Client // sends what objects cannot, such as queries for tags
 	objects   sender
 	standing  *standing
 	responses responseChecker

@@ -75,8 +75,11 @@ func kindOf(o object.Operation) kind {
 	return listKind
 }
 
-// send signs and sends the query through the SDK.
+// send signs and sends the query. The SDK sends queries about objects, and the lists of buckets with special signing.
 func (c *Client) send(ctx context.Context, q *object.Query) (res *http.Response, err error) {
+	if d, ok := c.objects.(*direct); ok && q.IsList() {
+		return d.list(ctx, q)
+	}
 	defer noPanic(&err)
 	metadata, err := c.sendQuery(ctx, q)
 	if err != nil {
