@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"rookery/internal/lib/pause"
@@ -193,10 +194,13 @@ func (t *task) requestOnce(req *object.ReadRequest) (*object.Info, result, error
 // drainBytes is the size of the buffer into which bodies are read.
 const drainBytes = 64 << 10
 
+var drainBuffers = sync.Pool{New: func() any { return new([drainBytes]byte) }}
+
 func (t *task) drain(body io.Reader) error {
-	buffer := make([]byte, drainBytes)
+	buffer := drainBuffers.Get().(*[drainBytes]byte)
+	defer drainBuffers.Put(buffer)
 	for {
-		n, err := body.Read(buffer)
+		n, err := body.Read(buffer[:])
 		t.countBytes(n)
 		if errors.Is(err, io.EOF) {
 			return nil
