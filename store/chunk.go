@@ -90,7 +90,7 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 // another fetch, and the caller has not checked whether that fetch's bytes were purged.
 func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
 	v, number := parseChunkKey(c.entry[:])
-	moved, err := c.reader.reopen(c.key, v, number)
+	moved, err := c.reader.reopen(c.key, v, number, false)
 	if err != nil {
 		return 0, err
 	}

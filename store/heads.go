@@ -58,9 +58,9 @@ func (h *head) bytes() int64 {
 }
 
 // heads caches the heads of recently read large objects (their locations and headers), so that a lookup needs to read
-// neither the index nor the record's header. Small objects are cached in the type locations instead, which needs less
-// memory. A writer that changes an index entry removes the entry's head as part of that change, so a cached head is
-// never older than the index.
+// neither the index nor the record's header. Small objects are cached in the type locations, which needs less memory,
+// and get heads only when they are revalidated. A writer that changes an index entry removes the entry's head as part
+// of that change, so a cached head is never older than the index.
 type heads struct {
 	sets   []headSet
 	shards [32]headShard
@@ -132,6 +132,16 @@ func (c *heads) byEntry(entryKey []byte) *head {
 	return h
 }
 
+// infoEntry returns the index entry of an info whose head is cached.
+func (c *heads) infoEntry(entryKey []byte) (e infoEntry, ok bool) {
+	h := c.byEntry(entryKey)
+	if h != nil {
+		e = entryOf(h.info)
+		e.location = h.at
+	}
+	return e, h != nil
+}
+
 // changes returns a counter of changed index entries. Call it before a lookup in the index, and pass the result to the
 // method put. put compares the counter to detect a change during the lookup.
 func (c *heads) changes(entryKey []byte) uint64 {
@@ -139,14 +149,15 @@ func (c *heads) changes(entryKey []byte) uint64 {
 	return shard.changes.Load()
 }
 
-// put caches h, a record's location and header, if the record belongs to a large object and h fits into headBytesMax.
-// The parameter since is the counter that heads.changes returned before the record was looked up. If that counter has
-// moved, the index entry may have changed, and put does nothing.
+// put caches h, a record's location and header, if h fits into headBytesMax. The parameter since is the counter that
+// heads.changes returned before the record was looked up. If that counter has moved, the index entry may have changed,
+// and put does nothing.
 func (c *heads) put(entryKey []byte, h *head, since uint64) {
-	if h.size <= HotMax || h.bytes() > headBytesMax {
+	if h.bytes() > headBytesMax {
 		return
 	}
-	h.key = cloneKey(h.key)
+	h.key = h.key.Clone()
+	h.key.Bucket = strings.Clone(h.key.Bucket)
 	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
@@ -164,13 +175,6 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	}
 	set.tags[way].Store(tag)
 	set.heads[way].Store(h)
-}
-
-// cloneKey returns a key that shares no memory with its argument.
-func cloneKey(key object.Key) object.Key {
-	key = key.Clone()
-	key.Bucket = strings.Clone(key.Bucket)
-	return key
 }
 
 // choose returns the slot for a new head. If hasMemory is set, the cache has memory for one more head, and choose

@@ -73,6 +73,9 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 // The caller must have read purgeIndex before it sent the request to S3. Renew stores purgeIndex with the info, but
 // keeps the stored purge index if that one is from the same council and is newer.
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
+	if !s.tiers.isOffDisk(key) && !s.reader.queued.has(key.Hash()) {
+		s.reader.keepHeads(key)
+	}
 	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.confirm(validated, purgeIndex)
 		return true
@@ -107,7 +110,7 @@ func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEnt
 	if s.tiers.isOffDisk(key) {
 		return s.hot.changeInfo(key, v, change)
 	}
-	return s.infos.renew(key, v, change)
+	return s.infos.renew(key.Hash(), v, change)
 }
 
 // DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version matches any

@@ -218,13 +218,19 @@ func slotEntry(h *header, value []byte) (infoEntry, bool) {
 	return e, err == nil && e.version == h.version
 }
 
-// renew rewrites the index entry of an info whose record has not moved, and keeps the object cached in its slot. The
+// renew rewrites the index entry of an info whose record has not moved, and keeps the info's slot and head cached. The
 // caller holds the entry's stripe lock.
 func (ix *index) renew(entryKey []byte, e *infoEntry) error {
 	at, _, cached := ix.locations.get(entryKey)
+	old := ix.heads.byEntry(entryKey)
 	var scratch [maxEntryBytes]byte
 	if err := ix.update(entryKey, e.append(scratch[:0])); err != nil {
 		return err
+	}
+	if old != nil {
+		h, info := *old, *old.info
+		info.Validated, info.PurgeIndex, h.info = e.validated.UTC(), e.purgeIndex, &info
+		ix.heads.put(entryKey, &h, ix.heads.changes(entryKey))
 	}
 	if cached && at.info.same(e.location) {
 		ix.locations.set(entryKey, e)

@@ -7,8 +7,18 @@ import (
 	"rookery/internal/object"
 )
 
-// info reads and verifies the key's info.
-func (r *reader) info(key object.Key) (object.Info, bool) {
+// keepHeads caches the heads of an object's info and, if the object is small, of its chunk. A revalidation looks up
+// both several times, and S3 clients cause one for each read.
+func (r *reader) keepHeads(key object.Key) {
+	if info, ok := r.info(key, true); ok && 0 < info.Size && info.Size <= HotMax {
+		if c, err := r.reopen(key, info.Version, 0, true); err == nil {
+			r.segments.release(c.seg)
+		}
+	}
+}
+
+// info reads and verifies the key's info. It caches the record's head if the object is large, or if isKept is set.
+func (r *reader) info(key object.Key, isKept bool) (object.Info, bool) {
 	ix := r.db.readable()
 	if ix == nil {
 		return object.Info{}, false
@@ -36,9 +46,9 @@ func (r *reader) info(key object.Key) (object.Info, bool) {
 		_ = r.badRecord(&f, entryKey, err) // badRecord counts the error in a metric
 		return object.Info{}, false
 	}
-	if info.Size > HotMax {
+	if isKept || info.Size > HotMax {
 		h := newHead(entryKey, key, &f)
-		h.info = &info
+		h.info = new(info)
 		ix.heads.put(entryKey, h, since)
 	}
 	return info, true
@@ -72,7 +82,11 @@ func (r *reader) infoEntry(hash object.Hash) (infoEntry, error) {
 	if ix == nil {
 		return infoEntry{}, fmt.Errorf("%w: %w", ErrFull, errIndexClosed)
 	}
-	value, err := r.entry(ix, make([]byte, 0, maxEntryBytes), infoKey(make([]byte, 0, maxEntryKey), hash))
+	entryKey := infoKey(make([]byte, 0, maxEntryKey), hash)
+	if e, ok := ix.heads.infoEntry(entryKey); ok {
+		return e, nil
+	}
+	value, err := r.entry(ix, make([]byte, 0, maxEntryBytes), entryKey)
 	if err != nil && !errors.Is(err, errAbsent) {
 		return infoEntry{}, fmt.Errorf("%w: %w", ErrFull, err)
 	}
@@ -106,15 +120,16 @@ func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (loc
 
 // open opens a chunk or block run, and counts the read for the eviction policy. Every error is an ErrMiss.
 func (r *reader) open(key object.Key, v object.Version, number uint32) (*Chunk, error) {
-	c, err := r.reopen(key, v, number)
+	c, err := r.reopen(key, v, number, false)
 	if err == nil {
 		r.popularity.countRead(c.seg, c.at, c.entry[:])
 	}
 	return c, err
 }
 
-// reopen opens a chunk or block run without counting the read for the eviction policy. Every error is an ErrMiss.
-func (r *reader) reopen(key object.Key, v object.Version, number uint32) (*Chunk, error) {
+// reopen opens a chunk or block run without counting the read for the eviction policy. isKept is as for the
+// method info. Every error is an ErrMiss.
+func (r *reader) reopen(key object.Key, v object.Version, number uint32, isKept bool) (*Chunk, error) {
 	ix := r.db.readable()
 	if ix == nil {
 		return nil, fmt.Errorf("%w: %w", ErrMiss, errIndexClosed)
@@ -139,6 +154,8 @@ func (r *reader) reopen(key object.Key, v object.Version, number uint32) (*Chunk
 		return nil, err
 	}
 	h := newHead(entryKey, key, &f)
-	ix.heads.put(entryKey, h, since)
+	if isKept || h.size > HotMax {
+		ix.heads.put(entryKey, h, since)
+	}
 	return &Chunk{reader: r, ix: ix, seg: f.seg, head: h}, nil
 }

@@ -25,14 +25,11 @@ type infoChange struct {
 	isDropped bool
 	record    *newRecord // the new record, or nil; its key and payload are never modified
 	entry     infoEntry
-	// stored holds the key and the info of the record on the disk, so that lookups need not read them again. It may be
-	// nil.
-	stored *head
 }
 
 func (c *infoChange) bytes() int64 {
 	if c.record == nil {
-		return changeBytes + c.stored.bytes()
+		return changeBytes
 	}
 	return 2*changeBytes + c.record.h.recordBytes()
 }
@@ -94,8 +91,6 @@ func (q *queuedInfos) get(key object.Key) (info object.Info, ok bool) {
 		return object.Info{}, false
 	}
 	switch {
-	case c.stored != nil && c.stored.key == key:
-		info, ok = *c.stored.info, true
 	case c.record == nil:
 		info, ok = q.stored.get(key)
 	case bytes.Equal(c.record.h.key, canonical):
@@ -131,15 +126,13 @@ func (q *queuedInfos) put(r *newRecord) error {
 	return nil
 }
 
-func (q *queuedInfos) renew(key object.Key, v object.Version, change func(*infoEntry) bool) error {
-	hash := key.Hash()
+func (q *queuedInfos) renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
 	if !q.has(hash) {
 		if err := q.awaitRoom(); err != nil {
 			return err
 		}
 	}
-	read := func(object.Hash) (infoChange, error) { return q.readRecord(key) }
-	return q.update(hash, read, func(c infoChange) error {
+	return q.update(hash, func(c infoChange) error {
 		if c.entry.version != v {
 			return ErrMiss
 		}
@@ -148,22 +141,6 @@ func (q *queuedInfos) renew(key object.Key, v object.Version, change func(*infoE
 		}
 		return nil
 	})
-}
-
-// readEntry returns the state of a stored info, from its index entry.
-func (q *queuedInfos) readEntry(hash object.Hash) (c infoChange, err error) {
-	c.entry, err = q.stored.reader.infoEntry(hash)
-	return c, err
-}
-
-// readRecord returns the state of a stored info, with the info itself if its record can be read. Unlike readEntry, it
-// needs no lookup in Pebble for an info that was just read.
-func (q *queuedInfos) readRecord(key object.Key) (infoChange, error) {
-	info, ok := q.stored.get(key)
-	if !ok {
-		return q.readEntry(key.Hash())
-	}
-	return infoChange{entry: entryOf(&info), stored: &head{key: cloneKey(key), info: &info}}, nil
 }
 
 func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
@@ -179,7 +156,7 @@ func (q *queuedInfos) drop(hash object.Hash, v object.Version) error {
 // that invalidate the info. Those changes must not be refused, so invalidate never waits for room in the queue. If the
 // index cannot be read, invalidate drops the info instead of calling do.
 func (q *queuedInfos) invalidate(hash object.Hash, do func(infoChange)) {
-	err := q.update(hash, q.readEntry, func(c infoChange) error {
+	err := q.update(hash, func(c infoChange) error {
 		do(c)
 		return nil
 	})
@@ -222,11 +199,9 @@ func (q *queuedInfos) awaitRoom() error {
 }
 
 // update calls the function do with the current state of a key's info, and holds mu during the call. The current state
-// is the key's queued change or, if no change is queued, the result of the function read. update returns ErrMiss if
-// there is no info, and ErrFull if the index cannot be read.
-func (q *queuedInfos) update(
-	hash object.Hash, read func(object.Hash) (infoChange, error), do func(infoChange) error,
-) error {
+// is the key's queued change or, if no change is queued, its index entry. update returns ErrMiss if there is no info,
+// and ErrFull if the index cannot be read.
+func (q *queuedInfos) update(hash object.Hash, do func(infoChange) error) error {
 	var c infoChange
 	var err error
 	for lookedAt := int64(-1); ; {
@@ -242,7 +217,7 @@ func (q *queuedInfos) update(
 		}
 		q.mu.Unlock()
 		lookedAt = written
-		c, err = read(hash)
+		c.entry, err = q.stored.reader.infoEntry(hash)
 	}
 	defer q.mu.Unlock()
 	switch {
@@ -289,7 +264,7 @@ func (one *queuedInfo) begin() *newRecord {
 	q.mu.Unlock()
 	switch {
 	case c.record == nil && !c.isDropped:
-		one.finish(q.stored.renewEntry(one.hash, c.entry.version, func(e *infoEntry) bool {
+		one.finish(q.stored.renew(one.hash, c.entry.version, func(e *infoEntry) bool {
 			e.validated, e.purgeIndex = c.entry.validated, c.entry.purgeIndex
 			return true
 		}))

@@ -60,7 +60,7 @@ func TestOnlyChangesThatMakeAnInfoNewerAreHeld(t *testing.T) {
 
 func TestHeldRenewalsTakeLittleMemoryAndOutlastARestart(t *testing.T) {
 	onSlowDisks(t, nil, func(t *testing.T, d *slowDisks) {
-		all, later := sized("stored", 3000, 1), time.Unix(1_800_000_000, 0)
+		all, later := sized("stored", 5000, 1), time.Unix(1_800_000_000, 0)
 		for _, o := range all {
 			o.putInfo(t, d.Store)
 		}
@@ -69,7 +69,7 @@ func TestHeldRenewalsTakeLittleMemoryAndOutlastARestart(t *testing.T) {
 			testkit.Must(t, d.Renew(o.key(), o.version(), later, o.purgeIndex()))
 		}
 		synctest.Wait()
-		if got, most := d.reader.queued.bytes, int64(queuedInfoBytes/2+headBytesMax); got == 0 || got > most {
+		if got, most := d.reader.queued.bytes, int64(queuedInfoBytes/2+changeBytes); got == 0 || got > most {
 			t.Errorf("got %d bytes of held renewals, want 1 to %d", got, most)
 		}
 		d.restart()

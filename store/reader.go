@@ -101,8 +101,9 @@ func (t *segments) readCached(f *found, e *infoEntry, entryKey, key, buf []byte)
 }
 
 // locate reads the index entry and acquires its segment. If the segment was removed between these two steps, the record
-// may have been copied to another segment, so locate reads the entry once more.
+// may have been copied to another segment, so locate reads the entry once more if it may have changed.
 func (r *reader) locate(f *found, entryKey []byte) error {
+	since := f.ix.heads.changes(entryKey)
 	for range 2 {
 		value, err := r.entry(f.ix, f.value[:0], entryKey)
 		if errors.Is(err, errAbsent) {
@@ -117,6 +118,9 @@ func (r *reader) locate(f *found, entryKey []byte) error {
 		}
 		if f.seg = r.segments.acquire(f.at.segment); f.seg != nil {
 			return nil
+		}
+		if f.ix.heads.changes(entryKey) == since {
+			break
 		}
 	}
 	return ErrMiss // the segment was evicted, and the sweeper will delete the entry

@@ -256,7 +256,7 @@ func TestOpenChunkOfARemovedSegment(t *testing.T) {
 	defer mustClose(t, s)
 	o := newThing("old", "v", 100_000)
 	o.put(t, s)
-	c, err := s.reader.reopen(o.key(), o.version(), 0) // a counted read would keep the segment
+	c, err := s.reader.reopen(o.key(), o.version(), 0, false) // a counted read would keep the segment
 	if err != nil {
 		t.Fatal(err)
 	}

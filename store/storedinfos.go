@@ -13,7 +13,7 @@ type infoTable interface {
 	get(key object.Key) (object.Info, bool)
 	put(r *newRecord) error
 	// renew calls change with the entry of an info of version v, and stores the entry if change returns true.
-	renew(key object.Key, v object.Version, change func(*infoEntry) bool) error
+	renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error
 	// drop deletes an info if it is of version v. The zero version matches any version.
 	drop(hash object.Hash, v object.Version) error
 }
@@ -25,15 +25,11 @@ type storedInfos struct {
 	inserter *inserter
 }
 
-func (s storedInfos) get(key object.Key) (object.Info, bool) { return s.reader.info(key) }
+func (s storedInfos) get(key object.Key) (object.Info, bool) { return s.reader.info(key, false) }
 
 func (s storedInfos) put(r *newRecord) error { return s.inserter.put(r) }
 
-func (s storedInfos) renew(key object.Key, v object.Version, change func(*infoEntry) bool) error {
-	return s.renewEntry(key.Hash(), v, change)
-}
-
-func (s storedInfos) renewEntry(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
+func (s storedInfos) renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
 	return s.change(hash, func(ix *index, entryKey []byte, e infoEntry) error {
 		switch {
 		case e.version != v || !s.reader.segments.has(e.segment):
@@ -73,16 +69,19 @@ func (s storedInfos) change(hash object.Hash, do func(*index, []byte, infoEntry)
 	mu := s.db.stripe(entryKey)
 	mu.Lock()
 	defer mu.Unlock()
-	value, err := ix.get(make([]byte, 0, maxEntryBytes), entryKey)
-	if err != nil && !errors.Is(err, errAbsent) {
-		s.db.counts.readErrors.Inc()
-		return fmt.Errorf("%w: %w", ErrFull, err)
+	e, ok := ix.heads.infoEntry(entryKey)
+	if !ok {
+		value, err := ix.get(make([]byte, 0, maxEntryBytes), entryKey)
+		if err != nil && !errors.Is(err, errAbsent) {
+			s.db.counts.readErrors.Inc()
+			return fmt.Errorf("%w: %w", ErrFull, err)
+		}
+		if e, err = parseInfoEntry(value); err != nil {
+			return ErrMiss
+		}
 	}
-	e, err := parseInfoEntry(value)
-	if err != nil {
-		return ErrMiss
-	}
-	if err = do(ix, entryKey, e); err != nil && !errors.Is(err, ErrMiss) {
+	err := do(ix, entryKey, e)
+	if err != nil && !errors.Is(err, ErrMiss) {
 		return fmt.Errorf("%w: %w", ErrFull, err)
 	}
 	return err
