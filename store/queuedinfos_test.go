@@ -1,6 +1,8 @@
 package store
 
 import (
+	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,4 +81,57 @@ func TestHeldRenewalsTakeLittleMemoryAndOutlastARestart(t *testing.T) {
 			}
 		}
 	})
+}
+
+// countingEngine counts the lookups and the commits of an index.
+type countingEngine struct {
+	engine
+	gets, commits atomic.Int64
+}
+
+func (e *countingEngine) Get(key []byte) ([]byte, io.Closer, error) {
+	e.gets.Add(1)
+	return e.engine.Get(key)
+}
+
+func (e *countingEngine) newBatch() batch {
+	e.commits.Add(1)
+	return e.engine.newBatch()
+}
+
+func TestRepeatedRenewalsShareOneCommitAndNeedNoLookup(t *testing.T) {
+	for _, size := range []int64{0, 4 << 10, HotMax + 1} {
+		onSlowDisks(t, nil, func(t *testing.T, d *slowDisks) {
+			o := newThing("k", "v", size)
+			o.put(t, d.Store)
+			d.Flush()
+			validated := o.info().Validated
+			confirm := func() {
+				validated = validated.Add(time.Millisecond)
+				o.mustHave(t, d.Store)
+				testkit.Must(t, d.Renew(o.key(), o.version(), validated, o.purgeIndex()))
+				if info, _ := d.Info(o.key()); !info.Validated.Equal(validated) || size > 0 && !d.Has(o.key(), o.version(), 0) {
+					t.Fatalf("%d bytes: got an info of %v, want one of %v and its chunk", size, info.Validated, validated)
+				}
+			}
+			confirm()
+			d.Flush()
+			synctest.Wait()
+			ix := d.db.usable()
+			counted := &countingEngine{engine: ix.db}
+			ix.db = counted
+			for range 2 {
+				for range 100 {
+					confirm()
+				}
+				d.Flush()
+			}
+			if gets, commits := counted.gets.Load(), counted.commits.Load(); gets != 0 || commits != 2 {
+				t.Errorf("%d bytes: got %d lookups and %d commits, want 0 and 2", size, gets, commits)
+			}
+			if info, _ := d.Info(o.key()); !info.Validated.Equal(validated) {
+				t.Errorf("%d bytes: got an info of %v after the commit, want one of %v", size, info.Validated, validated)
+			}
+		})
+	}
 }
