@@ -21,7 +21,7 @@ type lenientConn struct {
 	fast    *sockets.Conn // reads and writes Conn
 	closing sync.Once
 	closed  chan struct{}
-	large   largeUploads // limits the large upload buffers; shared by all the Client's connections
+	pieces  *pieces // shared by all the Client's connections
 
 	mu sync.Mutex
 	// uploads counts the uploads in progress. It may be 2, because Transport can reuse a connection before the previous
@@ -33,13 +33,13 @@ type dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // lenient wraps a dial function so that it returns lenientConns.
 func lenient(plain dial) dial {
-	large := make(largeUploads, maxLargeUploads)
+	sizes := newPieces(maxLargeUploads, maxHugeUploads)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := plain(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), large: large}, nil
+		return &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), pieces: sizes}, nil
 	}
 }
 
