@@ -124,7 +124,7 @@ func Serve(s *http.Server, ln net.Listener) error {
 // plain 400.
 func (g *Gateway) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoMajor == 2 { // each request has a new goroutine
+		if r.ProtoMajor == 2 || serve.IsWrite(r.Method) { // each such request has a new goroutine
 			stack.Grow()
 		}
 		if g.serveHTTP(w, r) {
