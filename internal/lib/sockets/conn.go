@@ -13,6 +13,10 @@ import (
 // monitor thread after each idle moment, and that costs more than a short message does. Safe for concurrent use.
 type Conn struct {
 	net.Conn
+	// OnSent is called whenever the socket has accepted bytes, so that a long Write can show its progress. It may be
+	// nil. Set it before the first Write.
+	OnSent func()
+
 	socket  syscall.RawConn // nil if the connection has no socket
 	in, out transfer
 }
@@ -29,7 +33,7 @@ type transfer struct {
 // NewConn wraps a connection. If that has no socket, the Conn passes all calls on.
 func NewConn(conn net.Conn) *Conn {
 	c := &Conn{Conn: conn, socket: Of(conn)}
-	c.in.onReady, c.out.onReady = c.in.read, c.out.write
+	c.in.onReady, c.out.onReady = c.in.read, c.write
 	return c
 }
 
@@ -86,9 +90,12 @@ func (t *transfer) read(fd uintptr) bool {
 	}
 }
 
-func (t *transfer) write(fd uintptr) bool {
-	for t.done < len(t.buffer) {
+func (c *Conn) write(fd uintptr) bool {
+	for t := &c.out; t.done < len(t.buffer); {
 		n, err := Write(fd, t.buffer[t.done:])
+		if n > 0 && c.OnSent != nil {
+			c.OnSent()
+		}
 		if t.done += max(n, 0); err != nil && !errors.Is(err, syscall.EINTR) {
 			return t.endsWith(err)
 		}

@@ -64,7 +64,7 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 		return
 	}
 	if a.conn, a.reused = lenientOf(info.Conn), info.Reused; a.conn != nil {
-		a.conn.beginUpload()
+		a.conn.beginUpload(a)
 	}
 }
 
@@ -113,7 +113,7 @@ func (a *attempt) end() (repeatable bool) {
 	}
 	close(a.ended)
 	if a.conn != nil {
-		a.conn.endUpload()
+		a.conn.endUpload(a)
 	}
 	return a.upload.failed() == nil && (before == attemptUnread || a.upload.keeps)
 }

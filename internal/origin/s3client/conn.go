@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/sockets"
@@ -21,7 +22,8 @@ type lenientConn struct {
 	fast    *sockets.Conn // reads and writes Conn
 	closing sync.Once
 	closed  chan struct{}
-	pieces  *pieces // shared by all the Client's connections
+	pieces  *pieces                 // shared by all the Client's connections
+	sender  atomic.Pointer[attempt] // the upload that has begun last; nil when it has ended
 
 	mu sync.Mutex
 	// uploads counts the uploads in progress. It may be 2, because Transport can reuse a connection before the previous
@@ -39,7 +41,17 @@ func lenient(plain dial) dial {
 		if err != nil {
 			return nil, err
 		}
-		return &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), pieces: sizes}, nil
+		c := &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), pieces: sizes}
+		c.fast.OnSent = c.restartTimeout
+		return c, nil
+	}
+}
+
+// restartTimeout restarts an upload's timeout when S3 has accepted bytes. On a slow link, a whole piece may take longer
+// than the timeout.
+func (c *lenientConn) restartTimeout() {
+	if a := c.sender.Load(); a != nil && a.state.Load() == attemptReading {
+		a.silence.arm()
 	}
 }
 
@@ -90,9 +102,15 @@ func (c *lenientConn) isClosed() bool {
 // beginUpload turns off the kernel's limit on unacknowledged data (ackTimeout) until endUpload is called. With the
 // limit, the kernel would end the connection even if S3 is alive and has merely stopped reading for a while (tcp(7),
 // TCP_USER_TIMEOUT). During an upload, Options.Timeout limits such a pause instead.
-func (c *lenientConn) beginUpload() { c.countUploads(1) }
+func (c *lenientConn) beginUpload(a *attempt) {
+	c.sender.Store(a)
+	c.countUploads(1)
+}
 
-func (c *lenientConn) endUpload() { c.countUploads(-1) }
+func (c *lenientConn) endUpload(a *attempt) {
+	c.sender.CompareAndSwap(a, nil)
+	c.countUploads(-1)
+}
 
 func (c *lenientConn) countUploads(change int) {
 	c.mu.Lock()

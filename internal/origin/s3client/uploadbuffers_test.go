@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"slices"
+	"sync"
 	"testing"
 	"testing/iotest"
+	"time"
 )
 
 func TestUploadsMoveInLargePiecesWhileTheClientIsFast(t *testing.T) {
@@ -40,6 +43,44 @@ func TestUploadsMoveInLargePiecesWhileTheClientIsFast(t *testing.T) {
 		}
 		if slices.Max(lengths) != c.longest {
 			t.Errorf("%s: the longest piece has %d bytes, want %d", name, slices.Max(lengths), c.longest)
+		}
+	}
+}
+
+func TestAcceptedBytesRestartTheTimeoutWithinOnePiece(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	conn, err := lenient(new(net.Dialer).DialContext)(t.Context(), "tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer conn.Close()
+	s3, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s3.Close()
+	// The sockets hold far less than a step, so each step needs further bytes of the one Write.
+	const step = 1 << 20
+	near := lenientOf(conn)
+	err = errors.Join(near.Conn.(*net.TCPConn).SetWriteBuffer(step/8), s3.(*net.TCPConn).SetReadBuffer(step/8))
+	if err != nil {
+		t.Fatal(err)
+	}
+	timer := time.NewTimer(time.Hour)
+	a := &attempt{silence: &silence{limit: time.Hour, timer: timer}}
+	a.state.Store(attemptReading)
+	near.beginUpload(a)
+	writer.Go(func() { _, _ = conn.Write(make([]byte, 8*step)) }) // it fails when the test closes the connection
+	for n := range 3 {
+		timer.Stop()
+		if _, err := io.CopyN(io.Discard, s3, 2*step); err != nil || !timer.Stop() {
+			t.Errorf("step %d: got a stopped timeout and the error %v, want a restarted one", n, err)
 		}
 	}
 }
