@@ -62,6 +62,21 @@
 //   - "hop", "hop-first", "hop-clear": 32 objects of 1 MiB through a node that does not own them: repeated reads, first
 //     reads, and unencrypted first reads.
 //
+// # Other operations
+//
+// These rows run only if -only names them, or "wide" for all. docs/dev/benchmarks.md has their figures.
+//
+//   - "head", "head-large", "404": HEADs of 64 cached objects of 4 KiB, or two of 64 MiB; GETs of eight missing ones.
+//   - "jwt", "jwt-large": eight objects of 4 KiB or 1 MiB. Each client has a token with HS256 and a pod's claims.
+//   - "jwt-many": as "jwt", with 20,000 tokens in turn, which is more than a node caches.
+//   - "list-hit-10", "list-hit-1000": cached pages of eight folders.
+//   - "head-s3", "404-s3": requests that the origin confirms. Each client has 64 names of its own.
+//   - "list-10", "list-1000": uncached pages. Each client has a folder of its own.
+//   - "put-1k", "put-256k": PUTs with a token. Each client has eight names of its own.
+//   - "delete-1", "delete-1000": DeleteObjects with a token and new names, four at a time.
+//   - "warm-2k", "warm-1m": prewarming of 2,000 or 64 new objects, 32 at a time. The latency is that of a whole task.
+//   - "purge-1", "purge-10000": one purge of one new key, or ten of 1,000. The purges run one after the other.
+//
 // # Limits of a large node
 //
 //   - "fill" writes 2 GiB to a store that is configured for 1 TiB and 32 processors. The busiest writer's CPU time

@@ -97,7 +97,8 @@ func (s *server) warm(ctx context.Context, names []string, concurrency int) erro
 		}
 	}
 	if err == nil && task.Fetched != int64(len(names)) {
-		return fmt.Errorf("prewarming fetched %d of %d objects: %s %v", task.Fetched, len(names), task.Reason, task.Errors)
+		return fmt.Errorf("prewarming fetched %d of %d objects: %s %v",
+			task.Fetched, len(names), task.Reason, task.Errors)
 	}
 	return err
 }
@@ -110,7 +111,8 @@ func (s *server) call(ctx context.Context, path string, order map[string]any, st
 		method = http.MethodPost
 		body, _ = json.Marshal(order) // texts and numbers cannot fail
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+s.admin+"/admin/cache/"+path, bytes.NewReader(body))
+	url := "http://" + s.admin + "/admin/cache/" + path
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -118,7 +117,7 @@ func eachFromSDK(
 ) func(context.Context, []*server, int) ([]*contender, error) {
 	return eachRepeats(ownObjects, func(n int) *target {
 		t := request(fmt.Sprintf("/%s/%s/own-%d", bucket, kind, n))
-		t.request = slices.Concat(bytes.TrimSuffix(t.request, []byte("\r\n")), []byte("amz-sdk-invocation-id: 1\r\n\r\n"))
+		t.request = append(bytes.TrimSuffix(t.request, []byte("\r\n")), "amz-sdk-invocation-id: 1\r\n\r\n"...)
 		return t
 	})
 }
