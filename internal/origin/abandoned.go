@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
 )
 
@@ -20,7 +21,7 @@ const abandonedCountsFor = 5 * time.Second
 // abandonable is the part of an admission that ends its request when the last client has left.
 type abandonable struct {
 	count   *atomic.Int32 // of the replica's abandoned requests that go on
-	cancel  context.CancelCauseFunc
+	ctx     lazyctx.Context
 	unwatch func()
 	counted *time.Timer // takes the request out of count; nil unless it has been counted
 }
@@ -32,7 +33,7 @@ func (a *admission) watchClients() {
 		return
 	}
 	own := &abandonable{count: &a.abandoned}
-	a.ctx, own.cancel = context.WithCancelCause(a.ctx)
+	a.ctx = own.ctx.Init(a.ctx)
 	a.clients, own.unwatch = own, a.Wait.WhenAbandoned(own.abandon)
 }
 
@@ -42,7 +43,7 @@ func (b *abandonable) abandon() {
 		return
 	}
 	b.count.Add(-1)
-	b.cancel(object.ErrAbandoned)
+	b.ctx.Cancel(object.ErrAbandoned)
 }
 
 // keepRunning ends what watchClients has begun. isAbandoned then says whether that was too late.

@@ -122,6 +122,6 @@ func (a *admission) leave() {
 	}
 	if a.clients != nil {
 		a.keepRunning()
-		a.clients.cancel(nil)
+		a.clients.ctx.Cancel(nil)
 	}
 }

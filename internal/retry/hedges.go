@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
 )
 
@@ -73,9 +74,14 @@ func (h *Hedges[T]) End() *Result[T] {
 func Send[T any](
 	ctx context.Context, r *Retries, w *Watch, send func(context.Context, object.Attempt) (T, error), discard func(T),
 ) Result[T] {
-	own, cancel := context.WithCancel(ctx)
-	hedges := &Hedges[T]{StopSlow: cancel, Discard: discard, takesErrors: true}
-	var running sync.WaitGroup
+	var state struct { // one allocation for all that the callbacks share
+		own     lazyctx.Context
+		hedges  Hedges[T]
+		running sync.WaitGroup
+	}
+	own, hedges, running := state.own.Init(ctx), &state.hedges, &state.running
+	cancel := func() { own.Cancel(nil) }
+	hedges.StopSlow, hedges.Discard, hedges.takesErrors = cancel, discard, true
 	defer running.Wait()
 	w.begin(r, headerPhase, cancel, func() {
 		r.CountRequest()

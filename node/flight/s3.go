@@ -116,20 +116,19 @@ func (g *Get) EndWith(ctx context.Context) {
 func (s *S3) get(ctx context.Context, fetch object.Fetch, a object.Attempt) (*Get, error) {
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
-	detached := trace.Detach(s.Context, ctx)
 	if s.watch != nil {
 		send := func(ctx context.Context, watched object.Attempt) (*object.Fetched, error) {
 			watched.Motive = a.Motive
 			return s.Get(ctx, fetch, watched)
 		}
-		sent := retry.Send(detached, s.Retries, s.watch, send, func(late *object.Fetched) { late.Body.Close() })
+		sent := retry.Send(ctx, s.Retries, s.watch, send, func(late *object.Fetched) { late.Body.Close() })
 		if sent.Err != nil {
 			sent.Cancel()
 			return nil, sent.Err
 		}
 		return NewGet(sent.Value, sent.Cancel), nil
 	}
-	own, cancel := context.WithCancel(detached)
+	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
 	g := &Get{cancel: cancel}
 	if ctx != s.Context {
 		g.EndWith(ctx)

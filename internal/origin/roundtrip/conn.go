@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/lib/sockets"
 	"rookery/internal/origin/dialer"
 )
@@ -53,7 +54,8 @@ func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
 		trace.GotConn(httptrace.GotConnInfo{Conn: c.top, Reused: isReused})
 	}
-	b := &body{conn: c, ctx: ctx, unwatch: context.AfterFunc(ctx, c.close)}
+	b := &body{conn: c, ctx: ctx}
+	b.watch.Set(ctx, c.close)
 	exchange := c.dialed.Begin(isReused)
 	var res *http.Response
 	err := c.send(r, head)
@@ -64,7 +66,7 @@ func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 	}
 	if err != nil {
 		exchange.Aborted(ctx)
-		b.unwatch()
+		b.watch.Stop()
 		c.close()
 		return nil, err
 	}
@@ -147,7 +149,7 @@ type body struct {
 	conn    *conn
 	from    io.Reader
 	ctx     context.Context
-	unwatch func() bool
+	watch   lazyctx.Hook // closes the connection when ctx ends
 	isLast  bool // the connection must be closed after this response
 	ended   atomic.Bool
 	err     error // the error that the last Read returned
@@ -182,7 +184,7 @@ func (b *body) end(isWhole bool) {
 		return
 	}
 	c := b.conn
-	if isOpen := b.unwatch(); !isOpen || !isWhole || b.isLast || !c.isDrained() || !c.pool.keep(c) {
+	if isOpen := b.watch.Stop(); !isOpen || !isWhole || b.isLast || !c.isDrained() || !c.pool.keep(c) {
 		c.close()
 	}
 	c.pool.leave()

@@ -117,6 +117,11 @@ func (p *Pool) enter(ctx context.Context) error {
 	if p.slots == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	select { // a free slot needs no Done channel, which the context would have to create
+	case p.slots <- struct{}{}:
+		return nil
+	default:
+	}
 	select {
 	case p.slots <- struct{}{}:
 		return nil

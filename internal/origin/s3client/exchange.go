@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
 )
 
@@ -15,8 +16,7 @@ var ErrSilent = errors.New("origin was silent for too long")
 type exchange struct {
 	call    Call
 	caller  context.Context
-	request context.Context // is canceled with the caller's context, or when S3 is silent for too long
-	cancel  context.CancelCauseFunc
+	request lazyctx.Context // is canceled with the caller's context, or when S3 is silent for too long
 	silence silence
 	// ignore detaches the request from the replica's circuit breaker. After the call, the request is no longer canceled
 	// when the breaker opens.
@@ -42,15 +42,18 @@ type exchange struct {
 func (c *Client) begin(ctx context.Context, k kind, name string, call Call) (context.Context, *exchange) {
 	name, _ = c.view.ShownAs(name)
 	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx, call: call}
-	x.request, x.cancel = context.WithCancelCause(ctx)
+	x.request.Init(ctx)
 	giveUp := func() { x.cancel(ErrSilent) }
 	x.silence.limit, x.ignore = call.silenceLimit(c.timeout, giveUp)
 	x.silence.start(&call, c.longTimeout, giveUp)
-	return x.request, x
+	return &x.request, x
 }
 
+// cancel ends the request. cause is nil unless the request has failed.
+func (x *exchange) cancel(cause error) { x.request.Cancel(cause) }
+
 // silenced reports whether the request was canceled because the origin sent nothing for too long.
-func (x *exchange) silenced() bool { return errors.Is(context.Cause(x.request), ErrSilent) }
+func (x *exchange) silenced() bool { return errors.Is(context.Cause(&x.request), ErrSilent) }
 
 // unanswered ends an exchange that got no response, and returns the error for the caller.
 func (x *exchange) unanswered(err error) error {

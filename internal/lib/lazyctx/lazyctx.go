@@ -1,0 +1,140 @@
+// Package lazyctx has a cancellable context for requests that usually end without anybody waiting on Done.
+//
+// A context from context.WithCancel allocates a channel and a map as soon as it has a child. A request to S3 passes three
+// layers that can each cancel it, but all that a cancellation has to do is to close one connection.
+package lazyctx
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Context behaves like a context from context.WithCancelCause, but creates one only when it needs one. It is meant to
+// be a field of the request's state. Call Init first. Do not derive a context.WithoutCancel from it and give that to a
+// Hook. Safe for concurrent use.
+type Context struct {
+	parent context.Context
+
+	mu         sync.Mutex
+	full       context.Context // nil until it is needed
+	cancel     context.CancelCauseFunc
+	isCanceled bool
+	hook       *Hook
+}
+
+// nearest is the key under which a context returns its nearest *Context.
+type nearest struct{}
+
+// Init makes c a child of parent, and returns c.
+func (c *Context) Init(parent context.Context) *Context {
+	c.parent = parent
+	return c
+}
+
+// Cancel ends the context, like a context.CancelCauseFunc.
+func (c *Context) Cancel(cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isCanceled {
+		return
+	}
+	if c.full != nil || cause != nil || c.parent.Err() != nil { // only the full context can keep a cause
+		c.complete()
+		c.cancel(cause)
+	}
+	if c.isCanceled = true; c.hook != nil && c.hook.claim() {
+		go c.hook.call()
+	}
+}
+
+// complete creates the full context. The caller holds mu.
+func (c *Context) complete() {
+	switch {
+	case c.full != nil:
+	case c.isCanceled: // c has ended before its parent, so the parent's cause does not apply
+		c.full, c.cancel = context.WithCancelCause(context.WithoutCancel(c.parent))
+		c.cancel(nil)
+	default:
+		c.full, c.cancel = context.WithCancelCause(c.parent)
+	}
+}
+
+// Deadline implements context.Context.
+func (c *Context) Deadline() (time.Time, bool) { return c.parent.Deadline() }
+
+// Done implements context.Context.
+func (c *Context) Done() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.complete()
+	return c.full.Done()
+}
+
+// Err implements context.Context.
+func (c *Context) Err() error { return c.inUse().Err() }
+
+// Value implements context.Context.
+func (c *Context) Value(key any) any {
+	if key == (nearest{}) {
+		return c
+	}
+	return c.inUse().Value(key)
+}
+
+// inUse returns the context that has c's error and values. That is the parent for as long as c adds nothing to it.
+func (c *Context) inUse() context.Context {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.full == nil && !c.isCanceled {
+		return c.parent
+	}
+	c.complete()
+	return c.full
+}
+
+// accept makes Cancel call the hook. It reports false if the hook needs the full context instead. That is the case once
+// the full context exists, because other cancellable contexts may then lie between c and the hook's context.
+func (c *Context) accept(h *Hook) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	isTaken := c.hook != nil && !c.hook.isOver.Load()
+	if c.full != nil || c.isCanceled || isTaken {
+		return false
+	}
+	c.hook = h
+	return true
+}
+
+// Hook is context.AfterFunc without a call of Done on any Context. A Hook is used once.
+type Hook struct {
+	call   func()
+	isOver atomic.Bool
+	stop   func() bool
+}
+
+// Set arranges for f to be called in its own goroutine when ctx ends.
+func (h *Hook) Set(ctx context.Context, f func()) {
+	h.call = f
+	for {
+		c, ok := ctx.Value(nearest{}).(*Context)
+		if !ok || !c.accept(h) {
+			break
+		}
+		ctx = c.parent
+	}
+	h.stop = context.AfterFunc(ctx, func() {
+		if h.claim() {
+			f()
+		}
+	})
+}
+
+// Stop reports whether it has prevented the call.
+func (h *Hook) Stop() bool {
+	h.stop()
+	return h.claim()
+}
+
+func (h *Hook) claim() bool { return !h.isOver.Swap(true) }
