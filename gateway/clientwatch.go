@@ -40,7 +40,7 @@ const (
 )
 
 // watchClient is Request.Watch.
-func (c *frontConn) watchClient(gone func()) (stop func()) {
+func (c *frontConn) watchClient(gone func()) (stop func() bool) {
 	w := &clientWatch{socket: c.socket, hangups: &c.front.hangups, gone: gone}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -50,7 +50,7 @@ func (c *frontConn) watchClient(gone func()) (stop func()) {
 	} else {
 		w.state, w.timer = watchChecked, time.AfterFunc(watchEvery, w.check)
 	}
-	return func() { w.stop() }
+	return w.stop
 }
 
 func (w *clientWatch) check() {

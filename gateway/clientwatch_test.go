@@ -32,7 +32,7 @@ func TestLongWaitForAClientNeedsNoTimer(t *testing.T) {
 	}
 	c, client := watchedConn(t)
 	var gone [2]atomic.Bool
-	var stop func()
+	var stop func() bool
 	for request := range gone {
 		if stop != nil {
 			stop()

@@ -29,7 +29,7 @@ type frontConn struct {
 	front *Front
 	tcp   *net.TCPConn
 	state atomic.Int32
-	watch func(gone func()) (stop func()) // c.watchClient
+	watch func(gone func()) (stop func() bool) // c.watchClient
 
 	lastWatch  atomic.Pointer[clientWatch] // nil until a request waits
 	readsRange atomic.Bool                 // the last request has a Range

@@ -98,8 +98,7 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 		if err != nil {
 			return share{}, err
 		}
-		if err := f.await(ctx); err != nil {
-			f.leaveEarly()
+		if err := f.await(ctx, key); err != nil {
 			return share{}, err
 		}
 		if errors.Is(f.err, errNoOffer) || errors.Is(f.err, object.ErrAbandoned) {
@@ -184,7 +183,7 @@ func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetc
 	return joinSent
 }
 
-// enter makes a reader join the key's info fetch, or start a new fetch. The reader must release the fetch.
+// enter makes a reader join the key's info fetch, or start a new fetch. The reader must then call await.
 func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
 	kind := need.priority.Kind()
 	t.mu.Lock()
@@ -244,9 +243,9 @@ func (t *infoFetches) acceptInfo(ctx context.Context, b *buckets.Bucket, offered
 	if err != nil {
 		return err
 	}
-	defer f.release()
-	if err := f.await(ctx); err != nil {
+	if err := f.await(ctx, offered.Key); err != nil {
 		return err
 	}
+	defer f.release()
 	return f.err
 }

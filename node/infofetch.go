@@ -215,22 +215,3 @@ func (f *infoFetch) isPartial() bool { return f.isPublished() && f.info != nil &
 func (f *infoFetch) isWeakHead() bool {
 	return !f.isGet && f.chunks == nil && !f.info.Strong() && f.info.Size > 0
 }
-
-// share is one reader's reference to an info fetch.
-type share struct {
-	*infoFetch
-	joined   bool // true if another reader started the info fetch
-	predates bool // true if the info fetch sent its request before this reader arrived
-}
-
-// await waits until the info fetch has published its answer, or until ctx ends.
-func (f share) await(ctx context.Context) error {
-	wait := f.span.Await(ctx, f.joined)
-	defer wait.End()
-	select {
-	case <-f.done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

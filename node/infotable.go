@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"rookery/internal/lib/machine"
-	"rookery/internal/lib/stack"
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/entries"
@@ -17,9 +16,9 @@ import (
 type infoFetches struct {
 	base
 	transitions *machine.Counts // counts the state transitions of info fetches, for tests; may be nil
-	// resolve runs as the goroutine of each fetch. It gets the answer, publishes it to the readers, and releases the
-	// goroutine's reference to the fetch.
-	resolve func(f *infoFetch, key object.Key)
+	// resolve executes a fetch. It gets the answer, publishes it to the readers, releases its own reference to the
+	// fetch, and calls Tasks.End. isOnReader is true if the caller is the goroutine of the fetch's first reader.
+	resolve func(f *infoFetch, key object.Key, isOnReader bool)
 
 	requests requestClock
 	mu       sync.Mutex // guards the fields of infoFetch that name infoFetches.mu as their guard
@@ -154,18 +153,18 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 	return f.contradictsList(info, f.table.requests.now())
 }
 
-// start starts the info fetch f for the reader whose context is ctx. Before the call, the caller sets f.infoNeed, and
-// optionally f.prev, f.beside or f.inBackground. latest is the key's latest fetch so far, or nil. The caller holds
-// infoFetches.mu.
+// start registers the info fetch f for the reader whose context is ctx. Before the call, the caller sets f.infoNeed,
+// and optionally f.prev, f.beside or f.inBackground. Afterwards it calls await or detach, which execute the fetch.
+// latest is the key's latest fetch so far, or nil. The caller holds infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
 	f.begin(ctx, t, key)
-	if !t.Tasks.Start(func() { stack.Grow(); t.resolve(f, key) }) { // resolve blocks on mu until start has finished
+	if !t.Tasks.Begin() {
 		f.span.End(flight.ErrClosed)
 		return share{}, flight.ErrClosed
 	}
 	f.follow(latest)
 	t.flights.AddInfoFetch(key, f)
-	return share{infoFetch: f}, nil
+	return share{infoFetch: f, mayExecute: f.prev == nil && !f.outlastsReaders}, nil
 }
 
 // startInBackground starts an info fetch without a reader, unless the key has one in progress.
@@ -177,5 +176,7 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 		return
 	}
 	need.priority = object.NewPriority(object.KindBackground)
-	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest) // fails only if the node is closed
+	if f, err := t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest); err == nil {
+		f.detach(key)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"rookery/internal/lib/stack"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
@@ -14,7 +15,8 @@ import (
 
 // resolver executes info fetches. It takes the info from the store, a former owner, the external cache (the Tier) or
 // S3, stores the info, and hands the body of a GET to package flight. It has no state of its own: each call works on
-// one infoFetch, in that fetch's goroutine. Safe for concurrent use.
+// one infoFetch. "The fetch's goroutine" is the goroutine that executes it, which may be its first reader's (see
+// share.go). Safe for concurrent use.
 type resolver struct {
 	base
 	replaced *replacements
@@ -25,11 +27,24 @@ type resolver struct {
 // that was started for the offer fails with this error.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
-// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. As soon as the
-// outcome can be found in the store, resolve stops new readers from joining the fetch.
-func (r *resolver) resolve(f *infoFetch, key object.Key) {
-	defer r.flights.RemoveInfoFetch(key, f)
+// resolve executes an info fetch. If the rest of the work may have to wait for a body, a reader's goroutine leaves it to
+// a new one, so that the reader can begin its response.
+func (r *resolver) resolve(f *infoFetch, key object.Key, isOnReader bool) {
 	r.findAnswer(f, key)
+	hasBody := f.readsInline && f.chunks.Gather()
+	mayWait := f.chunks != nil && (!hasBody || f.isUnstored)
+	if isOnReader && mayWait {
+		go func() { stack.Grow(); r.finish(f, key, hasBody) }()
+		return
+	}
+	r.finish(f, key, hasBody)
+}
+
+// finish wakes the readers of an info fetch that has its answer. As soon as that answer can be found in the store, it
+// stops new readers from joining the fetch. hasBody is true if all bytes of a small object have arrived.
+func (r *resolver) finish(f *infoFetch, key object.Key, hasBody bool) {
+	defer r.Tasks.End()
+	defer r.flights.RemoveInfoFetch(key, f)
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
@@ -43,7 +58,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	if !f.isUnstored {
 		f.retire()
 	}
-	r.publish(f)
+	r.publish(f, hasBody)
 	f.span.End(f.err)
 	if f.inBackground && f.chunks != nil && f.info.Size <= object.ChunkBytes {
 		f.chunks.Wait()
@@ -84,11 +99,12 @@ func (r *resolver) findAnswer(f *infoFetch, key object.Key) {
 
 // publish wakes the readers of an info fetch. For a small object it first reads the body, and wakes the readers when
 // the body has arrived, or after timing.SmallBodyWait.
-func (r *resolver) publish(f *infoFetch) {
+func (r *resolver) publish(f *infoFetch, hasBody bool) {
+	if f.readsInline && !hasBody {
+		defer time.AfterFunc(timing.SmallBodyWait, f.publish).Stop()
+	}
 	if f.readsInline {
-		timer := time.AfterFunc(timing.SmallBodyWait, f.publish)
 		f.chunks.Fetch()
-		timer.Stop()
 	}
 	f.publish()
 }
@@ -101,7 +117,7 @@ func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 	if f.prev != nil {
 		a.err = r.previousError(f, key)
 	}
-	if a.isEmpty() && need.offeredBy == "" {
+	if a.isEmpty() && need.offeredBy == "" && !need.afterArrival {
 		a.info = r.storedSince(key, &need, isGet)
 	}
 	if a.isEmpty() && need.acceptsFormer() {
@@ -126,11 +142,12 @@ func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 // storedSince returns an info that was stored after the info fetch's first reader checked the store, or nil. The info
 // must be fresh, newer than need.seen, and complete if need.complete is set.
 func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) *object.Info {
-	info, ok := r.entries.CurrentInfo(key, need.absentAt)
-	isIncomplete := need.complete && info.Partial
-	if !ok || !info.Validated.After(need.seen) || isIncomplete {
+	stored, ok := r.entries.CurrentInfo(key, need.absentAt)
+	isIncomplete := need.complete && stored.Partial
+	if !ok || !stored.Validated.After(need.seen) || isIncomplete {
 		return nil
 	}
+	info := stored // copied here, so that the heap allocation happens only if an info was found
 	if !r.validity.IsFresh(key, &info) || !r.entries.IsUsable(key, &info, needsBytes) ||
 		r.validity.CheckPurges(key, &info) != purge.Alive {
 		return nil

@@ -23,13 +23,13 @@ const (
 
 // signalOf returns what the outcome of a request says about the origin's health. It never returns hung.
 func signalOf(ctx context.Context, err error) healthSignal {
-	var refused *object.OriginError
+	refused, isRefused := errors.AsType[*object.OriginError](err)
 	switch {
 	case err == nil:
 		return good
 	case ctx.Err() != nil, errors.Is(err, s3client.ErrCredentials), errors.Is(err, s3client.ErrNoAddress):
 		return silent
-	case errors.As(err, &refused):
+	case isRefused:
 		if refused.Unsent {
 			return silent
 		}

@@ -88,8 +88,8 @@ func (o *Origin) besidesFirst(f *object.Fetch) *replica {
 // isAnswer reports whether err is a definite response from S3, such as a refusal or a version mismatch. It is false if
 // S3 has failed, the request was not sent, or the caller has canceled it.
 func isAnswer(ctx context.Context, err error) bool {
-	var refused *object.OriginError
-	unsent := errors.As(err, &refused) && refused.Unsent
+	refused, ok := errors.AsType[*object.OriginError](err)
+	unsent := ok && refused.Unsent
 	return !unsent && !worthFailover(ctx, err) && ctx.Err() == nil
 }
 
@@ -102,8 +102,7 @@ func worthFailover(ctx context.Context, err error) bool {
 // capRetryAfter shortens the Retry-After in the error of an open breaker to the time that two probes take. Clients need
 // not wait for the breaker's whole timeout, because probes can close the breaker sooner.
 func (o *Origin) capRetryAfter(err error) error {
-	var refused *object.OriginError
-	if errors.Is(err, errOpen) && errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && errors.Is(err, errOpen) {
 		refused.RetryAfter = min(refused.RetryAfter, int(2*probeEvery/time.Second))
 	}
 	return err
@@ -114,15 +113,15 @@ func (o *Origin) capRetryAfter(err error) error {
 // replica's 404 into a 503 if the request names a version (pinned is true), because the replica may not have received
 // that version yet.
 func (o *Origin) behind(by int, err error, pinned bool) error {
-	var refused *object.OriginError
-	var same *object.NotModified
+	refused, isRefused := errors.AsType[*object.OriginError](err)
+	same, isSame := errors.AsType[*object.NotModified](err)
 	switch {
 	case by == 0:
 		return err
-	case errors.As(err, &same):
+	case isSame:
 		same.Replica = true
 		return err
-	case !errors.As(err, &refused):
+	case !isRefused:
 		return err
 	}
 	if pinned && refused.Status == http.StatusNotFound {

@@ -35,6 +35,9 @@ func (w *Watch) Expect(bytes int64, hedger object.Hedger) {
 	}
 }
 
+// CountSmallBody records how long a small body has taken that was complete before a Watch would have timed it.
+func (r *Retries) CountSmallBody(took time.Duration) { r.speeds.add(smallBodyPhase, took, false) }
+
 // Join is like Arrive. isRepeat is true if the new reader wants the same bytes as an earlier one. If such a reader
 // comes late, it is probably a client's own second request, which would have used another connection straight at S3.
 func (w *Watch) Join(isRepeat bool) {

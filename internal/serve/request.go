@@ -37,8 +37,8 @@ type Request struct {
 	BodyBytes int64
 	Body      io.Reader // for writes; may be nil if BodyBytes is 0
 	// Watch calls gone when the client has left, until stop is called; nil if the request's context ends
-	// then.
-	Watch func(gone func()) (stop func())
+	// then. stop reports whether it has prevented the call.
+	Watch func(gone func()) (stop func() bool)
 	// HasLeft reports whether the client of a write has closed its connection. The request's context does not show that
 	// while a part of the body is unread. It may be nil.
 	HasLeft func() bool

@@ -53,9 +53,14 @@ func (b *Budget) Acquire(ctx context.Context, bucket string, bytes int64) error 
 
 // acquire implements Acquire. An urgent request is queued ahead of the bucket's non-urgent requests.
 func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrgent bool) error {
-	r := &request{bytes, isUrgent, make(chan struct{})}
 	b.mu.Lock()
 	a := b.account(bucket)
+	if len(a.waiting) == 0 && b.fits(a, bytes) {
+		a.held, b.used = a.held+bytes, b.used+bytes
+		b.mu.Unlock()
+		return nil
+	}
+	r := &request{bytes, isUrgent, make(chan struct{})}
 	at := len(a.waiting)
 	for isUrgent && at > 0 && !a.waiting[at-1].isUrgent {
 		at--

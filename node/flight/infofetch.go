@@ -132,3 +132,25 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	}
 	return f, inline, nil
 }
+
+// gatherer is an object.Socket that can buffer a short body.
+type gatherer interface {
+	// Gather waits until the rest of the body is in the connection's buffer, for at most limit, and reports whether it
+	// is. It returns false at once if the body does not fit.
+	Gather(limit time.Duration) bool
+}
+
+// Gather waits briefly for the body of a small object, and reports whether Fetch then need not wait: neither for S3,
+// nor for memory or the disk. Only the caller of Adopt may call it, before Fetch.
+func (f *ChunkFetch) Gather() bool {
+	socket, ok := f.opened.Socket.(gatherer)
+	if f.opened.isGathered = ok && socket.Gather(timing.SmallBodyWait); !f.opened.isGathered {
+		return false
+	}
+	t := f.table
+	f.s3.CountSmallBody(t.now().Sub(f.answered))
+	hasMemory := t.budget.HalfFree()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return hasMemory && t.behind+smallBody <= t.budget.max/4
+}

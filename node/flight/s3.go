@@ -66,6 +66,8 @@ type Get struct {
 	// FromTier is true if Node.OpenWithoutS3 has found the bytes in the external cache, and not at another node.
 	FromTier bool
 	cancel   func()
+	// isGathered is true if the whole body is in the connection's buffer, so that there is nothing to time or hedge.
+	isGathered bool
 }
 
 // NewGet returns a Get that calls cancel when it is closed.

@@ -56,7 +56,7 @@ func (s *stream) closeBody() (replacement *Get) {
 func (s *stream) use(g *Get, supplier object.Source, sent time.Time) {
 	s.body, s.supplier = g, supplier
 	s.fetch.get.readTo.Store(s.offset)
-	if supplier == object.SourceOrigin {
+	if supplier == object.SourceOrigin && !g.isGathered {
 		s.watchBody()
 	}
 	s.fetch.beginBody(supplier, s.end, g.Socket, sent)

@@ -24,6 +24,9 @@ import (
 // errStale means that a reused connection has failed before the first byte of the response.
 var errStale = errors.New("a kept connection was closed")
 
+// bufferBytes is the size of a connection's read buffer, and so of the longest body that Gather can wait for.
+const bufferBytes = 8 << 10
+
 // conn is a connection, which carries one request at a time.
 type conn struct {
 	pool      *Pool
@@ -33,14 +36,13 @@ type conn struct {
 	dialed    *dialer.Conn    // nil if the connection was not opened by package dialer
 	limited   io.LimitedReader
 	in        *bufio.Reader // reads from top, through the LimitedReader above
-	out       *bufio.Writer
-	idleSince time.Time // when the connection last became idle; zero before its first response
+	idleSince time.Time     // when the connection last became idle; zero before its first response
 }
 
 func newConn(p *Pool, to endpoint, top net.Conn) *conn {
-	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), dialed: dialer.ConnOf(top), out: bufio.NewWriter(top)}
+	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), dialed: dialer.ConnOf(top)}
 	c.socket, c.limited.R = socketOf(c.tcp), top
-	c.in = bufio.NewReader(&c.limited)
+	c.in = bufio.NewReaderSize(&c.limited, bufferBytes)
 	return c
 }
 
@@ -85,8 +87,8 @@ func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
 func (c *conn) send(r *http.Request, head []byte) (err error) {
 	if head != nil {
 		_, err = c.top.Write(head)
-	} else if err = r.Write(c.out); err == nil {
-		err = c.out.Flush()
+	} else {
+		err = r.Write(c.top)
 	}
 	if err != nil {
 		return err
@@ -146,13 +148,13 @@ func (c *conn) isQuiet() (yes bool) {
 
 // body is the body of a response. Close may be called during a Read, and interrupts it.
 type body struct {
-	conn    *conn
-	from    io.Reader
-	ctx     context.Context
-	watch   lazyctx.Hook // closes the connection when ctx ends
-	isLast  bool // the connection must be closed after this response
-	ended   atomic.Bool
-	err     error // the error that the last Read returned
+	conn   *conn
+	from   io.Reader
+	ctx    context.Context
+	watch  lazyctx.Hook // closes the connection when ctx ends
+	isLast bool         // the connection must be closed after this response
+	ended  atomic.Bool
+	err    error // the error that the last Read returned
 }
 
 func (b *body) Read(p []byte) (n int, err error) {
@@ -170,6 +172,27 @@ func (b *body) Read(p []byte) (n int, err error) {
 		b.end(isWhole)
 	}
 	return n, b.err
+}
+
+// Gather waits until the rest of a response body from a Pool is in its connection's buffer, for at most limit, and
+// reports whether it is. It returns false at once for a body that may not fit, and for any other reader.
+func Gather(from io.Reader, limit time.Duration) bool {
+	b, ok := from.(*body)
+	if !ok || b.ended.Load() {
+		return false
+	}
+	plain, ok := b.from.(*plainBody)
+	c := b.conn
+	switch {
+	case !ok || plain.left > bufferBytes:
+		return false
+	case plain.left <= int64(c.in.Buffered()):
+		return true
+	case c.top.SetReadDeadline(time.Now().Add(limit)) != nil:
+		return false
+	}
+	_, err := c.in.Peek(int(plain.left))
+	return c.top.SetReadDeadline(time.Time{}) == nil && err == nil
 }
 
 // Close ends the body. If the body has not been read to its end, Close also closes the connection.

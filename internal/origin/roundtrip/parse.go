@@ -13,8 +13,8 @@ import (
 )
 
 // readPlain is a fast path for http.ReadResponse, and gives the same result. It handles only an HTTP/1.1 200 or 206
-// with exactly one Content-Length. The whole header must already be in the buffer, and parseFields must accept its
-// lines. For any other response readPlain returns nil, and consumes nothing.
+// with exactly one Content-Length, and a 304 with at most one. The whole header must already be in the buffer, and
+// parseFields must accept its lines. For any other response readPlain returns nil, and consumes nothing.
 func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
 	arrived, _ := in.Peek(in.Buffered()) // peeking at buffered bytes cannot fail
 	end := bytes.Index(arrived, []byte("\r\n\r\n"))
@@ -28,17 +28,28 @@ func readPlain(in *bufio.Reader, r *http.Request) *http.Response {
 		res.Status, res.StatusCode = "200 OK", http.StatusOK
 	case "HTTP/1.1 206 Partial Content":
 		res.Status, res.StatusCode = "206 Partial Content", http.StatusPartialContent
+	case "HTTP/1.1 304 Not Modified":
+		res.Status, res.StatusCode = "304 Not Modified", http.StatusNotModified
 	default:
 		return nil
 	}
-	if res.Header = parseFields(lines); len(res.Header["Content-Length"]) != 1 {
+	res.Header = parseFields(lines)
+	lengths := res.Header["Content-Length"]
+	isEmpty := res.StatusCode == http.StatusNotModified && r.Method != http.MethodHead
+	if isEmpty && res.Header != nil && lengths == nil {
+		lengths = []string{"0"}
+	}
+	if len(lengths) != 1 {
 		return nil
 	}
-	length, err := strconv.ParseUint(res.Header["Content-Length"][0], 10, 63)
+	length, err := strconv.ParseUint(lengths[0], 10, 63)
 	if err != nil {
 		return nil
 	}
-	if res.ContentLength = int64(length); length > 0 && r.Method != http.MethodHead {
+	if !isEmpty {
+		res.ContentLength = int64(length)
+	}
+	if res.ContentLength > 0 && r.Method != http.MethodHead {
 		res.Body = &plainBody{in, res.ContentLength}
 	}
 	_, _ = in.Discard(end + 4) // this cannot fail, because the bytes are buffered

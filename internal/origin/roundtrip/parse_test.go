@@ -34,8 +34,8 @@ func randomResponse(random *rand.Rand) string {
 			"Trailer: X", "Pragma: no-cache", " folded", "A b: c", "A : b", ": b", "none", "A: \x00", "A: b\nC: d", "A: b\rc"))
 	}
 	random.Shuffle(len(lines), func(i, j int) { lines[i], lines[j] = lines[j], lines[i] })
-	status := rarely(one("HTTP/1.1 200 OK", "HTTP/1.1 206 Partial Content"),
-		"HTTP/1.0 200 OK", "HTTP/1.1 304 Not Modified", "HTTP/1.1 200", "HTTP/1.1 100 Continue")
+	status := rarely(one("HTTP/1.1 200 OK", "HTTP/1.1 206 Partial Content", "HTTP/1.1 304 Not Modified"),
+		"HTTP/1.0 200 OK", "HTTP/1.1 304 OK", "HTTP/1.1 200", "HTTP/1.1 100 Continue")
 	text := status + "\r\n" + strings.Join(lines, "\r\n") + rarely("\r\n\r\n", "\n\n", "\r\n\n") + "body\r\n\r\nand more"
 	return text[:len(text)-max(0, random.IntN(40)-20)]
 }

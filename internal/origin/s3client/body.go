@@ -5,8 +5,10 @@ import (
 	"io"
 	"net/http/httptrace"
 	"syscall"
+	"time"
 
 	"rookery/internal/lib/sockets"
+	"rookery/internal/origin/roundtrip"
 )
 
 // body is a response body that returns exactly the expected number of bytes, or an error.
@@ -17,6 +19,8 @@ type body struct {
 	exchange *exchange
 	conn     *lenientConn // the connection that the body arrives on; nil if unknown
 	observer httptrace.ClientTrace
+	// isGathered is true if the whole body is in the connection's buffer, so that a read needs no timeout.
+	isGathered bool
 }
 
 func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = lenientOf(info.Conn) }
@@ -35,6 +39,13 @@ func (b *body) Unread() (bytes int64) {
 	return bytes
 }
 
+// Gather waits until the rest of a short body is in the connection's buffer, for at most limit, and reports whether it
+// is. It must not be called during a Read.
+func (b *body) Gather(limit time.Duration) bool {
+	b.isGathered = b.left == 0 || roundtrip.Gather(b.from, limit)
+	return b.isGathered
+}
+
 func (b *body) Read(p []byte) (int, error) {
 	if b.left == 0 {
 		return 0, io.EOF
@@ -46,7 +57,9 @@ func (b *body) Read(p []byte) (int, error) {
 		}
 	}
 	x := b.exchange
-	x.silence.arm()
+	if !b.isGathered {
+		x.silence.arm()
+	}
 	n, err := b.from.Read(p[:min(int64(len(p)), b.left)])
 	x.silence.disarm()
 	x.receive(n)

@@ -27,13 +27,14 @@ var ours = map[string]bool{
 func newInfo(res *http.Response, sent time.Time) *object.Info {
 	info := &object.Info{
 		Size:         res.ContentLength,
-		ETag:         res.Header.Get("ETag"),
+		ETag:         res.Header.Get("Etag"),
 		LastModified: lastModified(res.Header),
 		Validated:    sent,
 	}
-	info.Version = object.OnlyVersion()
 	if info.Strong() {
 		info.Version = object.VersionOf(info.ETag, info.Size)
+	} else {
+		info.Version = object.OnlyVersion()
 	}
 	named := connectionNames(res.Header)
 	if date := res.Header.Get("Date"); res.Header.Get("Expires") != "" && date != "" && !hasControl(date) {
@@ -56,7 +57,7 @@ func newInfo(res *http.Response, sent time.Time) *object.Info {
 
 // checkInfoSize returns an error if the origin's headers are too large to be stored or sent to another node.
 func checkInfoSize(info *object.Info) error {
-	if _, err := info.Append(nil); err != nil {
+	if _, err := info.Append(make([]byte, 0, 512)); err != nil {
 		return fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
 	return nil
@@ -66,7 +67,8 @@ func checkInfoSize(info *object.Info) error {
 // also returns the time from which freshness is measured: the time of the request minus the Age (RFC 9111 §4.2.3). aged
 // uses only the first value of Age, and ignores an invalid value (§5.1).
 func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field, time.Time) {
-	age, ok := object.DeltaSeconds(strings.TrimSpace(strings.SplitN(h.Get("Age"), ",", 2)[0]))
+	first, _, _ := strings.Cut(h.Get("Age"), ",")
+	age, ok := object.DeltaSeconds(strings.TrimSpace(first))
 	if !ok || age == 0 {
 		return fields, sent
 	}
@@ -84,9 +86,9 @@ var renewedFields = []string{
 // notModified converts a 304 response into an *object.NotModified, which carries the header fields that the 304
 // updates.
 func notModified(h http.Header, sent time.Time) error {
-	e := &object.NotModified{ETag: h.Get("ETag"), LastModified: lastModified(h)}
+	e := &object.NotModified{ETag: h.Get("Etag"), LastModified: lastModified(h)}
 	for _, name := range renewedFields {
-		for _, v := range h.Values(name) {
+		for _, v := range h[name] {
 			if v, keep := valueOf(name, v); keep {
 				e.Header = append(e.Header, object.Field{Name: name, Value: v})
 			}

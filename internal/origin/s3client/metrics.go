@@ -107,7 +107,7 @@ func (x *exchange) countAccess(err error) {
 }
 
 func outcome(err error) string {
-	var refused *object.OriginError
+	refused, isRefused := errors.AsType[*object.OriginError](err)
 	switch {
 	case err == nil:
 		return "ok"
@@ -115,7 +115,7 @@ func outcome(err error) string {
 		return "not_modified"
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return "canceled"
-	case errors.As(err, &refused) && refused.Status < 500, errors.Is(err, object.ErrGone):
+	case isRefused && refused.Status < 500, errors.Is(err, object.ErrGone):
 		return "client_error"
 	}
 	return "error"

@@ -46,7 +46,7 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 	if err := k.refusal(res); err != nil {
 		return nil, err
 	}
-	if err := checkETag(res.Header.Get("ETag"), f.IfMatch); err != nil {
+	if err := checkETag(res.Header.Get("Etag"), f.IfMatch); err != nil {
 		return nil, err
 	}
 	if f.Range.Kind != object.Whole {
@@ -58,7 +58,7 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 // fetched checks the status and the range of the response to a GET, and returns a Fetched that says which bytes the
 // body has. The caller has already checked the ETag.
 func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
-	etag := res.Header.Get("ETag")
+	etag := res.Header.Get("Etag")
 	hasUnknownStart := f.From > 0 && res.ContentLength < 0 && res.Header.Get("Content-Range") != ""
 	switch {
 	case res.StatusCode == http.StatusOK && hasUnknownStart: // the body may be the range, or the whole object

@@ -46,14 +46,26 @@ func NewTasks() *Tasks {
 
 // Start calls f in a goroutine, unless Stop has been called. It reports whether it has started the goroutine.
 func (t *Tasks) Start(f func()) bool {
+	if !t.Begin() {
+		return false
+	}
+	go func() { defer t.End(); f() }()
+	return true
+}
+
+// Begin makes Wait wait for a call of End, unless Stop has been called. It reports whether the work may begin.
+func (t *Tasks) Begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.Context.Err() != nil {
 		return false
 	}
-	t.running.Go(f)
+	t.running.Add(1)
 	return true
 }
+
+// End ends the work that Begin has allowed.
+func (t *Tasks) End() { t.running.Done() }
 
 // Stop cancels Context, after which Start starts no more goroutines.
 func (t *Tasks) Stop() {

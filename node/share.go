@@ -1,0 +1,73 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+
+	"rookery/internal/lib/stack"
+	"rookery/internal/object"
+)
+
+// share is one reader's reference to an info fetch.
+type share struct {
+	*infoFetch
+	joined   bool // true if another reader started the info fetch
+	predates bool // true if the info fetch sent its request before this reader arrived
+	// mayExecute is true if this reader started the fetch, waits for no earlier one, and has no use for a stored info if
+	// S3 is slow.
+	mayExecute bool
+}
+
+// lender is a reader's context whose goroutine may execute an info fetch. That goroutine cannot return before S3 has
+// responded, so the context must have no other reason to end than that its client has left.
+type lender interface {
+	// Lend reports whether the goroutine is free to wait for S3. If so, it calls gone when the client has left.
+	Lend(gone func()) bool
+	// TakeBack ends the loan. If gone has been called or is about to be, it ends the context and returns its error.
+	TakeBack() error
+}
+
+// await waits until the info fetch has published its answer, or until ctx ends. The first reader also sets the fetch
+// going. After an error the reader has released the fetch.
+func (f share) await(ctx context.Context, key object.Key) error {
+	wait := f.span.Await(ctx, f.joined)
+	defer wait.End()
+	if reader, ok := ctx.(lender); ok && f.mayExecute && reader.Lend(f.leaveEarly) {
+		f.execute(key)
+		if err := reader.TakeBack(); err != nil {
+			return err
+		}
+	} else if !f.joined {
+		f.detach(key)
+	}
+	select { // ctx.Done starts timers, so it is called only for a real wait
+	case <-f.done:
+		return nil
+	default:
+	}
+	select {
+	case <-f.done:
+		return nil
+	case <-ctx.Done():
+		f.leaveEarly()
+		return ctx.Err()
+	}
+}
+
+// detach executes the fetch on a goroutine of its own.
+func (f *infoFetch) detach(key object.Key) {
+	go func() { stack.Grow(); f.table.resolve(f, key, false) }()
+}
+
+// execute executes the fetch on its first reader's goroutine. A panic ends the process, as it does in a detached fetch.
+// If the server recovered from it, all later readers of the key would wait for the fetch for ever.
+func (f *infoFetch) execute(key object.Key) {
+	defer func() {
+		if failure := recover(); failure != nil {
+			go panic(fmt.Sprintf("%v\n%s", failure, debug.Stack()))
+			select {}
+		}
+	}()
+	f.table.resolve(f, key, true)
+}
