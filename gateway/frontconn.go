@@ -26,10 +26,11 @@ const (
 type frontConn struct {
 	net.Conn // the accepted connection, or TLS over it
 	clientFacts
-	front *Front
-	tcp   *net.TCPConn
-	state atomic.Int32
-	watch func(gone func()) (stop func() bool) // c.watchClient
+	front  *Front
+	tcp    *net.TCPConn
+	state  atomic.Int32
+	watch  func(gone func()) (stop func() bool) // c.watchClient
+	disown func()                               // c.stopCounting
 
 	lastWatch  atomic.Pointer[clientWatch] // nil until a request waits
 	readsRange atomic.Bool                 // the last request has a Range
@@ -107,6 +108,14 @@ func (c *frontConn) stop(now bool) {
 	}
 }
 
+// stopCounting is Request.Disown.
+func (c *frontConn) stopCounting() {
+	if c.counted != nil {
+		c.counted.all.leave(c.counted)
+	}
+	c.front.leave(c)
+}
+
 // open finds out what type the connection has, and does the TLS handshake.
 func (c *frontConn) open() connAction {
 	if remote := c.RemoteAddr(); remote != nil { // may wait for the header of the PROXY protocol
@@ -131,7 +140,7 @@ func (c *frontConn) open() connAction {
 
 // prepare connects the parts of c to its socket.
 func (c *frontConn) prepare() {
-	c.watch, c.reads.set = c.watchClient, c.tcp.SetReadDeadline
+	c.watch, c.disown, c.reads.set = c.watchClient, c.stopCounting, c.tcp.SetReadDeadline
 	c.out.open(c.tcp, c.socket, c.front.timeouts)
 }
 

@@ -157,7 +157,7 @@ func (c *frontConn) answer(n int) bool {
 	served.Request = serve.Request{
 		Method: x.head.Method, Target: x.head.Target, Host: x.head.Host, Header: &x.head, HeaderBytes: x.head.Size,
 		Remote: c.remote, RemoteAddr: c.address, Secure: c.secure != nil, Handshake: c.hello, Watch: c.watch,
-		SendsSpans: c.secure == nil,
+		Disown: c.disown, SendsSpans: c.secure == nil,
 	}
 	core.Serve(context.Background(), served)
 	last := x.head.Close || !core.IsReady() || c.front.closing.Load() || served.Status == s3api.StatusClientGone

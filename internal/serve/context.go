@@ -22,12 +22,12 @@ type requestContext struct {
 	within  time.Duration // 0: no limit
 	scope   *trace.Scope  // nil if the request is not observed
 	event   *Event        // names the client
+	loan    loan
 
 	mu       sync.Mutex
 	waited   context.Context // nil until Done is called
 	end      context.CancelFunc
 	stop     func() bool
-	endLoan  func() bool // see Lend
 	timer    *time.Timer
 	answered bool
 }
@@ -72,29 +72,6 @@ func (c *requestContext) inUse() context.Context {
 		return c.waited
 	}
 	return c.client
-}
-
-// Lend lets the node wait for S3 on the request's goroutine, without selecting on Done. It refuses if the request has a
-// time limit, or if only the connection's context shows that the client has left. Otherwise gone is called when the
-// client has left, until TakeBack. Only the request's goroutine calls these two methods.
-func (c *requestContext) Lend(gone func()) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	isFree := c.watch != nil && c.within == 0 && c.waited == nil
-	if isFree {
-		c.endLoan = c.watch(gone)
-	}
-	return isFree
-}
-
-// TakeBack ends what Lend has begun. If the client has left meanwhile, it ends the context and returns its error.
-func (c *requestContext) TakeBack() error {
-	if c.endLoan() {
-		return nil
-	}
-	c.Done()
-	c.close()
-	return c.Err()
 }
 
 // withoutLimit ends the policy's time limit, if it is not over yet.

@@ -39,6 +39,9 @@ type Request struct {
 	// Watch calls gone when the client has left, until stop is called; nil if the request's context ends
 	// then. stop reports whether it has prevented the call.
 	Watch func(gone func()) (stop func() bool)
+	// Disown says that the client has left, but Serve cannot return yet. The connection then no longer counts against
+	// limits or delays a shutdown. It is set together with Watch.
+	Disown func()
 	// HasLeft reports whether the client of a write has closed its connection. The request's context does not show that
 	// while a part of the body is unread. It may be nil.
 	HasLeft func() bool
