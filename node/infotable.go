@@ -153,9 +153,9 @@ func (f *infoFetch) isListedOtherwise(info *object.Info) bool {
 	return f.contradictsList(info, f.table.requests.now())
 }
 
-// start registers the info fetch f for the reader whose context is ctx. Before the call, the caller sets f.infoNeed,
-// and optionally f.prev, f.beside or f.inBackground. Afterwards it calls await or detach, which execute the fetch.
-// latest is the key's latest fetch so far, or nil. The caller holds infoFetches.mu.
+// start starts the info fetch f for the reader whose context is ctx. Before the call, the caller sets f.infoNeed,
+// and optionally f.prev, f.beside or f.inBackground. The fetch gets a goroutine, unless its reader may execute it
+// in await. latest is the key's latest fetch so far, or nil. The caller holds infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *infoFetch) (share, error) {
 	f.begin(ctx, t, key)
 	if !t.Tasks.Begin() {
@@ -164,7 +164,12 @@ func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *info
 	}
 	f.follow(latest)
 	t.flights.AddInfoFetch(key, f)
-	return share{infoFetch: f, mayExecute: f.prev == nil && !f.outlastsReaders}, nil
+	// A reader that uses a stored info if S3 is slow must be free to stop waiting.
+	if reader, ok := ctx.(lender); ok && f.prev == nil && !f.inBackground && !f.outlastsReaders {
+		return share{infoFetch: f, lender: reader}, nil
+	}
+	f.detach(key)
+	return share{infoFetch: f}, nil
 }
 
 // startInBackground starts an info fetch without a reader, unless the key has one in progress.
@@ -176,7 +181,5 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 		return
 	}
 	need.priority = object.NewPriority(object.KindBackground)
-	if f, err := t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest); err == nil {
-		f.detach(key)
-	}
+	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}, latest) // fails only if the node is closed
 }

@@ -14,9 +14,8 @@ type share struct {
 	*infoFetch
 	joined   bool // true if another reader started the info fetch
 	predates bool // true if the info fetch sent its request before this reader arrived
-	// mayExecute is true if this reader started the fetch, waits for no earlier one, and has no use for a stored info if
-	// S3 is slow.
-	mayExecute bool
+	// lender is the reader's context if the fetch has no goroutine yet, and otherwise nil.
+	lender lender
 }
 
 // lender is a reader's context whose goroutine may execute an info fetch. That goroutine cannot return before S3 has
@@ -28,17 +27,19 @@ type lender interface {
 	TakeBack() error
 }
 
-// await waits until the info fetch has published its answer, or until ctx ends. The first reader also sets the fetch
-// going. After an error the reader has released the fetch.
+// await waits until the info fetch has published its answer, or until ctx ends. It executes the fetch if that has no
+// goroutine yet. After an error the reader has released the fetch.
 func (f share) await(ctx context.Context, key object.Key) error {
 	wait := f.span.Await(ctx, f.joined)
 	defer wait.End()
-	if reader, ok := ctx.(lender); ok && f.mayExecute && reader.Lend(f.leaveEarly) {
+	switch {
+	case f.lender == nil:
+	case f.lender.Lend(f.infoFetch.leaveEarly):
 		f.execute(key)
-		if err := reader.TakeBack(); err != nil {
+		if err := f.lender.TakeBack(); err != nil {
 			return err
 		}
-	} else if !f.joined {
+	default:
 		f.detach(key)
 	}
 	select { // ctx.Done starts timers, so it is called only for a real wait
