@@ -11,6 +11,7 @@ import (
 	"rookery/node/internal/buckets"
 	"rookery/node/internal/lists"
 	"rookery/node/internal/validity"
+	"rookery/store"
 )
 
 // owner serves reads from this node's store or from S3, both for this node's clients and for other nodes. It never
@@ -63,11 +64,13 @@ func (o *owner) readCurrent(ctx context.Context, b *buckets.Bucket, req *object.
 	if req.Purpose == object.ToRecheck {
 		return o.recheck(ctx, b, req)
 	}
-	if res, err := o.entries.ReadHot(req); res != nil || err != nil {
-		return res, err
-	}
-	if res := o.entries.ReadDiskHit(req); res != nil {
-		return res, nil
+	if mayHit(req) {
+		if res, err := o.entries.ReadHot(req); res != nil || err != nil {
+			return res, err
+		}
+		if res := o.entries.ReadDiskHit(req); res != nil {
+			return res, nil
+		}
 	}
 	for restarts := 0; ; restarts++ {
 		res, err := o.findAndRead(ctx, b, req)
@@ -80,6 +83,11 @@ func (o *owner) readCurrent(ctx context.Context, b *buckets.Bucket, req *object.
 			return res, err
 		}
 	}
+}
+
+// mayHit reports whether the cache alone may answer a read. A read that S3 must confirm skips the lookups for hits.
+func mayHit(req *object.ReadRequest) bool {
+	return !req.CacheControl.IsConfirming() || !req.CacheControl.NoCache
 }
 
 // findAndRead looks up the object's info, on this node's disk or at S3, and opens the bytes.
@@ -98,7 +106,7 @@ func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.
 	if f.fetch != nil {
 		defer f.fetch.release()
 	}
-	res := o.validity.Result(&f.Found)
+	res := o.validity.Result(&f.Found, newResult(req, &f))
 	if !f.Life.Keep {
 		return o.readBypass(ctx, b, req, f, res)
 	}
@@ -111,6 +119,9 @@ func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.
 		if err != nil {
 			return nil, err
 		}
+		if res == req.Lent && !res.InMemory() { // the body keeps the request's context
+			res = new(*res)
+		}
 		o.remote.ShareLater(b, req.Key, res)
 	} else if f.Outcome == object.Hit {
 		o.entries.PutHotInfo(req.Key, f.Info)
@@ -119,6 +130,15 @@ func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.
 	o.applyTier(b, req.Key, &f, res)
 	o.validity.Bucket(req.Key).Count.Result(res)
 	return res, nil
+}
+
+// newResult returns the memory for a result. It is the caller's own if a small object has just been fetched or
+// confirmed. The caller can then reuse its request, because an info fetch keeps no pointer to it.
+func newResult(req *object.ReadRequest, f *found) *object.Result {
+	if f.fetch != nil && f.Life.Keep && f.Info.Size <= store.HotMax {
+		return req.NewAnswer()
+	}
+	return new(object.Result)
 }
 
 // readPinned serves a request with a Pin, which asks for bytes of one specific version.

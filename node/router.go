@@ -36,11 +36,13 @@ func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		revalidating.CacheControl = req.CacheControl.WithNoCache()
 		req = &revalidating
 	}
-	if res, err := r.entries.ReadHot(req); res != nil || err != nil {
-		return res, err
-	}
-	if res := r.readOwnDiskHit(ctx, req); res != nil {
-		return res, nil
+	if mayHit(req) {
+		if res, err := r.entries.ReadHot(req); res != nil || err != nil {
+			return res, err
+		}
+		if res := r.readOwnDiskHit(ctx, req); res != nil {
+			return res, nil
+		}
 	}
 	if err := r.copies.Absence(req); err != nil {
 		return nil, err

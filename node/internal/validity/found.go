@@ -26,9 +26,9 @@ type Found struct {
 	Changed, Requested, Collapsed bool
 }
 
-// Result converts a lookup to an object.Result that has no body yet.
-func (v *Rules) Result(f *Found) *object.Result {
-	res := &object.Result{
+// Result converts a lookup to a result that has no body yet. It fills in res, and returns it.
+func (v *Rules) Result(f *Found, res *object.Result) *object.Result {
+	*res = object.Result{
 		Info: *f.Info, Source: f.Source, Outcome: f.Outcome, Collapsed: f.Collapsed,
 		TTL: v.TTL(v.Now(), f.Info, f.Life), Changed: f.Changed, Requested: f.Requested, ForwardStatus: f.Status,
 	}

@@ -24,7 +24,7 @@ func TestAResultHasTheFieldsOfItsLookup(t *testing.T) {
 	got := f.Result(&validity.Found{
 		Info: f.info, Life: f.life(), Outcome: object.Revalidated, Source: object.SourceDisk, Status: 304,
 		Changed: true, Requested: true, Collapsed: true,
-	})
+	}, &object.Result{Stored: true})
 	want := &object.Result{
 		Info: *f.info, TTL: lifetime - time.Minute, Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304,
 		Changed: true, Requested: true, Collapsed: true,

@@ -174,7 +174,7 @@ func (v *Reader) serve(
 
 // result builds the Result for a request from the variant f. It sets the offset and the length, but not the body.
 func (v *Reader) result(req *object.ReadRequest, f *validity.Found) (*object.Result, error) {
-	res := v.validity.Result(f)
+	res := v.validity.Result(f, new(object.Result))
 	if req.HeadOnly || f.Info.Unchanged {
 		return res, nil
 	}
