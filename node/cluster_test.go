@@ -277,7 +277,7 @@ func check(res *object.Result, o pattern.Object) error {
 // read opens an answer and checks that it has the whole requested range.
 func (n *testNode) read(t *testing.T, req *object.ReadRequest, o pattern.Object) *object.Result {
 	t.Helper()
-	res, err := n.Open(&lending{Context: context.Background()}, req)
+	res, err := n.Open(&lender{Context: context.Background()}, req)
 	if err != nil {
 		t.Fatalf("open %s: %v", req.Key, err)
 	}

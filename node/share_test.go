@@ -11,32 +11,32 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// lending is a reader's context that lends its goroutine to an info fetch, as that of the lean HTTP engine does.
-type lending struct {
+// lender is a reader's context that lends its goroutine to an info fetch, as that of the lean HTTP engine does.
+type lender struct {
 	context.Context
 	stop         func() bool
 	loans, waits int
 }
 
-func (l *lending) Lend(gone func()) bool {
+func (l *lender) Lend(gone func()) bool {
 	l.stop = context.AfterFunc(l.Context, gone)
 	l.loans++
 	return true
 }
 
-func (l *lending) TakeBack() error {
+func (l *lender) TakeBack() error {
 	if l.stop() {
 		return nil
 	}
 	return l.Err()
 }
 
-// counting is a lending that counts the calls of Done.
-type counting struct{ *lending }
+// counting is a lender that counts the calls of Done.
+type counting struct{ *lender }
 
 func (c counting) Done() <-chan struct{} {
 	c.waits++
-	return c.lending.Done()
+	return c.lender.Done()
 }
 
 func confirmedRead(key string) *object.ReadRequest {
@@ -51,7 +51,7 @@ func TestFirstReaderExecutesASmallMissAndItsConfirmation(t *testing.T) {
 		c := newCluster(t, []string{"a"})
 		o := c.put("k", "1", 2<<10, s3test.Meta{})
 		for _, want := range []object.Outcome{object.Miss, object.Revalidated} {
-			ctx, req := counting{&lending{Context: t.Context()}}, confirmedRead("k")
+			ctx, req := counting{&lender{Context: t.Context()}}, confirmedRead("k")
 			req.Lent = new(object.Result)
 			res, err := c.nodes["a"].Open(ctx, req)
 			testkit.Must(t, err)
@@ -71,7 +71,7 @@ func TestALendingReaderGetsItsResultBeforeASlowBody(t *testing.T) {
 			c := newCluster(t, []string{"a"})
 			o := c.put("k", "1", size, s3test.Meta{})
 			gate := c.s3.Hold(bucket, "k", size/2)
-			res, err := c.nodes["a"].Open(&lending{Context: t.Context()}, get("k"))
+			res, err := c.nodes["a"].Open(&lender{Context: t.Context()}, get("k"))
 			testkit.Must(t, err)
 			gate.Open()
 			testkit.Must(t, check(res, o))
@@ -90,7 +90,7 @@ func TestLendingReadersThatLeaveEndOnlyUnwantedRequests(t *testing.T) {
 			errs := make(chan error, len(h.objects))
 			for _, o := range h.objects {
 				go func() {
-					_, err := h.nodes["a"].Open(&lending{Context: ctx}, get(o.Key))
+					_, err := h.nodes["a"].Open(&lender{Context: ctx}, get(o.Key))
 					errs <- err
 				}()
 			}

@@ -40,7 +40,7 @@ func TestAStaleResultHasANegativeTTL(t *testing.T) {
 		"the TTL is negative as soon as it expires":  {given{after(lifetime)}, timing.Expired},
 		"the TTL is negative after a soft purge too": {given{softPurged(byName)}, timing.Expired},
 	}.check(t, func(f *fixture) time.Duration {
-		return f.Result(new(f.stored().UsedAs(object.UseWhileRevalidating))).TTL
+		return f.Result(new(f.stored().UsedAs(object.UseWhileRevalidating)), new(object.Result)).TTL
 	})
 }
 
