@@ -67,7 +67,9 @@ type infoEntry struct {
 
 // entryOf returns the index entry of an info, without a location.
 func entryOf(info *object.Info) infoEntry {
-	return infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial}
+	return infoEntry{
+		version: info.Version, validated: info.Validated, purgeIndex: info.PurgeIndex, partial: info.Partial,
+	}
 }
 
 // confirm stores the time and the purge index of a revalidation in the entry. Revalidations may be recorded out of

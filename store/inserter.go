@@ -41,20 +41,21 @@ func (n *inserter) putAll(records []*newRecord) {
 	for i, r := range records {
 		switch h := &r.h; {
 		case len(h.key) > maxKeyBytes || h.recordBytes() > n.segmentBytes:
-			r.err = fmt.Errorf("store: a record of %d bytes with a key of %d bytes does not fit into a segment of %d bytes",
+			r.err = fmt.Errorf("store: a record of %d bytes with a key of %d bytes does not fit a segment of %d bytes",
 				h.recordBytes(), len(h.key), n.segmentBytes)
 		case isFull:
 			r.err = ErrFull
 		default:
 			r.complete(now)
-			if r.lanes, r.err = n.lanesFor(r, now), nil; i > 0 && r.follows(records[i-1]) {
+			r.lanes, r.err = n.lanesFor(r, now), nil
+			if i > 0 && r.follows(records[i-1]) {
 				records[i-1].lanes = r.lanes
 			}
 		}
 	}
 	for _, to := range [...]*lanes{n.writer.probation, n.writer.main} {
-		rest := slices.DeleteFunc(slices.Clone(records), func(r *newRecord) bool { return r.err != nil || r.lanes != to })
-		for len(rest) > 0 {
+		isOther := func(r *newRecord) bool { return r.err != nil || r.lanes != to }
+		for rest := slices.DeleteFunc(slices.Clone(records), isOther); len(rest) > 0; {
 			rest = rest[n.putSome(to, rest, now):]
 		}
 	}

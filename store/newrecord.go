@@ -70,7 +70,8 @@ func (r *newRecord) entryKey(dst []byte) []byte { return r.h.entryKey(dst, r.has
 
 // follows reports whether the record holds bytes of the object whose info is in the record before.
 func (r *newRecord) follows(before *newRecord) bool {
-	return r.h.kind == kindChunk && before.h.kind == kindInfo && r.hash == before.hash && r.h.version == before.h.version
+	isSameVersion := r.hash == before.hash && r.h.version == before.h.version
+	return isSameVersion && r.h.kind == kindChunk && before.h.kind == kindInfo
 }
 
 // entryValue appends the index entry of a record that was written to dst.

@@ -249,9 +249,10 @@ func (q *queuedInfos) set(hash object.Hash, c infoChange, mayHold bool) {
 // schedule adds the change to the backlog. Only a new record waits for a group. The caller holds queuedInfos.mu.
 func (one *queuedInfo) schedule() {
 	n := int64(groupBytes)
-	if one.isHeld = false; one.record != nil {
+	if one.record != nil {
 		n = one.record.h.recordBytes()
 	}
+	one.isHeld = false
 	one.of.backlog.join(one, n)
 }
 

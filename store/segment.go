@@ -146,7 +146,8 @@ func (g *segment) write(records []*newRecord, giveUp func() error) (err error) {
 		}
 		r.h.segment, r.placed = g.id, location{segment: g.id, offset: uint32(offset), payload: r.h.payload}
 		offset += r.h.recordBytes()
-		if b = r.h.append(b); r.h.recordBytes() <= bufferBytes {
+		b = r.h.append(b)
+		if r.h.recordBytes() <= bufferBytes {
 			b = append(b, r.payload...)
 		} else {
 			flush(b)
