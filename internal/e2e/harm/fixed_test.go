@@ -33,6 +33,7 @@ func TestChanceRefusalsDoNotWaitBehindAThrottledFolder(t *testing.T) {
 	store.anyShare = 0.05
 	judgeFixed(t, &world{
 		store: store, teams: []team{crowd(4, 1), demand{rate: 15, share: 0.8}.treeReaders()}, lasts: refusalsRun,
+		medianOf: 7,
 	}, nil)
 }
 

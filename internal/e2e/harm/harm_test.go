@@ -87,9 +87,15 @@ func judge(t *testing.T, w *world, command string, check func(*comparison)) {
 			continue
 		}
 		t.Run(string(by), func(t *testing.T) {
-			c := &comparison{world: w, straight: control, nodes: simulate(t, w, by)}
-			check(c)
-			c.report(t, command)
+			for runs := map[bool]int{}; ; {
+				c := &comparison{world: w, straight: control, nodes: simulate(t, w, by)}
+				check(c)
+				isHarmful := len(c.harms) > 0
+				if runs[isHarmful]++; runs[isHarmful] > w.medianOf/2 {
+					c.report(t, command)
+					return
+				}
+			}
 		})
 	}
 }

@@ -20,6 +20,9 @@ type world struct {
 	hasOptionalWork bool     // the first team sets off prefetching, parallel parts or prewarming
 	s3Settings      []string // lines for the nodes' section s3; none for default nodes
 	needsLifetime   bool     // its clients cannot wait for the store, so they fail straight and with confirmed reads
+	// medianOf is how many runs decide by majority; 0 means one. It is for a world with so few clients that the jitter
+	// of the nodes' retries moves their rate by several percent.
+	medianOf int
 }
 
 // hasUsers reports whether the store must see the clients' own keys, so that the nodes need auth.s3.
