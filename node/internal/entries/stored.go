@@ -24,11 +24,6 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // check the lease before any purges; see IsLeased
 		return nil
 	}
-	if req.CacheControl.IsConfirming() {
-		if hot, ok := e.Store.Hot(req.Key); ok && hot.Body != nil {
-			return nil // ReadHot has refused the object, and the disk has the same one
-		}
-	}
 	var ttl time.Duration
 	var from, to int64
 	accept := func(o *store.Hit) bool {
