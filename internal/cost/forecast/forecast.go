@@ -21,9 +21,6 @@ const (
 	busyChunks = 50_000
 	// keptHours is how many hours count.
 	keptHours = 7 * 24
-	// maxPending is how many reads are simulated together. Between two single reads, the processor's caches would lose
-	// the simulation's code and tables, which makes it several times as slow.
-	maxPending = 256
 )
 
 // Forecast simulates caches of other sizes. Safe for concurrent use.
@@ -38,25 +35,15 @@ type Forecast struct {
 	now   func() time.Time
 	began time.Time
 	most  atomic.Uint64 // chunks with a higher hash are not in the sample
-	reads atomic.Int64  // of all chunks, since the last one of the sample
+	reads atomic.Int64  // of all chunks, since the last one that was simulated
 
-	mu      sync.Mutex
-	pending []read // the reads of the sample that are not simulated yet, oldest first
-	ghosts  [len(Factors)]*diskCache
-	limit   int     // maxChunks
-	weight  float64 // how many chunks a chunk of the sample stands for
-	hours   [keptHours]hour
-	second  int64 // since 1970, of the last simulated read
-	rate    int   // simulated reads in that second
-}
-
-// read has the arguments of Read.
-type read struct {
-	hash   uint64
-	bytes  int64
-	stored bool
-	second int64 // since 1970
-	reads  int64 // of all chunks, since the previous read of the sample
+	mu     sync.Mutex
+	ghosts [len(Factors)]*diskCache
+	limit  int     // maxChunks
+	weight float64 // how many chunks a chunk of the sample stands for
+	hours  [keptHours]hour
+	second int64 // since 1970, of the last simulated read
+	rate   int   // simulated reads in that second
 }
 
 // hour has the counts of one hour.
@@ -100,39 +87,21 @@ func (f *Forecast) Read(hash uint64, bytes int, stored bool) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	r := read{hash: hash, bytes: int64(bytes), stored: stored, second: f.now().Unix(), reads: f.reads.Swap(0)}
-	if f.pending = append(f.pending, r); len(f.pending) == maxPending {
-		f.flush()
-	}
-}
-
-// flush simulates the pending reads. The caller holds mu.
-func (f *Forecast) flush() {
-	for i := range f.pending {
-		f.apply(&f.pending[i])
-	}
-	f.pending = f.pending[:0]
-}
-
-// apply simulates a read, and counts its result. The caller holds mu.
-func (f *Forecast) apply(r *read) {
-	c := f.countsAt(r.second)
-	c.Reads += float64(r.reads)
-	if r.hash > f.most.Load() { // an earlier pending read has halved the sample
-		return
-	}
-	one := Part{Read: float64(r.bytes)}
-	hits, known := f.simulate(r.hash, r.bytes)
+	now := f.now().Unix()
+	c := f.countsAt(now)
+	c.Reads += float64(f.reads.Swap(0))
+	one := Part{Read: float64(bytes)}
+	hits, known := f.simulate(hash, int64(bytes))
 	// Of a chunk that was stored before the simulation began, it is unknown which caches would have it.
-	if known || !r.stored {
+	if known || !stored {
 		for i, hit := range hits {
 			if !hit {
-				one.Misses[i], one.Bytes[i] = 1, float64(r.bytes)
+				one.Misses[i], one.Bytes[i] = 1, float64(bytes)
 			}
 		}
 	}
-	f.count(c, &one, r.bytes, f.weight)
-	if f.isTooFast(r.second) || f.isTooLarge() {
+	f.count(c, &one, int64(bytes), f.weight)
+	if f.isTooFast(now) || f.isTooLarge() {
 		f.halve()
 	}
 }
@@ -155,10 +124,7 @@ func (f *Forecast) Find(hash uint64) Presence {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.flush()
 	switch {
-	case hash > f.most.Load():
-		return NotSampled
 	case f.ghosts[Today].Find(hash) != nil:
 		return OnPresentDisk
 	case f.ghosts[len(f.ghosts)-1].Find(hash) != nil:
@@ -192,11 +158,8 @@ func (f *Forecast) simulate(hash uint64, bytes int64) (hits [len(Factors)]bool, 
 	return hits, known
 }
 
-// current simulates the pending reads, and returns the counts of the current hour. The caller holds mu.
-func (f *Forecast) current() *Counts {
-	f.flush()
-	return f.countsAt(f.now().Unix())
-}
+// current returns the counts of the current hour. The caller holds mu.
+func (f *Forecast) current() *Counts { return f.countsAt(f.now().Unix()) }
 
 func (f *Forecast) countsAt(second int64) *Counts {
 	number := second / 3600

@@ -84,27 +84,6 @@ func TestASampleIsEnough(t *testing.T) {
 	}
 }
 
-// Reads that are simulated together give the same figures as single ones, also while the sample shrinks and hours pass.
-func TestPendingReadsChangeNoFigure(t *testing.T) {
-	l, now := zipf(0.9, 3000, 10_000, true), time.Unix(0, 0)
-	clock := func() time.Time { return now }
-	single, together := New(l.bytes()/10, clock), New(l.bytes()/10, clock)
-	single.limit, together.limit = 1000, 1000
-	for n, id := range l.reads {
-		now = now.Add(90 * time.Second)
-		hash := xxh3.HashString(fmt.Sprint(id))
-		single.Read(hash, l.sizes[id], n%5 == 0)
-		together.Read(hash, l.sizes[id], n%5 == 0)
-		if want := single.Find(hash); n%3001 == 3000 && together.Find(hash) != want {
-			t.Errorf("read %d: got the presence %d, want %d", n, together.Find(hash), want)
-		}
-	}
-	want, _ := single.Counts()
-	if got, _ := together.Counts(); got != want || together.weight == 1 {
-		t.Errorf("got %+v from one in %g chunks, want %+v from a sample", got, together.weight, want)
-	}
-}
-
 // The sample shrinks until it has few enough reads each second, and then stays as it is.
 func TestTheSampleFollowsTheRateOfReads(t *testing.T) {
 	for perSecond, want := range map[int]float64{1000: 1, 7000: 8} {
