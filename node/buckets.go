@@ -64,6 +64,9 @@ func (n *Node) newBucket(name string, configured Bucket, before *Bucket) *Bucket
 	b, h := n.limitedToTiers(configured), n.parts.Host
 	b.Name, b.Count = name, buckets.NewCounters(h.Metrics, name)
 	b.WarnOriginID, b.HasDateless304s = new(sync.Once), new(atomic.Bool)
+	if b.IsFollowed != nil {
+		b.Unfollowed, b.UnfollowedRules = b.Freshness.Unfollowed(), b.Rules.Unfollowed()
+	}
 	if before != nil && before.OriginID == b.OriginID {
 		b.HasDateless304s = before.HasDateless304s
 	}

@@ -67,7 +67,7 @@ func assemble(o *Options) *Node {
 	resolver := &resolver{b, replaced, fetches}
 	queries := lists.New(b.Host, lists.Options{
 		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,
-		Changed: o.Changed, Replaced: replaced.endListed,
+		Changed: func(key object.Key, old object.Version) { o.Changed(key, old, false) }, Replaced: replaced.endListed,
 		Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
 	})
 	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}

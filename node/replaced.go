@@ -27,7 +27,7 @@ type replacements struct {
 	base
 	// purge requests a cluster-wide purge. If it is nil, this node only drops a replaced version from its own cache.
 	purge   purgeFunc
-	changed func(key object.Key, old object.Version) // see Options.Changed
+	changed func(key object.Key, old object.Version, isDeleted bool) // see Options.Changed
 
 	mu      sync.Mutex
 	pending map[object.Hash]*replacement // the purges that reads still wait for, by the hash of the key
@@ -44,7 +44,7 @@ type replacement struct {
 // purgeFunc is the type of Options.Purge.
 type purgeFunc = func(ctx context.Context, o purge.Order, wait time.Duration) error
 
-func newReplacements(b base, order purgeFunc, changed func(object.Key, object.Version)) *replacements {
+func newReplacements(b base, order purgeFunc, changed func(object.Key, object.Version, bool)) *replacements {
 	return &replacements{
 		base: b, purge: order, changed: changed,
 		pending: make(map[object.Hash]*replacement), ended: cache.LRU[object.Hash, object.PurgeIndex]{Max: maxEnded},
@@ -134,7 +134,7 @@ func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err err
 // purgeIfReplaced starts a cluster-wide purge of the version old, if needsPurge returns true for it.
 func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, err error) {
 	if r.needsPurge(key, old, now, err) {
-		r.purgeReplaced(key, old)
+		r.purgeReplaced(key, old, err != nil)
 	}
 }
 
@@ -142,14 +142,14 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 // nodes, but not its variants, which have other keys. So a bucket with variants needs a purge.
 func (r *replacements) endListed(key object.Key, old *object.Info) {
 	if r.purge != nil && r.validity.Bucket(key).HasVariants {
-		r.purgeReplaced(key, old)
+		r.purgeReplaced(key, old, false)
 	} else {
-		r.changed(key, old.Version)
+		r.changed(key, old.Version, false)
 	}
 }
 
 // purgeReplaced starts a cluster-wide purge of a version that S3 has replaced, unless one is in progress.
-func (r *replacements) purgeReplaced(key object.Key, old *object.Info) {
+func (r *replacements) purgeReplaced(key object.Key, old *object.Info, isDeleted bool) {
 	end := r.begin(key, old.Version)
 	if end == nil {
 		return
@@ -157,7 +157,7 @@ func (r *replacements) purgeReplaced(key object.Key, old *object.Info) {
 	timer := time.AfterFunc(timing.ReplacedWait, end)
 	r.validity.Bucket(key).Count.Replaced.Inc()
 	if date, ok := old.Expiration(); (!ok || date.After(r.Now())) && r.validity.CheckPurges(key, old) == purge.Alive {
-		r.changed(key, old.Version)
+		r.changed(key, old.Version, isDeleted)
 	}
 	r.entries.DropInfo(key, old.Version)
 	// Drop this node's copy here, because the purge may miss it. A purge invalidates only copies that were made under

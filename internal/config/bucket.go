@@ -229,7 +229,8 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 	freshness.reset = func() { b.Freshness = c.Cache.Freshness }
 	return append(keys{
 		key("profile", choice(&b.Profile, "",
-			oneOf(exclusiveProfile, immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile),
+			oneOf(exclusiveProfile, followedProfile, immutableProfile, lakehouseProfile, strictProfile)...,
+		).after(b.applyProfile),
 			"lakehouse",
 			"A [named set](../guide/freshness.md#profiles) of freshness settings"),
 		key("freshness", freshness.shownIf(b.isOfS3), "", ""),

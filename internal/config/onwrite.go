@@ -44,6 +44,7 @@ func onWrite(to *OnWrite) value {
 func (b *Bucket) WritePolicy() object.WritePolicy {
 	isExclusive := b.Profile == exclusiveProfile
 	return object.WritePolicy{
-		IsExclusive: isExclusive, KeepsUploads: b.OnWrite == OnWriteLazy, IsWatched: isExclusive || b.Writes,
+		IsExclusive: isExclusive, KeepsUploads: b.OnWrite == OnWriteLazy,
+		IsWatched: isExclusive || b.Writes || b.IsFollowed(),
 	}
 }

@@ -11,6 +11,7 @@ import (
 // The values of buckets[].cache.profile.
 const (
 	exclusiveProfile = "exclusive"
+	followedProfile  = "followed"
 	immutableProfile = "immutable"
 	lakehouseProfile = "lakehouse"
 	strictProfile    = "strict"
@@ -22,6 +23,10 @@ const (
 	exclusiveNotFound = time.Hour
 	exclusiveLists    = time.Hour
 )
+
+// followedLifetime is how long the followed profile keeps objects and 404s fresh. It bounds the age of a read if the store
+// drops an event.
+const followedLifetime = time.Hour
 
 // A cache.lists above longSharedLists gets a warning in a bucket that may have other writers. None may be above
 // longestLists.
@@ -61,6 +66,10 @@ func (b *Bucket) applyProfile(*section) {
 	case exclusiveProfile:
 		f.Default, f.NotFound, b.Lists = exclusiveObjects, exclusiveNotFound, exclusiveLists
 		f.OnHead, f.Unsettled = object.ConfirmNever, &before
+	case followedProfile: // a change of rights sends no event, so a 403 is not cached
+		f.Default, f.NotFound, f.Forbidden = followedLifetime, followedLifetime, 0
+		f.StaleWhileRevalidate, f.StaleIfError = 0, 0
+		f.OnHead, f.Unsettled, f.Immutable = object.ConfirmNever, &before, false
 	case immutableProfile:
 		f.Default, f.OnHead, f.Immutable = longest, object.ConfirmNever, true
 	case lakehouseProfile, strictProfile:
@@ -184,6 +193,9 @@ func (b *Bucket) addRules(patterns []string, f Freshness) {
 
 // IsImmutable reports whether the bucket has the profile immutable.
 func (b *Bucket) IsImmutable() bool { return b.Profile == immutableProfile }
+
+// IsFollowed reports whether the bucket has the profile followed.
+func (b *Bucket) IsFollowed() bool { return b.Profile == followedProfile }
 
 // IsStrict reports whether the bucket has the profile strict.
 func (b *Bucket) IsStrict() bool { return b.Profile == strictProfile }

@@ -145,6 +145,16 @@ func (f *Freshness) HasChosenLifetime() bool {
 	return f.IsPreset || f.Immutable || hasDefault || hasOverride
 }
 
+// Unfollowed returns the policy that replaces f while a bucket with the profile followed gets no events. S3 then confirms
+// each read, unless the objects are immutable.
+func (f Freshness) Unfollowed() Freshness {
+	f.NotFound, f.Forbidden = 0, 0
+	if !f.Immutable {
+		f.Max.Fresh, f.Max.StaleWhileRevalidate, f.OnHead = new(time.Duration), new(time.Duration), ConfirmAlways
+	}
+	return f
+}
+
 // ChosenStaleIfError returns the age up to which a read that S3 should confirm may get a cached object while S3 fails.
 // It is zero unless the configuration file sets stale_if_error.
 func (f *Freshness) ChosenStaleIfError() time.Duration {
@@ -298,4 +308,13 @@ func Matches(pattern, name string) bool {
 		_, name, ok = strings.Cut(name, part)
 	}
 	return ok
+}
+
+// Unfollowed returns the rules with Freshness.Unfollowed as their policies.
+func (r FreshnessRules) Unfollowed() FreshnessRules {
+	r = slices.Clone(r)
+	for i := range r {
+		r[i].Freshness = r[i].Unfollowed()
+	}
+	return r
 }

@@ -7,6 +7,7 @@ type WritePolicy struct {
 	IsExclusive bool
 	// KeepsUploads says that the bytes of uploads are stored without an info, which the first read gets with a HEAD.
 	KeepsUploads bool
-	// IsWatched says that other writers are reported, because the bucket is exclusive or could become so.
+	// IsWatched says that other writers are reported, because the bucket is exclusive, could become so, or is
+	// followed.
 	IsWatched bool
 }

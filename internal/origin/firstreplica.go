@@ -2,6 +2,7 @@ package origin
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"sync"
 
@@ -101,4 +102,9 @@ func (o *Origin) Has(ctx context.Context, bucket string) error {
 // Buckets calls s3client.Client.Buckets on the first replica.
 func (o *Origin) Buckets(ctx context.Context) ([]string, error) {
 	return o.replicas[0].client.Buckets(ctx)
+}
+
+// Listen calls s3client.Client.Listen on the first replica. The stream takes no slot, because it never ends.
+func (o *Origin) Listen(ctx context.Context) (io.ReadCloser, error) {
+	return o.replicas[0].client.Listen(ctx)
 }

@@ -56,7 +56,7 @@ func openCache(
 		Name: e.cfg.Node.Name, Zone: e.cfg.Node.Zone, Store: disk,
 		Ring: others.ring, AllZones: others.allZones,
 		OwnsNothing: e.cfg.Cluster.Weight == 0, Outsiders: others.outsiders,
-		Purges: purges.state, Purge: purges.purgeReplaced, Buckets: live.get().nodeBuckets(),
+		Purges: purges.state, Purge: purges.purgeReplaced, Buckets: live.get().nodeBuckets(purges.follower),
 		Changed:     watch.unseen.changed,
 		FlightBytes: share.flights, FinishBytes: e.cfg.Cache.FinishAbandonedBytes, DocumentBytes: share.lists,
 		MaxWaiting: maxWaitingReads(e.cfg.Server.MaxConcurrentRequests), Log: e.log, Metrics: e.metrics,

@@ -9,6 +9,7 @@ import (
 	"rookery/internal/mirror"
 	"rookery/internal/object"
 	"rookery/internal/origin"
+	"rookery/internal/purge/follow"
 	"rookery/internal/run/access"
 	"rookery/internal/serve"
 	"rookery/internal/tier/redis"
@@ -53,7 +54,7 @@ func (g *generation) tierOf(b *config.Bucket) node.Tier {
 }
 
 // nodeBuckets returns the node's settings for the buckets.
-func (g *generation) nodeBuckets() map[string]node.Bucket {
+func (g *generation) nodeBuckets(f *follow.Follower) map[string]node.Bucket {
 	all := make(map[string]node.Bucket, len(g.cfg.Buckets))
 	for i := range g.cfg.Buckets {
 		b := &g.cfg.Buckets[i]
@@ -63,9 +64,13 @@ func (g *generation) nodeBuckets() map[string]node.Bucket {
 		}
 		freshness, rules := freshnessOf(b)
 		freshness.MayResolvePaths = !hasLiteralNames(b, g.origins[b.Name])
+		var isFollowed func() bool
+		if origin := b.OriginID(); b.IsFollowed() {
+			isFollowed = func() bool { return f.IsFollowed(b.Name, origin) }
+		}
 		all[b.Name] = node.Bucket{
 			Origin: source, OriginID: b.OriginID(), Freshness: freshness,
-			Rules: rules, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
+			Rules: rules, IsFollowed: isFollowed, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
 			IsSparse: !b.FillChunks, HasVariants: b.HasVariants(),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
 			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers, Writes: b.WritePolicy(),

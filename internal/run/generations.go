@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/lib/wholefile"
+	"rookery/internal/purge/follow"
 	"rookery/internal/serve"
 	"rookery/node"
 )
@@ -28,6 +29,7 @@ type generations struct {
 	routes     *routes
 	cache      *node.Node
 	core       *serve.Core
+	follower   *follow.Follower
 	wrapReader func(serve.Reader) serve.Reader // Options.WrapReader
 	// beforeAll gets a new configuration before any part uses it.
 	beforeAll follower
@@ -61,7 +63,7 @@ func (g *generations) complete(ctx context.Context, d *draft) (prepared, error) 
 	if err := g.origins.open(ctx, d); err != nil {
 		return prepared{}, err
 	}
-	buckets := g.cache.Prepare(d.next.nodeBuckets())
+	buckets := g.cache.Prepare(d.next.nodeBuckets(g.follower))
 	if err := g.routes.prepare(context.Background(), d); err != nil {
 		return prepared{}, err
 	}

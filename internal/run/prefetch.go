@@ -15,6 +15,7 @@ import (
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm/prefetch"
 	"rookery/internal/purge"
+	"rookery/internal/purge/follow"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
 	"rookery/node"
@@ -31,6 +32,7 @@ type prefetching struct {
 	live      *current
 	disk      *store.Store
 	purges    *purge.State
+	follower  *follow.Follower
 	telemetry *telemetry
 	hidden    sync.Map // has the serve.HiddenNames of each configured bucket, once clients are served
 	// warmer is set before the node joins its cluster. The cache needs the other fields first.
@@ -38,7 +40,7 @@ type prefetching struct {
 }
 
 func newPrefetching(e env, disk *store.Store, purges *purges, t *telemetry, others *mesh.Mesh) *prefetching {
-	p := &prefetching{live: t.live, disk: disk, purges: purges.state, telemetry: t}
+	p := &prefetching{live: t.live, disk: disk, purges: purges.state, follower: purges.follower, telemetry: t}
 	p.all = prefetch.New(p, others, min(e.cfg.Cache.MemoryBytes/namesShare, maxNameBytes))
 	t.causes.IsGuess = p.all.Claim
 	return p
@@ -63,7 +65,11 @@ func (p *prefetching) hasLifetime(b *config.Bucket, name string, info *object.In
 	if object.Resolve(name) != name && !hasLiteralNames(b, p.live.origin(b.Name)) {
 		return false
 	}
-	life := b.Rules.For(name, &b.Freshness).Lifetime(info)
+	policy := *b.Rules.For(name, &b.Freshness)
+	if b.IsFollowed() && !p.follower.IsFollowed(b.Name, b.OriginID()) {
+		policy = policy.Unfollowed()
+	}
+	life := policy.Lifetime(info)
 	return life.Keep && life.Fresh > 0
 }
 

@@ -15,6 +15,7 @@ import (
 	"rookery/internal/purge/council"
 	"rookery/internal/purge/events"
 	"rookery/internal/purge/exclusive"
+	"rookery/internal/purge/follow"
 	"rookery/internal/purge/written"
 	"rookery/internal/run/councilmember"
 	"rookery/store"
@@ -35,11 +36,12 @@ type purges struct {
 
 	register  council.Register
 	exclusive *exclusive.Buckets
+	follower  *follow.Follower // set once the mesh exists
 }
 
 // newPurges returns an empty state. The council's methods return council.ErrNoCouncil until join.
 func newPurges(e env, members *mesh.Members) *purges {
-	writes := written.New()
+	writes := written.New(purge.WriteID)
 	e.life.onStop("log of writes", writes.Close)
 	p := &purges{
 		name: e.cfg.Node.Name, cluster: &e.cfg.Cluster, log: e.log,
@@ -64,6 +66,7 @@ func (p *purges) join(ctx context.Context, e env, with councilParts) error {
 	c := p.cluster
 	observe := func(step *purge.Step) {
 		p.writes.Observe(step)
+		p.follower.Observe(step)
 		with.feed.Record(step)
 	}
 	err := p.council.Join(ctx, councilmember.Options{

@@ -139,6 +139,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	identity.dial = e.dial()
 	membership := newMembership(e, members, identity, purges)
+	purges.follower = newFollower(e, purges, membership.mesh)
 	telemetry := newTelemetry(e, live, membership, outputs, forecast, purges)
 	ledger := keepLedger(e, status.SavingsLedger, telemetry.ledger, disk, membership.mesh)
 	clientLedger := keepLedger(e, status.ClientLedger, telemetry.clients, disk, membership.mesh)
@@ -242,12 +243,14 @@ func start(ctx context.Context, e env) (*Node, error) {
 	e.life.goUntilClose("watch of sick nodes", others.sick.Run)
 	becomeReady(e, ports, readiness{membership, purges, certificate, views.council.NoLeaseReason})
 	queues := openQueues(e, live, purges, warmer)
+	following := startFollowing(e, live, purges, queues)
 	certificate.renew(e.life)
 	reloader.start(e, &generations{
 		live: live, origins: origins, routes: routes, cache: cache, core: core, wrapReader: e.options.WrapReader,
+		follower:     purges.follower,
 		beforeAll:    exclusiveFollower(purges.exclusive),
 		beforePolicy: []follower{membership.follow, workers.follow, feedFollower(feed), reserved.Follow, unseen.follow},
-		afterPolicy:  []follower{queuesFollower(queues), clients.follow, levelFollower(e.options.Level)},
+		afterPolicy:  []follower{queuesFollower(queues), following, clients.follow, levelFollower(e.options.Level)},
 		closing:      make(chan struct{}),
 	})
 	clientCAs.watch(e, core.RecheckStreams)

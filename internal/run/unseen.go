@@ -44,10 +44,13 @@ func (u *unseenWriters) counter(b *config.Bucket) *metrics.Counter {
 }
 
 // changed implements node.Options.Changed.
-func (u *unseenWriters) changed(key object.Key, old object.Version) {
+func (u *unseenWriters) changed(key object.Key, old object.Version, isDeleted bool) {
 	b := u.live.config().Bucket(key.Bucket)
 	if b == nil || !b.WritePolicy().IsWatched || u.mayLackPurge(key) {
 		return
+	}
+	if b.IsFollowed() && !isDeleted { // lifecycle rules may delete an object long before its event
+		u.purges.follower.Changed(b.Name, key, old, b.S3.Timeout)
 	}
 	key, seen := key.Clone(), u.purges.state.PurgeIndex()
 	u.purges.writes.Expect(key, old, b.S3.Timeout, func() {

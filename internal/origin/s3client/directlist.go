@@ -13,13 +13,19 @@ import (
 
 // list signs and sends ListObjects or ListObjectsV2. The SDK's client would double the CPU time of a short list.
 func (d *direct) list(ctx context.Context, query *object.Query) (*http.Response, error) {
+	var header http.Header
+	if query.List.RestoreStatus {
+		header = http.Header{"X-Amz-Optional-Object-Attributes": {"RestoreStatus"}}
+	}
+	return d.getURL(ctx, writeURL(d.at.Load(), &object.Write{Query: listParameters(query)}), header)
+}
+
+// getURL signs and sends a GET that names no object. header has further fields, and may be nil.
+func (d *direct) getURL(ctx context.Context, target *url.URL, header http.Header) (*http.Response, error) {
 	at, sent := d.at.Load(), d.now()
 	q := at.request.WithContext(ctx)
-	q.Method, q.Header = http.MethodGet, d.signed.Clone()
-	q.URL = writeURL(at, &object.Write{Query: listParameters(query)})
-	if query.List.RestoreStatus {
-		q.Header.Set("X-Amz-Optional-Object-Attributes", "RestoreStatus")
-	}
+	q.Method, q.URL, q.Header = http.MethodGet, target, d.signed.Clone()
+	maps.Copy(q.Header, header)
 	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
 		return nil, err
 	}
@@ -27,7 +33,7 @@ func (d *direct) list(ctx context.Context, query *object.Query) (*http.Response,
 	q.Header[invocation], q.Header[acceptEncoding] = []string{newInvocation()}, acceptPlain
 	res, err := d.http.Do(q)
 	if err != nil {
-		return nil, fmt.Errorf("list objects: %w", err)
+		return nil, fmt.Errorf("GET bucket: %w", err)
 	}
 	d.correct(res.Header, sent)
 	return res, nil

@@ -112,6 +112,14 @@ func (r Register) SetExclusive(ctx context.Context, buckets map[ExclusiveBucket]
 	return r.commit(ctx, merges, edits...)
 }
 
+// ConfirmAll commits a merged mark for each bucket, and waits until this node has applied them.
+func (r Register) ConfirmAll(ctx context.Context, buckets []string) error {
+	if len(buckets) == 0 {
+		return nil
+	}
+	return r.commit(ctx, buckets)
+}
+
 func (r Register) replica() (*replica, error) {
 	c, err := r.Council()
 	if err != nil {
@@ -124,7 +132,7 @@ func (r Register) replica() (*replica, error) {
 // the register. It waits until this node has applied these log entries.
 func (r Register) commit(ctx context.Context, merges []string, edits ...edit) error {
 	s, err := r.replica()
-	if err != nil || len(edits) == 0 {
+	if err != nil || len(merges)+len(edits) == 0 {
 		return err
 	}
 	for q := (&request{Op: opRegister, Merges: merges, Edits: encodeEdits(edits...)}); ; {

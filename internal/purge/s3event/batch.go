@@ -79,6 +79,8 @@ func Orders(purges []Purge) (orders []purge.Order) {
 type Batch struct {
 	Purges                      []Purge
 	Purged, Duplicates, Ignored int
+	// HasPlainKeys says that the sender does not encode keys, although its records have S3's form. Set it before Add.
+	HasPlainKeys bool
 
 	source  *Source
 	buckets Buckets
@@ -105,7 +107,7 @@ func (s *Source) NewBatch(buckets Buckets, endpoint string) *Batch {
 // there).
 func (b *Batch) Add(records []json.RawMessage) (first error) {
 	for i, raw := range records {
-		e, err := parseEvent(raw)
+		e, err := parseEvent(raw, b.HasPlainKeys)
 		var purges []Purge
 		for _, bucket := range e.buckets {
 			purges = append(purges, b.purgesOf(&e, bucket)...)

@@ -1,5 +1,5 @@
 // Package s3event turns the notifications of S3, SNS, EventBridge and MinIO into purges. It parses messages, drops
-// duplicates and counts records. Receiving messages and committing purges are left to its callers.
+// duplicates and counts records. Receiving messages is left to its callers.
 package s3event
 
 import (

@@ -80,7 +80,7 @@ var ofObjects = []string{
 	"ObjectCreated", "ObjectRemoved", "LifecycleExpiration", "ObjectRestore", "ObjectTagging", "ObjectAcl", "Object ",
 }
 
-func parseEvent(raw json.RawMessage) (event, error) {
+func parseEvent(raw json.RawMessage, hasPlainKeys bool) (event, error) {
 	var r record
 	if err := json.Unmarshal(raw, &r); err != nil {
 		return event{}, malformed(err)
@@ -100,7 +100,7 @@ func parseEvent(raw json.RawMessage) (event, error) {
 		return event{}, nil
 	}
 	e := event{buckets: at.buckets(), details: at.details(kind)}
-	if e.names = readings(at.Object.Key, r.DetailType == ""); len(e.names) == 0 {
+	if e.names = readings(at.Object.Key, r.DetailType == "" && !hasPlainKeys); len(e.names) == 0 {
 		return event{}, fmt.Errorf("the key is not UTF-8 of at most %d bytes", object.MaxNameBytes)
 	}
 	if t, err := time.Parse(time.RFC3339, string(when)); err == nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -33,8 +32,6 @@ const (
 	maxLoggedBytes = 1024
 )
 
-var errNoQuorum = errors.New("the council has no quorum")
-
 // reader reads one queue, in rounds: it receives messages, commits their purges together, and deletes them.
 type reader struct {
 	Options
@@ -57,47 +54,58 @@ func (r *reader) run(ctx context.Context) {
 			r.pause(ctx, checkEvery)
 			continue
 		}
-		received, err := r.round(ctx, polls)
+		wait := longPoll
+		if polls > 1 {
+			wait = backlogPoll
+		}
+		got, err := r.round(ctx, polls, wait)
 		switch {
 		case err != nil && ctx.Err() == nil:
 			r.meter.errors.Inc()
 			r.warn("reading SQS failed: its messages stay in the queue", "err", err)
 			r.pause(ctx, backOff/2+rand.N(backOff/2))
 			polls, backOff = 1, min(2*backOff, maxBackOff)
-		case received == polls*maxMessages:
+		case got.count == polls*maxMessages:
 			polls, backOff = min(2*polls, maxPolls), minBackOff
 		default:
 			polls, backOff = 1, minBackOff
 		}
 	}
+	r.close()
+}
+
+func (r *reader) close() {
 	if r.client != nil {
 		r.client.access.Close()
 	}
 }
 
-func (r *reader) round(ctx context.Context, polls int) (received int, err error) {
+// received describes the messages of a round.
+type received struct {
+	count  int
+	oldest time.Time // when the oldest readable one was sent; zero if that is unknown
+}
+
+func (r *reader) round(ctx context.Context, polls int, wait time.Duration) (got received, err error) {
 	if r.client == nil {
 		if r.client, err = newClient(ctx, &r.queue, r.Log); err != nil {
-			return 0, err
+			return got, err
 		}
 	}
-	messages, err := r.receive(ctx, polls)
+	messages, err := r.receive(ctx, polls, wait)
 	if len(messages) == 0 {
-		return 0, err
+		return got, err
 	}
 	// Messages that are abandoned now would be hidden from the other nodes until their visibility timeout ends.
 	finish, cancel := context.WithTimeout(context.WithoutCancel(ctx), visibility)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, cancel) })()
-	return len(messages), errors.Join(err, r.process(finish, messages))
+	oldest, failure := r.process(finish, messages)
+	return received{len(messages), oldest}, errors.Join(err, failure)
 }
 
 // receive returns the messages of all polls that succeed, and the error of one that fails.
-func (r *reader) receive(ctx context.Context, polls int) ([]message, error) {
-	wait := longPoll
-	if polls > 1 {
-		wait = backlogPoll
-	}
+func (r *reader) receive(ctx context.Context, polls int, wait time.Duration) ([]message, error) {
 	got, errs := make([][]message, polls), make([]error, polls)
 	var group sync.WaitGroup
 	for i := range polls {
@@ -112,8 +120,8 @@ func (r *reader) receive(ctx context.Context, polls int) ([]message, error) {
 }
 
 // process commits the purges of the messages, and then deletes them. An unreadable message stays, unless it would
-// hold up the messages behind it.
-func (r *reader) process(ctx context.Context, messages []message) error {
+// hold up the messages behind it. process returns when the oldest readable message was sent.
+func (r *reader) process(ctx context.Context, messages []message) (oldest time.Time, _ error) {
 	batch := r.source.NewBatch(r.Node.Buckets(), r.queue.Endpoint)
 	var done []message
 	for _, m := range messages {
@@ -124,6 +132,7 @@ func (r *reader) process(ctx context.Context, messages []message) error {
 		switch {
 		case err == nil:
 			r.meter.received(m.sent)
+			oldest = earlier(cmp.Or(oldest, m.sent), m.sent)
 			done = append(done, m)
 		case r.queue.IsFIFO(): // each is logged, because the log is its only trace
 			r.meter.unreadable.Inc()
@@ -135,34 +144,15 @@ func (r *reader) process(ctx context.Context, messages []message) error {
 			r.warn("a message of SQS is unreadable, and stays for the dead-letter rule", "id", m.id, "err", err)
 		}
 	}
-	number, err := r.commit(ctx, batch.Purges)
+	number, err := batch.Commit(ctx, r.Node)
 	if err != nil {
 		r.meter.kept.Add(len(done))
-		return fmt.Errorf("commit purges: %w", err)
+		return oldest, err
 	}
-	batch.Stored()
 	if r.warmer != nil {
 		r.warm(batch.Purges, number)
 	}
-	return r.delete(ctx, done)
-}
-
-// commit returns the number of the last purge in the council's log.
-func (r *reader) commit(ctx context.Context, purges []s3event.Purge) (number uint64, err error) {
-	if len(purges) == 0 {
-		return 0, nil
-	}
-	reports, err := r.Node.PurgeMany(ctx, s3event.Orders(purges), 0)
-	if err != nil {
-		return 0, err
-	}
-	for _, report := range reports {
-		if report.Number == 0 { // only queued on this node's disk, which may be lost
-			return 0, errNoQuorum
-		}
-		number = max(number, report.Number)
-	}
-	return number, nil
+	return oldest, r.delete(ctx, done)
 }
 
 // delete does not retry: a message that it fails to delete returns as a duplicate.

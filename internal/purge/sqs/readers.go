@@ -10,8 +10,6 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
-	"rookery/internal/purge/council"
 	"rookery/internal/purge/s3event"
 )
 
@@ -21,8 +19,7 @@ type Node interface {
 	MayPoll() bool
 	// Buckets returns the buckets of the current configuration.
 	Buckets() s3event.Buckets
-	// PurgeMany is council.Council.PurgeMany.
-	PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
+	s3event.Council
 	// AwaitComplete waits until the purges up to a number are complete.
 	AwaitComplete(ctx context.Context, number uint64) error
 	// Open reads an object as for a client.
@@ -45,8 +42,10 @@ type Readers struct {
 	o Options
 	// source is not the webhook's, which also counts an event as seen if its purge is only queued on this node's disk.
 	source  *s3event.Source
-	byURL   map[string]*reader
 	running sync.WaitGroup
+
+	mu    sync.Mutex
+	byURL map[string]*reader
 }
 
 // New returns Readers without queues.
@@ -63,6 +62,8 @@ func New(o Options) *Readers {
 // Use replaces the queues, whose URLs must differ. It does not wait. The reader of an unchanged queue continues; the
 // others first finish the messages that they have received.
 func (rs *Readers) Use(queues []Queue) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
 	for url, r := range rs.byURL {
 		if !slices.ContainsFunc(queues, func(q Queue) bool { return q.URL == url }) {
 			r.stop()
@@ -91,6 +92,20 @@ func (rs *Readers) start(q Queue, m *meter) {
 		rs.running.Go(func() { r.warmer.Run(ctx) })
 	}
 	rs.running.Go(func() { r.run(ctx) })
+}
+
+// beside returns a further reader of a configured queue, which shares the metrics and the warmer. It returns nil if the
+// queue is not configured so.
+func (rs *Readers) beside(q Queue) *reader {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	r := rs.byURL[q.URL]
+	if r == nil || r.queue != q {
+		return nil
+	}
+	return &reader{
+		Options: r.Options, queue: q, source: r.source, meter: r.meter, warmer: r.warmer, warned: map[string]time.Time{},
+	}
 }
 
 // Close stops all readers, and waits for them.

@@ -5,6 +5,7 @@ package written
 
 import (
 	"hash/maphash"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -49,6 +50,7 @@ type change struct {
 type Log struct {
 	began time.Time
 	seed  maphash.Seed
+	ids   []string
 
 	mu      sync.Mutex
 	writes  []write // nil until the first one
@@ -58,9 +60,9 @@ type Log struct {
 	personal cache.LRU[uint64, struct{}]
 }
 
-// New returns an empty log. The caller closes it.
-func New() *Log {
-	l := &Log{began: time.Now(), seed: maphash.MakeSeed(), waiting: map[string]int{}}
+// New returns an empty log. A purge counts as a write if its ID begins with one of ids. The caller closes the log.
+func New(ids ...string) *Log {
+	l := &Log{began: time.Now(), seed: maphash.MakeSeed(), ids: ids, waiting: map[string]int{}}
 	l.changes.Max, l.personal.Max = maxChanges, maxPersonal
 	l.changes.Removed = func(n name, c change) {
 		if c.timer.Stop() {
@@ -74,7 +76,7 @@ func New() *Log {
 func (l *Log) Observe(step *purge.Step) {
 	for i := range step.Orders {
 		switch o := &step.Orders[i]; {
-		case strings.HasPrefix(o.ID, purge.WriteID):
+		case slices.ContainsFunc(l.ids, func(id string) bool { return strings.HasPrefix(o.ID, id) }):
 			l.add(o.Scopes)
 		case strings.HasPrefix(o.ID, purge.PersonalID):
 			l.addPersonal(o.Scopes)

@@ -13,7 +13,7 @@ import (
 
 func TestABusyWriterIsReportedAndHidesNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New()
+		l := New(purge.WriteID)
 		defer l.Close()
 		var busy, other atomic.Int32
 		for n := range 6000 {
@@ -32,7 +32,7 @@ func TestABusyWriterIsReportedAndHidesNoOther(t *testing.T) {
 func TestANameOfALateWriteWaitsForItsNextPurge(t *testing.T) {
 	for _, isPurgedAgain := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			l := New()
+			l := New(purge.WriteID)
 			defer l.Close()
 			write := &purge.Step{Orders: []purge.Order{{ID: purge.WriteID, Scopes: []purge.Scope{{Kind: purge.Object, Name: "k"}}}}}
 			l.Observe(write)

@@ -48,7 +48,10 @@ type Bucket struct {
 	Freshness object.Freshness
 	// Rules override Freshness for the object names that the rules match.
 	Rules object.FreshnessRules
-	Retry flight.Retry
+	// IsFollowed is nil unless the lifetimes hold only while the cluster gets the store's events. It then reports whether
+	// they hold now.
+	IsFollowed func() bool
+	Retry      flight.Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
 	Parallel int
 	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
@@ -73,6 +76,10 @@ type Bucket struct {
 
 	// The node sets the following fields.
 
+	// Unfollowed and UnfollowedRules replace Freshness and Rules while IsFollowed returns false.
+	Unfollowed      object.Freshness
+	UnfollowedRules object.FreshnessRules
+
 	Name      string
 	S3        *flight.S3
 	Count     *Counters
@@ -87,6 +94,10 @@ type Bucket struct {
 	// bucket.
 	WarnOriginID *sync.Once
 }
+
+// HasFallenBack reports whether the bucket's lifetimes are suspended, because the store's events do not arrive. Call it
+// before checking the purges.
+func (b *Bucket) HasFallenBack() bool { return b.IsFollowed != nil && !b.IsFollowed() }
 
 // HasTier reports whether the bucket has an external cache tier that may hold the key. b may be nil.
 //

@@ -49,7 +49,7 @@ type Cache struct {
 func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
 	return &Cache{
 		Host: h, validity: v, flights: flights, Unstorable: make(host.KeySet, 1024),
-		Negative: &Negative{now: h.Now, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
+		Negative: &Negative{now: h.Now, validity: v, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
 		Listed:   &Listed{now: h.Now, Began: h.Now(), seed: maphash.MakeSeed()},
 		newer:    cache.LRU[object.Hash, time.Time]{Max: maxNewer},
 
@@ -189,7 +189,8 @@ const maxNegative = 10_000
 
 // Negative keeps 404s and 403s of S3 for a short time. Safe for concurrent use.
 type Negative struct {
-	now func() time.Time
+	now      func() time.Time
+	validity *validity.Rules
 
 	mu    sync.Mutex
 	byKey cache.LRU[object.Hash, cachedError]
@@ -213,7 +214,7 @@ func (c *Negative) Get(key object.Key) (*object.OriginError, object.PurgeIndex) 
 		return nil, object.PurgeIndex{}
 	}
 	left := e.until.Sub(c.now())
-	if e.key != key || left <= 0 {
+	if e.key != key || left <= 0 || c.validity.Bucket(key).HasFallenBack() {
 		return nil, object.PurgeIndex{}
 	}
 	err := *e.err

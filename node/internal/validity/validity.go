@@ -49,6 +49,9 @@ func (v *Rules) MatchingBucket(key object.Key) *buckets.Bucket {
 // Freshness returns the freshness settings for a key: those of the bucket's matching rule, or else the bucket's own.
 func (v *Rules) Freshness(key object.Key) *object.Freshness {
 	b := v.Bucket(key)
+	if b.HasFallenBack() {
+		return b.UnfollowedRules.For(key.Name, &b.Unfollowed)
+	}
 	return b.Rules.For(key.Name, &b.Freshness)
 }
 

@@ -1,0 +1,207 @@
+// Package follow decides whether the lifetimes of a bucket with the profile followed hold. They hold only while the
+// cluster receives the store's events and purges the names in them.
+//
+// The council's leader holds the subscriptions (subscription.go), to MinIO's stream (stream.go) or to a queue. A
+// subscription reports up to which time the store's events have been committed as purges. Any gap ends it. Each new
+// subscription is followed by a merged mark, which makes S3 confirm all earlier responses once.
+//
+// Every second, each node asks the leader for its verdicts (leader.go). The node applies the purge log up to the
+// leader's position, and then uses the lifetimes until the verdict expires. A lost leader, a cut and a silent store
+// therefore all end the lifetimes in the same way: no new verdict arrives.
+//
+// A node that sees a change without an event reports it with its next request (missed.go).
+package follow
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/purge"
+	"rookery/internal/purge/written"
+)
+
+const (
+	// trustFor is how long the lifetimes hold after the last moment whose events are known to be purged.
+	trustFor = 8 * time.Second
+	// askEvery is the time between two requests to the leader, and askFor limits one of them.
+	askEvery, askFor = time.Second, 2 * time.Second
+)
+
+// Bucket is a configured bucket with the profile.
+type Bucket struct {
+	Name   string
+	Origin uint64 // its origin ID
+	// Sources must all be subscribed to. Without any, the bucket is never followed.
+	Sources []Source
+}
+
+// Cluster is what a Follower needs from its node. Safe for concurrent use.
+type Cluster interface {
+	// Leader returns the name of the council's leader, or "".
+	Leader() string
+	// Ask calls Follower.Reply on another node, and returns the result as JSON.
+	Ask(ctx context.Context, node string, query url.Values) ([]byte, error)
+	// ConfirmAll commits a merged mark for each bucket, and waits until this node has applied them.
+	ConfirmAll(ctx context.Context, buckets []string) error
+}
+
+// Status says whether a node uses a bucket's lifetimes.
+type Status struct {
+	IsFollowed bool
+	Since      time.Time // when IsFollowed last changed
+	Reason     string    // why the bucket is not followed
+}
+
+// trust is a node's copy of the leader's last verdict about a bucket.
+type trust struct {
+	Status
+	origin uint64
+	// subscribed is when the verdict expires. Until then the events arrive, even if a missed change keeps the bucket
+	// from being followed.
+	subscribed time.Time
+}
+
+// Follower follows the buckets of one node. Safe for concurrent use.
+type Follower struct {
+	name    string
+	state   *purge.State
+	cluster Cluster
+	log     *slog.Logger
+	changes *written.Log
+	leader  leader
+	missed  missed
+
+	mu     sync.Mutex // serialises changes of trusts
+	trusts atomic.Pointer[map[string]trust]
+}
+
+// New returns the Follower of the node with that name. It has no buckets, and does nothing before Run.
+func New(name string, state *purge.State, cluster Cluster, log *slog.Logger) *Follower {
+	f := &Follower{
+		name: name, state: state, cluster: cluster, log: log, changes: written.New(purge.WriteID, purge.NotificationID),
+	}
+	f.trusts.Store(&map[string]trust{})
+	return f
+}
+
+// Use replaces the buckets. A bucket stays followed if neither its origin nor its sources have changed.
+func (f *Follower) Use(buckets []Bucket) {
+	f.leader.use(buckets)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	next := map[string]trust{}
+	for _, b := range buckets {
+		if next[b.Name] = (*f.trusts.Load())[b.Name]; next[b.Name].origin != b.Origin {
+			next[b.Name] = trust{Status: Status{Since: time.Now(), Reason: errStarting.Error()}, origin: b.Origin}
+		}
+	}
+	f.trusts.Store(&next)
+}
+
+// IsFollowed reports whether the lifetimes of a configured bucket hold now. Call it before checking the purges.
+func (f *Follower) IsFollowed(bucket string, origin uint64) bool {
+	t := (*f.trusts.Load())[bucket]
+	return t.IsFollowed && t.origin == origin && t.isSubscribed(time.Now())
+}
+
+// isSubscribed also consults the wall clock, which runs on while a machine sleeps.
+func (t *trust) isSubscribed(now time.Time) bool {
+	return now.Before(t.subscribed) && now.UnixNano() < t.subscribed.UnixNano()
+}
+
+// Status returns the status of each bucket with the profile, by its name.
+func (f *Follower) Status() map[string]Status {
+	all := map[string]Status{}
+	for name, t := range *f.trusts.Load() {
+		all[name] = t.Status
+	}
+	return all
+}
+
+// Run follows the buckets until ctx ends.
+func (f *Follower) Run(ctx context.Context) {
+	defer f.changes.Close()
+	defer f.leader.resign()
+	for wait := time.Duration(0); pause.For(ctx, wait) == nil; {
+		sent := time.Now()
+		verdicts, err := f.ask(ctx)
+		f.apply(verdicts, sent, err)
+		wait = askEvery - time.Since(sent)
+	}
+}
+
+// ask returns the leader's verdicts, once this node has applied all purges that they rest on.
+func (f *Follower) ask(running context.Context) (map[string]verdict, error) {
+	ctx, cancel := context.WithTimeout(running, askFor)
+	defer cancel()
+	leader := f.cluster.Leader()
+	if leader == f.name {
+		f.leader.lead(running)
+		if err := f.leader.mark(ctx, f.cluster, &f.missed); err != nil { // the verdicts show that the mark is missing
+			f.log.Debug("committing the merged mark for a new subscription failed", "err", err)
+		}
+		return f.Reply(nil).Buckets, nil
+	}
+	f.leader.resign()
+	if leader == "" || len(*f.trusts.Load()) == 0 {
+		return nil, errNoLeader
+	}
+	var r Reply
+	body, err := f.cluster.Ask(ctx, leader, f.missed.encode())
+	if err == nil {
+		err = json.Unmarshal(body, &r)
+	}
+	if err == nil {
+		err = f.state.Await(ctx, r.Index)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the leader %s has not confirmed its subscription: %w", leader, err)
+	}
+	return r.Buckets, nil
+}
+
+// apply updates the trusts with the outcome of a request that was sent at the given time.
+func (f *Follower) apply(verdicts map[string]verdict, sent time.Time, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	next, now := maps.Clone(*f.trusts.Load()), time.Now()
+	for name, t := range next {
+		switch v, ok := verdicts[name]; {
+		case err != nil && t.isSubscribed(now): // the last verdict is still valid
+			continue
+		case err != nil:
+			t.Reason = err.Error()
+		case !ok || v.Origin != t.origin:
+			t.subscribed, t.Reason = time.Time{}, errOtherFile.Error()
+		default:
+			t.subscribed, t.Reason = sent.Add(v.ValidFor), v.Reason
+			if v.MissedAgo > 0 {
+				f.missed.raise(name, sent.Add(-v.MissedAgo))
+			}
+		}
+		f.logChange(name, next[name].Reason, t.Reason)
+		if t.IsFollowed != (t.Reason == "") {
+			t.IsFollowed, t.Since = !t.IsFollowed, now
+		}
+		next[name] = t
+	}
+	f.trusts.Store(&next)
+}
+
+func (f *Follower) logChange(bucket, before, reason string) {
+	switch {
+	case reason == before, reason == errStarting.Error() && before != "":
+	case reason == "":
+		f.log.Info("following the store's changes, so the bucket's lifetimes apply", "bucket", bucket)
+	default:
+		f.log.Warn("not following the store's changes, so S3 confirms each read", "bucket", bucket, "reason", reason)
+	}
+}

@@ -1,0 +1,87 @@
+package follow
+
+import (
+	"net/url"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+// missedFor is how long a bucket is not followed after a change without an event.
+const missedFor = 10 * time.Minute
+
+// missed has the time of each bucket's last change without an event. The nodes and the leader exchange these times in
+// both directions, so that they outlast the loss of any one node. Safe for concurrent use.
+type missed struct {
+	mu sync.Mutex
+	at map[string]time.Time
+}
+
+func (m *missed) last(bucket string) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.at[bucket]
+}
+
+func (m *missed) raise(bucket string, at time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.at == nil {
+		m.at = map[string]time.Time{}
+	}
+	m.at[bucket] = later(m.at[bucket], at)
+}
+
+// encode returns the ages of the changes that still count. Ages need no common clock.
+func (m *missed) encode() url.Values {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ages := url.Values{}
+	for bucket, at := range m.at {
+		if ago := time.Since(at); ago < missedFor {
+			ages.Set(bucket, ago.String())
+		}
+	}
+	return ages
+}
+
+func (m *missed) decode(ages url.Values) {
+	for bucket := range ages {
+		if ago, err := time.ParseDuration(ages.Get(bucket)); err == nil {
+			m.raise(bucket, time.Now().Add(-ago))
+		}
+	}
+}
+
+// Observe records the writes and events among the purges of a step. It does not block.
+func (f *Follower) Observe(step *purge.Step) {
+	if len(*f.trusts.Load()) > 0 {
+		f.changes.Observe(step)
+	}
+}
+
+// Changed says that S3 has replaced a cached version that no purge or merged mark covers, so that S3 has confirmed it
+// under the present subscription. The zero version stands for a cached 404. If no event follows, the bucket falls back.
+// bucket is the configured name, and s3Timeout is as for written.Log.Expect. Changed does not block.
+func (f *Follower) Changed(bucket string, key object.Key, old object.Version, s3Timeout time.Duration) {
+	isSubscribed := func() bool {
+		t := (*f.trusts.Load())[bucket]
+		return t.isSubscribed(time.Now())
+	}
+	if !isSubscribed() {
+		return
+	}
+	key, seen := key.Clone(), f.state.PurgeIndex()
+	f.changes.Expect(key, old, s3Timeout, func() {
+		// A gap explains the missing event, and its merged mark has covered the change.
+		if !isSubscribed() || f.state.IsMergedSince(key.Bucket, seen) {
+			return
+		}
+		if time.Since(f.missed.last(bucket)) >= time.Minute {
+			f.log.Warn("an object has changed at S3, but no event has named it", "key", key.String())
+		}
+		f.missed.raise(bucket, time.Now())
+	})
+}

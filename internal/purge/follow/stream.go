@@ -1,0 +1,155 @@
+package follow
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge/s3event"
+)
+
+const (
+	// pingEvery is how often MinIO sends a line without records. A ping vouches for little more than that time, so a
+	// link that delays the lines more and more counts as silent too.
+	pingEvery, pingSlack = time.Second, 100 * time.Millisecond
+	// maxSilence is by how much the pings may fall behind, and firstSilence is the wait for the first one.
+	maxSilence, firstSilence = 4 * time.Second, 10 * time.Second
+	// maxBurst is how many events may arrive between two pings. MinIO drops events without a sign once its buffers for a
+	// listener are full, and these hold a few thousand.
+	maxBurst = 1000
+	// maxWaiting is how many lines may wait for their commit, and maxLineBytes limits each.
+	maxWaiting, maxLineBytes = 4 * maxBurst, 64 << 10
+)
+
+var (
+	errSilent    = errors.New("the store's stream of events has fallen silent")
+	errBurst     = errors.New("the store sends more events than the cluster can follow")
+	errRemoved   = errors.New("a bucket was deleted, which sends no events for its objects")
+	errNotStream = fmt.Errorf("%w: it has no stream like MinIO's, and no queue is configured for it", ErrRefused)
+)
+
+// Store opens MinIO's stream of events, with a ping each second. The errors are those of a read.
+type Store interface {
+	Listen(ctx context.Context) (io.ReadCloser, error)
+}
+
+// Purger commits the purges for events. Safe for concurrent use.
+type Purger interface {
+	// NewBatch returns an empty batch for the events of the store at an endpoint.
+	NewBatch(endpoint string) *s3event.Batch
+	s3event.Council
+}
+
+// Stream is the Source for a store that streams its events as MinIO does. Its interfaces must hold comparable values.
+type Stream struct {
+	Store    Store
+	Endpoint string
+	Purger   Purger
+}
+
+// line is a line of the stream: some records, or a ping.
+type line struct {
+	records []json.RawMessage
+	asOf    time.Time // set for a ping: the store has sent all events from before this time
+}
+
+// Subscribe implements Source. One goroutine reads the stream without ever waiting for the other, which commits.
+func (s Stream) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
+	ctx, end := context.WithCancelCause(ctx)
+	lines := make(chan line, maxWaiting)
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { end(s.read(ctx, end, lines)) })
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case first := <-lines:
+			if asOf, err := s.commit(ctx, first, lines); err != nil {
+				end(err)
+			} else if !asOf.IsZero() && ctx.Err() == nil {
+				caughtUp(asOf)
+			}
+		}
+	}
+}
+
+// commit commits a line together with all that wait behind it, and returns the time of their last ping.
+func (s Stream) commit(ctx context.Context, first line, more <-chan line) (asOf time.Time, err error) {
+	all := []line{first}
+	for range len(more) {
+		all = append(all, <-more)
+	}
+	batch := s.Purger.NewBatch(s.Endpoint)
+	batch.HasPlainKeys = true
+	for _, l := range all {
+		if err := batch.Add(l.records); err != nil {
+			return time.Time{}, fmt.Errorf("read an event: %w", err)
+		}
+		asOf = later(asOf, l.asOf)
+	}
+	_, err = batch.Commit(ctx, s.Purger)
+	return asOf, err
+}
+
+// read passes on the lines of the stream until there is a gap, and returns its cause.
+func (s Stream) read(ctx context.Context, end context.CancelCauseFunc, lines chan<- line) error {
+	silence := time.AfterFunc(firstSilence, func() { end(errSilent) })
+	defer silence.Stop()
+	body, err := s.Store.Listen(ctx)
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && !refused.Temporary() {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
+	} else if err != nil {
+		return fmt.Errorf("subscribe to the store's events: %w", err)
+	}
+	defer body.Close()
+	in := bufio.NewScanner(body)
+	in.Buffer(nil, maxLineBytes)
+	var asOf time.Time
+	for events := 0; in.Scan(); {
+		l, err := parseLine(in.Bytes())
+		switch {
+		case err != nil:
+			return err
+		case len(l.records) == 0:
+			asOf, events = afterPing(asOf), 0
+			l.asOf = asOf
+			silence.Reset(time.Until(asOf.Add(maxSilence)))
+		}
+		if events += len(l.records); events > maxBurst || len(lines) == cap(lines) {
+			return errBurst
+		}
+		lines <- l
+	}
+	return fmt.Errorf("the store's stream of events has ended: %w", cmp.Or(in.Err(), io.EOF))
+}
+
+// afterPing returns the time up to which events have arrived after a further ping. before is zero for the first ping.
+func afterPing(before time.Time) time.Time {
+	now, most := time.Now(), before.Add(pingEvery+pingSlack)
+	if before.IsZero() || now.Before(most) {
+		return now
+	}
+	return most
+}
+
+func parseLine(text []byte) (line, error) {
+	var message struct{ Records []json.RawMessage }
+	switch err := json.Unmarshal(text, &message); {
+	case err != nil && !bytes.HasPrefix(text, []byte("{")):
+		return line{}, errNotStream
+	case err != nil:
+		return line{}, fmt.Errorf("read an event: %w", err)
+	case bytes.Contains(text, []byte(`"eventName":"s3:BucketRemoved`)):
+		return line{}, errRemoved
+	}
+	return line{records: message.Records}, nil
+}

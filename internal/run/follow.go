@@ -1,0 +1,92 @@
+package run
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/peer/mesh"
+	"rookery/internal/purge/follow"
+	"rookery/internal/purge/s3event"
+	"rookery/internal/purge/sqs"
+)
+
+// followPath is where the leader says which buckets are followed.
+const followPath = "/follow"
+
+// newFollower returns the node's follower. No bucket is followed before startFollowing.
+func newFollower(e env, purges *purges, m *mesh.Mesh) *follow.Follower {
+	f := follow.New(e.cfg.Node.Name, purges.state, followedCluster{purges, m}, e.log)
+	m.HandleJSON(followPath, func(query url.Values) any { return f.Reply(query) })
+	return f
+}
+
+// followedCluster implements follow.Cluster.
+type followedCluster struct {
+	purges *purges
+	mesh   *mesh.Mesh
+}
+
+func (c followedCluster) Leader() string { return c.purges.leader() }
+
+func (c followedCluster) Ask(ctx context.Context, node string, query url.Values) ([]byte, error) {
+	return c.mesh.Do(ctx, mesh.Request{Method: http.MethodGet, Node: node, Path: followPath, Query: query})
+}
+
+func (c followedCluster) ConfirmAll(ctx context.Context, buckets []string) error {
+	return c.purges.register.ConfirmAll(ctx, buckets)
+}
+
+// streamTarget implements follow.Purger.
+type streamTarget struct {
+	queueTarget
+	source *s3event.Source
+}
+
+func (t *streamTarget) NewBatch(endpoint string) *s3event.Batch {
+	return t.source.NewBatch(t.Buckets(), endpoint)
+}
+
+// startFollowing follows the buckets until the node closes, and returns the function that applies a reload. That must
+// be called after the queues and the origins of the reload are in use.
+func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) follower {
+	target := &streamTarget{queueTarget{live: live, purges: purges}, s3event.NewSource(e.metrics, e.log)}
+	use := func(cfg *config.Config) {
+		var all []follow.Bucket
+		for i := range cfg.Buckets {
+			b := &cfg.Buckets[i]
+			if !b.IsFollowed() {
+				continue
+			}
+			var sources []follow.Source
+			for _, q := range queuesFor(cfg, b) {
+				sources = append(sources, sqs.Subscription{Readers: queues, Queue: q})
+			}
+			if sources == nil && object.StoreOf(b.S3.Endpoint) != object.AWS {
+				sources = append(sources, follow.Stream{Store: live.origin(b.Name), Endpoint: b.S3.Endpoint, Purger: target})
+			}
+			all = append(all, follow.Bucket{Name: b.Name, Origin: b.OriginID(), Sources: sources})
+		}
+		purges.follower.Use(all)
+	}
+	use(e.cfg)
+	e.life.goUntilClose("subscriptions to events", purges.follower.Run)
+	return use
+}
+
+// queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for AWS if it
+// is at AWS, and otherwise for all other stores.
+func queuesFor(cfg *config.Config, b *config.Bucket) (all []sqs.Queue) {
+	store := object.StoreOf(b.S3.Endpoint)
+	for _, q := range queuesOf(cfg) {
+		isNamed := q.Endpoint != "" && object.StoreOf(q.Endpoint) == store
+		isImplied := q.Endpoint == "" && strings.Contains(q.URL, ".amazonaws.com") == (store == object.AWS)
+		if isNamed || isImplied {
+			all = append(all, q)
+		}
+	}
+	return all
+}
