@@ -57,7 +57,8 @@ type Cluster interface {
 type Status struct {
 	IsFollowed bool
 	Since      time.Time // when IsFollowed last changed
-	Reason     string    // why the bucket is not followed
+	Reason     string    // why the bucket is not followed; it may have addresses and a store's own words
+	Summary    string    // the reason in fixed words, which callers without a token may see
 }
 
 // trust is a node's copy of the leader's last verdict about a bucket.
@@ -100,7 +101,7 @@ func (f *Follower) Use(buckets []Bucket) {
 	next := map[string]trust{}
 	for _, b := range buckets {
 		if next[b.Name] = (*f.trusts.Load())[b.Name]; next[b.Name].origin != b.Origin {
-			next[b.Name] = trust{Status: Status{Since: time.Now(), Reason: errStarting.Error()}, origin: b.Origin}
+			next[b.Name] = trust{Status: notFollowed(time.Now(), errStarting), origin: b.Origin}
 		}
 	}
 	f.trusts.Store(&next)
@@ -121,9 +122,16 @@ func (t *trust) isSubscribed(now time.Time) bool {
 func (f *Follower) Status() map[string]Status {
 	all := map[string]Status{}
 	for name, t := range *f.trusts.Load() {
+		if t.IsFollowed && !t.isSubscribed(time.Now()) { // the verdict has expired since the last request
+			t.Status = notFollowed(t.subscribed, errBehind)
+		}
 		all[name] = t.Status
 	}
 	return all
+}
+
+func notFollowed(since time.Time, why error) Status {
+	return Status{Since: since, Reason: why.Error(), Summary: summary(why)}
 }
 
 // Run follows the buckets until ctx ends.
@@ -163,7 +171,7 @@ func (f *Follower) ask(running context.Context) (map[string]verdict, error) {
 		err = f.state.Await(ctx, r.Index)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the leader %s has not confirmed its subscription: %w", leader, err)
+		return nil, fmt.Errorf("%w: %s: %w", errNoReply, leader, err)
 	}
 	return r.Buckets, nil
 }
@@ -178,11 +186,11 @@ func (f *Follower) apply(verdicts map[string]verdict, sent time.Time, err error)
 		case err != nil && t.isSubscribed(now): // the last verdict is still valid
 			continue
 		case err != nil:
-			t.Reason = err.Error()
+			t.Reason, t.Summary = err.Error(), summary(err)
 		case !ok || v.Origin != t.origin:
-			t.subscribed, t.Reason = time.Time{}, errOtherFile.Error()
+			t.subscribed, t.Reason, t.Summary = time.Time{}, errOtherFile.Error(), summary(errOtherFile)
 		default:
-			t.subscribed, t.Reason = sent.Add(v.ValidFor), v.Reason
+			t.subscribed, t.Reason, t.Summary = sent.Add(v.ValidFor), v.Reason, v.Summary
 			if v.MissedAgo > 0 {
 				f.missed.raise(name, sent.Add(-v.MissedAgo))
 			}

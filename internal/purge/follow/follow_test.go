@@ -3,6 +3,7 @@ package follow_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,6 +140,26 @@ func TestAnExplainedChangeIsNoAlarm(t *testing.T) {
 			explain(w)
 			w.elapse(time.Minute)
 			w.settle()
+		})
+	}
+}
+
+func TestTheSummaryHasNoTextOfTheStore(t *testing.T) {
+	const secret = "10.1.2.3"
+	for want, c := range map[string]conditions{
+		"s3:ListenBucketNotification": {refusal: &object.OriginError{Status: 403, Code: "AccessDenied", Message: secret}},
+		"does not send its events":    {refusal: &object.OriginError{Status: 400, Code: secret}},
+		"the subscription has failed": {refusal: fmt.Errorf("dial %s: %w", secret, errDown)},
+	} {
+		inBubble(t, want, func(t *testing.T) {
+			w := newWorld(t, c)
+			w.elapse(5 * time.Second)
+			w.expectReason(secret)
+			for name, f := range w.followers {
+				if got := f.Status()[bucket].Summary; !strings.Contains(got, want) || strings.Contains(got, secret) {
+					t.Errorf("node %s has the summary %q, want %q without the address", name, got, want)
+				}
+			}
 		})
 	}
 }

@@ -23,6 +23,7 @@ type verdict struct {
 	ValidFor  time.Duration // how much longer the subscription counts; 0 if there is none
 	MissedAgo time.Duration // the age of the last change without an event; 0 if there is none
 	Reason    string        // why the bucket is not followed; "" if it is
+	Summary   string        // see Status.Summary
 }
 
 // leader is the part of a Follower that only works while its node leads. Only Follower.Run calls lead, mark and resign.
@@ -160,7 +161,7 @@ func (l *leader) verdicts(m *missed) map[string]verdict {
 			v.MissedAgo, err = ago, cmp.Or(err, errMissed)
 		}
 		if err != nil {
-			v.Reason = err.Error()
+			v.Reason, v.Summary = err.Error(), summary(err)
 		}
 		all[b.Name] = v
 	}

@@ -34,6 +34,8 @@ var (
 	errBurst     = errors.New("the store sends more events than the cluster can follow")
 	errRemoved   = errors.New("a bucket was deleted, which sends no events for its objects")
 	errNotStream = fmt.Errorf("%w: it has no stream like MinIO's, and no queue is configured for it", ErrRefused)
+	errDenied    = fmt.Errorf("%w: the node lacks the right s3:ListenBucketNotification "+
+		"(s3:ListenNotification for all buckets)", ErrRefused)
 )
 
 // Store opens MinIO's stream of events, with a ping each second. The errors are those of a read.
@@ -105,9 +107,12 @@ func (s Stream) read(ctx context.Context, end context.CancelCauseFunc, lines cha
 	silence := time.AfterFunc(firstSilence, func() { end(errSilent) })
 	defer silence.Stop()
 	body, err := s.Store.Listen(ctx)
-	if refused, ok := errors.AsType[*object.OriginError](err); ok && !refused.Temporary() {
+	switch refused, ok := errors.AsType[*object.OriginError](err); {
+	case ok && refused.Code == "AccessDenied":
+		return fmt.Errorf("%w: %w", errDenied, err)
+	case ok && !refused.Temporary():
 		return fmt.Errorf("%w: %w", ErrRefused, err)
-	} else if err != nil {
+	case err != nil:
 		return fmt.Errorf("subscribe to the store's events: %w", err)
 	}
 	defer body.Close()

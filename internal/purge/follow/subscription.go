@@ -27,11 +27,25 @@ var ErrRefused = errors.New("the store does not send its events")
 var (
 	errStarting  = errors.New("the subscription is starting")
 	errBehind    = errors.New("the events are more than 8 s behind")
-	errNoSource  = errors.New("no queue is configured for the store: add one to events.queues")
+	errNoSource  = errors.New("no queue is configured for the store: add one to events.sqs")
 	errNoLeader  = errors.New("the cluster has no leader to hold the subscription")
 	errOtherFile = errors.New("the leader has another configuration of the bucket")
 	errMissed    = errors.New("an object has changed without an event in the last 10 minutes")
+	errNoReply   = errors.New("the leader has not confirmed its subscription")
 )
+
+// summary returns a text for err that has no addresses, no configuration values and no free text from a store.
+func summary(err error) string {
+	for _, fixed := range []error{
+		errStarting, errBehind, errNoSource, errNoLeader, errOtherFile, errMissed, errNoReply,
+		errSilent, errBurst, errRemoved, errNotStream, errDenied, ErrRefused,
+	} {
+		if errors.Is(err, fixed) {
+			return fixed.Error()
+		}
+	}
+	return "the subscription has failed"
+}
 
 // subscription keeps one Source subscribed. Safe for concurrent use.
 type subscription struct {
