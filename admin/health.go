@@ -1,6 +1,9 @@
 package admin
 
-import "net/http"
+import (
+	"net/http"
+	"time"
+)
 
 // HealthState is the health of a node.
 type HealthState string
@@ -18,6 +21,16 @@ type Health struct {
 	Reasons []string    `json:"reasons"` // why it is degraded
 	Node    string      `json:"node"`
 	Version string      `json:"version"`
+	// Followed has the buckets with the profile followed.
+	Followed []Followed `json:"followed,omitempty"`
+}
+
+// Followed says whether a node follows the changes of a bucket's store, and so uses the bucket's lifetimes.
+type Followed struct {
+	Bucket     string    `json:"bucket"`
+	IsFollowed bool      `json:"followed"`
+	Since      time.Time `json:"since"`            // when IsFollowed last changed
+	Reason     string    `json:"reason,omitempty"` // why the bucket is not followed
 }
 
 // Ready is the answer of GET /ready: whether clients may use this node. The status is 503

@@ -63,9 +63,10 @@ func newViews(e env, s viewSources) *views {
 		PeerCertificate: s.membership.identity.certs, Isolated: s.membership.isIsolated,
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
 		RefusesForLease: s.refusals.forLease, RefusesForDisk: s.refusals.forDisk,
-		IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load,
+		IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load, Following: s.purges.follower.Status,
 		SlowNodes: s.sick.Slow, SlowPaths: s.sick.SlowPaths,
 	}
+	e.metrics.RegisterMetricsWriter(v.health.WriteFollowed)
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}
 	v.hottest = &status.Hottest{Mesh: others, Counter: t.hottest}

@@ -212,6 +212,7 @@ var otherMetrics = map[string]bool{
 	"rookery_events_journal_bytes": true, "rookery_events_journal_gaps_total": true,
 	"rookery_graphql_operations_total": true, "rookery_graphql_cost_points_total": true,
 	"rookery_reserve_size_bytes": true, "rookery_reserve_used_bytes": true,
+	"rookery_bucket_followed": true, "rookery_bucket_followed_changed_timestamp_seconds": true,
 	"rookery_session_exchanges_total": true,
 
 	"rookery_acme_orders_total": true, "rookery_acme_order_due": true,

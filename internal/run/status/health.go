@@ -14,6 +14,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/purge"
+	"rookery/internal/purge/follow"
 	"rookery/store"
 )
 
@@ -52,6 +53,8 @@ type Health struct {
 	RefusedConfig, RefusedSecrets func() *string
 	// Unseen returns the last change that has contradicted a bucket's exclusive profile; nil if there was none.
 	Unseen func() *UnseenChange
+	// Following returns the state of each bucket with the profile followed.
+	Following func() map[string]follow.Status
 	// PeerCertificate is cluster.peer_tls; nil if it is not configured.
 	PeerCertificate *certs.Followed[*certs.Material]
 	Ordered         func() OrderedCertificate
@@ -72,10 +75,10 @@ type UnseenChange struct {
 
 // Report returns the node's problems. A probe must not restart it for any of them.
 func (h *Health) Report() admin.Health {
-	report := admin.Health{State: admin.HealthOK, Node: h.Node, Version: h.Version}
+	report := admin.Health{State: admin.HealthOK, Node: h.Node, Version: h.Version, Followed: h.followed()}
 	report.Reasons = slices.Concat(
 		h.outages(), h.bucketFaults(), h.refusals(), h.clusterFaults(), h.certificateFaults(), h.orderFaults(),
-		h.unseenWriters(),
+		h.unseenWriters(), fallbacks(report.Followed),
 	)
 	if len(report.Reasons) > 0 {
 		report.State = admin.HealthDegraded

@@ -19,6 +19,7 @@ const (
 	regionWrong
 	credentialsRefused
 	unseenWriter
+	notFollowed
 	reloadRefused
 	secretRefused
 	tokenMissing
@@ -92,6 +93,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"a writer has bypassed the cluster, readers may see old objects and lists of bucket %s",
 		"send every write through the cluster and purge the bucket, or remove its profile; " +
 			"the log names the object",
+	},
+	notFollowed: {
+		"the store's changes are not followed, S3 confirms each read of bucket %s: %s",
+		"see the node's log for details, and run `rookery check --connect`; the nodes subscribe again by themselves",
 	},
 	reloadRefused: {
 		"the new configuration is refused, the previous one stays in use: %s",
