@@ -15,7 +15,7 @@ import (
 )
 
 type initCmd struct {
-	Bucket       []string `help:"The bucket at S3; repeat it for several. Without it, the command asks for the settings." placeholder:"NAME"`
+	Bucket       []string `help:"The bucket at S3; repeat it for several, or give '*' for all. Without it, the command asks for the settings." placeholder:"NAME"`
 	Region       string   `help:"The bucket's region." default:"us-east-1"`
 	Endpoint     string   `help:"The URL of an S3 other than AWS." placeholder:"URL"`
 	Nodes        []string `help:"For a cluster: the host name or address of each machine." placeholder:"HOST"`
@@ -23,7 +23,8 @@ type initCmd struct {
 	Writes       bool     `help:"Accept uploads and deletions from clients with the new key, and allow them in the IAM policy."`
 	Exclusive    bool     `help:"Every change of the buckets goes through Rookery, so objects, lists and 404s stay cached until one ends them. Implies --writes."`
 	TTL          string   `help:"How long objects are served without asking S3, such as 1h. Without it or a profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
-	CacheProfile string   `help:"The cache profile, by who changes the objects: exclusive (as --exclusive), immutable, lakehouse or strict." placeholder:"NAME"`
+	CacheProfile string   `help:"The cache profile, by who changes the objects: exclusive (as --exclusive), followed, immutable, lakehouse or strict." placeholder:"NAME"`
+	Account      string   `help:"With --cache-profile followed at AWS: the buckets' account, in which a script creates the queue for their events." placeholder:"ID"`
 	Disk         string   `help:"The size of each node's cache on the disk (default: 10GiB)." placeholder:"SIZE"`
 	Memory       string   `help:"The size of each node's cache in memory (default: 512MiB)." placeholder:"SIZE"`
 	DataDir      string   `help:"Where each node keeps its cache." default:"/var/lib/rookery" placeholder:"DIR"`
@@ -37,7 +38,9 @@ func (initCmd) Help() string {
 		"\trookery init --bucket acme-products --ttl 1h\n" +
 		"\trookery init --bucket acme-products --nodes 10.0.0.1,10.0.0.2,10.0.0.3\n" +
 		"\trookery init --bucket acme-registry --bucket acme-backups --writes --exclusive\n" +
-		"\trookery init --bucket acme-lake --cache-profile lakehouse\n"
+		"\trookery init --bucket acme-lake --cache-profile lakehouse\n" +
+		"\trookery init --bucket acme-data --cache-profile followed --endpoint https://minio.internal:9000\n" +
+		"\trookery init --bucket acme-data --cache-profile followed --account 111122223333\n"
 }
 
 // Validate checks the lifetime and the profile, and turns exclusive into its own flag.
@@ -47,7 +50,7 @@ func (c *initCmd) Validate() error {
 		c.CacheProfile, c.Exclusive = "", true
 	case c.CacheProfile == "":
 	case !slices.Contains(sharedProfiles, c.CacheProfile):
-		return fmt.Errorf("--cache-profile: want exclusive, immutable, lakehouse or strict, not %q", c.CacheProfile)
+		return fmt.Errorf("--cache-profile: want exclusive, %s, not %q", sharedProfilesText, c.CacheProfile)
 	case c.Exclusive:
 		return fmt.Errorf("--cache-profile: %s contradicts --exclusive, which is a profile too", c.CacheProfile)
 	}
@@ -64,7 +67,7 @@ func (c *initCmd) Run(p *process) error {
 			return err
 		}
 	}
-	files, err := setup.Files(c.settings())
+	files, err := setup.Files(*c.settings())
 	if err != nil {
 		return err
 	}
@@ -90,7 +93,7 @@ func (c *initCmd) Run(p *process) error {
 
 // warnOfWrites prints what the operator of a bucket that accepts writes must know.
 func (c *initCmd) warnOfWrites(p *process) {
-	if c.Endpoint != "" {
+	if c.Endpoint != "" && c.CacheProfile != "followed" {
 		fmt.Fprintln(p.stdout, "The policy is for AWS. For MinIO, remove the statement with s3:GetObjectAcl.")
 	}
 	if c.Public {
@@ -113,13 +116,14 @@ func (c *initCmd) printLifetime(out io.Writer) {
 	terminal.Fprintf(out, "\n%s\n", lifetimeText(c.TTL, profile))
 	if c.TTL == "" && profile == "" {
 		fmt.Fprintf(out, "To save the requests too, choose a lifetime: uncomment %q in each node's file,\n"+
-			"as --ttl 1h would. docs/guide/freshness.md has the other choices.\n", "freshness: {default: 1h}")
+			"as --ttl 1h would. At MinIO and AWS, --cache-profile followed saves them and still shows changes.\n"+
+			"docs/guide/freshness.md has the other choices.\n", "freshness: {default: 1h}")
 	}
 }
 
-func (c *initCmd) settings() setup.Settings {
-	s := setup.Settings{
-		Region: c.Region, Endpoint: c.Endpoint, Hosts: c.Nodes, Public: c.Public,
+func (c *initCmd) settings() *setup.Settings {
+	s := &setup.Settings{
+		Region: c.Region, Endpoint: c.Endpoint, Account: c.Account, Hosts: c.Nodes, Public: c.Public,
 		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, Profile: c.CacheProfile, TTL: c.TTL,
 		Disk: cmp.Or(c.Disk, setup.DefaultDisk), Memory: cmp.Or(c.Memory, setup.DefaultMemory), DataDir: c.DataDir,
 	}
@@ -154,6 +158,9 @@ func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
 	if !c.Exclusive {
 		c.askAboutWriters(in, out)
 	}
+	if c.settings().NeedsQueue() {
+		askFor(in, out, "The buckets' AWS account (12 digits), for the queue with their events", &c.Account)
+	}
 	return c.Validate()
 }
 
@@ -174,11 +181,12 @@ func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
 	}
 }
 
-// askAboutWriters asks the last question, until the reply is a lifetime, a profile or empty. A script's input may
+// askAboutWriters asks for the lifetime, until the reply is a lifetime, a profile or empty. A script's input may
 // end before it, or have a spare yes or no.
 func (c *initCmd) askAboutWriters(in *bufio.Scanner, out io.Writer) {
 	fmt.Fprint(out, `Who changes the objects straight at S3? Reply with a lifetime or a profile:
   none       anybody; S3 confirms each read of an S3 client, which saves bytes but no requests
+  followed   anybody; the store's events purge changed objects, which needs MinIO, or a queue at AWS
   1h         anybody, if readers may get the old version for so long; any lifetime, such as 10m or 7d
   immutable  programs that only add new names, as in an archive
   lakehouse  programs that commit to Delta, Iceberg or Lance tables

@@ -13,7 +13,9 @@ import (
 )
 
 // sharedProfiles are the cache profiles for buckets that programs change straight at S3.
-var sharedProfiles = []string{"immutable", "lakehouse", "strict"}
+var sharedProfiles = []string{"followed", "immutable", "lakehouse", "strict"}
+
+const sharedProfilesText = "followed, immutable, lakehouse or strict"
 
 // longestTTL is the longest lifetime that a configuration accepts.
 const longestTTL = 365 * 24 * time.Hour
@@ -23,7 +25,7 @@ const longestTTL = 365 * 24 * time.Hour
 func checkLifetime(ttl, profile string) error {
 	switch {
 	case profile != "" && !slices.Contains(sharedProfiles, profile):
-		return fmt.Errorf("--cache-profile: want immutable, lakehouse or strict, not %q", profile)
+		return fmt.Errorf("--cache-profile: want %s, not %q", sharedProfilesText, profile)
 	case ttl == "":
 		return nil
 	case profile != "":
@@ -60,6 +62,8 @@ func lifetimeText(ttl, profile string) string {
 
 var profileTexts = map[string]string{
 	"exclusive": "Objects are cached for a day, and lists for an hour. Nothing may change them straight at S3.",
+	"followed": "While the store's events arrive, objects are cached for an hour, and each change purges its object. " +
+		"Otherwise S3 confirms each read. See docs/guide/freshness.md#followed.",
 	"immutable": "Objects are cached for a year. Nothing may overwrite or delete them straight at S3.",
 	"lakehouse": "The data and history files of tables are cached for a day. S3 confirms all other reads.",
 	"strict":    "S3 confirms each read of every client. The cache saves the bytes, but not the request.",
@@ -67,7 +71,7 @@ var profileTexts = map[string]string{
 
 // lifetimeHint tells the operator of a configuration file how to end the confirmations.
 const lifetimeHint = "to save these requests, choose a lifetime in a bucket's section cache, " +
-	"such as freshness: {default: 1h}, or a profile: see docs/guide/freshness.md"
+	"such as freshness: {default: 1h}, or a profile, such as followed: see docs/guide/freshness.md"
 
 // mostNamedBuckets keeps the list of confirmedBuckets to one line.
 const mostNamedBuckets = 10

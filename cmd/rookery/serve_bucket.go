@@ -27,7 +27,7 @@ type bucketFlags struct {
 	AllUsers  bool       `help:"With a bucket: let every user of this machine read it with your credentials. On Linux, only you and root may otherwise."`
 
 	TTL          string `help:"With s3://: how long objects are served without asking S3, such as 1h. Without it or --cache-profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
-	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: immutable, lakehouse or strict." placeholder:"NAME"`
+	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: followed (at MinIO), immutable, lakehouse or strict." placeholder:"NAME"`
 }
 
 // bucketURL is a bucket at S3, a folder in it, or repositories at Hugging Face.

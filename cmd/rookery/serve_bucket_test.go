@@ -191,7 +191,7 @@ func TestServeUsage(t *testing.T) {
 		"--config f --ttl 1h":                   "--config goes without",
 		"hf:// --ttl 1h" + s3:                   "no --ttl",
 		"s3://b --ttl 60" + s3:                  "--ttl: want a duration",
-		"s3://b --cache-profile exclusive" + s3: "want immutable, lakehouse or strict",
+		"s3://b --cache-profile exclusive" + s3: "want followed, immutable, lakehouse or strict",
 		"s3://b --ttl 1h --cache-profile strict" + s3: "--ttl goes without",
 		"--config f --port 1":                         "--config goes without",
 	} {

@@ -2,14 +2,17 @@ package setup
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"rookery/internal/object"
 )
 
-// statement allows actions on the objects of all buckets, or on the buckets themselves.
+// statement allows actions on the objects of all buckets, or on the buckets or the queue themselves.
 type statement struct {
 	onObjects bool
-	actions   string // separated by spaces, without "s3:"
+	actions   string // separated by spaces, without the service
 }
 
 // statements returns the rights that the nodes need.
@@ -21,56 +24,79 @@ func (s *Settings) statements() []statement {
 	}
 	// A public bucket needs this right too: without it, S3 hides a missing object behind a 403.
 	all = append(all, statement{false, "ListBucket"})
+	hasEvery := slices.Contains(s.Buckets, object.Every)
+	if hasEvery {
+		all = append(all, statement{false, "ListAllMyBuckets"})
+	}
+	switch {
+	case s.NeedsQueue(): // for check --connect
+		all = append(all, statement{false, "GetBucketNotification"})
+	case s.NeedsStream() && hasEvery:
+		all = append(all, statement{false, "ListenBucketNotification ListenNotification"})
+	case s.NeedsStream():
+		all = append(all, statement{false, "ListenBucketNotification"})
+	}
 	if !s.Writes {
 		return all
+	}
+	if !s.NeedsStream() { // MinIO refuses a policy with these actions
+		all = append(all, statement{true, "GetObjectAcl GetObjectVersionAcl PutObjectAcl PutObjectVersionAcl"})
 	}
 	// Each subject has a statement of its own, which an operator can remove.
 	return append(all,
 		statement{true, "PutObject AbortMultipartUpload ListMultipartUploadParts"},
 		statement{true, "DeleteObject DeleteObjectVersion"},
 		statement{false, "ListBucketMultipartUploads GetBucketVersioning ListBucketVersions"},
-		statement{true, "GetObjectAcl GetObjectVersionAcl PutObjectAcl PutObjectVersionAcl"},
 		statement{true, "PutObjectTagging PutObjectVersionTagging DeleteObjectTagging DeleteObjectVersionTagging"},
 		statement{true, "GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold RestoreObject"})
 }
 
 // policy returns the IAM policy of the nodes.
-func (s *Settings) policy() string {
+func (n *node) policy() string {
 	var texts []string
-	for _, one := range s.statements() {
-		texts = append(texts, one.text(s.bucketARNs()))
+	for _, one := range n.statements() {
+		texts = append(texts, one.text("s3:", n.BucketARNs()))
+	}
+	if n.Queue != "" {
+		reads := statement{actions: "ReceiveMessage DeleteMessage GetQueueAttributes"}
+		texts = append(texts, reads.text("sqs:", []string{n.QueueARN()}))
 	}
 	return "{\n  \"Version\": \"2012-10-17\",\n  \"Statement\": [\n" + strings.Join(texts, ",\n") + "\n  ]\n}\n"
 }
 
-func (s *Settings) bucketARNs() (arns []string) {
-	partition := "aws"
-	if strings.HasPrefix(s.Region, "cn-") {
-		partition = "aws-cn"
-	} else if strings.HasPrefix(s.Region, "us-gov-") {
-		partition = "aws-us-gov"
+func (s *Settings) partition() string {
+	switch {
+	case strings.HasPrefix(s.Region, "cn-"):
+		return "aws-cn"
+	case strings.HasPrefix(s.Region, "us-gov-"):
+		return "aws-us-gov"
 	}
+	return "aws"
+}
+
+// BucketARNs returns the names that policies have for the buckets.
+func (s *Settings) BucketARNs() (arns []string) {
 	for _, bucket := range s.Buckets {
 		if !strings.Contains(bucket, ":") {
 			bucket = ":" + bucket // the field before the name is for Ceph's tenant
 		}
-		arns = append(arns, "arn:"+partition+":s3::"+bucket)
+		arns = append(arns, "arn:"+s.partition()+":s3::"+bucket)
 	}
 	return arns
 }
 
 // text returns the statement as JSON. A short one takes one line.
-func (t statement) text(buckets []string) string {
+func (t statement) text(service string, resources []string) string {
 	suffix := ""
 	if t.onObjects {
 		suffix = "/*"
 	}
 	actions := strings.Fields(t.actions)
 	layout := `    {"Effect": "Allow", "Action": %s, "Resource": %s}`
-	if len(actions) > 2 || len(buckets) > 1 {
+	if len(actions) > 2 || len(resources) > 1 {
 		layout = "    {\n      \"Effect\": \"Allow\",\n      \"Action\": %s,\n      \"Resource\": %s\n    }"
 	}
-	return fmt.Sprintf(layout, oneOrList("s3:", actions, ""), oneOrList("", buckets, suffix))
+	return fmt.Sprintf(layout, oneOrList(service, actions, ""), oneOrList("", resources, suffix))
 }
 
 // oneOrList returns the names as a JSON array, or a single name as a string. The names must be printable ASCII.

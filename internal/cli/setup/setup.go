@@ -1,5 +1,6 @@
 // Package setup makes the first files of a node or a cluster, for rookery init: the configurations with new secrets,
-// and the IAM policy that they need. It checks them as a node would, and never replaces a file.
+// the IAM policy that they need, and the script that creates their queue. It checks the configurations as a node would,
+// and never replaces a file.
 package setup
 
 import (
@@ -32,6 +33,7 @@ type Settings struct {
 	Exclusive             bool   // every write goes through the cluster; needs Writes
 	Profile               string // the cache profile of a bucket that is not exclusive; "" for none
 	TTL                   string // the lifetime of objects in a bucket without a profile; "" for none
+	Account               string // the buckets' account at AWS; only if NeedsQueue
 	Memory, Disk, DataDir string
 }
 
@@ -44,11 +46,12 @@ func (f File) Path(dir string) string { return filepath.Join(dir, f.Name) }
 //go:embed rookery.yaml.tmpl
 var nodeTemplate string
 
-// node has the values of nodeTemplate.
+// node has the values of the templates.
 type node struct {
 	Settings
 	Name, Token, GossipKey, ClientSecret string
 	Join                                 []string
+	Queue                                string // the name of the queue at SQS; "" for none
 }
 
 const (
@@ -57,7 +60,7 @@ const (
 )
 
 var (
-	bucketName = regexp.MustCompile(`^(\w+:)?[A-Za-z0-9][\w.-]{0,254}$`) // Ceph puts a tenant before the name
+	bucketName = regexp.MustCompile(`^(\*|(\w+:)?[A-Za-z0-9][\w.-]{0,254})$`) // Ceph puts a tenant before the name
 	hostName   = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 	awsZone    = regexp.MustCompile(`^[a-z]{2}(-[a-z]+)+-\d+[a-z]$`)
 	bucketKey  = regexp.MustCompile(`buckets\[\d+\]`)
@@ -97,10 +100,10 @@ func (s *Settings) check() error {
 				host)
 		}
 	}
-	return nil
+	return s.checkQueue()
 }
 
-// Files returns a configuration for each machine, followed by the policy.
+// Files returns a configuration for each machine, followed by the policy, and by the queue's script if there is one.
 func Files(s Settings) (files []File, err error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -113,6 +116,9 @@ func Files(s Settings) (files []File, err error) {
 	rand.Read(key) // never fails
 	n := node{
 		Settings: s, Token: rand.Text(), ClientSecret: rand.Text(), GossipKey: base64.StdEncoding.EncodeToString(key),
+	}
+	if s.NeedsQueue() { // the name is new, because two clusters must not share a queue
+		n.Queue = "rookery-" + strings.ToLower(rand.Text()[:8])
 	}
 	files = []File{{Name: "rookery.yaml", About: "the node's configuration"}}
 	if len(s.Hosts) > 1 {
@@ -128,27 +134,37 @@ func Files(s Settings) (files []File, err error) {
 			return nil, err
 		}
 	}
-	return append(files, File{"iam-policy.json", "the rights that the nodes need at S3", s.policy()}), nil
+	files = append(files, File{"iam-policy.json", "the rights that the nodes need at S3", n.policy()})
+	if n.Queue == "" {
+		return files, nil
+	}
+	script, err := n.fill(queueTemplate)
+	return append(files, File{"create-queue.sh", "run it with sh, to have S3 send its events to a queue", script}), err
 }
 
 // nameOf returns a bucket's name without its tenant, because clients refuse names with a colon.
 func nameOf(bucket string) string { return bucket[strings.Index(bucket, ":")+1:] }
 
-// text returns the node's file, or an error if a node would refuse it.
-func (n *node) text() (string, error) {
+func (n *node) fill(layout string) (string, error) {
 	var out strings.Builder
 	functions := template.FuncMap{"quote": strconv.Quote, "name": nameOf}
-	t, err := template.New("").Funcs(functions).Parse(nodeTemplate)
+	t, err := template.New("").Funcs(functions).Parse(layout)
 	if err == nil {
 		err = t.Execute(&out, n)
 	}
+	return out.String(), err
+}
+
+// text returns the node's file, or an error if a node would refuse it.
+func (n *node) text() (string, error) {
+	text, err := n.fill(nodeTemplate)
 	if err == nil {
-		_, _, err = config.Parse("", []byte(out.String()), func(string) (string, bool) { return "", false })
+		_, _, err = config.Parse("", []byte(text), func(string) (string, bool) { return "", false })
 	}
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		err = errors.New(flagOfKey.Replace(bucketKey.ReplaceAllString(all[0].Message, "buckets[0]")))
 	}
-	return out.String(), err
+	return text, err
 }
 
 // Write creates the files, which only their owner may read. After an error none of them is left.
