@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"rookery/internal/config"
@@ -66,7 +67,10 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 				sources = append(sources, sqs.Subscription{Readers: queues, Queue: q})
 			}
 			if sources == nil && object.StoreOf(b.S3.Endpoint) != object.AWS {
-				sources = append(sources, follow.Stream{Store: live.origin(b.Name), Endpoint: b.S3.Endpoint, Purger: target})
+				sources = append(sources, follow.Stream{
+					Store: live.origin(b.Name), Endpoint: b.S3.Endpoint, Purger: target,
+					HasWriters: slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Writes }),
+				})
 			}
 			all = append(all, follow.Bucket{Name: b.Name, Origin: b.OriginID(), Sources: sources})
 		}

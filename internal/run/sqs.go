@@ -53,7 +53,7 @@ func (t queueTarget) MayPoll() bool { return t.isReady() && t.purges.state.Lease
 
 func (t queueTarget) Buckets() s3event.Buckets {
 	cfg := t.live.config()
-	return s3event.Buckets{Views: cfg.Views(), Places: cfg.StoreViews()}
+	return s3event.Buckets{Views: cfg.Views(), Places: cfg.StoreViews(), HasPurged: t.purges.writes.HasPurged}
 }
 
 func (t queueTarget) PurgeMany(ctx context.Context, all []purge.Order, wait time.Duration) ([]*council.Report, error) {

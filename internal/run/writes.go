@@ -32,6 +32,10 @@ func openWrites(
 		Watch: versions.Watch, Recheck: versions.Recheck, Events: writeEvents(live), Log: e.log,
 		ServesWithoutLease: live.servesWithoutLease, ReliesOnPurges: live.reliesOnPurges,
 		IsExclusive: live.isExclusive, Register: purges.register, Metrics: e.metrics,
+		IsFollowed: func(bucket string) bool {
+			b := live.config().Bucket(bucket)
+			return b != nil && b.IsFollowed()
+		},
 		Disk: func(ctx context.Context) (writes.Disk, error) { return disk.Durable(ctx, "writes") },
 	})
 	e.life.onStop("writes", w.Close)

@@ -27,6 +27,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/internal/purge/council"
+	"rookery/internal/purge/written"
 )
 
 const (
@@ -55,6 +56,8 @@ type Options struct {
 	Recheck func(ctx context.Context, key object.Key)
 	// IsExclusive reports whether a bucket has the profile exclusive. nil: none has.
 	IsExclusive func(bucket string) bool
+	// IsFollowed reports whether a bucket has the profile followed. nil: none has.
+	IsFollowed func(bucket string) bool
 	// ServesWithoutLease reports whether a bucket has stale_without_lease. nil: none has.
 	ServesWithoutLease func(bucket string) bool
 	// ReliesOnPurges reports whether a reader of an object could miss its write until that is purged. nil: all could.
@@ -170,10 +173,23 @@ func (w *Writer) change(ctx context.Context, req *object.Write) (*object.Written
 		if (len(changed) < len(req.Changes) || details != nil) && w.o.Events.originOf(req.Key.Bucket) == origin {
 			e.orders = w.ordersOf(req.Key.Bucket, changed, details)
 		}
+		w.nameRequest(e.orders, field(written.Header, "X-Amz-Request-Id"))
 		e.orders = append(e.orders, w.personalOrders(req)...)
 		return w.purgeWritten(ctx, e, written, req.MayKeepVersion || w.isSameObject(source, req.Key))
 	}
 	return nil, err
+}
+
+// nameRequest adds S3's ID of a completed request to the IDs of its orders, if they purge a followed bucket. The nodes
+// then recognise the store's events for the write, and do not purge the objects again.
+func (w *Writer) nameRequest(orders []purge.Order, request string) {
+	isFollowed := func(s purge.Scope) bool { return w.o.IsFollowed != nil && w.o.IsFollowed(s.Bucket) }
+	if request == "" || !hasScope(orders, isFollowed) {
+		return
+	}
+	for i := range orders {
+		orders[i].ID = written.WithRequest(orders[i].ID, request)
+	}
 }
 
 // record claims the buckets of an entry, and adds the entry to the journal.

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/purge/s3event"
 )
@@ -25,6 +26,9 @@ const (
 	// maxBurst is how many events may arrive between two pings. MinIO drops events without a sign once its buffers for a
 	// listener are full, and these hold a few thousand.
 	maxBurst = 1000
+	// writeLead is how long events wait for the purges of the cluster's own writes. MinIO sends a write's event together
+	// with its response, and an event that overtakes the write's purge costs a second one.
+	writeLead = 50 * time.Millisecond
 	// maxWaiting is how many lines may wait for their commit, and maxLineBytes limits each.
 	maxWaiting, maxLineBytes = 4 * maxBurst, 64 << 10
 )
@@ -55,6 +59,8 @@ type Stream struct {
 	Store    Store
 	Endpoint string
 	Purger   Purger
+	// HasWriters says that clients may write through the cluster.
+	HasWriters bool
 }
 
 // line is a line of the stream: some records, or a ping.
@@ -89,6 +95,9 @@ func (s Stream) commit(ctx context.Context, first line, more <-chan line) (asOf 
 	all := []line{first}
 	for range len(more) {
 		all = append(all, <-more)
+	}
+	if s.HasWriters {
+		_ = pause.For(ctx, writeLead) // the commit fails if ctx has ended
 	}
 	batch := s.Purger.NewBatch(s.Endpoint)
 	batch.HasPlainKeys = true

@@ -45,6 +45,8 @@ type Purge struct {
 	Details purge.Details
 	// Relation says whether the notification is about this bucket's store. Only then do streams get the name.
 	Relation object.Relation
+	// isDone says that the change was a write through the cluster, whose own purge this node has applied.
+	isDone bool
 }
 
 // Buckets are the configured buckets.
@@ -53,6 +55,8 @@ type Buckets struct {
 	Places object.StoreViews
 	// IsForeign reports whether the sender may not purge a bucket. If it is nil, the sender may purge all.
 	IsForeign func(bucket string) bool
+	// HasPurged is written.Log.HasPurged. If it is nil, Commit also purges for the events of the cluster's own writes.
+	HasPurged func(request string, key object.Key) bool
 }
 
 // Orders returns the fewest orders that hold the purges, with new ids.
@@ -147,6 +151,7 @@ func (b *Batch) purgesOf(e *event, bucket string) (all []Purge) {
 			}
 			p := Purge{Key: key, Details: details}
 			p.Relation, p.Details.Origin = b.buckets.Places.Relate(notice, key.Bucket)
+			p.isDone = e.request != "" && b.buckets.HasPurged != nil && b.buckets.HasPurged(e.request, key)
 			all = append(all, p)
 		}
 		details = purge.Details{Cause: purge.Quiet}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"rookery/internal/purge"
@@ -19,11 +20,12 @@ type Council interface {
 }
 
 // Commit commits the batch's purges, calls Stored, and returns the number of the last purge in the council's log. A purge
-// that is only queued on the node's disk is an error, because that disk may be lost.
+// that is only queued on the node's disk is an error, because that disk may be lost. Commit leaves out the purges that
+// writes through the cluster have made already.
 func (b *Batch) Commit(ctx context.Context, c Council) (number uint64, err error) {
 	var reports []*council.Report
-	if len(b.Purges) > 0 {
-		if reports, err = c.PurgeMany(ctx, Orders(b.Purges), 0); err != nil {
+	if due := slices.DeleteFunc(slices.Clone(b.Purges), func(p Purge) bool { return p.isDone }); len(due) > 0 {
+		if reports, err = c.PurgeMany(ctx, Orders(due), 0); err != nil {
 			return 0, fmt.Errorf("commit purges: %w", err)
 		}
 	}

@@ -24,6 +24,8 @@ type event struct {
 	names   []string
 	details purge.Details
 	mark    eventMark
+	// request is S3's ID of the request that had made the change before its response, or "".
+	request string
 	// exact is true if two records with this mark must be the same event, delivered twice.
 	exact bool
 }
@@ -43,6 +45,8 @@ type record struct {
 	EventTime optional
 	S3        subject
 
+	ResponseElements json.RawMessage
+
 	DetailType string `json:"detail-type"`
 	Time       optional
 	Detail     subject
@@ -60,6 +64,7 @@ type subject struct {
 		BridgedVersionID      optional `json:"version-id"`
 	}
 	DeletionType optional `json:"deletion-type"`
+	RequestID    optional `json:"request-id"`
 }
 
 // optional is a string or a number that only describes a change. A value of another type is left out, so that it does
@@ -106,12 +111,28 @@ func parseEvent(raw json.RawMessage, hasPlainKeys bool) (event, error) {
 	if t, err := time.Parse(time.RFC3339, string(when)); err == nil {
 		e.details.Time = t.UTC()
 	}
+	e.request = r.request(kind)
 	// Without a sequencer, two events can have the same bytes: the object was written twice
 	// with the same content in one second, and with other content in between.
 	e.exact = at.Object.Sequencer != ""
 	sum := sha256.Sum256(raw)
 	e.mark = eventMark(sum[:len(e.mark)])
 	return e, nil
+}
+
+// ofWrites matches the beginnings of the kinds whose change is complete when S3 responds. A restore, for one, ends later.
+var ofWrites = []string{"ObjectCreated", "ObjectRemoved", "ObjectTagging", "Object Created", "Object Deleted", "Object Tags"}
+
+// request returns event.request for a record of a kind.
+func (r *record) request(kind string) string {
+	if !slices.ContainsFunc(ofWrites, func(k string) bool { return strings.HasPrefix(kind, k) }) {
+		return ""
+	}
+	var response struct {
+		ID optional `json:"x-amz-request-id"`
+	}
+	_ = json.Unmarshal(r.ResponseElements, &response) // another form must not prevent the purge
+	return string(cmp.Or(response.ID, r.Detail.RequestID))
 }
 
 // buckets returns the names of the bucket. Ceph has a tenant only in the ARN, as arn:aws:s3:REGION:TENANT:BUCKET. The

@@ -1,6 +1,7 @@
 // Package written remembers which objects were written through the cluster. Every node learns that from the purges of
-// the writes. The package answers three questions: whether a miss is the first read of an upload, whether a change
-// at S3 came from a writer that bypasses the cluster, and whether an object has got tags or a lock.
+// the writes. The package answers four questions: whether a miss is the first read of an upload, whether a change
+// at S3 came from a writer that bypasses the cluster, whether an object has got tags or a lock, and whether a store's
+// event only repeats a write (requests.go).
 package written
 
 import (
@@ -58,12 +59,14 @@ type Log struct {
 	waiting map[string]int // the running timers, by bucket
 	// personal has the hashes of the objects that have got tags or a lock.
 	personal cache.LRU[uint64, struct{}]
+	// requests has the hashes of the last changes whose purges name S3's request ID.
+	requests cache.LRU[uint64, struct{}]
 }
 
 // New returns an empty log. A purge counts as a write if its ID begins with one of ids. The caller closes the log.
 func New(ids ...string) *Log {
 	l := &Log{began: time.Now(), seed: maphash.MakeSeed(), ids: ids, waiting: map[string]int{}}
-	l.changes.Max, l.personal.Max = maxChanges, maxPersonal
+	l.changes.Max, l.personal.Max, l.requests.Max = maxChanges, maxPersonal, slots
 	l.changes.Removed = func(n name, c change) {
 		if c.timer.Stop() {
 			l.endWait(n.bucket)
@@ -78,6 +81,7 @@ func (l *Log) Observe(step *purge.Step) {
 		switch o := &step.Orders[i]; {
 		case slices.ContainsFunc(l.ids, func(id string) bool { return strings.HasPrefix(o.ID, id) }):
 			l.add(o.Scopes)
+			l.addRequest(o)
 		case strings.HasPrefix(o.ID, purge.PersonalID):
 			l.addPersonal(o.Scopes)
 		}
