@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/web"
 )
 
@@ -73,12 +74,12 @@ type client struct {
 }
 
 // runClients runs the teams of a world until its time is over, and waits for their last calls.
-func runClients(t *testing.T, w *world, n *network, s *weakStore, at door) []call {
+func runClients(t *testing.T, w *world, n *inproc.Network, s *weakStore, at door) []call {
 	var running sync.WaitGroup
 	var each []*[]call
 	for i := range w.teams {
 		team, turns := &w.teams[i], new(atomic.Int64)
-		h := n.boot(fmt.Sprint("10.0.1.", i+1))
+		h := n.Boot(fmt.Sprint("10.0.1.", i+1))
 		if team.warms && at.admin != "" {
 			running.Go(func() { warm(t, w, h, s, at) })
 			continue

@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/s3test"
 )
 
@@ -136,7 +137,7 @@ type weakStore struct {
 	refilled time.Duration
 }
 
-func startStore(t *testing.T, h host, w *world) *weakStore {
+func startStore(t *testing.T, h inproc.Host, w *world) *weakStore {
 	s := &weakStore{character: w.store, seed: w.random, asked: map[string]uint64{}, exists: map[string]bool{}}
 	s.s3 = s3test.ServeBehind(h.Listen(":80"), func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, next) })

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/web"
 )
 
@@ -26,7 +27,7 @@ func warmers() team {
 }
 
 // warm runs a task of rookery warm for the first team's objects, and cancels it when the world's time is over.
-func warm(t *testing.T, w *world, h host, s *weakStore, at door) {
+func warm(t *testing.T, w *world, h inproc.Host, s *weakStore, at door) {
 	for n := range warmObjects {
 		s.create(w.teams[0].work(n, 0).object)
 	}

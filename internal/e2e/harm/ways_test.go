@@ -9,15 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rookery/cluster"
 	"rookery/internal/cli/setup"
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes/inproc"
 	"rookery/internal/testkit/sigtest"
-	"rookery/internal/testkit/simkit"
-	"rookery/store"
 )
 
 // way is how the clients reach the store.
@@ -57,8 +54,8 @@ func simulate(t *testing.T, w *world, by way) *outcome {
 	o := &outcome{way: by, isInWaves: w.teams[0].pace == wave}
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // closed connections end after a delay
-		n := &network{links: simkit.NewInstantNetwork()}
-		s := startStore(t, n.boot(storeIP), w)
+		n := inproc.NewNetwork()
+		s := startStore(t, n.Boot(storeIP), w)
 		at := storeDoor
 		if by != straight {
 			at = startNodes(t, n, w, by)
@@ -75,7 +72,7 @@ func simulate(t *testing.T, w *world, by way) *outcome {
 }
 
 // startNodes starts nodes with the files of rookery init, and waits until they are ready.
-func startNodes(t *testing.T, n *network, w *world, by way) (at door) {
+func startNodes(t *testing.T, n *inproc.Network, w *world, by way) (at door) {
 	t.Helper()
 	settings := setup.Settings{
 		Buckets: []string{bucket}, Region: "us-east-1", Endpoint: "http://" + storeIP, Writes: true,
@@ -93,7 +90,7 @@ func startNodes(t *testing.T, n *network, w *world, by way) (at door) {
 	for i, ip := range settings.Hosts {
 		cfg := configure(t, files[i].Text, w)
 		cfg.Node.DataDir = filepath.Join(cfg.Node.DataDir, ip)
-		all = append(all, inproc.Start(t, cfg, nodeOptions(t, n.boot(ip))))
+		all = append(all, inproc.Start(t, cfg, nodeOptions(t, n.Boot(ip))))
 		at.addresses = append(at.addresses, all[i].PublicAddr().String())
 	}
 	cfg := all[0].Config()
@@ -136,16 +133,9 @@ func replace(t *testing.T, text, old, with string) string {
 	return before + with + after
 }
 
-func nodeOptions(t *testing.T, h host) run.Options {
-	o := run.Options{
-		Network: h, CheckBuckets: true,
-		AdjustGossip: func(o *cluster.Options) {
-			if o.GossipKey != nil {
-				o.Transport = h.openGossip()
-			}
-		},
-		AdjustStore: func(o *store.Options) { o.FS = h.Disk.SlowFS(time.Tick(time.Second)) },
-	}
+func nodeOptions(t *testing.T, h inproc.Host) run.Options {
+	o := h.Options()
+	o.CheckBuckets = true
 	if *logFlag {
 		o.Log, o.AccessLog = slog.New(slog.NewTextHandler(t.Output(), nil)), slog.New(slog.DiscardHandler)
 	}
