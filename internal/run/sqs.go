@@ -17,7 +17,7 @@ import (
 // openQueues reads the configured queues of SQS until the node closes.
 func openQueues(e env, live *current, purges *purges, w *warmer) *sqs.Readers {
 	target := queueTarget{isReady: e.life.isReady, live: live, purges: purges, warmer: w}
-	queues := sqs.New(sqs.Options{Node: target, Log: e.log, Metrics: e.metrics})
+	queues := sqs.New(sqs.Options{Node: target, Log: e.log, Metrics: e.metrics, Dial: e.dial()})
 	queues.Use(queuesOf(e.cfg))
 	e.life.onStop("queues", queues.Close)
 	return queues

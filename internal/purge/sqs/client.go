@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -58,7 +57,7 @@ type client struct {
 	sdk    *sdk.Client
 }
 
-func newClient(ctx context.Context, q *Queue, log *slog.Logger) (*client, error) {
+func newClient(ctx context.Context, q *Queue, o *Options) (*client, error) {
 	u, err := url.Parse(q.URL)
 	if err != nil {
 		return nil, err
@@ -67,7 +66,7 @@ func newClient(ctx context.Context, q *Queue, log *slog.Logger) (*client, error)
 	access, err := s3client.NewAccess(ctx, s3client.Options{
 		Region: q.Region, Endpoint: endpoint, CAFile: q.CAFile, AllowLinkLocal: q.AllowLinkLocal,
 		AccessKey: q.Credentials.AccessKey, SecretKey: q.Credentials.SecretKey,
-		SessionToken: q.Credentials.SessionToken, Timeout: requestTimeout, Log: log,
+		SessionToken: q.Credentials.SessionToken, Timeout: requestTimeout, Log: o.Log, Dial: o.Dial,
 	})
 	if err != nil {
 		return nil, err
@@ -131,7 +130,7 @@ func (c *client) delete(ctx context.Context, messages []message) (deleted int, e
 func Check(ctx context.Context, q Queue) (hasDeadLetterRule bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	c, err := newClient(ctx, &q, nil)
+	c, err := newClient(ctx, &q, &Options{})
 	if err != nil {
 		return false, err
 	}

@@ -88,7 +88,7 @@ type received struct {
 
 func (r *reader) round(ctx context.Context, polls int, wait time.Duration) (got received, err error) {
 	if r.client == nil {
-		if r.client, err = newClient(ctx, &r.queue, r.Log); err != nil {
+		if r.client, err = newClient(ctx, &r.queue, &r.Options); err != nil {
 			return got, err
 		}
 	}

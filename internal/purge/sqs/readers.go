@@ -3,6 +3,7 @@ package sqs
 import (
 	"context"
 	"log/slog"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,8 @@ type Options struct {
 	Metrics *metrics.Set
 	Now     func() time.Time                     // nil is time.Now
 	After   func(time.Duration) <-chan time.Time // nil is time.After
+	// Dial replaces the network in tests. It may be nil.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Readers read the configured queues. Use and Close must not be called concurrently.

@@ -6,12 +6,15 @@ package sqstest
 import (
 	"encoding/json"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"rookery/internal/lib/pause"
 )
 
 // The credentials and the region that the server accepts. It does not verify signatures.
@@ -48,21 +51,30 @@ type Server struct {
 	faults   map[string][]Fault
 	requests map[string]int
 	onDelete func(body string)
+	latency  time.Duration
 	changed  chan struct{} // closed and replaced when a message may have become visible
 }
 
 // Start starts a server, which ends with the test.
-func Start(t testing.TB) *Server { return start(t, "events") }
+func Start(t testing.TB) *Server { return start(t, "events", nil) }
 
 // StartFIFO starts a FIFO queue with one group: it delivers in order, and nothing while a message is in flight.
-func StartFIFO(t testing.TB) *Server { return start(t, "events.fifo") }
+func StartFIFO(t testing.TB) *Server { return start(t, "events.fifo", nil) }
 
-func start(t testing.TB, name string) *Server {
+// Serve is Start on a listener, which may be in memory.
+func Serve(t testing.TB, ln net.Listener) *Server { return start(t, "events", ln) }
+
+// start listens on loopback if ln is nil.
+func start(t testing.TB, name string, ln net.Listener) *Server {
 	s := &Server{
 		now: time.Now(), random: rand.New(rand.NewPCG(1, 2)), changed: make(chan struct{}), //nolint:gosec // repeatable
 		faults: map[string][]Fault{}, requests: map[string]int{}, onDelete: func(string) {},
 	}
-	server := httptest.NewServer(http.HandlerFunc(s.serve))
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(s.serve)}}
+	if ln == nil {
+		server = httptest.NewUnstartedServer(server.Config.Handler)
+	}
+	server.Start()
 	s.URL = server.URL + "/111122223333/" + name
 	t.Cleanup(func() {
 		server.CloseClientConnections()
@@ -76,6 +88,13 @@ func (s *Server) Fail(action string, faults ...Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults[action] = faults
+}
+
+// Delay makes each later request wait for d before it takes effect.
+func (s *Server) Delay(d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.latency = d
 }
 
 // OnDelete sets a function that gets each message before it is deleted. It must not call the server.
@@ -92,14 +111,14 @@ func (s *Server) Requests(action string) int {
 	return s.requests[action]
 }
 
-func (s *Server) nextFault(action string) (f Fault) {
+func (s *Server) nextFault(action string) (f Fault, latency time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.requests[action]++
 	if all := s.faults[action]; len(all) > 0 {
 		f, s.faults[action] = all[0], all[1:]
 	}
-	return f
+	return f, s.latency
 }
 
 // request has the fields of all actions.
@@ -119,7 +138,10 @@ type refusal struct {
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	action := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS.")
-	fault := s.nextFault(action)
+	fault, latency := s.nextFault(action)
+	if latency > 0 && pause.For(r.Context(), latency) != nil {
+		panic(http.ErrAbortHandler)
+	}
 	answer := s.answer(r, action, fault)
 	if fault == LoseAnswer {
 		panic(http.ErrAbortHandler)

@@ -63,6 +63,27 @@ type Options struct {
 // Start skips the test if neither Options.Tools nor ROOKERY_REAL_ORIGINS names a folder.
 func Start(t testing.TB, o Options) string {
 	t.Helper()
+	return Run(t, o).Address
+}
+
+// Store is a store's main process.
+type Store struct {
+	*nodes.Child
+	Address string // the host and port
+}
+
+// Restart starts a store again that has ended, with its objects and at its address.
+func (s *Store) Restart(t testing.TB) {
+	t.Helper()
+	cmd := exec.Command(s.Cmd.Path, s.Cmd.Args[1:]...)
+	cmd.Env, cmd.Dir = s.Cmd.Env, s.Cmd.Dir
+	s.Child = nodes.Background(t, cmd)
+	s.AwaitListener(t, s.Address)
+}
+
+// Run is Start for a test that ends or restarts the store.
+func Run(t testing.TB, o Options) *Store {
+	t.Helper()
 	if o.tools() == "" {
 		t.Skip("ROOKERY_REAL_ORIGINS names no directory with " + o.Program + ": make test-real does")
 	}
@@ -73,7 +94,8 @@ func Start(t testing.TB, o Options) string {
 		Garage: o.garage, Ceph: o.ceph, Swift: o.swift,
 	}[o.Program]
 	cmd := server(t, address)
-	nodes.Background(t, cmd).AwaitListener(t, address)
+	s := &Store{Child: nodes.Background(t, cmd), Address: address}
+	s.AwaitListener(t, address)
 	switch o.Program {
 	case Versitygw:
 		o.addToVersitygw(t, address)
@@ -86,7 +108,7 @@ func Start(t testing.TB, o Options) string {
 		o.SetPolicy(t, address, access, policy)
 		o.mc(t, address, "admin", "policy", "attach", "store", access, "--user", access)
 	}
-	return address
+	return s
 }
 
 // SetPolicy replaces the policy of an account in Policies, at the MinIO that Start has started at the address.
