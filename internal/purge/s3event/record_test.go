@@ -142,3 +142,26 @@ func FuzzMessage(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyTheEventOfAPurgedWriteIsDone(t *testing.T) {
+	withResponse := func(kind, key, elements string) string {
+		return `{"responseElements":` + elements + "," + ofS3(kind, `"key":"`+key+`"`)[1:]
+	}
+	const own = `{"x-amz-request-id":"own"}`
+	for record, want := range map[string]bool{
+		withResponse("ObjectCreated:Put", "a", own):                            true,
+		withResponse("s3:ObjectRemoved:Delete", "a", own):                      true,
+		ofBridge("Object Created", `"key":"a"`, `,"request-id":"own"`):         true,
+		withResponse("ObjectCreated:Put", "b", own):                            false,
+		withResponse("ObjectCreated:Put", "a", `{"x-amz-request-id":"other"}`): false,
+		withResponse("ObjectRestore:Completed", "a", own):                      false,
+		withResponse("ObjectCreated:Put", "a", `"own"`):                        false,
+		ofS3("ObjectCreated:Put", `"key":"a"`):                                 false,
+	} {
+		b := newBatch()
+		b.buckets.HasPurged = func(request string, key object.Key) bool { return request == "own" && key.Name == "a" }
+		if err := b.Add([]json.RawMessage{[]byte(record)}); err != nil || b.Purges[0].isDone != want {
+			t.Errorf("%s: got %+v and the error %v, want isDone = %t", record, b.Purges, err, want)
+		}
+	}
+}
