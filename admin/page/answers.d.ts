@@ -5,6 +5,15 @@ interface NodeFault {
   reason: string;
 }
 
+/** Whether one node follows the changes of a bucket's store. */
+interface Followed {
+  bucket: string;
+  followed: boolean;
+  /** in UTC */
+  since: string;
+  reason?: string;
+}
+
 /** What a reserve keeps on one node. */
 interface Reserve {
   bucket: string;

@@ -95,6 +95,9 @@ func (s *status) text() string {
 		terminal.Fprintf(table, "refusing\t%s\n", r.Text)
 	}
 	terminal.Fprintf(table, "ready\t%s\n", ready)
+	for _, b := range s.Health.Followed {
+		terminal.Fprintf(table, "bucket\t%s\n", followedText(b))
+	}
 	fmt.Fprintf(table, "config\tgeneration %d%s\n", s.Cluster.Generation, reloadText(s.Cluster.Reload))
 	s.fileRows(table)
 	terminal.Fprintf(table, "ring\t%s\n", s.Cluster.Fingerprint)
@@ -202,16 +205,25 @@ func (s *status) confirmedRow(w io.Writer) {
 	}
 }
 
+// dateAndTime is the layout of the times in a status.
+const dateAndTime = "2006-01-02 15:04:05 MST"
+
+func followedText(b admin.Followed) string {
+	if b.IsFollowed {
+		return b.Bucket + " is followed since " + b.Since.Format(dateAndTime)
+	}
+	return b.Bucket + " is not followed since " + b.Since.Format(dateAndTime) + ": " + b.Reason
+}
+
 // reloadText describes the result of the last reload, with a line for each error.
 func reloadText(r *admin.LastReload) string {
-	const at = "2006-01-02 15:04:05 MST"
 	switch {
 	case r == nil:
 		return ", not reloaded since the start"
 	case r.Refused == "":
-		return ", in use since " + r.At.Format(at)
+		return ", in use since " + r.At.Format(dateAndTime)
 	}
-	text := ", still in use: the reload at " + r.At.Format(at) + " was refused:"
+	text := ", still in use: the reload at " + r.At.Format(dateAndTime) + " was refused:"
 	for line := range strings.SplitSeq(r.Refused, "\n") {
 		text += "\n\t" + terminal.Escape(line)
 	}

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"rookery/admin"
 	"rookery/internal/testkit"
@@ -86,6 +87,17 @@ func TestStatusShowsRefusingBucketsAndConfirmedHits(t *testing.T) {
 		if got := s.text(); !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
 			t.Errorf("got %s, want %q", got, want)
 		}
+	}
+}
+
+func TestStatusSaysWhichBucketsAreFollowed(t *testing.T) {
+	since := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
+	s := status{Health: admin.Health{Followed: []admin.Followed{
+		{Bucket: "a", IsFollowed: true, Since: since}, {Bucket: "b", Since: since, Reason: "no right"},
+	}}}
+	const want = "bucket a is followed since 2027-01-02 03:04:05 UTC bucket b is not followed since 2027-01-02 03:04:05 UTC: no right"
+	if got := s.text(); !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
+		t.Errorf("got %s, want %q", got, want)
 	}
 }
 

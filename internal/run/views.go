@@ -67,7 +67,9 @@ func newViews(e env, s viewSources) *views {
 		SlowNodes: s.sick.Slow, SlowPaths: s.sick.SlowPaths,
 	}
 	e.metrics.RegisterMetricsWriter(v.health.WriteFollowed)
-	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
+	v.cache = &status.Cache{
+		Node: s.cache, Store: s.disk, Purges: state, Current: current, IsFollowed: s.purges.follower.IsFollowed,
+	}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}
 	v.hottest = &status.Hottest{Mesh: others, Counter: t.hottest}
 	v.tail = &status.Tail{Mesh: others, Watches: &t.watches}

@@ -2,6 +2,7 @@
 import { get } from "./api.js";
 import { byId, el, fill, heads, row } from "./dom.js";
 import { showFeatures } from "./features.js";
+import { showFollowed } from "./followed.js";
 import { bytes, count, decimal, share } from "./format.js";
 import { showReserves } from "./reserves.js";
 import { ratesOf } from "./traffic.js";
@@ -15,6 +16,7 @@ export async function refresh(nodes) {
   fill(byId("nodes-rows"), nodes.flatMap(nodeRows), "There are no nodes.");
   showReserves(nodes);
   showFeatures(nodes);
+  showFollowed(nodes);
   fill(byId("s3-rows"), bucketsOf(nodes).map((bucket) => row(name(bucket), stateOfS3(nodes, bucket))), "No buckets are configured.");
   const { council } = await get("admin/cluster");
   byId("council").replaceChildren(...[

@@ -15,6 +15,8 @@ type Cache struct {
 	Store   *store.Store
 	Purges  *purge.State
 	Current Current
+	// IsFollowed reports whether the lifetimes of a bucket with the profile followed hold now.
+	IsFollowed func(bucket string, origin uint64) bool
 }
 
 // Stats returns the cache's size and its reads since the node started.
@@ -111,7 +113,11 @@ func (c *Cache) Held(key object.Key) (admin.Held, bool) {
 	if settings == nil { // a reload has removed the bucket
 		settings = &config.Bucket{}
 	}
-	fresh := settings.Rules.For(key.Name, &settings.Freshness).Lifetime(&info).Fresh
+	freshness := *settings.Rules.For(key.Name, &settings.Freshness)
+	if settings.IsFollowed() && !c.IsFollowed(settings.Name, settings.OriginID()) {
+		freshness = freshness.Unfollowed()
+	}
+	fresh := freshness.Lifetime(&info).Fresh
 	switch c.Purges.Judge(key, info.Tags(settings.TagHeaders), info.PurgeIndex) {
 	case purge.Dead: // it is still on the disk, but never served
 		return admin.Held{}, false

@@ -36,6 +36,7 @@ func (e *Explainer) Explain(ctx context.Context, key object.Key) admin.Explanati
 	copies, nodes := e.gather(ctx, key)
 	held := newestCopy(copies)
 	p := newPolicy(cfg, b, key.Name, e.Store.Stats().HotObjectBytes)
+	p.fallback = fallbackText(b.Name, nodes)
 	v := admin.Explanation{Cached: held != nil}
 	var info *object.Info
 	if held != nil && held.TTLSeconds >= 0 {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"rookery/admin"
@@ -31,6 +32,27 @@ func fallbacks(buckets []admin.Followed) (all []string) {
 		}
 	}
 	return all
+}
+
+// fallbackText names the nodes that do not follow a bucket, and the reason of one of them; "" if there are none.
+func fallbackText(bucket string, nodes []admin.NodeView) string {
+	var names []string
+	var why string
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, b := range n.Status.Health.Followed {
+			if b.Bucket == bucket && !b.IsFollowed {
+				names, why = append(names, n.Name), b.Reason
+			}
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return fmt.Sprintf("S3 confirms each read through %s, because the bucket has `cache.profile: followed` and %s.",
+		strings.Join(names, ", "), why)
 }
 
 // WriteFollowed writes the metrics of the buckets with the profile followed.

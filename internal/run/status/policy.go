@@ -29,6 +29,8 @@ type policy struct {
 	rule      string // the pattern of the rule that has the freshness; "" for the bucket's own
 	// memoryBytes and redisBytes are the sizes of the largest objects in these tiers; 0 for a tier that is not used.
 	memoryBytes, redisBytes int64
+	// fallback says which nodes use Freshness.Unfollowed instead, and why; "" if none does.
+	fallback string
 }
 
 // newPolicy returns the policy for an object's name. memoryBytes is the size of the largest object in the hot set.
@@ -82,6 +84,9 @@ func (p *policy) confirmed(info *object.Info) (all []admin.CacheReason) {
 	case p.freshness.OnHead == object.ConfirmAlways && !life.Immutable:
 		all = append(all, p.bySetting(admin.EffectConfirmed, "S3 confirms HEAD requests", "on_head", "is `always`"))
 	}
+	if p.fallback != "" && p.freshness.Unfollowed().Lifetime(info).Fresh <= 0 {
+		all = append(all, admin.CacheReason{Effect: admin.EffectConfirmed, Setting: "cache.profile", Text: p.fallback})
+	}
 	if !p.freshness.HasChosenLifetime() && p.freshness.Lifetime(info).Fresh > 0 {
 		all = append(all, admin.CacheReason{
 			Effect: admin.EffectConfirmed, Setting: "default", Rule: p.rule,
@@ -129,6 +134,10 @@ func (p *policy) refusal(e *object.OriginError) admin.CacheReason {
 	status := strings.TrimSpace(fmt.Sprint(e.Status, " ", e.Code))
 	switch e.Status {
 	case http.StatusNotFound:
+		if p.fallback != "" {
+			text := fmt.Sprintf("S3 has no such object (%s). %s", status, p.fallback)
+			return admin.CacheReason{Effect: admin.EffectMissing, Setting: "cache.profile", Text: text}
+		}
 		text := fmt.Sprintf(
 			"S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
 			status, p.freshness.NotFound, p.inRule())
