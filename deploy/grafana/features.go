@@ -108,5 +108,10 @@ func servicePanels() []panel {
 			about:   "Up to 20 s is normal. While no node polls a queue, changed objects are not purged.",
 			queries: []query{levelOf(`min by (queue) (rookery_sqs_poll_age_seconds{node})`, "queue {{queue}}")},
 		},
+		{
+			kind: graph, title: "Nodes that do not follow a bucket", width: 24, unit: plain,
+			about:   "For buckets with the profile followed. S3 confirms each read through these nodes.",
+			queries: []query{levelOf(`sum by (bucket) (1 - rookery_bucket_followed{node})`, "bucket {{bucket}}")},
+		},
 	}
 }

@@ -51,6 +51,16 @@ tests:
       - expr: count(ALERTS{alertname="RookeryOutsideWriter",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{value: 1}]
+  - name: only a lasting or repeated fallback is an alert
+    interval: 1m
+    input_series:
+      - {series: 'rookery_bucket_followed{job="rookery",instance="a",bucket="starts"}', values: '0 1x5 0 1x20'}
+      - {series: 'rookery_bucket_followed{job="rookery",instance="a",bucket="missed"}', values: '1x2 0x9 1x20'}
+      - {series: 'rookery_bucket_followed{job="rookery",instance="a",bucket="flaps"}', values: '0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1'}
+    promql_expr_test:
+      - expr: count by (bucket) (ALERTS{alertname="RookeryBucketNotFollowed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{bucket="missed"}', value: 1}, {labels: '{bucket="flaps"}', value: 1}]
   - name: everything is broken
     interval: 1m
     input_series:

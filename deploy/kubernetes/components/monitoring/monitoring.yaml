@@ -225,6 +225,16 @@ spec:
           * on (job, bucket) group_right () group by (job, namespace, bucket) (last_over_time(rookery_unseen_changes_total[1h]))
         labels:
           severity: critical
+      - alert: RookeryBucketNotFollowed
+        annotations:
+          runbook: docs/metrics.md#rookerybucketnotfollowed
+          summary: The changes of bucket {{ $labels.bucket }} are not followed, so S3
+            confirms each read. /health has the reason.
+        expr: min by (job, namespace, bucket) (avg_over_time(rookery_bucket_followed[5m])
+          and rookery_bucket_followed) < 0.5
+        for: 5m
+        labels:
+          severity: warning
       - alert: RookeryNoLease
         annotations:
           runbook: docs/metrics.md#rookerynolease

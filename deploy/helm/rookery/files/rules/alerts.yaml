@@ -147,6 +147,12 @@ groups:
           * on (job, bucket) group_right () group by (job, namespace, bucket) (last_over_time(rookery_unseen_changes_total[1h]))
         labels: {severity: critical}
         annotations: {summary: "Something writes to the exclusive bucket {{ $labels.bucket }} without the cluster. That can cause loss of data.", runbook: docs/metrics.md#rookeryoutsidewriter}
+      - alert: RookeryBucketNotFollowed
+        # The average ignores a start or an election, and still finds a subscription that keeps failing.
+        expr: min by (job, namespace, bucket) (avg_over_time(rookery_bucket_followed[5m]) and rookery_bucket_followed) < 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The changes of bucket {{ $labels.bucket }} are not followed, so S3 confirms each read. /health has the reason.", runbook: docs/metrics.md#rookerybucketnotfollowed}
       - alert: RookeryNoLease
         expr: rookery_council_lease_seconds <= 0
         for: 2m
