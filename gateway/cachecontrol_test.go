@@ -64,6 +64,7 @@ func TestCacheStatusOfErrors(t *testing.T) {
 	}{
 		{&object.OriginError{Status: 404, Code: "NoSuchKey"}, 404, "rookery; fwd=miss", "MISS"},
 		{&object.OriginError{Status: 404, Remembered: 7500 * time.Millisecond}, 404, "rookery; hit; ttl=7", "HIT"},
+		{&object.OriginError{Status: 404, Remembered: -time.Second}, 404, "rookery; fwd=stale; detail=origin-failed", "STALE"},
 		{&object.OriginError{Status: 500}, 502, "rookery; fwd=miss; fwd-status=500", "MISS"},
 		{&object.OriginError{Status: 504}, 504, "rookery; fwd=miss", "MISS"},
 		{&object.OriginError{Status: 503, Unsent: true}, 503, "rookery; detail=origin-spared", "MISS"},

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"errors"
 	"math"
+	"net/http"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
@@ -26,7 +28,7 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 	for {
 		f, err := fd.fetches.fetch(ctx, req.Key, need)
 		if err != nil {
-			return found{}, err
+			return found{}, fd.orStaleAbsence(ctx, req, err)
 		}
 		if f.from == fromTier {
 			return fd.useRecord(ctx, req, f, first)
@@ -53,6 +55,34 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, first i
 		}
 		f.release()
 	}
+}
+
+// orStaleAbsence returns the key's cached 404 if S3 is down and the reader may get it. Otherwise it returns err.
+func (fd *finder) orStaleAbsence(ctx context.Context, req *object.ReadRequest, err error) error {
+	c := req.CacheControl
+	refusesStale := c != nil && c.NoCache && !c.Confirms
+	hasSeenObject := req.Suspect != object.Version{} || c != nil && c.IsConfirmed
+	if !isDown(err) || ctx.Err() != nil || refusesStale || hasSeenObject {
+		return err
+	}
+	if absent := fd.entries.Negative.Stale(req.Key, c.IsConfirming()); absent != nil {
+		return absent
+	}
+	return err
+}
+
+// isDown reports whether S3 has failed or its circuit breaker is open. Throttling does not count, whether by S3 or by the
+// node's own limits: S3 then still accepts writes, and a retry will get the truth. The response to a HEAD has no error
+// code, so each 503 from S3 counts as throttling.
+func isDown(err error) bool {
+	failed, ok := errors.AsType[*object.OriginError](err)
+	switch {
+	case !ok || !isOutage(err):
+		return false
+	case failed.Unsent:
+		return failed.Code == "ServiceUnavailable"
+	}
+	return failed.Status != http.StatusServiceUnavailable && failed.Status != http.StatusTooManyRequests
 }
 
 // isOutdated reports whether the info fetch sent its request before the reader arrived, and S3's response is too old to

@@ -63,6 +63,9 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 // The response is the info in the parameter now, or the error err. endReplaced waits for its own purge, or for a purge
 // that another read has begun. Call it before S3's response is stored or returned.
 func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) {
+	if now != nil { // the object exists, even if this response will not be stored
+		r.entries.Negative.Remove(key)
+	}
 	hasWaited := r.awaitMain(f, key, now)
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
 	// A cached version that differs from this response may be the newer of the two. That can happen if the cached

@@ -49,7 +49,7 @@ type OriginError struct {
 	// Unsent says that this node refused the request to protect S3: a limit was reached or a breaker is
 	// open. Such requests must not be retried at once.
 	Unsent bool
-	// Remembered is how much longer this error is cached; 0 if it comes directly from S3.
+	// Remembered is how much longer this error is cached; 0 if it comes directly from S3, and below 0 if it is stale.
 	Remembered time.Duration
 	// PurgeIndex is the position in the purge log from before S3 was asked for a cached error. It is nil if the error
 	// is not cached.

@@ -44,6 +44,7 @@ func TestACachedErrorKeepsItsPurgeIndex(t *testing.T) {
 		{Status: 404, Code: "NoSuchKey", Remembered: time.Second, PurgeIndex: index},
 		{Status: 404, Remembered: time.Second, PurgeIndex: index, DeleteMarker: true, Version: "v"},
 		{Status: 404, Remembered: time.Second},
+		{Status: 404, Remembered: -time.Second},
 	} {
 		client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) { return nil, want })
 		_, err := client.Open(t.Context(), "owner", new(object.ReadRequest))

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -25,7 +26,7 @@ const (
 	failedRange    failure = 8
 	failedTime     failure = 9
 	// failedBefore marks a cached *object.OriginError. It is followed by the time until the error expires, and then by
-	// the same fields as failedOrigin.
+	// the same fields as failedOrigin. The time is 0 for a stale error, which releases up to 0.9.0 read as uncached.
 	failedBefore failure = 10
 	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore.
 	failedMarked failure = 11
@@ -86,7 +87,7 @@ func appendFailure(dst []byte, err error) []byte {
 		return appendBytes(appendBytes(dst, cut(refused.Code, maxCodeBytes)), cut(refused.Message, maxMessageBytes))
 	}
 	if origin, ok := errors.AsType[*object.OriginError](err); ok {
-		if origin.Remembered > 0 {
+		if origin.Remembered != 0 {
 			dst = append(dst, byte(failedBefore))
 			dst = binary.LittleEndian.AppendUint32(dst, milliseconds(origin.Remembered))
 		} else {
@@ -159,7 +160,7 @@ func (f *fields) failure() error {
 	case number == failedOrigin, number == failedBefore:
 		var left time.Duration
 		if number == failedBefore {
-			left = time.Duration(f.u32()) * time.Millisecond
+			left = cmp.Or(time.Duration(f.u32())*time.Millisecond, -time.Second)
 		}
 		status, retry := f.u16(), f.u32()
 		if status > maxStatus {

@@ -93,7 +93,7 @@ func (t *fieldText) lifeOf(found *object.Result) {
 }
 
 // errorStatus writes a member for an error of the node, and returns the outcome for X-Cache: a
-// cached 404 or 403 is a hit, and a request that did not reach S3 was not forwarded.
+// fresh 404 or 403 is a hit, and a request that did not reach S3 was not forwarded.
 func (t *fieldText) errorStatus(err error, status int) object.Outcome {
 	t.text("rookery; ")
 	origin, ok := errors.AsType[*object.OriginError](err)
@@ -102,6 +102,9 @@ func (t *fieldText) errorStatus(err error, status int) object.Outcome {
 		t.text("hit; ttl=")
 		t.number(int64(origin.Remembered.Seconds()))
 		return object.Hit
+	case ok && origin.Remembered < 0: // the owner reports neither the 404's age nor S3's status
+		t.text("fwd=stale; detail=origin-failed")
+		return object.Stale
 	case ok && !origin.Unsent:
 		t.forwarded("miss", origin.Status, status)
 	case ok:

@@ -82,7 +82,7 @@ func neededS3(e *serve.Event) bool {
 		return e.Outcome != object.Hit || e.AskedPermission
 	}
 	fromS3, isFromS3 := errors.AsType[*object.OriginError](e.Refusal)
-	return isFromS3 && e.ReadFailed && fromS3.Remembered == 0 && !fromS3.Unsent
+	return isFromS3 && e.ReadFailed && fromS3.Remembered <= 0 && !fromS3.Unsent
 }
 
 var (

@@ -99,9 +99,6 @@ func (c *Set) Absence(req *object.ReadRequest) error {
 	return absent
 }
 
-// DropAbsence drops the 404 that KeepAbsence has kept.
-func (c *Set) DropAbsence(key object.Key) {
-	if c.hasAbsences.Load() {
-		c.entries.Negative.RemoveCopy(key)
-	}
-}
+// DropAbsence is for a key that a list has shown. It drops the 404 that KeepAbsence has kept, and keeps the node's own
+// 404 from being served stale.
+func (c *Set) DropAbsence(key object.Key) { c.entries.Negative.MarkListed(key) }

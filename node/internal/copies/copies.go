@@ -154,9 +154,7 @@ func (c *Set) Update(key object.Key, res *object.Result, err error, asked time.T
 	if err != nil && !validity.IsAbsent(err) {
 		return
 	}
-	if c.hasAbsences.Load() {
-		c.entries.Negative.Remove(key)
-	}
+	c.entries.Negative.Remove(key) // a copy, or a 404 from a time when this node acted as the owner
 	info := c.Info(key)
 	if err == nil && c.isReusable(key, res) && (info != nil || c.Rings.KeepsAll(key)) {
 		c.setInfo(key, &res.Info, asked)

@@ -5,6 +5,7 @@ package entries
 
 import (
 	"hash/maphash"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,8 +13,10 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/host"
+	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
 
@@ -187,7 +190,8 @@ func slotOf(h object.Hash, length int) int { return (int(h[0])<<8 | int(h[1])) %
 // maxNegative limits the errors in the negative cache. Each needs about 300 bytes.
 const maxNegative = 10_000
 
-// Negative keeps 404s and 403s of S3 for a short time. Safe for concurrent use.
+// Negative keeps 404s and 403s of S3 for a short time. Where the configuration file sets stale_if_error, it also keeps
+// expired 404s, which only Stale returns. Safe for concurrent use.
 type Negative struct {
 	now      func() time.Time
 	validity *validity.Rules
@@ -201,7 +205,8 @@ type cachedError struct {
 	key        object.Key
 	err        *object.OriginError
 	purgeIndex object.PurgeIndex
-	until      time.Time
+	at, until  time.Time
+	mayBeStale bool // the error may be served in an outage
 }
 
 // Get returns the key's cached error, or nil. It sets the error's field Remembered to how much longer the error stays
@@ -222,14 +227,53 @@ func (c *Negative) Get(key object.Key) (*object.OriginError, object.PurgeIndex) 
 	return &err, e.purgeIndex
 }
 
-// Put caches an error for ttl.
+// Stale returns the 404 that a read may get while S3 is down, or nil. The time limits are those of a cached object: a
+// confirmed read counts stale_if_error from S3's response, and other reads from the end of the lifetime.
+func (c *Negative) Stale(key object.Key, isConfirming bool) *object.OriginError {
+	c.mu.Lock()
+	e, _ := c.byKey.Get(key.Hash())
+	c.mu.Unlock()
+	if !e.mayBeStale || e.key != key {
+		return nil
+	}
+	limit := c.staleIfError(key)
+	if !isConfirming { // NotFound is 0 while a followed bucket has fallen back
+		limit += min(e.until.Sub(e.at), c.validity.Freshness(key).NotFound)
+	}
+	// The lease must be checked before the purge marks are read.
+	if c.now().Sub(e.at) >= limit || !c.validity.IsLeased(key) || c.validity.CheckKey(key, e.purgeIndex) != purge.Alive {
+		return nil
+	}
+	err := *e.err
+	err.Remembered = timing.Expired
+	return &err
+}
+
+// staleIfError returns the stale_if_error that the configuration file sets for a key, or 0.
+func (c *Negative) staleIfError(key object.Key) time.Duration {
+	f := c.validity.Freshness(key)
+	if c.validity.Bucket(key).Writes.IsExclusive || f.IsPreset && f.Immutable {
+		return 0 // these profiles report the built-in time as chosen
+	}
+	return f.ChosenStaleIfError()
+}
+
+// Put caches an error, which is fresh for ttl. Even an error that is not cached ends a 404 that could be served stale.
 func (c *Negative) Put(key object.Key, err *object.OriginError, purgeIndex object.PurgeIndex, ttl time.Duration) {
-	if ttl <= 0 {
-		return
+	isOwn404 := err.Status == http.StatusNotFound && err.PurgeIndex == nil
+	isListable := key.Part == 0 && key.Version == "" // otherwise no list could end the 404
+	now := c.now()
+	e := cachedError{
+		key: key, err: err, purgeIndex: purgeIndex, at: now, until: now.Add(ttl),
+		mayBeStale: isOwn404 && isListable && c.staleIfError(key) > 0,
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.byKey.Add(key.Hash(), cachedError{key, err, purgeIndex, c.now().Add(ttl)})
+	if ttl > 0 || e.mayBeStale {
+		c.byKey.Add(key.Hash(), e)
+	} else if old, _ := c.byKey.Get(key.Hash()); old.mayBeStale {
+		c.byKey.Remove(key.Hash())
+	}
 }
 
 // Remove drops the error of a key.
@@ -239,13 +283,17 @@ func (c *Negative) Remove(key object.Key) {
 	c.byKey.Remove(key.Hash())
 }
 
-// RemoveCopy drops a key's cached error if the error was copied from another node. It recognizes such an error by its
-// PurgeIndex, which is set only in errors from other nodes.
-func (c *Negative) RemoveCopy(key object.Key) {
+// MarkListed is for a key that a list has shown. It drops an error that was copied from another node, which it
+// recognizes by its PurgeIndex. The node's own error stays for Get, but is never served stale.
+func (c *Negative) MarkListed(key object.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e, ok := c.byKey.Get(key.Hash()); ok && e.err.PurgeIndex != nil {
+	switch e, ok := c.byKey.Get(key.Hash()); {
+	case ok && e.err.PurgeIndex != nil:
 		c.byKey.Remove(key.Hash())
+	case e.mayBeStale:
+		e.mayBeStale = false
+		c.byKey.Add(key.Hash(), e)
 	}
 }
 

@@ -176,7 +176,7 @@ func TestHowLongAnErrorStaysInTheNegativeCache(t *testing.T) {
 	copied := func(f *fixture) {
 		f.Negative.Put(f.key, &object.OriginError{Status: 404, PurgeIndex: new(index(100))}, index(100), ttl)
 	}
-	removeCopy := func(f *fixture) { f.Negative.RemoveCopy(f.key) }
+	removeCopy := func(f *fixture) { f.Negative.MarkListed(f.key) }
 	overflow := func(f *fixture) {
 		for i := range maxNegative {
 			f.Negative.Put(numbered(i), &object.OriginError{Status: 404}, index(100), ttl)
