@@ -164,8 +164,9 @@ func (t *infoFetches) start(ctx context.Context, key object.Key, f, latest *info
 	}
 	f.follow(latest)
 	t.flights.AddInfoFetch(key, f)
+	hasReader := !f.inBackground && f.offeredBy == ""
 	// A reader that uses a stored info if S3 is slow must be free to stop waiting.
-	if reader, ok := ctx.(lender); ok && f.prev == nil && !f.inBackground && !f.outlastsReaders {
+	if reader, ok := ctx.(lender); ok && hasReader && f.prev == nil && !f.outlastsReaders {
 		return share{infoFetch: f, lender: reader}, nil
 	}
 	f.detach(key)

@@ -34,9 +34,10 @@ func (f share) await(ctx context.Context, key object.Key) error {
 	defer wait.End()
 	switch {
 	case f.lender == nil:
-	case f.lender.Lend(f.infoFetch.leaveEarly):
+	case f.lender.Lend(f.infoFetch.loseLender):
 		f.execute(key)
 		if err := f.lender.TakeBack(); err != nil {
+			f.table.Gate.Resume()
 			return err
 		}
 	default:
@@ -54,6 +55,12 @@ func (f share) await(ctx context.Context, key object.Key) error {
 		f.leaveEarly()
 		return ctx.Err()
 	}
+}
+
+// loseLender is called when the client of the executing reader has left. The reader then no longer counts as waiting.
+func (f *infoFetch) loseLender() {
+	f.table.Gate.Leave()
+	f.leaveEarly()
 }
 
 // detach executes the fetch on a goroutine of its own.

@@ -198,7 +198,7 @@ func (x *Exchange) finish(ctx context.Context, sent int64, err error) {
 	if x.body != nil || x.text != "" || ended.IsZero() {
 		ended = x.Now()
 	}
-	e.Context, e.Took, e.Kind = ctx, ended.Sub(e.Started), x.Op.Kind
+	e.Context, e.Took, e.Kind = ctx, cmp.Or(x.context.loan.left, ended).Sub(e.Started), x.Op.Kind
 	e.Name = cmp.Or(x.facts.requested.Name, x.Op.List.Prefix)
 	e.Status, e.Length, e.Sent, e.Err = x.Status, x.length, sent, err
 	x.facts.core.inFlight.Add(-1)

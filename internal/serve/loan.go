@@ -1,6 +1,9 @@
 package serve
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // loan is the time for which the node waits for S3 on a request's goroutine, without selecting on Done. That saves a
 // miss a goroutine of its own. If the client leaves meanwhile, the goroutine cannot return before S3 has responded, so
@@ -10,6 +13,7 @@ type loan struct {
 	gone     func()
 	stop     func() bool
 	leaving  sync.Once
+	left     time.Time // when the client left, which ends the request for the log and the metrics
 }
 
 // Lend begins a loan, and reports whether it has. It refuses if the request has a time limit, or if only the
@@ -42,6 +46,7 @@ func (l *loan) leave() {
 	l.leaving.Do(func() {
 		l.gone()
 		x := l.exchange
+		l.left = x.Now()
 		x.facts.core.inFlight.Add(-1)
 		x.limits.freeSlot()
 		x.Request.Disown()

@@ -239,3 +239,6 @@ func (g *Gate) Enter() error {
 
 // Leave ends a wait that Enter has admitted.
 func (g *Gate) Leave() { g.waiting.Add(-1) }
+
+// Resume counts a read again that has left early, so that its own call of Leave is balanced.
+func (g *Gate) Resume() { g.waiting.Add(1) }

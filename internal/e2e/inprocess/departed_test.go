@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"testing"
 
 	"rookery/internal/lib/pattern"
@@ -35,11 +34,12 @@ func TestAClientThatLeavesAMissHoldsNothing(t *testing.T) {
 	testkit.Must(t, err)
 	<-gate.Reached()
 	testkit.Must(t, client.Close())
-	testkit.Until(t, "no request and no connection counts", func() bool {
+	testkit.Until(t, "no request, read or connection counts", func() bool {
 		var text bytes.Buffer
 		w.Metrics.WritePrometheus(&text)
-		return strings.Contains(text.String(), "\nrookery_requests_in_flight 0\n") &&
-			strings.Contains(text.String(), "\n"+`rookery_connections{state="busy"} 0`+"\n")
+		return testkit.ContainsAll(text.String(), []string{
+			"\nrookery_requests_in_flight 0\n", "\nrookery_waiting_reads 0\n", "\n" + `rookery_connections{state="busy"} 0`,
+		})
 	})
 	if got := w.Get("/b/other").Status; got != http.StatusOK {
 		t.Errorf("the bucket's next request got %d, want 200", got)
