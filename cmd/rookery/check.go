@@ -34,6 +34,8 @@ func (checkCmd) Help() string {
 		"With --connect it names the key to change if a bucket cannot be read. " +
 		"It also reads one byte of a listed object, " +
 		"and warns if it finds none, cannot read it or would not cache it. " +
+		"For the profile followed, it subscribes to the store's events, " +
+		"or compares the bucket's notifications with the queue. " +
 		"With --write it names each right that uploads and deletions lack at S3. " +
 		"Run it as the node's user, with the node's environment.\n\n" +
 		"Example:\n\n\trookery check --config deploy/single.yaml\n" +
@@ -66,6 +68,12 @@ func (c *checkCmd) Run(ctx context.Context, p *process) error {
 	for _, f := range run.CheckDisks(cfg) {
 		if f.Failed { // only a warning, because the file may be for another machine
 			terminal.Fprintf(p.stderr, "%s: warning: %s\n", f.Subject, f.Text)
+		}
+	}
+	for i := range cfg.Buckets {
+		if why := run.WhyUnfollowed(cfg, &cfg.Buckets[i]); why != "" {
+			terminal.Fprintf(p.stderr, "bucket %s: warning: the profile followed needs events, but %s\n",
+				cfg.Buckets[i].Name, why)
 		}
 	}
 	_, err = p.stdout.Write(cfg.Effective())

@@ -17,7 +17,7 @@ import (
 
 // Finding is the result of one check of Connect.
 type Finding struct {
-	Subject string // the data directory, a disk, a bucket, a replica, Redis, a queue or the CA
+	Subject string // the data directory, a disk, a bucket, its events, a replica, Redis, a queue or the CA
 	Failed  bool
 	// IsRemark says that the finding is only a warning, and does not tell that its subject works.
 	IsRemark bool
@@ -74,6 +74,9 @@ func (o *origins) checkBucket(ctx context.Context, cfg *config.Config, b *config
 	if b.Auth.S3.Enabled && replicas[0].Fault == nil {
 		all = append(all, checkAddresses(ctx, cfg, b, at)...)
 		all = append(all, checkTrust(ctx, b, at))
+	}
+	if b.IsFollowed() && replicas[0].Fault == nil {
+		all = append(all, checkEvents(ctx, cfg, b, at))
 	}
 	return all, nil
 }
