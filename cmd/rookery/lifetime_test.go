@@ -68,6 +68,7 @@ func TestServeABucketWithALifetime(t *testing.T) {
 		{"--ttl 2d", "cached for 2d", "200 HIT"},
 		{"--cache-profile immutable", "cached for a year", "200 HIT"},
 		{"--cache-profile lakehouse", "S3 confirms all other reads", "200 REVALIDATED"},
+		{"--cache-profile followed", "The events do not arrive now", "200 REVALIDATED"},
 		{"--cache-profile strict", "each read of every client", "200 REVALIDATED"},
 	} {
 		bucket := fmt.Sprint("acme", i)

@@ -18,7 +18,7 @@ import (
 
 // bucketFlags are the arguments with which serve needs no file.
 type bucketFlags struct {
-	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/FOLDER, or hf:// for Hugging Face, to serve it to this machine alone."`
+	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/FOLDER, 's3://*' for all buckets, or hf:// for Hugging Face, to serve it to this machine alone."`
 	Endpoint  *string    `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS, or of another Hub. Also $$AWS_ENDPOINT_URL or $$HF_ENDPOINT." placeholder:"URL"`
 	Region    string     `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
 	Profile   string     `help:"With a bucket: the profile in ~/.aws. Also $$AWS_PROFILE." placeholder:"NAME"`
@@ -46,7 +46,7 @@ func (u *bucketURL) UnmarshalText(text []byte) error {
 	location, ok := strings.CutPrefix(string(text), "s3://")
 	u.name, u.prefix, _ = strings.Cut(location, "/")
 	switch {
-	case !ok || u.name == "" || u.name == object.Every:
+	case !ok || u.name == "":
 		return fmt.Errorf("want s3://BUCKET, not %q; a configuration file goes after --config", text)
 	case strings.Contains(u.prefix, "*"):
 		return fmt.Errorf("%q: want a folder without wildcards, such as s3://%s/img/", text, u.name)
@@ -63,6 +63,9 @@ func (u *bucketURL) String() string {
 	}
 	return "s3://" + u.name + "/" + u.prefix
 }
+
+// shownName returns the bucket's name, or a placeholder for all buckets, which a shell does not expand.
+func (u *bucketURL) shownName() string { return strings.Replace(u.name, object.Every, "BUCKET", 1) }
 
 // check refuses values with which no node would start.
 func (f *bucketFlags) check() error {
@@ -149,6 +152,9 @@ func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
 	c.started = func(ctx context.Context, n *run.Node) {
 		select {
 		case <-n.Joined():
+			if cfg.Buckets[0].IsFollowed() {
+				l.unfollowed = run.TryFollowing(ctx, cfg).Text
+			}
 			l.printHints(ctx, p.stdout)
 		case <-ctx.Done():
 		}
@@ -169,6 +175,7 @@ type localNode struct {
 	audience         string // who may connect, for the hints
 
 	ttl, cacheProfile string // at most one is set
+	unfollowed        string // why the profile followed does not work, for the hints
 
 	dir, token      string
 	diskBytes       int64

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rookery/internal/cli/terminal"
+	"rookery/internal/object"
 )
 
 const (
@@ -39,19 +40,22 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 	case l.anonymous:
 		access = "as a public bucket"
 	}
-	terminal.Fprintf(w, "Serving %s at %s/%s/\n", l.bucket, base, l.bucket.name)
+	name := l.bucket.shownName()
+	terminal.Fprintf(w, "Serving %s at %s/%s/\n", l.bucket, base, name)
 	terminal.Fprintf(w, "  from   %s (%s), %s\n", cmp.Or(l.endpoint, "AWS"), l.region, access)
 	l.printAudience(w)
 
 	var out strings.Builder
-	l.printReads(ctx, &out, base+"/"+l.bucket.name+"/")
+	if l.bucket.name != object.Every {
+		l.printReads(ctx, &out, base+"/"+name+"/")
+	}
 	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n",
-		base, l.bucket.name)
+		base, name)
 	program, flags := shellWord(programName()), l.adminFlags()
 	terminal.Fprintf(&out,
 		"See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n",
 		program, flags)
-	l.printLifetime(&out, fmt.Sprintf("%s purge --bucket %s %s", program, l.bucket.name, flags))
+	l.printLifetime(&out, fmt.Sprintf("%s purge --bucket %s %s", program, name, flags))
 	l.printEnd(w, &out)
 }
 
@@ -59,11 +63,16 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 func (l *localNode) printLifetime(w io.Writer, purge string) {
 	terminal.Fprintf(w, "%s\n", lifetimeText(l.ttl, l.cacheProfile))
 	switch {
-	case l.cacheProfile == "strict":
+	case l.unfollowed != "":
+		terminal.Fprintf(w, "The events do not arrive now: %s.\n", l.unfollowed)
+	case l.cacheProfile == "strict" || l.cacheProfile == "followed":
 	case l.ttl != "" || l.cacheProfile != "":
 		terminal.Fprintf(w, "After a change at S3:\n  %s\n", purge)
 	default:
 		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or --cache-profile immutable or lakehouse.")
+		if !l.anonymous && object.StoreOf(l.endpoint) != object.AWS {
+			fmt.Fprintln(w, "At MinIO, --cache-profile followed is the safe choice, because changes still show.")
+		}
 		terminal.Fprintf(w, "Browsers and curl get cached objects for an hour, unless their headers say otherwise. "+
 			"After a change at S3:\n  %s\n", purge)
 	}
@@ -101,7 +110,7 @@ func (l *localNode) printReads(ctx context.Context, w io.Writer, folder string) 
 	}
 	name := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(sample.Key))
 	outcome := "HIT"
-	if l.cacheProfile == "strict" || l.cacheProfile == "lakehouse" {
+	if l.cacheProfile == "strict" || l.cacheProfile == "lakehouse" || l.unfollowed != "" {
 		outcome = "REVALIDATED if S3 confirms the read, or else to HIT"
 	}
 	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to %s:\n  curl -sS -D- -o /dev/null %s%s%s\n",

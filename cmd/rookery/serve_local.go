@@ -39,7 +39,7 @@ func (l *localNode) openDir(getenv func(string) (string, bool)) (io.Closer, erro
 		}
 	}
 	id := sha256.Sum256([]byte(strings.TrimRight(l.endpoint, "/") + "\x00" + l.bucket.String()))
-	l.dir = filepath.Join(folder, "rookery", fmt.Sprintf("%s-%x", l.bucket.name, id[:6]))
+	l.dir = filepath.Join(folder, "rookery", fmt.Sprintf("%s-%x", l.bucket.shownName(), id[:6]))
 	if err := cmp.Or(os.MkdirAll(l.dir, 0o700), os.Chmod(l.dir, 0o700)); err != nil {
 		return nil, fmt.Errorf("create the folder for the cache (XDG_CACHE_HOME chooses another): %w", err)
 	}
