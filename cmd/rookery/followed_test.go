@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -171,16 +172,17 @@ func responding(body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }
 }
 
+// saysOfEvents expects a finding about events that matches a pattern, and the exit code that fits it.
 func (r result) saysOfEvents(t *testing.T, name, want string) {
 	t.Helper()
-	if !strings.Contains(r.stdout+r.stderr, ", events: "+want) || (r.code == exitFailed) != strings.HasPrefix(want, "failed") {
+	says := regexp.MustCompile(", events: " + want).MatchString(r.stdout + r.stderr)
+	if !says || (r.code == exitFailed) != strings.HasPrefix(want, "failed") {
 		t.Errorf("%s: got %+v, want %q", name, r, want)
 	}
 }
 
 func TestCheckSubscribes(t *testing.T) {
-	const noStream, denied = "failed: the store has no stream", "failed: the store denies the subscription. " +
-		"To do: allow the node s3:ListenBucketNotification"
+	const noStream = "failed: .*has no stream"
 	for name, c := range map[string]struct {
 		handler http.HandlerFunc
 		want    string
@@ -191,11 +193,11 @@ func TestCheckSubscribes(t *testing.T) {
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()
 		}, "ok: subscribed"},
-		"no right":        {s3test.Refusing(http.StatusForbidden, "AccessDenied", ""), denied},
+		"no right":        {s3test.Refusing(http.StatusForbidden, "AccessDenied", ""), "failed: .*s3:ListenBucketNotification"},
 		"a list":          {responding("<ListBucketResult/>"), noStream},
-		"not implemented": {s3test.Refusing(http.StatusNotImplemented, "NotImplemented", ""), noStream},
-		"an outage":       {s3test.Refusing(http.StatusServiceUnavailable, "SlowDown", ""), "failed: the subscription has failed"},
-		"no ping":         {responding(""), "failed: the subscription has failed"},
+		"not implemented": {s3test.Refusing(http.StatusNotImplemented, "NotImplemented", ""), "failed: the store does not send"},
+		"an outage":       {s3test.Refusing(http.StatusServiceUnavailable, "SlowDown", ""), "failed: .*SlowDown"},
+		"no ping":         {responding(""), "failed: .*has ended"},
 	} {
 		checkFollowed(t, "", c.handler).saysOfEvents(t, name, c.want)
 	}
@@ -279,7 +281,7 @@ func TestRealMinIOIsFollowedWithThePolicyOfInit(t *testing.T) {
 		store := &s3test.Server{URL: endpoint}
 
 		minio.SetPolicy(t, address, "node", strings.Replace(policy, right, "s3:GetBucketLocation", 1))
-		rookery(t, nil, check...).saysOfEvents(t, name, "failed: the store denies the subscription. To do: allow the node "+right)
+		rookery(t, nil, check...).saysOfEvents(t, name, "failed: .*"+right)
 		node := servingBucket(t, store, "s3://"+name, "--cache-profile", "followed")
 		node.printed("(do not arrive now: .*" + right + ")")
 		node.signal(syscall.SIGINT)

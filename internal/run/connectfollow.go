@@ -3,8 +3,6 @@ package run
 import (
 	"cmp"
 	"context"
-	"errors"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -65,7 +63,7 @@ func checkEvents(ctx context.Context, cfg *config.Config, b *config.Bucket, at *
 	case object.StoreOf(b.S3.Endpoint) == object.AWS:
 		f.Failed = true
 	default: // also without credentials, because a bucket's policy may let everybody subscribe
-		f = checkStream(ctx, b, at)
+		f = checkStream(ctx, at)
 	}
 	if f.Failed {
 		f.Text = cmp.Or(WhyUnfollowed(cfg, b), f.Text)
@@ -82,23 +80,15 @@ func (noPurges) NewBatch(endpoint string) *s3event.Batch {
 }
 
 // checkStream subscribes as the leader would, until the first ping.
-func checkStream(ctx context.Context, b *config.Bucket, at *origin.Origin) Finding {
+func checkStream(ctx context.Context, at *origin.Origin) Finding {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	hasPinged := false
 	err := follow.Stream{Store: at, Purger: noPurges{}}.Subscribe(ctx, func(time.Time) { hasPinged = true; cancel() })
-	symptom, cure := "the subscription has failed", "let each proxy in front of the store pass responses on unbuffered"
-	switch refused, ok := errors.AsType[*object.OriginError](err); {
-	case hasPinged:
-		return Finding{Result: "subscribed to the store's stream"}
-	case ok && refused.Status == http.StatusForbidden && b.Name == object.Every:
-		symptom, cure = "the store denies the subscription", "allow the node s3:ListenNotification"
-	case ok && refused.Status == http.StatusForbidden:
-		symptom, cure = "the store denies the subscription", "allow the node s3:ListenBucketNotification on the bucket"
-	case errors.Is(err, follow.ErrRefused):
-		symptom, cure = "the store has no stream of events like MinIO's", "choose another profile, or add events.sqs"
+	if !hasPinged {
+		return Finding{Failed: true, Text: err.Error()} // the reason that a node would show
 	}
-	return Finding{Failed: true, Text: status.WithCure(symptom, cure), Detail: err.Error()}
+	return Finding{Result: "subscribed to the store's stream"}
 }
 
 // checkNotifications compares the bucket's notifications with the queues, which checkQueues tries.
