@@ -19,7 +19,8 @@ func (h *Health) followed() (all []admin.Followed) {
 	buckets := h.Following()
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		s := buckets[name]
-		all = append(all, admin.Followed{Bucket: name, IsFollowed: s.IsFollowed, Since: s.Since.UTC(), Reason: s.Summary})
+		b := admin.Followed{Bucket: name, IsFollowed: s.IsFollowed, Since: s.Since.UTC(), Reason: s.Summary}
+		all = append(all, b)
 	}
 	return all
 }
