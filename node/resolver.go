@@ -27,8 +27,8 @@ type resolver struct {
 // that was started for the offer fails with this error.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
-// resolve executes an info fetch. If the rest of the work may have to wait for a body, a reader's goroutine leaves it to
-// a new one, so that the reader can begin its response.
+// resolve executes an info fetch. If the rest of the work may have to wait for a body, a reader's goroutine leaves it
+// to a new one, so that the reader can begin its response.
 func (r *resolver) resolve(f *infoFetch, key object.Key, isOnReader bool) {
 	r.findAnswer(f, key)
 	hasBody := f.readsInline && f.chunks.Gather()

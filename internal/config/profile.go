@@ -24,8 +24,8 @@ const (
 	exclusiveLists    = time.Hour
 )
 
-// followedLifetime is how long the followed profile keeps objects and 404s fresh. It bounds the age of a read if the store
-// drops an event.
+// followedLifetime is how long the followed profile keeps objects and 404s fresh. It bounds the age of a read if the
+// store drops an event.
 const followedLifetime = time.Hour
 
 // A cache.lists above longSharedLists gets a warning in a bucket that may have other writers. None may be above

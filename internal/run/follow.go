@@ -81,8 +81,8 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 	return use
 }
 
-// queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for AWS if it
-// is at AWS, and otherwise for all other stores.
+// queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for AWS if
+// it is at AWS, and otherwise for all other stores.
 func queuesFor(cfg *config.Config, b *config.Bucket) (all []sqs.Queue) {
 	store := object.StoreOf(b.S3.Endpoint)
 	for _, q := range queuesOf(cfg) {

@@ -151,7 +151,7 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 	if !saneID(e.RequestID) {
 		e.RequestID = c.options.NewRequestID()
 	}
-	x.context.client, x.context.watch, x.context.event, x.context.loan.exchange = ctx, r.Watch, e, x
+	x.context.client, x.context.watch, x.context.event, x.context.loan.limits = ctx, r.Watch, e, &x.limits
 	x.context.now, x.context.started, x.context.within = c.options.Now, e.Started, p.within
 	if c.options.Tracer != nil || c.timesAll(p) {
 		x.context.scope = x.facts.beginTiming()

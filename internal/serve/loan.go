@@ -9,11 +9,11 @@ import (
 // miss a goroutine of its own. If the client leaves meanwhile, the goroutine cannot return before S3 has responded, so
 // the request stops counting against the limits instead.
 type loan struct {
-	exchange *Exchange
-	gone     func()
-	stop     func() bool
-	leaving  sync.Once
-	left     time.Time // when the client left, which ends the request for the log and the metrics
+	limits  *Limits
+	gone    func()
+	stop    func() bool
+	leaving sync.Once
+	left    time.Time // when the client left, which ends the request for the log and the metrics
 }
 
 // Lend begins a loan, and reports whether it has. It refuses if the request has a time limit, or if only the
@@ -36,7 +36,7 @@ func (c *requestContext) TakeBack() error {
 		return nil
 	}
 	c.loan.leave()
-	c.loan.exchange.facts.core.inFlight.Add(1) // finish subtracts it
+	c.loan.limits.core.inFlight.Add(1) // finish subtracts it
 	c.Done()
 	c.close()
 	return c.Err()
@@ -45,10 +45,9 @@ func (c *requestContext) TakeBack() error {
 func (l *loan) leave() {
 	l.leaving.Do(func() {
 		l.gone()
-		x := l.exchange
-		l.left = x.Now()
-		x.facts.core.inFlight.Add(-1)
-		x.limits.freeSlot()
-		x.Request.Disown()
+		l.left = l.limits.core.Now()
+		l.limits.core.inFlight.Add(-1)
+		l.limits.freeSlot()
+		l.limits.request.Disown()
 	})
 }

@@ -1,7 +1,7 @@
 // Package lazyctx has a cancellable context for requests that usually end without anybody waiting on Done.
 //
-// A context from context.WithCancel allocates a channel and a map as soon as it has a child. A request to S3 passes three
-// layers that can each cancel it, but all that a cancellation has to do is to close one connection.
+// A context from context.WithCancel allocates a channel and a map as soon as it has a child. A request to S3 passes
+// three layers that can each cancel it, but all that a cancellation has to do is to close one connection.
 package lazyctx
 
 import (

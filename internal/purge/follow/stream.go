@@ -23,11 +23,11 @@ const (
 	pingEvery, pingSlack = time.Second, 100 * time.Millisecond
 	// maxSilence is by how much the pings may fall behind, and firstSilence is the wait for the first one.
 	maxSilence, firstSilence = 4 * time.Second, 10 * time.Second
-	// maxBurst is how many events may arrive between two pings. MinIO drops events without a sign once its buffers for a
-	// listener are full, and these hold a few thousand.
+	// maxBurst is how many events may arrive between two pings. MinIO drops events without a sign once its buffers for
+	// a listener are full, and these hold a few thousand.
 	maxBurst = 1000
-	// writeLead is how long events wait for the purges of the cluster's own writes. MinIO sends a write's event together
-	// with its response, and an event that overtakes the write's purge costs a second one.
+	// writeLead is how long events wait for the purges of the cluster's own writes. MinIO sends a write's event
+	// together with its response, and an event that overtakes the write's purge costs a second one.
 	writeLead = 50 * time.Millisecond
 	// maxWaiting is how many lines may wait for their commit, and maxLineBytes limits each.
 	maxWaiting, maxLineBytes = 4 * maxBurst, 64 << 10
@@ -81,9 +81,11 @@ func (s Stream) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case first := <-lines:
-			if asOf, err := s.commit(ctx, first, lines); err != nil {
+			asOf, err := s.commit(ctx, first, lines)
+			if err != nil {
 				end(err)
-			} else if !asOf.IsZero() && ctx.Err() == nil {
+			}
+			if !asOf.IsZero() && ctx.Err() == nil {
 				caughtUp(asOf)
 			}
 		}

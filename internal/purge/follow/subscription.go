@@ -94,7 +94,8 @@ func (s *subscription) fail(err error) (hadWorked bool) {
 	return hadWorked
 }
 
-// state returns when the last gap ended, and for how much longer the lifetimes may hold. The error says why they may not.
+// state returns when the last gap ended, and for how much longer the lifetimes may hold. The error says why they may
+// not.
 func (s *subscription) state(now time.Time) (since time.Time, validFor time.Duration, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -48,8 +48,8 @@ type Bucket struct {
 	Freshness object.Freshness
 	// Rules override Freshness for the object names that the rules match.
 	Rules object.FreshnessRules
-	// IsFollowed is nil unless the lifetimes hold only while the cluster gets the store's events. It then reports whether
-	// they hold now.
+	// IsFollowed is nil unless the lifetimes hold only while the cluster gets the store's events. It then reports
+	// whether they hold now.
 	IsFollowed func() bool
 	Retry      flight.Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
