@@ -22,8 +22,8 @@ const notificationsTimeout = 10 * time.Second
 
 // neededEvents are the kinds of events that a followed bucket must send to its queue.
 var neededEvents = []string{
-	"s3:ObjectCreated:Put", "s3:ObjectCreated:Post", "s3:ObjectCreated:Copy", "s3:ObjectCreated:CompleteMultipartUpload",
-	"s3:ObjectRemoved:Delete", "s3:ObjectRemoved:DeleteMarkerCreated",
+	"s3:ObjectCreated:Put", "s3:ObjectCreated:Post", "s3:ObjectCreated:Copy",
+	"s3:ObjectCreated:CompleteMultipartUpload", "s3:ObjectRemoved:Delete", "s3:ObjectRemoved:DeleteMarkerCreated",
 	"s3:LifecycleExpiration:Delete", "s3:LifecycleExpiration:DeleteMarkerCreated",
 }
 
@@ -101,7 +101,7 @@ func checkNotifications(ctx context.Context, b *config.Bucket, at *origin.Origin
 	n, err := at.Notifications(ctx)
 	if err != nil {
 		return Finding{IsRemark: true, Detail: err.Error(), Text: status.WithCure(
-			"the bucket's notifications cannot be read", "allow s3:GetBucketNotification, to compare them with the queue")}
+			"the bucket's notifications cannot be read", "allow s3:GetBucketNotification")}
 	}
 	missing := slices.Clone(neededEvents)
 	for arn, sent := range n.Events {

@@ -15,7 +15,7 @@ import (
 type Notifications struct {
 	// Events has the kinds of events that each queue gets for all names below the prefix, by the queue's ARN.
 	Events map[string][]string
-	// IsRelayed says that events go to SNS, EventBridge or a target of another store, and may reach any queue from there.
+	// IsRelayed says that events go to SNS, EventBridge or another store's target, which may pass them on.
 	IsRelayed bool
 }
 
@@ -31,7 +31,8 @@ func (c *Client) Notifications(ctx context.Context) (n Notifications, err error)
 	for _, q := range out.QueueConfigurations {
 		arn := aws.ToString(q.QueueArn)
 		n.IsRelayed = n.IsRelayed || !strings.HasPrefix(arn, "arn:aws")
-		if q.Filter != nil && q.Filter.Key != nil && slices.ContainsFunc(q.Filter.Key.FilterRules, c.view.isNarrowedBy) {
+		hasFilter := q.Filter != nil && q.Filter.Key != nil
+		if hasFilter && slices.ContainsFunc(q.Filter.Key.FilterRules, c.view.isNarrowedBy) {
 			continue
 		}
 		for _, kind := range q.Events {
