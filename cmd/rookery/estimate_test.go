@@ -256,6 +256,9 @@ func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
 
 		"--config " + withCache("short", "freshness: {default: 10m}"): "a lifetime of 10m in at-s3. ",
 		"--config " + withCache("tables", "profile: lakehouse"):       "0s in at-s3, unless a rule or the profile gives a name another. ",
+		"--config " + withCache("no-queue", "profile: followed"):      "0s in at-s3, so S3 confirms each read. The profile followed gives",
+		"--config " + logFile(t, dir, "minio", "admin: {token: x}\nbuckets: [{name: shop, auth: {enabled: false}, "+
+			"s3: {bucket: at-s3, endpoint: 'http://127.0.0.1:1'}, cache: {profile: followed}}]"): "1h in at-s3. The profile followed gives",
 	} {
 		page := filepath.Join(t.TempDir(), "page.html")
 		r := rookery(t, nil, append(strings.Fields("estimate --html "+page+" "+flags), log)...)

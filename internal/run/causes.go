@@ -35,6 +35,10 @@ func newExplainer(live *current, purges *purges, f *forecast.Forecast, owners *r
 			b := live.config().Bucket(bucket)
 			return b != nil && hasOwnWrites(b)
 		},
+		HasFallenBack: func(bucket string) bool {
+			b := live.config().Bucket(bucket)
+			return b != nil && b.IsFollowed() && !purges.follower.IsFollowed(b.Name, b.OriginID())
+		},
 	})
 }
 
@@ -55,6 +59,14 @@ func ruleSetOf(b *config.Bucket) config.RuleSet {
 	return config.RuleSet{Profile: b.Profile, Base: b.Freshness, Rules: b.Rules}
 }
 
+// eventSourcesOf reports in which ways the profile followed could get a bucket's events. Directory buckets send none.
+func eventSourcesOf(cfg *config.Config, b *config.Bucket) (hasQueue, mayStream bool) {
+	if b.HuggingFace != nil || object.IsDirectoryName(b.S3.Bucket) {
+		return false, false
+	}
+	return len(queuesFor(cfg, b)) > 0, object.StoreOf(b.S3.Endpoint) != object.AWS
+}
+
 // adviceSettings implements advice.Input.Settings.
 func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 	cfg := t.live.config()
@@ -62,11 +74,15 @@ func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 	if b == nil {
 		return advice.Settings{}, false
 	}
+	rules := ruleSetOf(b).Own()
+	hasQueue, mayStream := eventSourcesOf(cfg, b)
 	return advice.Settings{
+		IsFollowed: b.IsFollowed(), HasFallenBack: t.causes.HasFallenBack(bucket),
+		HasQueue: hasQueue, MayStream: mayStream, HasProfileRules: len(rules) < len(b.Rules),
 		HasWrites: hasOwnWrites(b), IsExclusive: b.WritePolicy().IsExclusive, IsStrict: b.IsStrict(),
 		IsImmutable: b.IsImmutable(), HasProfile: b.Profile != "", CachesUploads: b.OnWrite != config.OnWriteOff,
 		FollowsClients: b.ClientCacheControl, AsksForPermissions: b.Auth.S3.Enabled,
-		Lists: b.Lists, Freshness: b.Freshness, Rules: ruleSetOf(b).Own(), OwnKeys: cfg.OwnLifetimes(b),
+		Lists: b.Lists, Freshness: b.Freshness, Rules: rules, OwnKeys: cfg.OwnLifetimes(b),
 		MemoryForLists: memoryForLists(cfg.Cache.MemoryBytes, t.causes.ListShortage()),
 		HasVariants:    b.HasVariants(),
 		FillsChunks:    b.FillChunks, Prefetches: b.Prefetch, FinishesFetches: cfg.Cache.FinishAbandonedBytes > 0,

@@ -17,8 +17,11 @@ func EstimateOptions(cfg *config.Config) estimate.Options {
 		Buckets:     map[string]*estimate.Bucket{object.Every: {Freshness: cfg.Cache.Freshness}},
 	}
 	for _, b := range cfg.Buckets {
+		if hasQueue, mayStream := eventSourcesOf(cfg, &b); b.IsFollowed() && !hasQueue && !mayStream {
+			b.Freshness, b.Rules = b.Freshness.Unfollowed(), b.Rules.Unfollowed()
+		}
 		o.Buckets[b.Name] = &estimate.Bucket{
-			Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists, IsSparse: !b.FillChunks,
+			Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists, IsSparse: !b.FillChunks, IsFollowed: b.IsFollowed(),
 		}
 		o.HasReserves = o.HasReserves || len(b.Reserves) > 0
 	}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -51,6 +52,11 @@ type Settings struct {
 	FollowsClients         bool // cache.client_cache_control
 	AsksForPermissions     bool // auth.s3
 	HasVariants            bool // clients may get fewer bytes than the node has read, as with resized images
+	HasProfileRules        bool // a rule of the bucket's own would take names from a rule of its profile
+	// IsFollowed says that the bucket has the profile followed, and HasFallenBack that its lifetimes do not hold now.
+	IsFollowed, HasFallenBack bool
+	// HasQueue says that an SQS queue may have the bucket's events, and MayStream that its store may be MinIO.
+	HasQueue, MayStream bool
 	// These settings fetch bytes that no client has asked for: fill_chunks, prefetch and finish_abandoned.
 	FillsChunks, Prefetches, FinishesFetches bool
 	Lists                                    time.Duration
@@ -85,12 +91,15 @@ type bucket struct {
 	name     string
 	total    savings.Counts
 	byFolder map[string]savings.Counts
+	rest     savings.Counts // of the folders that are too small for the ledger
 }
 
-// Give returns the advice, the largest saving first. tooFew has a sentence for each large cause with too few requests,
-// for each bucket whose repeated lists no advice covers, and one if advice is left out.
+// Give returns the advice, the largest saving first. A riskier piece for the same requests follows the safer one.
+// tooFew has a sentence for each large cause that gets no advice because of too few requests or changed objects, for each
+// bucket whose repeated lists no advice covers, and one if advice is left out.
 func Give(in *Input) (pieces []Piece, tooFew []string) {
-	pieces, tooFew = []Piece{}, []string{}
+	var byCause [][]Piece
+	tooFew = []string{}
 	for _, b := range bucketsOf(in.Sum) {
 		settings, ok := in.Settings(b.name)
 		if !ok {
@@ -100,25 +109,22 @@ func Give(in *Input) (pieces []Piece, tooFew []string) {
 			tooFew = append(tooFew, note)
 		}
 		if p, isLarge := in.excess(b, &settings); isLarge {
-			pieces = append(pieces, p)
+			byCause = append(byCause, []Piece{p})
 		}
 		for cause := range object.CauseCount {
-			p, isLarge := in.piece(b, &settings, cause)
-			switch {
-			case !isLarge:
-			case p.Requests >= LeastRequests:
-				pieces = append(pieces, p)
-			case len(tooFew) < maxPieces:
-				tooFew = append(tooFew, fmt.Sprintf("The cause %q has too few requests in %s for advice: %d of %d.",
-					savings.Causes[cause].Title, b.name, p.Requests, LeastRequests))
+			switch all, note := in.pieces(b, &settings, cause); {
+			case len(all) > 0:
+				byCause = append(byCause, all)
+			case note != "" && len(tooFew) < maxPieces:
+				tooFew = append(tooFew, note)
 			}
 		}
 	}
-	slices.SortStableFunc(pieces, func(a, b Piece) int { return cmp.Compare(b.Saving, a.Saving) })
-	if len(pieces) > maxPieces {
-		tooFew = append(tooFew, fmt.Sprintf("These are the %d largest of %d pieces of advice.", maxPieces, len(pieces)))
+	slices.SortStableFunc(byCause, func(a, b []Piece) int { return cmp.Compare(b[0].Saving, a[0].Saving) })
+	if len(byCause) > maxPieces {
+		tooFew = append(tooFew, fmt.Sprintf("These are the %d largest of %d pieces of advice.", maxPieces, len(byCause)))
 	}
-	return pieces[:min(len(pieces), maxPieces)], tooFew
+	return append([]Piece{}, slices.Concat(byCause[:min(len(byCause), maxPieces)]...)...), tooFew
 }
 
 // bucketsOf returns the buckets in the order of their names.
@@ -135,30 +141,46 @@ func bucketsOf(sum savings.Sum) []*bucket {
 		}
 		if b.total.Add(&counts); account.Prefix != "" {
 			b.byFolder[account.Prefix] = counts
+		} else if account.Rest {
+			b.rest = counts
 		}
 	})
 	return slices.SortedFunc(maps.Values(byName), func(a, b *bucket) int { return cmp.Compare(a.name, b.name) })
 }
 
-// piece returns the advice for a cause. isLarge is false if there is none, or if it saves too little.
-func (in *Input) piece(b *bucket, s *Settings, cause object.Cause) (p Piece, isLarge bool) {
-	r, ok := remedyFor(cause, s, b, &in.Forecast)
-	if !ok {
-		return p, false
+// pieces returns the advice for a cause, the safest first. If there is none for a large cause, note says why.
+func (in *Input) pieces(b *bucket, s *Settings, cause object.Cause) (all []Piece, note string) {
+	rates, caused := in.Prices.Rates(), b.total.Caused(cause)
+	for _, r := range remediesFor(cause, s, b, &in.Forecast) {
+		saving := func(c *savings.Counts) float64 { return r.saving(&rates, cause, c.Caused(cause)) }
+		p := Piece{
+			Bucket: b.name, Cause: savings.Causes[cause].Name,
+			Requests: caused.Requests, Cost: rates.Cost(cause, caused), Saving: saving(&b.total),
+		}
+		least := max(largeShare*b.cost(&rates), math.SmallestNonzeroFloat64)
+		if p.Saving < least {
+			continue
+		}
+		if p.Requests < LeastRequests {
+			return nil, fmt.Sprintf("The cause %q has too few requests in %s for advice: %d of %d.",
+				savings.Causes[cause].Title, b.name, p.Requests, LeastRequests)
+		}
+		p.Folders = largestFolders(b.byFolder, saving, folderShare*p.Saving)
+		if r.isLifetime && hasChanges(&b.total) {
+			p.Folders, p.Saving = largestFolders(b.unchangedFolders(s), saving, folderShare*least), 0
+			for _, folder := range p.Folders {
+				p.Saving += saving(new(b.byFolder[folder]))
+			}
+			if p.Saving < least {
+				return all, fmt.Sprintf("%s in %s cost %s. %s", r.subject, b.name, in.amount(p.Cost), s.whyNoLifetime())
+			}
+			r = r.onlyIn(p.Folders)
+		}
+		p.Setting, p.GivesUp = r.setting, r.givesUp
+		p.SavingPerMonth, p.Text = in.perMonth(p.Saving), in.text(&p, &r, len(all) > 0)
+		all = append(all, p)
 	}
-	rates := in.Prices.Rates()
-	saving := func(c *savings.Counts) float64 { return r.saving(&rates, cause, c.Caused(cause)) }
-	caused := b.total.Caused(cause)
-	p = Piece{
-		Bucket: b.name, Cause: savings.Causes[cause].Name, Setting: r.setting, GivesUp: r.givesUp,
-		Requests: caused.Requests, Cost: rates.Cost(cause, caused), Saving: saving(&b.total),
-	}
-	if p.Saving <= 0 || p.Saving < largeShare*b.cost(&rates) {
-		return p, false
-	}
-	p.Folders = b.largestFolders(saving, folderShare*p.Saving)
-	p.SavingPerMonth, p.Text = in.perMonth(p.Saving), in.text(&p, &r)
-	return p, true
+	return all, ""
 }
 
 // cost returns what the bucket's requests to S3 and their bytes have cost.
@@ -170,16 +192,16 @@ func (b *bucket) cost(rates *savings.Rates) (whole float64) {
 }
 
 // mayBeExclusive reports whether the cluster seems to be the bucket's only writer. The profile exclusive declares
-// that it is, and the profile strict implies other writers.
+// that it is, and the profiles strict and followed imply other writers.
 func (b *bucket) mayBeExclusive(s *Settings) bool {
-	seemsAlone := b.total[savings.Writes] > 0 && b.total[savings.UnseenChanges] == 0 && !s.IsStrict
+	seemsAlone := b.total[savings.Writes] > 0 && b.total[savings.UnseenChanges] == 0 && !s.IsStrict && !s.IsFollowed
 	return s.HasWrites && (s.IsExclusive || seemsAlone)
 }
 
 // largestFolders returns the folders whose saving is at least least.
-func (b *bucket) largestFolders(saving func(*savings.Counts) float64, least float64) []string {
+func largestFolders(byFolder map[string]savings.Counts, saving func(*savings.Counts) float64, least float64) []string {
 	amounts := map[string]float64{}
-	for folder, counts := range b.byFolder {
+	for folder, counts := range byFolder {
 		if amount := saving(&counts); amount >= least {
 			amounts[folder] = amount
 		}
@@ -191,14 +213,18 @@ func (b *bucket) largestFolders(saving func(*savings.Counts) float64, least floa
 	return folders[:min(len(folders), maxFolders)]
 }
 
-// text returns the sentences of a piece.
-func (in *Input) text(p *Piece, r *remedy) string {
+// text returns the sentences of a piece. isSecond says that it follows a safer piece for the same requests.
+func (in *Input) text(p *Piece, r *remedy, isSecond bool) string {
 	where := "in " + p.Bucket
 	if len(p.Folders) > 0 {
 		where += ", above all under " + quotedList(p.Folders) + ","
 	}
-	return fmt.Sprintf("%s %s cost %s. %s. That saves %.0f %% of this, or %s.",
-		r.subject, where, in.amount(p.Cost), r.action, 100*p.Saving/p.Cost, in.amount(p.Saving))
+	opening := fmt.Sprintf("%s %s cost %s", r.subject, where, in.amount(p.Cost))
+	if isSecond {
+		opening = "If that profile is not possible in " + p.Bucket + ", there is a riskier way to save these requests"
+	}
+	return fmt.Sprintf("%s. %s. That saves %s%.0f %% of this, or %s.",
+		opening, r.action, r.bound, 100*p.Saving/p.Cost, in.amount(p.Saving))
 }
 
 // amount returns a cost as money, for a month if an hour has been counted.

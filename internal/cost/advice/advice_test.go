@@ -81,7 +81,11 @@ func TestABucketThatMayNotBeExclusiveGetsLongerLifetimes(t *testing.T) {
 			counts := c.counts
 			counts.AddCaused(cause, savings.Caused{Requests: 1000, Avoidable: 900})
 			in.Sum[0][savings.Account{Bucket: "b", Rest: true}], in.Prices.Get = counts, 1
-			if got, _ := Give(in); len(got) != 1 || got[0].Setting != want || strings.Contains(got[0].Text, "exclusive") {
+			if counts[savings.UnseenChanges] > 0 && strings.HasPrefix(want, "cache.freshness.") && cause != object.CauseMissing {
+				if got, _ := Give(in); len(got) > 0 {
+					t.Errorf("%s: got %+v, want no lifetime for objects that change", name, got)
+				}
+			} else if got, _ := Give(in); len(got) != 1 || got[0].Setting != want || strings.Contains(got[0].Text, "exclusive") {
 				t.Errorf("%s: got %+v, want only %s", name, got, want)
 			}
 		}
@@ -95,7 +99,7 @@ func TestOnlyExclusiveSavesItsOwnPart(t *testing.T) {
 			counts := savings.Counts{savings.Writes: uint64(writes)}
 			counts.AddCaused(cause, savings.Caused{Requests: 1000, Avoidable: 900, ExclusiveOnly: 300})
 			in.Sum[0][savings.Account{Bucket: "b", Rest: true}], in.Prices.Get = counts, 1
-			if got, _ := Give(in); len(got) != 1 || !strings.Contains(got[0].Text, want) {
+			if got, _ := Give(in); len(got) == 0 || !strings.Contains(got[0].Text, want) {
 				t.Errorf("after %d writes, got %+v, want %q", writes, got, want)
 			}
 		}
@@ -127,12 +131,18 @@ func TestAdviceGivesWholePaths(t *testing.T) {
 	own := []string{"lists", "freshness.default", "freshness.on_head", "freshness.negative_404"}
 	var capped Settings
 	capped.Freshness.Max.Fresh = new(time.Second)
-	for _, s := range []Settings{{}, capped, {HasWrites: true, OwnKeys: own}, {HasWrites: true, IsExclusive: true, OwnKeys: own}} {
+	others := Settings{MayStream: true, FollowsClients: true, AsksForPermissions: true, OwnKeys: own}
+	others.Freshness.OnHead = object.ConfirmAlways
+	for _, s := range []Settings{
+		{}, capped, others, {HasWrites: true, OwnKeys: own}, {HasWrites: true, IsExclusive: true, OwnKeys: own},
+		{IsFollowed: true, HasFallenBack: true},
+	} {
 		for cause := range subjects {
-			r, _ := remedyFor(cause, &s, &bucket{total: savings.Counts{savings.Writes: 1}}, &forecast.Counts{})
-			isPartial := func(key string) bool { return key != "cache.disk" && !strings.HasPrefix(key, "buckets[].") }
-			if !strings.Contains(r.action, r.setting) || slices.ContainsFunc(keys.FindAllString(r.action, -1), isPartial) {
-				t.Errorf("got %q, want %s and all other keys with their whole paths", r.action, r.setting)
+			for _, r := range remediesFor(cause, &s, &bucket{total: savings.Counts{savings.Writes: 1}}, &forecast.Counts{}) {
+				isPartial := func(key string) bool { return key != "cache.disk" && !strings.HasPrefix(key, "buckets[].") }
+				if !strings.Contains(r.action, r.setting) || slices.ContainsFunc(keys.FindAllString(r.action, -1), isPartial) {
+					t.Errorf("got %q, want %s and all other keys with their whole paths", r.action, r.setting)
+				}
 			}
 		}
 	}

@@ -14,15 +14,17 @@ func TestRemediesChooseALifetimeWhereS3ConfirmsReads(t *testing.T) {
 		if cause == object.CauseWritten || cause == object.CauseRepeatedList { // these save bytes, or lists
 			continue
 		}
-		r, _ := remedyFor(cause, &Settings{}, &bucket{}, &forecast.Counts{})
+		s := Settings{FollowsClients: true, AsksForPermissions: true, Freshness: object.Freshness{OnHead: object.ConfirmAlways}}
+		r := remediesFor(cause, &s, &bucket{}, &forecast.Counts{})[0]
 		chooses := strings.Contains(r.action, "freshness.default: ") || strings.HasPrefix(r.action, "Set buckets[].cache.freshness.override")
 		if !chooses || !strings.Contains(r.givesUp, lostUpdates) {
 			t.Errorf("%s: got %q and %q, want a lifetime and its risk", r.subject, r.action, r.givesUp)
 		}
 		chosen := Settings{Freshness: object.Freshness{IsPreset: true}}
-		r, ok := remedyFor(cause, &chosen, &bucket{}, &forecast.Counts{})
-		if ok && strings.Contains(r.action+r.givesUp, "S3 client") {
-			t.Errorf("%s: with a chosen lifetime, got %q and %q, want nothing on confirmed reads", r.subject, r.action, r.givesUp)
+		for _, r := range remediesFor(cause, &chosen, &bucket{}, &forecast.Counts{}) {
+			if strings.Contains(r.action+r.givesUp, "S3 client") {
+				t.Errorf("%s: with a chosen lifetime, got %q and %q, want nothing on confirmed reads", r.subject, r.action, r.givesUp)
+			}
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (in *Input) excess(b *bucket, s *Settings) (p Piece, isLarge bool) {
 	p = Piece{
 		Bucket: b.name, Cause: savings.Causes[object.CauseUncached].Name, Requests: caused.Requests,
 		Cost: cost, Saving: cost, SavingPerMonth: in.perMonth(cost),
-		Folders: b.largestFolders(costOfExcess, folderShare*cost),
+		Folders: largestFolders(b.byFolder, costOfExcess, folderShare*cost),
 		GivesUp: "Reads of the other bytes, and repeated ones straight at S3, then cost further requests.",
 	}
 	explanation := "No client has read the excess so far"

@@ -16,6 +16,9 @@ type remedy struct {
 	setting string
 	action  string // a sentence without its full stop, and with the whole path of each key
 	givesUp string
+	bound   string // "up to " if saving is an upper bound
+	// isLifetime says that the remedy lets readers get old versions of objects that are overwritten at S3.
+	isLifetime bool
 	// saving returns how much of the cost of some requests it saves.
 	saving func(r *savings.Rates, cause object.Cause, c savings.Caused) float64
 }
@@ -38,33 +41,62 @@ var subjects = map[object.Cause]string{
 	object.CauseRepeatedList: "Lists that repeated an unchanged page",
 }
 
-// remedyFor returns the remedy for a cause. ok is false if there is none, or if the bucket has it already.
-func remedyFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts) (r remedy, ok bool) {
-	switch cause {
-	case object.CauseEvicted:
-		r, ok = largerDisks(f), true
-	case object.CauseExpired, object.CauseMaxAge, object.CauseNoCache, object.CauseNoLifetime, object.CauseHead,
-		object.CauseMissing, object.CauseRepeatedList:
-		switch {
-		case b.mayBeExclusive(s):
-			r, ok = exclusiveProfile(cause, s)
-		case cause == object.CauseRepeatedList:
-			r, ok = cachedLists(s, b.total.Caused(cause))
-		default:
-			r, ok = longerLifetime(cause, s)
-			r.saving = sharedCost
+// remediesFor returns the remedies for a cause that the bucket does not have yet, the safest first.
+func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts) (all []remedy) {
+	add := func(r remedy, ok bool) {
+		if !ok {
+			return
 		}
-		if s.capsLifetime(cause) {
-			r, ok = withHigherCap(r, ok, s), true
+		if s.confirmsReads() {
+			r = besideConfirmedReads(r, cause, hasChanges(&b.total))
+		}
+		if r.subject = subjects[cause]; r.saving == nil {
+			r.saving = avoidableCost
+		}
+		all = append(all, r)
+	}
+	switch isOfLifetime := slices.Contains(lifetimeCauses, cause); {
+	case cause == object.CauseEvicted:
+		add(largerDisks(f), true)
+	case cause == object.CauseRepeatedList && b.mayBeExclusive(s):
+		add(exclusiveProfile(cause, s))
+	case cause == object.CauseRepeatedList:
+		add(cachedLists(s, b.total.Caused(cause)))
+	case !isOfLifetime:
+		add(otherRemedy(cause, s))
+	case s.IsFollowed:
+		add(mendedSubscription, s.HasFallenBack && (cause == object.CauseNoLifetime || cause == object.CauseMissing))
+	case cause == object.CauseConfirmed && !s.confirmsReads(): // these were counted before a lifetime was chosen
+	case b.mayBeExclusive(s):
+		add(exclusiveProfile(cause, s))
+		if !s.IsExclusive {
+			add(lifetime(cause, s))
 		}
 	default:
-		r, ok = otherRemedy(cause, s)
+		r, isNeeded := lifetime(cause, s)
+		if isNeeded {
+			add(followedProfile(cause, s))
+		}
+		add(r, isNeeded)
 	}
-	if s.confirmsReads() {
-		r = besideConfirmedReads(r, cause)
+	return all
+}
+
+// lifetimeCauses are the causes of the requests for objects that a profile or a lifetime saves.
+var lifetimeCauses = []object.Cause{
+	object.CauseConfirmed, object.CauseExpired, object.CauseMaxAge, object.CauseNoCache, object.CauseNoLifetime,
+	object.CauseHead, object.CauseMissing,
+}
+
+// lifetime returns the remedy for a cause that needs no profile.
+func lifetime(cause object.Cause, s *Settings) (remedy, bool) {
+	r, ok := longerLifetime(cause, s)
+	r, ok = s.withHigherCap(r, ok, cause)
+	if r.saving, r.isLifetime = sharedCost, cause != object.CauseMissing; r.isLifetime {
+		r.givesUp += " " + lostUpdates
 	}
-	if r.subject = subjects[cause]; r.saving == nil {
-		r.saving = avoidableCost
+	if r.setting == "cache.freshness.default" && !s.Freshness.Immutable {
+		r.action += ". If no writer ever overwrites these objects, also set buckets[].cache.freshness.immutable: true"
 	}
 	return r, ok
 }
@@ -81,7 +113,8 @@ func sharedCost(r *savings.Rates, cause object.Cause, c savings.Caused) float64 
 
 // capsLifetime reports whether a max.fresh would keep the advised lifetime from saving a cause's requests.
 func (s *Settings) capsLifetime(cause object.Cause) bool {
-	if cause == object.CauseHead || cause == object.CauseMissing || cause == object.CauseRepeatedList {
+	switch cause {
+	case object.CauseConfirmed, object.CauseHead, object.CauseMissing, object.CauseRepeatedList:
 		return false
 	}
 	return s.hasRule(func(f *object.Freshness) bool {
@@ -91,28 +124,35 @@ func (s *Settings) capsLifetime(cause object.Cause) bool {
 
 const shorterRule = ". A rule that sets a shorter lifetime for these objects has to go too"
 
-// withHigherCap adds a higher max.fresh to a remedy. isNeeded is false if the bucket has that remedy already.
-func withHigherCap(r remedy, isNeeded bool, s *Settings) remedy {
+// withHigherCap adds a higher max.fresh to a remedy that needs it. isNeeded is false if the bucket has that remedy.
+func (s *Settings) withHigherCap(r remedy, isNeeded bool, cause object.Cause) (remedy, bool) {
+	if !s.capsLifetime(cause) {
+		return r, isNeeded
+	}
 	const change = "buckets[].cache.freshness.max.fresh to 24h wherever it limits these objects"
 	if isNeeded {
 		r.action += ". Also raise " + change
-		return r
+		return r, true
 	}
 	r.setting, r.action, r.givesUp = "cache.freshness.max.fresh", "Raise "+change, dayLate
 	if len(s.Rules) > 0 {
 		r.action += shorterRule
 	}
-	return r
+	return r, true
 }
 
 // exclusiveProfile returns the remedy for a bucket whose every write may go through the cluster.
 func exclusiveProfile(cause object.Cause, s *Settings) (remedy, bool) {
-	r := remedy{
+	return s.withoutOverrides(remedy{
 		setting: "cache.profile",
 		action:  "If all writers use the cluster, set buckets[].cache.profile: exclusive",
 		givesUp: "If anything writes straight to S3, readers may get its objects a day late, and lists an hour late. " +
 			"That can cause loss of data, for example if a backup tool deletes by an old list.",
-	}
+	}, cause)
+}
+
+// withoutOverrides adds to the advice for a profile the changes without which it would not save a cause's requests.
+func (s *Settings) withoutOverrides(r remedy, cause object.Cause) (remedy, bool) {
 	key, isShort := s.overridingKey(cause)
 	switch {
 	case !s.IsExclusive && isShort:
@@ -124,10 +164,10 @@ func exclusiveProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	if len(s.Rules) > 0 && cause != object.CauseRepeatedList {
 		r.action += shorterRule
 	}
-	return r, !s.IsExclusive || isShort
+	return s.withHigherCap(r, !s.IsExclusive || isShort, cause)
 }
 
-// overridingKey returns the bucket's own key that would keep the profile exclusive from saving a cause's requests.
+// overridingKey returns the bucket's own key that would keep a profile from saving a cause's requests.
 func (s *Settings) overridingKey(cause object.Cause) (key string, ok bool) {
 	switch f := &s.Freshness; {
 	case cause == object.CauseHead:
@@ -150,6 +190,8 @@ const dayLate = "Unless a purge or an event of S3 ends it, readers may get an ol
 func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 	f := &s.Freshness
 	switch cause {
+	case object.CauseConfirmed:
+		return chosenLifetime, true
 	case object.CauseHead:
 		return remedy{
 			setting: "cache.freshness.on_head", action: "Set buckets[].cache.freshness.on_head: never",
@@ -190,8 +232,6 @@ func (s *Settings) hasRule(matches func(*object.Freshness) bool) bool {
 // otherRemedy returns the remedies that are no lifetime.
 func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 	switch cause {
-	case object.CauseConfirmed:
-		return chosenLifetime, s.confirmsReads()
 	case object.CauseWritten:
 		return remedy{
 			setting: "cache.on_write",

@@ -30,6 +30,8 @@ type Options struct {
 	Simulated func(key object.Key, pin object.Pin, offset, length int64) forecast.Presence
 	// HasWrites reports whether a bucket accepts writes.
 	HasWrites func(bucket string) bool
+	// HasFallenBack reports whether a bucket has the profile followed, but its lifetimes do not hold now.
+	HasFallenBack func(bucket string) bool
 	// ListBytes returns how many bytes of compressed lists the nodes can cache together.
 	ListBytes func() int64
 	Now       func() time.Time
@@ -63,6 +65,9 @@ type Explainer struct {
 
 // New returns an Explainer.
 func New(o Options) *Explainer { return &Explainer{o: o, seed: maphash.MakeSeed()} }
+
+// HasFallenBack reports whether a bucket's confirmations are due to its failed subscription at present.
+func (e *Explainer) HasFallenBack(bucket string) bool { return e.o.HasFallenBack(bucket) }
 
 // Explain returns the cause of a request, and how avoidable it was, from 0 to 1.
 func (e *Explainer) Explain(r *object.Reply) (cause object.Cause, avoidable float64) {

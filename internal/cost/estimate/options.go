@@ -23,10 +23,11 @@ type Layout struct {
 
 // Bucket has a bucket's settings for the cache.
 type Bucket struct {
-	Freshness object.Freshness
-	Rules     object.FreshnessRules
-	Lists     time.Duration // how long lists are cached
-	IsSparse  bool          // cache.fill_chunks is false
+	Freshness  object.Freshness
+	Rules      object.FreshnessRules
+	Lists      time.Duration // how long lists are cached
+	IsSparse   bool          // cache.fill_chunks is false
+	IsFollowed bool          // it has the profile followed
 }
 
 // SetLifetime makes all objects fresh for that long.

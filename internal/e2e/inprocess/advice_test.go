@@ -73,6 +73,15 @@ func besideMissingPointers(a application) {
 	inRounds(http.MethodGet, "b/dir/no%d.lock", nil, 0)(a)
 }
 
+// besideChanges reads objects, and one in another folder that is overwritten at S3.
+func besideChanges(a application) {
+	reads(nil, 0)(a)
+	for size := range int64(2) {
+		a.download(0, a.put("other/k", 10+size, s3test.Meta{}))
+		a.awaitFetches()
+	}
+}
+
 func readsOfUploads(a application) {
 	for n := range 110 {
 		a.download(0, a.upload(0, fmt.Sprintf("b/dir/%d", n), 1, 10_000))
@@ -142,6 +151,11 @@ var adviceCases = []struct {
 		reads(nil, 0),
 	},
 	{
+		readOnly + "strict beside changes", "no_lifetime", "profile: strict",
+		`profile: strict, rules: [{match: "dir/*", freshness: {default: 24h}}]`,
+		`match: "dir/*". Set buckets[].cache.rules[].freshness.default: 24h`, besideChanges,
+	},
+	{
 		readOnly + "max-age", "max_age", noSetting, "freshness: {override: {fresh: 24h}}", "override.fresh: 24h",
 		reads(cacheControl("max-age=1"), pastMaxAge),
 	},
@@ -171,11 +185,11 @@ var adviceCases = []struct {
 	},
 	{
 		unwritten + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
-		"default: 24h, which overrides the profile. That saves", besidePointers,
+		"default: 24h, which overrides the profile. If no writer", besidePointers,
 	},
 	{
 		readOnly + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
-		"default: 24h, which overrides the profile. That saves", besidePointers,
+		"default: 24h, which overrides the profile. If no writer", besidePointers,
 	},
 	{
 		readOnly + "404s of pointers", "missing", "profile: lakehouse", "profile: lakehouse, freshness: {negative_404: 5m}",
@@ -187,13 +201,13 @@ var adviceCases = []struct {
 func wantSaving(before, after *testCluster, cause, says string) {
 	before.T.Helper()
 	given, _ := before.why()
-	i := slices.IndexFunc(given.Advice, func(p advice.Piece) bool { return p.Cause == cause })
+	i := slices.IndexFunc(given.Advice, func(p advice.Piece) bool { return p.Cause == cause && strings.Contains(p.Text, says) })
 	if i < 0 {
-		before.T.Fatalf("got the advice %+v for the causes %+v, want some for %s", given.Advice, given.Total, cause)
+		before.T.Fatalf("got the advice %+v for the causes %+v, want %q for %s", given.Advice, given.Total, says, cause)
 	}
 	piece := given.Advice[i]
-	if !strings.Contains(piece.Text, says) || !slices.Equal(piece.Folders, []string{"dir/"}) || piece.GivesUp == "" {
-		before.T.Errorf("got %+v, want %q, the folder dir/, and what it gives up", piece, says)
+	if !slices.Equal(piece.Folders, []string{"dir/"}) || piece.GivesUp == "" {
+		before.T.Errorf("got %+v, want the folder dir/, and what it gives up", piece)
 	}
 	then, _ := after.why()
 	paid := func(v admin.Why) (sum float64) {
@@ -300,5 +314,16 @@ func TestNoAdviceFromAFewRequests(t *testing.T) {
 	}
 	if v, _ := a.why(); len(v.Advice) > 0 || len(v.TooFew) != 1 || !strings.Contains(v.TooFew[0], "9 of 100") {
 		t.Errorf("got the advice %+v and the notes %q, want only a note that 9 of 100 requests are too few", v.Advice, v.TooFew)
+	}
+}
+
+// The tests' S3 refuses to stream events, so the bucket is never followed.
+func TestAdviceForABucketThatHasFallenBack(t *testing.T) {
+	t.Parallel()
+	c := afterWork(t, 1, "profile: followed", reads(nil, 0))
+	var v admin.Why
+	testkit.Until(t, "there is advice", func() bool { c.getAdmin(0, "/admin/savings/why", &v); return len(v.Advice) > 0 })
+	if len(v.Advice) != 1 || v.Advice[0].Cause != "no_lifetime" || !strings.Contains(v.Advice[0].Text, "Mend its subscription") {
+		t.Errorf("got %+v, want only the advice to mend the subscription", v.Advice)
 	}
 }
