@@ -21,6 +21,9 @@
 // results must be equal, and a proxy counts the requests and bytes at MinIO. docs/guide/freshness.md quotes these
 // bills. The last three take their buckets' settings from that page, and the last two their own from clients.md.
 //
+// With the profile followed, a second run of DuckDB, deltalake, PyArrow, Polars, Zarr, s3fs or s5cmd must cost only its
+// lists, and the run after an overwrite straight at MinIO must give the new result.
+//
 // samtools is Debian's. .ci/data-tools and .ci/chdb install the other tools, which download nothing. DuckDB runs with
 // allow_unsigned_extensions, because conda-forge's build of httpfs has no signature.
 package datatools

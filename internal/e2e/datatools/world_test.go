@@ -52,6 +52,7 @@ func (s setup) mayBeOld() bool { return s.unseen && s.bucket == hourBucket }
 
 // world is MinIO, and three nodes in front of it.
 type world struct {
+	program    string // the nodes' binary
 	tools      string // the directory of MinIO and of the conda environments
 	s3         string // MinIO's URL
 	meter      *meter
@@ -60,14 +61,25 @@ type world struct {
 	samtools   string // its path
 }
 
+// newStore returns a world that has only MinIO, which ends with the test.
+func newStore(t *testing.T) *world {
+	t.Helper()
+	w := &world{
+		program: testkit.Env(t, "ROOKERY_DATA_TOOLS", "test-data-tools"),
+		tools:   testkit.Env(t, "ROOKERY_DATA_TOOLS_DIR", "test-data-tools"),
+	}
+	w.s3 = "http://" + stores.Start(t, stores.Options{Program: stores.MinIO, Tools: w.tools, AccessKey: accessKey, SecretKey: secretKey})
+	return w
+}
+
 // newWorld starts the processes, which end with the test.
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	program, tools := testkit.Env(t, "ROOKERY_DATA_TOOLS", "test-data-tools"), testkit.Env(t, "ROOKERY_DATA_TOOLS_DIR", "test-data-tools")
-	node, err := exec.LookPath("node")
+	w := newStore(t)
+	var err error
+	w.node, err = exec.LookPath("node")
 	testkit.Must(t, err)
-	w := &world{tools: tools, node: node, chdb: testkit.Env(t, "ROOKERY_CHDB", "test-data-tools")}
-	w.s3 = "http://" + stores.Start(t, stores.Options{Program: stores.MinIO, Tools: tools, AccessKey: accessKey, SecretKey: secretKey})
+	w.chdb = testkit.Env(t, "ROOKERY_CHDB", "test-data-tools")
 	w.meter = startMeter(t, strings.TrimPrefix(w.s3, "http://"))
 	w.samtools, err = exec.LookPath("samtools")
 	testkit.Must(t, err)
@@ -76,7 +88,7 @@ func newWorld(t *testing.T) *world {
 		archives.WriteString(w.addBucket(t, job.bucket, w.meter.url, job.advisedSettings(t)))
 	}
 	w.nodes = nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoLifetime: true,
+		Program: w.program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoLifetime: true,
 		Buckets: w.addBucket(t, defaultBucket, w.s3, "") + w.addBucket(t, lakehouseBucket, w.s3, "profile: lakehouse") +
 			w.addBucket(t, hourBucket, w.s3, "freshness: {default: 1h}") +
 			w.addBucket(t, archiveBucket, w.meter.url, "profile: lakehouse") +

@@ -33,6 +33,9 @@ func (r Request) Deletes() bool {
 		r.Method == http.MethodPost && strings.Contains(r.Target, "?delete")
 }
 
+// Lists reports whether the request is a GET of a bucket's list.
+func (r Request) Lists() bool { return r.Method == http.MethodGet && r.Price == dearPrice }
+
 // Stores reports whether the request is a PUT below a prefix.
 func (r Request) Stores(prefix string) bool {
 	return r.Method == http.MethodPut && strings.HasPrefix(r.Name, prefix)

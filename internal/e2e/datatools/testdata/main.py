@@ -1,4 +1,4 @@
-"""Usage: main.py TOOL prepare|read|write-large|job. Reads a JSON list of cases, and prints a result for each.
+"""Usage: main.py TOOL prepare|write|read|write-large|job. Reads a JSON list of cases, and prints their results.
 
 The module use_TOOL has two functions:
     write(case, change) makes a change at case.writer: "create", "append", "overwrite" or "recreate".
@@ -31,6 +31,11 @@ def prepare(tool: ModuleType, case: Case) -> dict[str, str]:
     return {"s3": before}
 
 
+def write(tool: ModuleType, case: Case) -> dict[str, str]:
+    tool.write(case, case.change)
+    return {}
+
+
 def read(tool: ModuleType, case: Case) -> dict[str, str]:
     try:
         got = tool.read(case, case.cluster, False)
@@ -50,7 +55,7 @@ def job(tool: ModuleType, case: Case) -> dict[str, str]:
 
 def main() -> None:
     tool = importlib.import_module(f"use_{sys.argv[1]}")
-    phase = {"prepare": prepare, "read": read, "write-large": write_large, "job": job}[sys.argv[2]]
+    phase = {"prepare": prepare, "write": write, "read": read, "write-large": write_large, "job": job}[sys.argv[2]]
     print(json.dumps([phase(tool, Case(**case)) for case in json.load(sys.stdin)]))
 
 
