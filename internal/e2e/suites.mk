@@ -50,6 +50,12 @@ test-data-tools: env = ROOKERY_DATA_TOOLS=$(PROGRAM) ROOKERY_DATA_TOOLS_DIR=$(TO
 test-data-tools: suite = ./internal/e2e/datatools
 test-data-tools: flags = -parallel 3
 
+SUITES += test-followed
+test-followed: build ## Test the profile followed at MinIO, beside a direct writer and under faults
+test-followed: tools = minio
+test-followed: env = ROOKERY_FOLLOWED=$(PROGRAM) ROOKERY_FOLLOWED_TOOLS=$(TOOLS)
+test-followed: flags = -run Real
+
 SUITES += test-apps
 test-apps: build ## Test restic, duplicity, pgBackRest, barman, Litestream, docker-registry, s3fs, rclone and LanceDB behind nginx, and restic and deltalake behind HAProxy under faults (step_apps in .ci/run has the packages)
 test-apps: tools = minio

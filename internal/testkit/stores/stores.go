@@ -51,6 +51,8 @@ type Options struct {
 	Policies map[string]string
 	// Tenants has the tenants of more accounts, by their access keys. They share SecretKey. It is for Ceph.
 	Tenants map[string]string
+	// Dir, if not "", is the empty folder in which MinIO keeps its objects.
+	Dir string
 	// HTTPS, if not "", is the host and port on which Ceph also listens with Certificate.
 	HTTPS       string
 	Certificate certtest.Files
@@ -136,7 +138,8 @@ func (o Options) addToVersitygw(t testing.TB, address string) {
 }
 
 func (o Options) minio(t testing.TB, address string) *exec.Cmd {
-	cmd := o.command(t, "server", "--quiet", "--address", address, "--console-address", nodes.FreePort, t.TempDir())
+	dir := cmp.Or(o.Dir, t.TempDir())
+	cmd := o.command(t, "server", "--quiet", "--address", address, "--console-address", nodes.FreePort, dir)
 	cmd.Env = append(cmd.Env, "MINIO_ROOT_USER="+o.AccessKey, "MINIO_ROOT_PASSWORD="+o.SecretKey,
 		"MINIO_DOMAIN="+o.Domain, "MINIO_SITE_REGION="+o.Region, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 	return cmd
