@@ -71,8 +71,8 @@ func (fd *finder) orStaleAbsence(ctx context.Context, req *object.ReadRequest, e
 	return err
 }
 
-// isDown reports whether S3 has failed or its circuit breaker is open. Throttling does not count, whether by S3 or by the
-// node's own limits: S3 then still accepts writes, and a retry will get the truth. The response to a HEAD has no error
+// isDown reports whether S3 has failed or its circuit breaker is open. Throttling does not count, whether by S3 or by
+// the node's own limits: S3 then still accepts writes, and a retry can succeed. The response to a HEAD has no error
 // code, so each 503 from S3 counts as throttling.
 func isDown(err error) bool {
 	failed, ok := errors.AsType[*object.OriginError](err)

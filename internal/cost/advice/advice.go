@@ -95,8 +95,8 @@ type bucket struct {
 }
 
 // Give returns the advice, the largest saving first. A riskier piece for the same requests follows the safer one.
-// tooFew has a sentence for each large cause that gets no advice because of too few requests or changed objects, for each
-// bucket whose repeated lists no advice covers, and one if advice is left out.
+// tooFew has a sentence for each large cause that gets no advice because of too few requests or changed objects, for
+// each bucket whose repeated lists no advice covers, and one if advice is left out.
 func Give(in *Input) (pieces []Piece, tooFew []string) {
 	var byCause [][]Piece
 	tooFew = []string{}
@@ -122,7 +122,8 @@ func Give(in *Input) (pieces []Piece, tooFew []string) {
 	}
 	slices.SortStableFunc(byCause, func(a, b []Piece) int { return cmp.Compare(b[0].Saving, a[0].Saving) })
 	if len(byCause) > maxPieces {
-		tooFew = append(tooFew, fmt.Sprintf("These are the %d largest of %d pieces of advice.", maxPieces, len(byCause)))
+		const note = "These are the %d largest of %d pieces of advice."
+		tooFew = append(tooFew, fmt.Sprintf(note, maxPieces, len(byCause)))
 	}
 	return append([]Piece{}, slices.Concat(byCause[:min(len(byCause), maxPieces)]...)...), tooFew
 }

@@ -134,7 +134,11 @@ func TestAdviceGivesWholePaths(t *testing.T) {
 	others := Settings{MayStream: true, FollowsClients: true, AsksForPermissions: true, OwnKeys: own}
 	others.Freshness.OnHead = object.ConfirmAlways
 	for _, s := range []Settings{
-		{}, capped, others, {HasWrites: true, OwnKeys: own}, {HasWrites: true, IsExclusive: true, OwnKeys: own},
+		{},
+		capped,
+		others,
+		{HasWrites: true, OwnKeys: own},
+		{HasWrites: true, IsExclusive: true, OwnKeys: own},
 		{IsFollowed: true, HasFallenBack: true},
 	} {
 		for cause := range subjects {

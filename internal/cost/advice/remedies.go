@@ -44,16 +44,9 @@ var subjects = map[object.Cause]string{
 // remediesFor returns the remedies for a cause that the bucket does not have yet, the safest first.
 func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts) (all []remedy) {
 	add := func(r remedy, ok bool) {
-		if !ok {
-			return
+		if ok {
+			all = append(all, r.completed(cause, s, b))
 		}
-		if s.confirmsReads() {
-			r = besideConfirmedReads(r, cause, hasChanges(&b.total))
-		}
-		if r.subject = subjects[cause]; r.saving == nil {
-			r.saving = avoidableCost
-		}
-		all = append(all, r)
 	}
 	switch isOfLifetime := slices.Contains(lifetimeCauses, cause); {
 	case cause == object.CauseEvicted:
@@ -65,7 +58,7 @@ func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts)
 	case !isOfLifetime:
 		add(otherRemedy(cause, s))
 	case s.IsFollowed:
-		add(mendedSubscription, s.HasFallenBack && (cause == object.CauseNoLifetime || cause == object.CauseMissing))
+		add(mendedSubscription, s.HasFallenBack && slices.Contains(fallbackCauses, cause))
 	case cause == object.CauseConfirmed && !s.confirmsReads(): // these were counted before a lifetime was chosen
 	case b.mayBeExclusive(s):
 		add(exclusiveProfile(cause, s))
@@ -81,6 +74,20 @@ func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts)
 	}
 	return all
 }
+
+// completed fills in the parts that all remedies have.
+func (r remedy) completed(cause object.Cause, s *Settings, b *bucket) remedy {
+	if s.confirmsReads() {
+		r = besideConfirmedReads(r, cause, hasChanges(&b.total))
+	}
+	if r.subject = subjects[cause]; r.saving == nil {
+		r.saving = avoidableCost
+	}
+	return r
+}
+
+// fallbackCauses are the causes of the requests that a followed bucket sends because it has fallen back.
+var fallbackCauses = []object.Cause{object.CauseNoLifetime, object.CauseMissing}
 
 // lifetimeCauses are the causes of the requests for objects that a profile or a lifetime saves.
 var lifetimeCauses = []object.Cause{

@@ -240,8 +240,9 @@ func (c *Negative) Stale(key object.Key, isConfirming bool) *object.OriginError 
 	if !isConfirming { // NotFound is 0 while a followed bucket has fallen back
 		limit += min(e.until.Sub(e.at), c.validity.Freshness(key).NotFound)
 	}
+	isTooOld := c.now().Sub(e.at) >= limit
 	// The lease must be checked before the purge marks are read.
-	if c.now().Sub(e.at) >= limit || !c.validity.IsLeased(key) || c.validity.CheckKey(key, e.purgeIndex) != purge.Alive {
+	if isTooOld || !c.validity.IsLeased(key) || c.validity.CheckKey(key, e.purgeIndex) != purge.Alive {
 		return nil
 	}
 	err := *e.err
