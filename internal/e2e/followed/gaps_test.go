@@ -98,8 +98,8 @@ func TestANodeThatIsCutOffFallsBack(t *testing.T) {
 func TestAQueueWithABacklogActsAsStrict(t *testing.T) {
 	withSource(t, queue, "", func(w *world) {
 		w.cache("changed")
-		w.store.queue.Delay(2 * time.Second)
-		for i := range 1500 {
+		w.store.queue.Delay(500 * time.Millisecond) // the nodes then take 250 messages a second
+		for i := range 4000 {
 			w.store.put(fmt.Sprint("other", i), "new")
 		}
 		w.store.put("changed", "new")
