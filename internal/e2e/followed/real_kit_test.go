@@ -100,7 +100,7 @@ func (l lossyWriter) Unwrap() http.ResponseWriter { return l.ResponseWriter }
 // write repeats a request until it succeeds, because MinIO may be starting.
 func (w *realWorld) write(t *testing.T, method, url string, options ...web.Option) (res web.Response) {
 	t.Helper()
-	testkit.Wait{Details: func() string { return res.String() }}.Until(t, method+" "+url, func() bool {
+	testkit.Wait{Details: func() string { return "last: " + res.String() }}.Until(t, method+" "+url, func() bool {
 		res = web.Try(t.Context(), w.via, method, url, web.All(options...), signer.Sign)
 		return res.Status/100 == 2
 	})

@@ -19,9 +19,9 @@ type Council interface {
 	PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
 }
 
-// Commit commits the batch's purges, calls Stored, and returns the number of the last purge in the council's log. A purge
-// that is only queued on the node's disk is an error, because that disk may be lost. Commit leaves out the purges that
-// writes through the cluster have made already.
+// Commit commits the batch's purges, calls Stored, and returns the number of the last purge in the council's log. A
+// purge that is only queued on the node's disk is an error, because that disk may be lost. Commit leaves out the purges
+// that writes through the cluster have made already.
 func (b *Batch) Commit(ctx context.Context, c Council) (number uint64, err error) {
 	var reports []*council.Report
 	if due := slices.DeleteFunc(slices.Clone(b.Purges), func(p Purge) bool { return p.isDone }); len(due) > 0 {

@@ -120,8 +120,10 @@ func parseEvent(raw json.RawMessage, hasPlainKeys bool) (event, error) {
 	return e, nil
 }
 
-// ofWrites matches the beginnings of the kinds whose change is complete when S3 responds. A restore, for one, ends later.
-var ofWrites = []string{"ObjectCreated", "ObjectRemoved", "ObjectTagging", "Object Created", "Object Deleted", "Object Tags"}
+// ofWrites matches the beginnings of the kinds whose change is complete when S3 responds. A restore ends later.
+var ofWrites = []string{
+	"ObjectCreated", "ObjectRemoved", "ObjectTagging", "Object Created", "Object Deleted", "Object Tags",
+}
 
 // request returns event.request for a record of a kind.
 func (r *record) request(kind string) string {

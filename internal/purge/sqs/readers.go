@@ -107,7 +107,8 @@ func (rs *Readers) beside(q Queue) *reader {
 		return nil
 	}
 	return &reader{
-		Options: r.Options, queue: q, source: r.source, meter: r.meter, warmer: r.warmer, warned: map[string]time.Time{},
+		Options: r.Options, queue: q, source: r.source, meter: r.meter, warmer: r.warmer,
+		warned: map[string]time.Time{},
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/memberlist"
+	"github.com/hashicorp/memberlist" //nolint:depguard // tests replace the transport of gossip
 
 	"rookery/cluster"
 	"rookery/internal/run"
@@ -16,8 +16,8 @@ import (
 	"rookery/store"
 )
 
-// Network connects machines in a synctest bubble. It has no delays, so a hop through nodes costs no time. It is safe for
-// concurrent use.
+// Network connects machines in a synctest bubble. It has no delays, so a hop through nodes costs no time. It is safe
+// for concurrent use.
 type Network struct {
 	Links   *simkit.Network
 	gossips sync.Map // has the *gossip of each node by its address
@@ -50,7 +50,7 @@ func (h Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return h.network.Links.Dial(ctx, h.Machine, address, testkit.Patience)
 }
 
-// Options returns the options of a node on the host, with its disk in memory. A member of a cluster gossips on port 7946.
+// Options returns the options of a node on the host, with its disk in memory. Its gossip uses port 7946.
 func (h Host) Options() run.Options {
 	return run.Options{
 		Network: h,
