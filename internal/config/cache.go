@@ -70,7 +70,7 @@ func freshnessKeys(f *Freshness) keys {
 			"How long a stale object is served during revalidation, if S3 sends no TTL. `0s` if `default` is `0s`"),
 		key("stale_if_error", lifetime(&f.StaleIfError, 24*time.Hour).stated(&f.HasStaleIfError), "1h",
 			"How long a stale object is served while S3 fails, unless Cache-Control says otherwise. "+
-				"It applies to confirmed reads only if you set it"),
+				"It applies to confirmed reads and cached 404s only if you set it"),
 		key("negative", lifetime(&f.NotFound, 0).input().as("", "those of the next two").
 			after(func(*section) { f.Forbidden = f.NotFound }), "1s",
 			"TTL of a 404 or 403"),

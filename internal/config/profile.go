@@ -60,7 +60,10 @@ var tableFileNames = []string{
 // what is cached. The bucket's own keys are read afterwards.
 func (b *Bucket) applyProfile(*section) {
 	f, before := &b.Freshness, b.Freshness
-	f.IsPreset, f.HasDefault, f.HasStaleIfError = true, true, true
+	f.IsPreset, f.HasDefault = true, true
+	if b.Profile != exclusiveProfile && b.Profile != immutableProfile { // these inherit stale_if_error
+		f.HasStaleIfError = true
+	}
 	f.IgnoreLifetimes, f.Override = true, object.Windows{}
 	switch b.Profile {
 	case exclusiveProfile:

@@ -31,7 +31,7 @@ test-real: build ## Test against two releases of MinIO, versitygw, SeaweedFS, rc
 test-real: tools = versitygw minio mc
 test-real: setup = .ci/stores
 test-real: env = ROOKERY_REAL_ORIGINS=$(TOOLS) ROOKERY_ACCESS=$(PROGRAM) ROOKERY_ORIGINS=$(PROGRAM)
-test-real: suite = ./internal/origin/... ./admin ./internal/e2e/inprocess ./internal/e2e/access ./internal/e2e/origins
+test-real: suite = ./internal/origin/... ./admin ./cmd/rookery ./internal/e2e/inprocess ./internal/e2e/access ./internal/e2e/origins
 test-real: flags = -run Real
 test-real: limit = 20m
 

@@ -145,8 +145,8 @@ func (f *Freshness) HasChosenLifetime() bool {
 	return f.IsPreset || f.Immutable || hasDefault || hasOverride
 }
 
-// Unfollowed returns the policy that replaces f while a bucket with the profile followed gets no events. S3 then confirms
-// each read, unless the objects are immutable.
+// Unfollowed returns the policy that replaces f while a bucket with the profile followed gets no events. S3 then
+// confirms each read, unless the objects are immutable.
 func (f Freshness) Unfollowed() Freshness {
 	f.NotFound, f.Forbidden = 0, 0
 	if !f.Immutable {

@@ -18,6 +18,9 @@ func TestA404IsStaleOnlyInAnOutageThatTheFileAllows(t *testing.T) {
 		"profile: strict, freshness: {stale_if_error: 1h}":               true,
 		"profile: followed, freshness: {stale_if_error: 1h}":             true,
 		"freshness: {default: 1h, negative_404: 0s, stale_if_error: 1h}": true,
+
+		"profile: immutable, freshness: {negative_404: 0s, stale_if_error: 1h}": true,
+		"profile: exclusive, freshness: {negative_404: 0s, stale_if_error: 1h}": true,
 	} {
 		t.Run(keys, func(t *testing.T) {
 			t.Parallel()

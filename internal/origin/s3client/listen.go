@@ -36,6 +36,7 @@ func (c *Client) Listen(ctx context.Context) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, sendError(err, false)
 	}
+	c.used(c.view.Name, "", Usage{Requests: 1, Documents: 1, Cause: object.CauseCheck}) // priced as a list
 	if res.StatusCode != http.StatusOK {
 		defer res.Body.Close()
 		refused, _ := c.responses.readRefusal(res) // a missing right says nothing about reads

@@ -252,11 +252,7 @@ func (c *Negative) Stale(key object.Key, isConfirming bool) *object.OriginError 
 
 // staleIfError returns the stale_if_error that the configuration file sets for a key, or 0.
 func (c *Negative) staleIfError(key object.Key) time.Duration {
-	f := c.validity.Freshness(key)
-	if c.validity.Bucket(key).Writes.IsExclusive || f.IsPreset && f.Immutable {
-		return 0 // these profiles report the built-in time as chosen
-	}
-	return f.ChosenStaleIfError()
+	return c.validity.Freshness(key).ChosenStaleIfError()
 }
 
 // Put caches an error, which is fresh for ttl. Even an error that is not cached ends a 404 that could be served stale.
