@@ -12,7 +12,9 @@ const ownObjects = 64
 
 // confirmedRows returns the rows for a node without a chosen lifetime. nginx is a plain proxy.
 func confirmedRows() []row {
-	return []row{{name: "confirmed", title: "4 KiB, confirmed", contenders: eachConfirmed("signed"), asksOnce: true}}
+	return []row{{
+		name: "confirmed", title: "4 KiB, confirmed", bar: 0.25, contenders: eachConfirmed("signed"), asksOnce: true,
+	}}
 }
 
 func confirmedOverTLS() []row {

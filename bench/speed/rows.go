@@ -51,7 +51,7 @@ func plain() []row {
 		{name: "4k", title: "4 KiB, memory", bar: 1.75, contenders: eachReads("4k", 64, newTarget)},
 		{name: "304", title: "304, 4 KiB object", bar: 1.4, contenders: eachReads("4k", 64, newUnchanged)},
 		{name: "64k", title: "64 KiB, memory", bar: 0.9, contenders: eachReads("64k", 64, newTarget)},
-		{name: "cold", title: "2 KiB, cold", bar: 0.43, contenders: eachCold(""), misses: true},
+		{name: "cold", title: "2 KiB, cold", bar: 0.6, contenders: eachCold(""), misses: true},
 		{name: "cold-signed", title: "2 KiB, cold, signed for S3", contenders: eachCold("keyed/"), misses: true},
 		{name: "open", title: "4 KiB, open loop", contenders: eachReads("4k", 64, newTarget), open: true},
 	}
