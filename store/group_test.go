@@ -82,3 +82,22 @@ func TestADroppedInfoOfAFailedGroupDoesNotReturn(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLastVersionIsTheLatestOfAGroup(t *testing.T) {
+	onSlowDisks(t, nil, func(t *testing.T, d *slowDisks) {
+		var o thing
+		expectLatest := func() {
+			t.Helper()
+			if got, ok := d.LastVersion(o.key()); !ok || got != o.version() {
+				t.Errorf("got the version %x, want %x", got, o.version())
+			}
+		}
+		for version := range 20 {
+			o = newThing("k", fmt.Sprint(version), 100)
+			o.queue(d.Store)
+			expectLatest()
+		}
+		d.Flush()
+		expectLatest()
+	})
+}

@@ -25,6 +25,7 @@ type Write struct {
 	of    *queuedChunks
 	entry [maxEntryKey]byte
 	done  func(error)
+	order uint64 // higher for a write that was queued later
 
 	isTaken atomic.Bool // true once the write has begun or was canceled
 
@@ -108,6 +109,7 @@ type queuedChunks struct {
 
 	mu      sync.Mutex
 	byEntry map[[maxEntryKey]byte]*Write // the latest queued write for each index key
+	added   uint64                       // counts the writes
 }
 
 // add queues a record. If the disk accepts no data, add calls the function done with the error at once, and returns
@@ -121,7 +123,8 @@ func (q *queuedChunks) add(r *newRecord, done func(error)) *Write {
 	r.entryKey(w.entry[:0])
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.byEntry[w.entry] = w
+	q.added++
+	w.order, q.byEntry[w.entry] = q.added, w
 	q.queued[r.hash[0]].Add(1)
 	q.backlog.addWrite(w)
 	return w

@@ -20,7 +20,7 @@ func (s *Store) LastVersion(key object.Key) (v object.Version, ok bool) {
 	return s.reader.lastVersion(key.Hash())
 }
 
-// firstChunkOf looks in the write queue for the first chunk of any version of a key, and returns that chunk's version.
+// firstChunkOf looks in the write queue for the latest first chunk of any version of a key, and returns its version.
 // It returns false if no first chunk is queued. q may be nil.
 func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	if q == nil || q.queued[hash[0]].Load() == 0 {
@@ -28,12 +28,14 @@ func (q *queuedChunks) firstChunkOf(hash object.Hash) (object.Version, bool) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	var latest uint64
+	var v object.Version
 	for entry, w := range q.byEntry {
-		if hashOf(entry[:]) == hash && w.h.chunk == 0 {
-			return w.h.version, true
+		if hashOf(entry[:]) == hash && w.h.chunk == 0 && w.order > latest {
+			latest, v = w.order, w.h.version
 		}
 	}
-	return object.Version{}, false
+	return v, latest > 0
 }
 
 // lastVersion searches the index for a key's versions, and returns the version for which the first chunk was written

@@ -36,6 +36,7 @@ var closingOrder = []string{
 	"watch of files: secrets",
 	"reloads",
 	"renewal of the certificate", // only with ACME
+	"subscriptions to events",
 	"queues",
 	"membership in the ring",
 	"watch of sick nodes", "watch of refused writes",
