@@ -176,7 +176,8 @@ func newWorld(seed uint64) *world {
 	if w.teams[0].warms {
 		w.lasts = warmRun
 	}
-	if w.store.isUneven && kind.name == hotObject.name {
+	sharesRequests := kind.name == hotObject.name || kind.name == "parquet"
+	if w.store.isUneven && sharesRequests {
 		w.lasts = sharedRun
 	}
 	return w
