@@ -1,4 +1,4 @@
-# golangci-lint v2.12.2 (.ci/tools installs it). The most important rules are
+# golangci-lint v2.16.0 (.ci/tools installs it). The most important rules are
 # those on imports between folders, under depguard.
 version: "2"
 

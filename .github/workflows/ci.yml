@@ -24,7 +24,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.8 # as in the Dockerfiles
+          go-version: 1.27.5 # as in the Dockerfiles
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # Ubuntu's AppArmor denies the namespaces of Chromium's sandbox to other users than root
       # (actions/runner-images#12096).
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0

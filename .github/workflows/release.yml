@@ -27,7 +27,7 @@ jobs:
         run: .ci/release-notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.8 # as in the Dockerfiles
+          go-version: 1.27.5 # as in the Dockerfiles
           cache: false # a release uses nothing that another run has built
       - run: make dist VERSION="$GITHUB_REF_NAME"
       - name: Rename a release candidate's packages as GitHub would, so that the checksums find them
@@ -56,7 +56,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.8 # as in the Dockerfiles
+          go-version: 1.27.5 # as in the Dockerfiles
           cache: false
       - uses: actions/download-artifact@v4
         with:

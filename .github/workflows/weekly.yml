@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 env:
-  GO_VERSION: 1.26.8 # as in the Dockerfiles
+  GO_VERSION: 1.27.5 # as in the Dockerfiles
 
 jobs:
   list:

@@ -54,7 +54,7 @@ func (p *published) publish(keys ...string) {
 	all := make([]string, len(keys))
 	for i, k := range keys {
 		id, algorithm, _ := strings.Cut(k, "=")
-		all[i] = authtest.ToJSON(p.t, jwk(p.t, id, algorithm).Marshal())
+		all[i] = authtest.ToJSON(p.t, jwk(p.t, id, algorithm).MarshalPublic())
 	}
 	p.change(func() { p.set = `{"keys":[` + strings.Join(all, ",") + `]}` })
 }
@@ -74,7 +74,7 @@ func (p *published) times() int {
 func jwk(t testing.TB, id, algorithm string) jwkset.JWK {
 	t.Helper()
 	key, err := jwkset.NewJWKFromKey(authtest.Pairs()[algorithm].Public, jwkset.JWKOptions{
-		Metadata: jwkset.JWKMetadataOptions{KID: id, ALG: jwkset.ALG(algorithm), USE: jwkset.UseSig},
+		Metadata: jwkset.JWKMetadataOptions{KID: id, ALG: jwkset.Alg(algorithm), USE: jwkset.UseSig},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -50,12 +50,12 @@ func parseSet(text []byte, names []string) ([]*key, error) {
 // publishedKey returns nil for a key that cannot be used. It neither reads nor fetches
 // certificates.
 func publishedKey(m jwkset.JWKMarshal, names []string) *key {
-	verifies := len(m.KEYOPS) == 0 || slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify)
+	verifies := len(m.KEYOPS) == 0 || slices.Contains(m.KEYOPS, jwkset.KeyOpVerify)
 	if m.USE != "" && m.USE != jwkset.UseSig || !verifies {
 		return nil
 	}
 	m.X5U, m.X5C, m.X5T, m.X5TS256 = "", nil, "", ""
-	jwk, err := jwkset.NewJWKFromMarshal(m, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	jwk, err := jwkset.NewJWKFromMarshal(m, jwkset.JWKReadOptions{})
 	if err != nil {
 		return nil
 	}

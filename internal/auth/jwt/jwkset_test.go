@@ -48,13 +48,13 @@ func newPair(t testing.TB, id string) (private *ecdsa.PrivateKey, published stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	return private, authtest.ToJSON(t, public.Marshal())
+	return private, authtest.ToJSON(t, public.MarshalPublic())
 }
 
 // TestKeySets checks that an invalid set leaves the last one in use, and that unusable keys in
 // a valid set are ignored.
 func TestKeySets(t *testing.T) {
-	rs, es := authtest.ToJSON(t, jwk(t, "a", "RS256").Marshal()), authtest.ToJSON(t, jwk(t, "b", "ES256").Marshal())
+	rs, es := authtest.ToJSON(t, jwk(t, "a", "RS256").MarshalPublic()), authtest.ToJSON(t, jwk(t, "b", "ES256").MarshalPublic())
 	_, other := newPair(t, "b")
 	with := func(key, name, value string) string {
 		return strings.Replace(key, "{", `{"`+name+`":`+value+`,`, 1)

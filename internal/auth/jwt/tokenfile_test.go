@@ -22,7 +22,7 @@ func withTokenFile(url, path string) jwt.Options {
 
 func TestTokenFileIsReadForEachFetch(t *testing.T) {
 	var sent atomic.Value
-	set := `{"keys":[` + authtest.ToJSON(t, jwk(t, "k", "EdDSA").Marshal()) + `]}`
+	set := `{"keys":[` + authtest.ToJSON(t, jwk(t, "k", "EdDSA").MarshalPublic()) + `]}`
 	server, _ := authtest.Servers(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sent.Store(r.Header.Get("Authorization"))
 		_, _ = io.WriteString(w, set)
@@ -38,7 +38,7 @@ func TestTokenFileIsReadForEachFetch(t *testing.T) {
 
 // Kubernetes refuses a request that does not accept the media type of RFC 7517 §8.5.
 func TestKeysAreFetchedAsAKeySet(t *testing.T) {
-	set := `{"keys":[` + authtest.ToJSON(t, jwk(t, "k", "EdDSA").Marshal()) + `]}`
+	set := `{"keys":[` + authtest.ToJSON(t, jwk(t, "k", "EdDSA").MarshalPublic()) + `]}`
 	server, _ := authtest.Servers(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.Contains(r.Header.Get("Accept"), "application/jwk-set+json") {
 			w.WriteHeader(http.StatusNotAcceptable)

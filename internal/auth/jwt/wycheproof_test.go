@@ -114,7 +114,7 @@ func wycheproofIssuer(t *testing.T, raw json.RawMessage) (*issuer, error) {
 		return &issuer{Issuer: i, keys: keys}, err
 	}
 	for _, k := range set.Keys {
-		jwk, err := jwkset.NewJWKFromMarshal(k, jwkset.JWKMarshalOptions{Private: true}, jwkset.JWKValidateOptions{})
+		jwk, err := jwkset.NewJWKFromMarshal(k, jwkset.JWKReadOptions{Private: true})
 		if err != nil {
 			return nil, err
 		}

@@ -52,7 +52,7 @@ func TestSkipped(t *testing.T) { t.Skip() }
 // newModule returns the root of a small module with these plants.
 func newModule(t *testing.T, plants map[string]string) string {
 	root := t.TempDir()
-	files := map[string]string{"go.mod": "module example\n\ngo 1.26\n", "shop/shop.go": shopSource, "shop/shop_test.go": shopTests}
+	files := map[string]string{"go.mod": "module example\n\ngo 1.27\n", "shop/shop.go": shopSource, "shop/shop_test.go": shopTests}
 	for name, text := range plants {
 		files[filepath.Join(plantsDir, name)] = text
 	}
