@@ -170,8 +170,7 @@ func noQuery(r *http.Request) error {
 
 // badRequest answers a request that cannot be parsed.
 func badRequest(w http.ResponseWriter, err error) {
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		writeError(w, http.StatusRequestEntityTooLarge, codeTooLarge, err.Error())
 		return
 	}

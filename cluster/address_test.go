@@ -49,7 +49,7 @@ func TestOutwardAddress(t *testing.T) {
 		{"203.0.113.7 fd00::1", "fd00::1"},
 	} {
 		var ips []netip.Addr
-		for _, s := range strings.Fields(c.ips) {
+		for s := range strings.FieldsSeq(c.ips) {
 			ips = append(ips, netip.MustParseAddr(s))
 		}
 		if got := outward(ips).String(); got != c.want {

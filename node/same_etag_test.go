@@ -126,7 +126,7 @@ func TestPurgeCoversReadAhead(t *testing.T) {
 			n.read(t, getRange("k", at*mib, (at+1)*mib-1), now.Object)
 		}
 		n.settle(t)
-		for at := int64(0); at < 8; at++ {
+		for at := range int64(8) {
 			n.read(t, getRange("k", at*mib, (at+1)*mib-1), now.Object)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -174,9 +175,7 @@ func (y *logStory) plan() (drop, set [][2][]byte) {
 	}
 	set = append(set, pair("term", fmt.Sprint(y.steps)))
 	y.next = map[string]string{}
-	for key, value := range y.kept {
-		y.next[key] = value
-	}
+	maps.Copy(y.next, y.kept)
 	for key := range y.kept {
 		for _, r := range drop {
 			if key >= string(r[0]) && key < string(r[1]) {

@@ -149,7 +149,7 @@ func (p *parser) add(fields []string) error {
 }
 
 func (p *parser) setNames(fields []string) error {
-	for _, name := range strings.Split(strings.TrimRight(strings.Join(fields, ","), ", "), ",") {
+	for name := range strings.SplitSeq(strings.TrimRight(strings.Join(fields, ","), ", "), ",") {
 		p.names = append(p.names, strings.ToLower(strings.TrimSpace(name)))
 	}
 	for _, name := range columns {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -135,12 +136,8 @@ buckets: [{name: b, s3: {bucket: b, anonymous: true, endpoint: "http://127.0.0.1
 		"half a pair":                     {nil, pair[:2], "--client-cert and --client-key"},
 	} {
 		other := map[string]string{}
-		for k, v := range env {
-			other[k] = v
-		}
-		for k, v := range c.change {
-			other[k] = v
-		}
+		maps.Copy(other, env)
+		maps.Copy(other, c.change)
 		r := rookery(t, other, append([]string{"status"}, c.args...)...)
 		if r.code != exitFailed || !strings.Contains(r.stderr, c.want) || strings.Contains(r.stderr, "ROOKERY_TOKEN=") {
 			t.Errorf("%s: %+v, want %q", name, r, c.want)

@@ -261,8 +261,7 @@ func (c *client) notAdminError(path string, res *http.Response) error {
 // cause returns err without the method and URL that net/http adds, because the caller's message has
 // them.
 func cause(err error) error {
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
+	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		return wrapped.Err
 	}
 	return err

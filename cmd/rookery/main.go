@@ -152,8 +152,7 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 // printError prints the error of a command. Each error in a configuration has its own line, which starts
 // with file:line:column for editors and CI.
 func printError(stderr io.Writer, err error) {
-	var lines config.Errors
-	if errors.As(err, &lines) {
+	if lines, ok := errors.AsType[config.Errors](err); ok {
 		fmt.Fprintln(stderr, terminal.EscapeLines(lines.Error()))
 		return
 	}

@@ -55,7 +55,7 @@ The documentation, with every key of the configuration, and examples.
 // writeCommand writes a command's help, examples and flags.
 func writeCommand(page *strings.Builder, n *kong.Node) {
 	fmt.Fprintf(page, ".SS rookery %s\n%s\n", roffText(n.Summary()), roffText(n.Help))
-	for _, paragraph := range strings.Split(strings.TrimSpace(n.Detail), "\n\n") {
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(n.Detail), "\n\n") {
 		if strings.HasPrefix(paragraph, "\t") { // an example: keep its lines
 			paragraph = ".nf\n" + roffText(paragraph) + "\n.fi"
 		} else {

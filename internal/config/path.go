@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
@@ -85,10 +86,8 @@ func parseSegment(text string) (s PathSegment, problem string) {
 			return s, "want ${…} around the name of a claim"
 		}
 		s.Claim, s.After = claimPath(name), after
-		for _, part := range s.Claim {
-			if part == "" {
-				return s, "the claim in ${…} has an empty name"
-			}
+		if slices.Contains(s.Claim, "") {
+			return s, "the claim in ${…} has an empty name"
 		}
 	}
 	switch {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/json"
+	"maps"
 	"regexp"
 	"strings"
 )
@@ -61,9 +62,7 @@ func schemaOf(keys keys) schema {
 
 func (k *keySpec) jsonSchema() schema {
 	all := schema{}
-	for name, is := range k.schema {
-		all[name] = is
-	}
+	maps.Copy(all, k.schema)
 	if k.keys != nil {
 		all = schemaOf(k.keys)
 		if short, ok := k.schema["items"]; ok { // an element may be a scalar

@@ -167,8 +167,7 @@ func credentialFiles(directory string) (paths []string, err error) {
 
 // cause returns an error without the path, which the message has already.
 func cause(err error) string {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		return at.Err.Error()
 	}
 	return err.Error()

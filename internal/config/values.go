@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,9 +31,7 @@ func scalarOf[T any](to *T, initial T, want string, parse func(scalar) (T, strin
 // described adds the type for the manual and for the schema.
 func (v value) described(kind string, more schema) value {
 	v.kind = kind
-	for name, is := range more {
-		v.schema[name] = is
-	}
+	maps.Copy(v.schema, more)
 	return v
 }
 

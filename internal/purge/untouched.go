@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"slices"
 	"strings"
 
 	"rookery/internal/object"
@@ -71,7 +72,7 @@ func (s *State) recordName(scope Scope, number uint64) {
 
 // covers reports whether a purge with a number above after can cover a name with the prefix.
 func (r *recent) covers(bucket, prefix string, after uint64) bool {
-	for i := len(r.purges) - 1; i >= 0; i-- {
+	for i := range slices.Backward(r.purges) {
 		p := &r.purges[(r.oldest+i)%maxRecent]
 		if p.number <= after {
 			break

@@ -25,8 +25,7 @@ func (d *Denied) Unwrap() error { return d.Err }
 
 // AsDenied returns the *Denied in err. Any other error is refused as Undecided.
 func AsDenied(err error) *Denied {
-	var d *Denied
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*Denied](err); ok {
 		return d
 	}
 	return &Denied{Reason: Undecided, Err: err}

@@ -127,8 +127,7 @@ func (q *signedRequest) readTarget(rawPath, query string, plusIsSpace bool) (par
 }
 
 func (q *signedRequest) malformed(err error) error {
-	var denied *authn.Denied
-	if errors.As(err, &denied) {
+	if denied, ok := errors.AsType[*authn.Denied](err); ok {
 		return denied
 	}
 	told := authn.BrokenHeader

@@ -15,7 +15,7 @@ import (
 // cannot make. It signs with exampleSecret, for the region eu and the day of the examples.
 func signByHand(r *auth.Request, signedHeaders, path, query, payload string) string {
 	var header strings.Builder
-	for _, name := range strings.Split(signedHeaders, ";") {
+	for name := range strings.SplitSeq(signedHeaders, ";") {
 		value := r.Host
 		if name != "host" {
 			value = strings.Join(r.Header.Values(http.CanonicalHeaderKey(name)), ",")

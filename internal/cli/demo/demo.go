@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"rookery/internal/cli/s3demo"
@@ -210,8 +211,8 @@ func stopNodes(nodes []*run.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	var errs []error
-	for i := len(nodes) - 1; i >= 0; i-- {
-		errs = append(errs, nodes[i].Close(ctx))
+	for _, node := range slices.Backward(nodes) {
+		errs = append(errs, node.Close(ctx))
 	}
 	return errors.Join(errs...)
 }

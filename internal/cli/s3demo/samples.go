@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -118,9 +119,7 @@ func picture(key string) sample {
 func text(key string, size int64, header map[string]string) sample {
 	s := binary(key, size)
 	s.header["Content-Type"] = "text/plain; charset=utf-8"
-	for name, value := range header {
-		s.header[name] = value
-	}
+	maps.Copy(s.header, header)
 	return s
 }
 

@@ -60,8 +60,7 @@ func TestWrites(t *testing.T) {
 }
 
 func codeOf(err error) string {
-	var refused smithy.APIError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[smithy.APIError](err); ok {
 		return refused.ErrorCode()
 	}
 	return fmt.Sprint(err)

@@ -120,7 +120,7 @@ func (p *project) up(options ...string) {
 func (p *project) stop() {
 	p.t.Helper()
 	p.compose("stop")
-	for _, id := range strings.Fields(p.compose("ps", "--all", "--quiet", "rook-0", "rook-1", "rook-2")) {
+	for id := range strings.FieldsSeq(p.compose("ps", "--all", "--quiet", "rook-0", "rook-1", "rook-2")) {
 		if state := docker(p.t, "inspect", "--format", "{{.Name}} {{.State.ExitCode}}", id); !strings.HasSuffix(state, " 0") {
 			p.t.Errorf("a node did not stop in time: %s", state)
 		}

@@ -34,7 +34,7 @@ var standIns = map[string]standIn{
 // images makes stand-ins for the images that the engine does not have. They are removed at the end.
 func (p *project) images() {
 	p.t.Helper()
-	for _, image := range strings.Fields(p.compose("config", "--images")) {
+	for image := range strings.FieldsSeq(p.compose("config", "--images")) {
 		name, _, _ := strings.Cut(image, ":")
 		s, ok := standIns[name]
 		if !ok || exec.Command("docker", "image", "inspect", image).Run() == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -186,9 +187,7 @@ func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Re
 	if err != nil {
 		return nil, err
 	}
-	for name, values := range d.signed {
-		q.Header[name] = values
-	}
+	maps.Copy(q.Header, d.signed)
 	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
 		return nil, err
 	}

@@ -56,7 +56,7 @@ func withAWSFile(t *testing.T, profiles, env string) {
 		t.Fatal(err)
 	}
 	t.Setenv("AWS_CONFIG_FILE", file)
-	for _, variable := range strings.Fields("AWS_EC2_METADATA_DISABLED=true AWS_SHARED_CREDENTIALS_FILE=" +
+	for variable := range strings.FieldsSeq("AWS_EC2_METADATA_DISABLED=true AWS_SHARED_CREDENTIALS_FILE=" +
 		os.DevNull + " " + env) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)

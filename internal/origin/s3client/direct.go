@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -216,9 +217,7 @@ func (d *direct) sendAny(ctx context.Context, r *request, at *target, encodings 
 	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
 		return nil, err
 	}
-	for name, values := range d.plain {
-		q.Header[name] = values
-	}
+	maps.Copy(q.Header, d.plain)
 	q.Header[invocation] = []string{newInvocation()}
 	q.Header[acceptEncoding] = encodings
 	res, err := wire{d.pool}.Do(q)
@@ -250,9 +249,7 @@ func (d *direct) url(r *request, at *target) *url.URL {
 func (d *direct) header(r *request) http.Header {
 	// 14 fields are enough for a signed request. A larger capacity would double the size of the map.
 	h := make(http.Header, 14)
-	for name, values := range d.signed {
-		h[name] = values
-	}
+	maps.Copy(h, d.signed)
 	for _, f := range [...]struct{ name, value string }{
 		{"If-Match", r.IfMatch}, {"If-None-Match", r.IfNoneMatch}, {"Range", r.ranged()},
 	} {

@@ -82,12 +82,7 @@ type membership struct {
 const maxBefore = 16
 
 func (a *membership) succeeds(other [16]byte) bool {
-	for _, id := range a.before {
-		if id == other {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(a.before, other)
 }
 
 // after returns the membership that a node stores when it moves from the council in the argument old to the council in

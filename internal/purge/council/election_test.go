@@ -117,7 +117,7 @@ func (w *world) founders() (names []string) {
 func TestNodesWithoutAFounderChooseOne(t *testing.T) {
 	for names, want := range map[string]string{"n-3 n-2 n-1": "n-1", "n-2 n-1 n-0": "n-0", "n-1 n-0 a": "n-0"} {
 		bubble(t, func(t *testing.T, w *world) {
-			for _, name := range strings.Fields(names) {
+			for name := range strings.FieldsSeq(names) {
 				if time.Sleep(time.Minute); len(w.founders()) > 0 {
 					t.Fatalf("%s: a council before %s has started", names, name)
 				}

@@ -376,8 +376,8 @@ func (w *world) split(groups ...string) {
 	cut := map[[2]string]bool{}
 	for _, a := range groups {
 		for _, b := range groups {
-			for _, x := range strings.Fields(a) {
-				for _, y := range strings.Fields(b) {
+			for x := range strings.FieldsSeq(a) {
+				for y := range strings.FieldsSeq(b) {
 					if a != b {
 						cut[[2]string{x, y}] = true
 					}

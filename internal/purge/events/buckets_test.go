@@ -1,6 +1,7 @@
 package events
 
 import (
+	"maps"
 	"testing"
 	"testing/synctest"
 
@@ -74,9 +75,7 @@ var changes = map[string][2]Buckets{
 
 func withSame(buckets Buckets) Buckets {
 	all := Buckets{"same": {Origin: 9}}
-	for name, b := range buckets {
-		all[name] = b
-	}
+	maps.Copy(all, buckets)
 	return all
 }
 
