@@ -18,14 +18,52 @@ type caller struct {
 	s *replica
 }
 
-// AppendEntries implements raft.Transport. It retries until the member responds or is removed, or until this node is no
-// longer the leader. Retrying is safe, because members accept entries that they already have.
+// maxCallBytes limits the entries of one call, which must end within the transport's timeout. raft allows a snapshot
+// one timeout for as many bytes, so both reach a member over a link of 1 Mbit/s.
+const maxCallBytes = raft.DefaultTimeoutScale
+
+// AppendEntries implements raft.Transport. raft limits only the number of a request's entries, so a large request is
+// sent in several calls. The response is that of the last call, or of the first one that the member refuses.
 func (c caller) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
 ) error {
 	if q.PrevLogEntry == 0 && len(q.Entries) == 0 {
 		c.s.delayHeartbeat(string(id))
 	}
+	for q != nil {
+		var part *raft.AppendEntriesRequest
+		part, q = splitRequest(q)
+		if err := c.call(id, to, part, a); err != nil || !a.Success {
+			return err
+		}
+	}
+	return nil
+}
+
+// splitRequest returns a request for the first entries of q, at least one and otherwise at most maxCallBytes, and a
+// request for the others. rest is nil if there are no others.
+func splitRequest(q *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest) {
+	size := 0
+	for i, entry := range q.Entries {
+		size += len(entry.Data) + len(entry.Extensions)
+		if i == 0 || size <= maxCallBytes {
+			continue
+		}
+		first, rest = new(*q), new(*q)
+		last := q.Entries[i-1]
+		// The member must not commit entries of its own log that this call has not compared with the leader's.
+		first.Entries, first.LeaderCommitIndex = q.Entries[:i], min(q.LeaderCommitIndex, last.Index)
+		rest.Entries, rest.PrevLogEntry, rest.PrevLogTerm = q.Entries[i:], last.Index, last.Term
+		return first, rest
+	}
+	return q, nil
+}
+
+// call sends one request. It retries until the member responds or is removed, or until this node is no longer the
+// leader. Retrying is safe, because members accept entries that they already have.
+func (c caller) call(
+	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
+) error {
 	longest := c.s.o.Heartbeat / 2 // the interval of raft's heartbeats
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, longest) {
 		sent := c.s.o.Now()
