@@ -141,7 +141,8 @@ func checkChart(t *testing.T, address, repository, tag string) {
 	const video = "config.buckets[0].video.enabled=true"
 	vips := "config.buckets[0].images.enabled=true,config.buckets[0].images.engine=vips"
 	render := func(values string) (string, error) {
-		output, err := exec.CommandContext(t.Context(), "helm", "template", "rookery", address, "--plain-http", "--set", values,
+		output, err := exec.CommandContext(t.Context(), "helm", "template", "rookery", address, "--version", tag,
+			"--plain-http", "--set", values,
 			"--set", "existingSecret=rookery,config.buckets[0].name=products,config.buckets[0].s3.bucket=products").CombinedOutput()
 		return string(output), err
 	}

@@ -52,8 +52,17 @@ func TestManualHasTheTagOfTheRelease(t *testing.T) {
 		if err != nil || filepath.Ext(path) != ".md" {
 			return err
 		}
-		for _, got := range matches(`example\.com/(?:charts/)?rookery(?::|, tag: ")([\w.]+)`, string(read(t, path))) {
+		text := string(read(t, path))
+		if strings.Contains(text, "charts/rookery:") {
+			t.Errorf("%s has a chart's address with a tag, which Helm 3.16 refuses: want --version", path)
+		}
+		for _, command := range matches(`(helm (?:install|upgrade(?: --install)?) [^-\s][^\n\x60]*)`, text) {
 			found++
+			if !strings.Contains(command+" ", " --version "+want+" ") {
+				t.Errorf("%s has %q, want it with --version %s", path, command, want)
+			}
+		}
+		for _, got := range matches(`example\.com/rookery(?::|, tag: ")([\w.]+)`, text) {
 			if got != want {
 				t.Errorf("%s has the tag %s, want %s", path, got, want)
 			}
@@ -61,7 +70,7 @@ func TestManualHasTheTagOfTheRelease(t *testing.T) {
 		return nil
 	})
 	if err != nil || found == 0 {
-		t.Errorf("found %d tags (%v), want at least one", found, err)
+		t.Errorf("found %d commands of Helm (%v), want at least one", found, err)
 	}
 }
 

@@ -28,7 +28,8 @@ func readManual(t *testing.T, dir string, env []string) *manual {
 	testkit.Must(t, err)
 	m := &manual{commands: map[string]bool{}, dir: dir, env: env}
 	for _, command := range page.Commands() {
-		m.commands[command] = false
+		// Helm ignores the version of a chart in a folder. The tests of deploy/helm check its number.
+		m.commands[strings.Replace(command, " --version "+chartVersion(t), "", 1)] = false
 	}
 	return m
 }
@@ -75,8 +76,7 @@ func TestCommandsAreThoseOfTheManual(t *testing.T) {
 	}
 	commands = append(commands, addZones, restartByHelm, allReady, growClaims, showClaims, orphanPods, growVolume, newCouncil, localRollout)
 	// make test-publish runs these two. Here, CHART names a copy of the checkout's chart.
-	commands = append(commands, "make publish REGISTRY=registry.example.com",
-		"CHART=oci://registry.example.com/charts/rookery:"+chartVersion(t))
+	commands = append(commands, "make publish REGISTRY=registry.example.com", "CHART=oci://registry.example.com/charts/rookery")
 	for _, tool := range tools() {
 		commands = slices.Concat(commands, tool.install, tool.keep, tool.change, tool.back, tool.up, tool.down)
 	}
