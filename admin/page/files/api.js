@@ -4,6 +4,11 @@
 
 const stored = "rookery-token";
 
+// A request fails after this many seconds. A node waits up to 8 s for other nodes, and up to 30 s for S3.
+const timeout = 15;
+const timeoutWithS3 = 40;
+const pathsWithS3 = ["admin/objects", "admin/cache/explain"];
+
 // Failure is an answer that is not a success. status is 0 if there was no answer.
 export class Failure extends Error {
   constructor(status, message) {
@@ -20,12 +25,17 @@ export const dropToken = () => sessionStorage.removeItem(stored);
 async function request(method, path, query, body, isFile) {
   const address = query ? `${path}?${new URLSearchParams(query)}` : path;
   const headers = { Authorization: `Bearer ${sessionStorage.getItem(stored) ?? ""}` };
+  const seconds = pathsWithS3.includes(path) ? timeoutWithS3 : timeout;
+  const signal = AbortSignal.timeout(1000 * seconds);
   let response;
   let answer;
   try {
-    response = await fetch(address, { method, headers, body: body && JSON.stringify(body), cache: "no-store", credentials: "omit" });
+    response = await fetch(address, { method, headers, signal, body: body && JSON.stringify(body), cache: "no-store", credentials: "omit" });
     answer = await (isFile && response.ok ? response.blob() : response.json());
   } catch (error) {
+    if (signal.aborted) {
+      throw new Failure(0, `The node has not answered for ${seconds} seconds.`);
+    }
     throw new Failure(response?.status ?? 0, response ? `The node's answer cannot be read: ${error.message}` : "The node does not answer.");
   }
   if (!response.ok) {

@@ -6,10 +6,12 @@ import * as nodes from "./nodes.js";
 import * as objects from "./objects.js";
 import * as overview from "./overview.js";
 import * as purge from "./purge.js";
+import { dismiss } from "./purging.js";
 import * as requests from "./requests.js";
 import { route } from "./route.js";
 import * as savings from "./savings.js";
 import { record } from "./traffic.js";
+import { dated, markOld } from "./updated.js";
 import * as warm from "./warm.js";
 
 const pages = { overview, requests, savings, nodes, objects, warm, purge };
@@ -51,6 +53,7 @@ async function login(event) {
 function logout(reason) {
   clearTimeout(timer);
   dropToken();
+  dismiss();
   current = null;
   byId("pages").hidden = true;
   byId("login").hidden = false;
@@ -61,6 +64,7 @@ function logout(reason) {
 
 // open shows the page that the address names.
 function open() {
+  dismiss();
   byId("login").hidden = true;
   byId("pages").hidden = false;
   const { page: name, params } = route();
@@ -79,6 +83,7 @@ function open() {
   current = next;
   wasOpened = true;
   say(byId("problem"), "");
+  markOld(next);
   pages[next].enter?.(params);
   refresh();
 }
@@ -104,12 +109,15 @@ async function refresh() {
   if (!page || document.hidden) {
     return;
   }
-  await show(async () => {
-    const [all] = await Promise.all([get("admin/nodes"), identify()]);
+  await show(() => dated(page, async () => {
+    const [all] = await Promise.all([get("admin/nodes"), identify()]).catch((failure) => {
+      overview.showUnknownState();
+      throw failure;
+    });
     record(all.nodes);
     offerBuckets(ownBuckets(nodes.bucketsOf(all.nodes)));
     await pages[page].refresh(all.nodes, all.refusing ?? []);
-  });
+  }));
   if (page === current) {
     clearTimeout(timer);
     refreshes++;
@@ -127,7 +135,21 @@ function offerBuckets(buckets) {
 
 byId("login-form").addEventListener("submit", login);
 byId("logout").addEventListener("click", () => logout(""));
-document.addEventListener("visibilitychange", refresh);
+byId("skip").addEventListener("click", (event) => {
+  event.preventDefault(); // the address names the page and what it shows
+  byId(`${current}-title`).focus();
+});
+// A double click presses a button once. Its second click could start another task, or land on the dialog's Purge.
+document.addEventListener("click", (event) => {
+  if (event.detail > 1 && event.target.closest("button")) {
+    event.preventDefault();
+    event.stopPropagation();
+  }
+}, { capture: true });
+document.addEventListener("visibilitychange", () => {
+  markOld(current);
+  refresh();
+});
 window.addEventListener("hashchange", () => {
   if (hasToken() && current && Object.hasOwn(pages, route().page)) {
     open();

@@ -1,6 +1,6 @@
 // The causes of the requests to S3, the transfers, and the advice, on the page of the savings.
 
-import { byId, el, fill, heads, row, say } from "./dom.js";
+import { byId, el, fill, heads, row, say, withCode } from "./dom.js";
 import { bytes, count, money } from "./format.js";
 
 /**
@@ -10,10 +10,10 @@ import { bytes, count, money } from "./format.js";
 export function showCauses(why) {
   byId("causes").hidden = !why;
   byId("advice").replaceChildren(...(why?.advice ?? []).map((piece) =>
-    el("li", null, el("p", null, piece.text), el("p", { class: "hint" }, `What it gives up: ${piece.gives_up}`))));
+    el("li", null, el("p", null, ...withCode(piece.text)), el("p", { class: "hint" }, "What it gives up: ", ...withCode(piece.gives_up)))));
   say(byId("advice-note"), noteOf(why));
   const transfers = why?.transfers ?? [];
-  byId("remedies").replaceChildren(...[...new Set(transfers.map((t) => t.remedy))].map((remedy) => el("li", null, remedy)));
+  byId("remedies").replaceChildren(...[...new Set(transfers.map((t) => t.remedy))].map((remedy) => el("li", null, ...withCode(remedy))));
   if (!why) {
     return;
   }

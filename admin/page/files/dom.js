@@ -18,8 +18,10 @@ export function el(tag, attributes, ...children) {
 export const byId = (id) => document.getElementById(id);
 
 // withCode returns the parts of a node's text, with what is between backticks as code. All of it stays text.
+// Names in quotes keep their backticks.
 /** @type {(text: string) => (string | HTMLElement)[]} */
-export const withCode = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 === 1 ? el("code", null, part) : part));
+export const withCode = (text) => text.split(/(`[^`]+`|"(?:[^"\\]|\\.)*")/)
+  .map((part, i) => (i % 2 === 1 && part.startsWith("`") ? el("code", null, part.slice(1, -1)) : part));
 
 // heads returns header cells. A column is a name, or a name in a list for a column of numbers.
 export const heads = (...columns) =>
@@ -34,16 +36,46 @@ export function row(first, ...cells) {
     ...cells.map((cell) => (Array.isArray(cell) ? el("td", { class: "number" }, cell[0]) : el("td", null, cell))));
 }
 
-// fill replaces the rows of a table, unless the reader uses one of them. Without rows it shows a text.
+// keyed gives a row an identity for fill. Other rows are identified by the text of their first cell.
+export function keyed(key, tr) {
+  tr.dataset.key = key;
+  return tr;
+}
+
+const keyOf = (tr) => tr.dataset.key ?? tr.cells[0].textContent;
+
+// fill replaces the rows of a table. Without rows it shows a text. The row that has the focus, or has opened the dialog,
+// stays in the document and gets the cells that have changed. If the focused control is gone, the table gets the focus.
 export function fill(body, rows, none) {
-  if (body.contains(document.activeElement)) {
-    return;
-  }
   const columns = body.closest("table").querySelectorAll("thead th");
   for (const cell of rows.flatMap((r) => [...r.cells]).filter((c) => c.cellIndex > 0)) {
     cell.dataset.label = columns[cell.cellIndex]?.textContent ?? ""; // shown on narrow screens, where some tables have no head
   }
-  body.replaceChildren(...(rows.length > 0 ? rows : [el("tr", null, el("td", { colspan: columns.length, class: "none" }, none))]));
+  const hadFocus = body.contains(document.activeElement);
+  const used = (hadFocus ? document.activeElement : body.querySelector(".opener"))?.closest("tr");
+  const at = used ? rows.findIndex((r) => keyOf(r) === keyOf(used)) : -1;
+  if (at < 0) {
+    body.replaceChildren(...(rows.length > 0 ? rows : [el("tr", null, el("td", { colspan: columns.length, class: "none" }, none))]));
+  } else {
+    [...body.rows].filter((r) => r !== used).forEach((r) => r.remove());
+    [...rows[at].cells].forEach((cell, i) => cell.isEqualNode(used.cells[i]) || used.cells[i].replaceWith(cell));
+    used.before(...rows.slice(0, at));
+    used.after(...rows.slice(at + 1));
+  }
+  if (hadFocus && !body.contains(document.activeElement)) {
+    focusTable(body);
+  }
+}
+
+// focusTable moves the focus to the table of a body.
+export const focusTable = (body) => body.closest("[tabindex]").focus({ preventScroll: true });
+
+// offerMore shows or hides the button that adds rows to a table's body. A hidden button leaves its focus to the table.
+export function offerMore(button, body, hasMore) {
+  if (!hasMore && button === document.activeElement) {
+    focusTable(body);
+  }
+  button.hidden = !hasMore;
 }
 
 // figures shows pairs of a name and a value, and optionally a note.

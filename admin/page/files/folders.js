@@ -1,14 +1,14 @@
 // Browses the objects at S3 by folder. Each page costs a list request, so nothing here is refreshed by the timer.
 
 import { Failure, get } from "./api.js";
-import { byId, el, fill, row, say } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { byId, el, fill, offerMore, row, say } from "./dom.js";
+import { bytes, count, time } from "./format.js";
 import { showWarnings } from "./notices.js";
 import { folderLink, go, objectLink } from "./route.js";
 
 /**
  * A folder on the screen, with the pages that have been requested so far.
- * @typedef {{bucket: string, prefix: string, rows: HTMLElement[], objects: Folder["objects"], next: string}} Listing
+ * @typedef {{bucket: string, prefix: string, pages: Folder[], began: Date, isLoading: boolean}} Listing
  */
 
 /** @type {Listing | null} null while the buckets are shown */
@@ -36,8 +36,7 @@ export const isShown = (bucket, prefix) => listing?.bucket === bucket && listing
  * @param {string} prefix
  */
 export async function open(bucket, prefix) {
-  releaseFocus();
-  listing = bucket ? { bucket, prefix, rows: [], objects: [], next: "" } : null;
+  listing = bucket ? { bucket, prefix, pages: [], began: new Date(), isLoading: false } : null;
   byId("folder-path").replaceChildren(...path(bucket, prefix));
   showWarnings(byId("folder-warnings"));
   say(byId("folder-count"), "");
@@ -49,21 +48,15 @@ export async function open(bucket, prefix) {
   }
 }
 
-/** reload requests the pages on the screen again, because a purge has changed what is cached. */
+/** reload requests the pages on the screen again, because what is cached may have changed. */
 export async function reload() {
   if (!listing) {
     return;
   }
-  const shown = listing.rows.length;
-  /** @type {Listing} */
-  const again = { ...listing, rows: [], objects: [], next: "" };
-  listing = again;
-  releaseFocus();
-  await load(again, shown);
+  const shown = listing.pages.length;
+  listing = { ...listing, pages: [], began: new Date() };
+  await load(listing, shown);
 }
-
-/** releaseFocus allows fill to replace the rows. */
-const releaseFocus = () => /** @type {HTMLElement | null} */ (byId("folder-rows").querySelector(":focus"))?.blur();
 
 /**
  * offer sets the configured buckets. "*" among them stands for all others.
@@ -101,45 +94,48 @@ function path(bucket, prefix) {
 /**
  * load adds the next page to a listing.
  * @param {Listing} to
- * @param {number} [leastRows] further pages are added until the listing has so many rows
+ * @param {number} [leastPages] further pages are added until the listing has so many
  */
-async function load(to, leastRows = 0) {
-  more.disabled = true;
+async function load(to, leastPages = 0) {
+  to.isLoading = true;
+  const query = { bucket: to.bucket, prefix: to.prefix, page: to.pages.at(-1)?.next ?? "", cached: true };
   /** @type {Folder | Failure} */
-  const page = await get("admin/objects", { bucket: to.bucket, prefix: to.prefix, page: to.next, cached: true }).catch((failure) => failure);
+  const page = await get("admin/objects", query).catch((failure) => failure);
   if (to !== listing) {
     return; // the reader has opened another folder
   }
-  more.disabled = false;
+  to.isLoading = false;
   if (page instanceof Failure) {
     const hint = page.status === 403 ? " If it may list a folder further down, enter its name above and choose Browse." : "";
     showWarnings(byId("folder-warnings"), [`${page.message.replace(/\.$/, "")}.${hint}`]);
-    fill(byId("folder-rows"), to.rows, "Nothing can be shown.");
+    fill(byId("folder-rows"), rowsOf(to), "Nothing can be shown.");
+    say(byId("folder-count"), "");
     return;
   }
-  to.rows.push(...rowsOf(to, page));
-  to.objects.push(...page.objects);
-  to.next = page.next;
-  if (to.next && to.rows.length < leastRows) {
-    await load(to, leastRows);
+  to.pages.push(page);
+  if (page.next && to.pages.length < leastPages) {
+    await load(to, leastPages);
     return;
   }
   showWarnings(byId("folder-warnings"));
-  fill(byId("folder-rows"), to.rows, "Nothing is here.");
+  fill(byId("folder-rows"), rowsOf(to), "Nothing is here.");
   say(byId("folder-count"), summary(to));
-  more.hidden = !to.next;
+  offerMore(more, byId("folder-rows"), Boolean(page.next));
 }
 
 /**
- * summary says whether a listing has more names, and how much of its objects is cached.
+ * summary says whether a listing has more names, how much of its objects is cached, and when that was so.
  * @param {Listing} folder
  */
-function summary({ rows, objects, next }) {
+function summary({ pages, began }) {
+  const objects = pages.flatMap((page) => page.objects);
+  const names = objects.length + pages.flatMap((page) => page.folders).length;
   const known = objects.filter((o) => o.cached_bytes !== undefined);
   const sum = (/** @type {"cached_bytes" | "size_bytes"} */ field) => bytes(known.reduce((all, o) => all + (o[field] ?? 0), 0));
   return [
-    next && `The first ${count(rows.length)} names.`,
+    pages.at(-1)?.next && `The first ${count(names)} names.`,
     known.length > 0 && `Cached: ${sum("cached_bytes")} of ${sum("size_bytes")} in the objects shown.`,
+    `Listed on ${time(began)}.`,
   ].filter(Boolean).join(" ");
 }
 
@@ -155,20 +151,17 @@ function cachedPart(cached, size) {
   return cached === size ? el("span", { class: "good" }, "all") : bytes(cached);
 }
 
-/**
- * @param {Listing} folder
- * @param {Folder} page
- */
-function rowsOf({ bucket, prefix }, page) {
+/** @param {Listing} folder */
+function rowsOf({ bucket, prefix, pages }) {
   // An object may have the name of its own folder.
   const short = (/** @type {string} */ name) => name.slice(parent(prefix).length) || name;
-  return [
+  return pages.flatMap((page) => [
     ...page.folders.map((name) =>
       row(el("a", { class: "name folder", href: folderLink(bucket, name) }, short(name)), [""], [""], purgeButton(bucket, { prefix: name }))),
     ...page.objects.map(({ name, size_bytes: size, cached_bytes: cached }) =>
       row(el("a", { class: "name", href: objectLink(bucket, name) }, short(name)), [bytes(size)], [cachedPart(cached, size)],
         purgeButton(bucket, { key: name }))),
-  ];
+  ]);
 }
 
 /**
@@ -177,7 +170,7 @@ function rowsOf({ bucket, prefix }, page) {
  */
 export function init(button) {
   purgeButton = button;
-  more.addEventListener("click", () => listing && load(listing));
+  more.addEventListener("click", () => listing && !listing.isLoading && load(listing));
   otherBucket.addEventListener("submit", (event) => {
     event.preventDefault();
     go(folderLink(String(new FormData(otherBucket).get("bucket")), ""));

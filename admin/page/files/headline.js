@@ -4,7 +4,7 @@ import { get } from "./api.js";
 import { byId, say } from "./dom.js";
 import { money, share } from "./format.js";
 import { showCaveats } from "./notices.js";
-import { period } from "./period.js";
+import { covered, period } from "./period.js";
 
 /** refresh requests and shows the saving. */
 export async function refresh() {
@@ -16,6 +16,7 @@ export async function refresh() {
   for (const [id, text] of Object.entries(texts)) {
     say(byId(`saving-${id}`), text);
   }
+  say(byId("saving-period"), covered(savings));
   byId("saving").classList.toggle("loss", cost.saved_after_nodes < 0);
   const whole = Math.max(cost.s3_alone, cost.paid + cost.nodes) || 1;
   byId("saving-alone-bar").style.width = `${100 * cost.s3_alone / whole}%`;

@@ -1,8 +1,9 @@
 // The rows of the live view of requests.
 
 import { answerNames } from "./counts.js";
-import { el, row } from "./dom.js";
+import { el, keyed, row } from "./dom.js";
 import { bytes, milliseconds } from "./format.js";
+import { reasonText } from "./reasons.js";
 
 const clock = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", fractionalSecondDigits: 3, hourCycle: "h23" });
 
@@ -22,7 +23,8 @@ function noted(value, ...notes) {
 }
 
 /**
- * lineRow describes a request in one line, which a click opens. It leaves out the phases that took less than a tenth of the time.
+ * lineRow describes a request in one line, which a click or Enter opens. It leaves out the phases that took less than a
+ * tenth of the time.
  * @param {TailLine} line
  * @returns {HTMLElement}
  */
@@ -35,10 +37,12 @@ export function lineRow(line) {
     noted(line.client ? name(line.client) : "–", line.issuer, line.remote),
     el("span", { class: line.status >= 400 && "bad" }, String(line.status)),
     line.source ? answerNames[line.source] ?? line.source : "",
-    line.reason || line.error ? noted(line.reason, line.s3_error ? `S3: ${line.s3_error}` : line.error) : "",
+    line.reason || line.error ? noted(reasonText(line.reason), line.reason, line.s3_error ? `S3: ${line.s3_error}` : line.error) : "",
     [bytes(line.bytes)],
     [noted(milliseconds(line.duration_ms / 1000), ...longPhases.map(([key, title]) => `${title} ${milliseconds(line[key] / 1000)}`))],
   );
   shown.addEventListener("click", () => getSelection()?.isCollapsed && shown.classList.toggle("open"));
-  return shown;
+  shown.tabIndex = 0;
+  shown.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => event.key === "Enter" && shown.classList.toggle("open"));
+  return keyed(`${line.time} ${line.node}`, shown);
 }

@@ -1,6 +1,6 @@
 // @ts-nocheck
 import { get } from "./api.js";
-import { byId, el, fill, heads, row } from "./dom.js";
+import { byId, el, fill, heads, row, withCode } from "./dom.js";
 import { showFeatures } from "./features.js";
 import { showFollowed } from "./followed.js";
 import { bytes, count, decimal, share } from "./format.js";
@@ -39,7 +39,7 @@ function nodeRows(n) {
     : row(el("span", { class: "node" }, n.name), state, "unknown", ...Array(4).fill(["unknown"]), n.zone || "–", n.version)];
   if (reasons.length > 0) {
     rows[0].classList.add("continued");
-    rows.push(el("tr", null, el("td", { colspan: 9 }, el("ul", null, ...reasons.map((reason) => el("li", null, reason))))));
+    rows.push(el("tr", null, el("td", { colspan: 9 }, el("ul", null, ...reasons.map((reason) => el("li", null, ...withCode(reason)))))));
   }
   return rows;
 }

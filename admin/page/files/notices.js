@@ -1,4 +1,4 @@
-import { el } from "./dom.js";
+import { el, withCode } from "./dom.js";
 
 /**
  * showWarnings shows a list of warnings in an element, and hides the element if there are none.
@@ -8,8 +8,10 @@ import { el } from "./dom.js";
 export function showWarnings(box, warnings = []) {
   const texts = [...new Set(warnings)];
   box.hidden = texts.length === 0;
-  if (box.textContent !== texts.join("")) { // otherwise screen readers keep their place
-    box.replaceChildren(...texts.map((text) => el("p", null, text)));
+  const key = texts.join("\n");
+  if (box.dataset.key !== key) { // otherwise screen readers keep their place
+    box.dataset.key = key;
+    box.replaceChildren(...texts.map((text) => el("p", null, ...withCode(text))));
   }
 }
 

@@ -13,6 +13,7 @@ const lookup = byId("lookup");
 const filter = byId("hottest-form");
 let show;
 let selected = null; // the object whose copies are shown
+let purgedBy = null; // the button of the purge whose progress is shown
 
 // refresh shows the buckets, and what clients read most.
 export async function refresh(nodes) {
@@ -56,12 +57,15 @@ export function enter(params) {
   if (selected) {
     say(byId("found-name"), `${bucket}/${name}`);
     say(byId("found-text"), "Asking the nodes…");
+    say(byId("found-time"), "");
     byId("found-reasons").replaceChildren();
     byId("found-details").replaceChildren();
     byId("found-actions").replaceChildren(el("a", { href: objectLink(bucket, name) }, "Link to this object"), purgeButton(bucket, { key: name }));
     showObject();
   }
-  if (!selected || !folders.isShown(bucket, prefix)) { // otherwise the pages that were added stay
+  if (selected && folders.isShown(bucket, prefix)) {
+    folders.reload(); // the pages that were added stay, and the object's row agrees with its card
+  } else {
     folders.open(bucket, prefix);
   }
 }
@@ -78,6 +82,7 @@ async function showObject() {
     say(byId("found-text"), v.message);
     return;
   }
+  say(byId("found-time"), `Looked up on ${time(new Date())}.`);
   const held = v.copies.filter((c) => c.held);
   const best = held.find((c) => c.node === v.owner) ?? held[0];
   byId("found-details").replaceChildren(facts(v, best?.held, {}), copiesTable(v));
@@ -100,10 +105,11 @@ const progress = new Progress((text, state) => {
 function purgeButton(bucket, scope) {
   const body = { bucket, ...scope };
   const name = `${bucket}/${scope.key ?? scope.prefix}`;
-  const onclick = async () => {
+  const onclick = async (event) => {
     if (await confirmed(body)) {
       byId("objects-purge").hidden = false;
       say(byId("objects-purge-name"), name);
+      purgedBy = event.target;
       show(() => progress.send(body).then(() => Promise.all([selected && showObject(), folders.reload()])));
     }
   };
@@ -179,12 +185,14 @@ export function init(report) {
   byId("objects-purge-close").addEventListener("click", () => {
     progress.stop();
     byId("objects-purge").hidden = true;
+    (purgedBy.isConnected ? purgedBy : byId("objects-title")).focus();
   });
   filter.addEventListener("change", () => show(showHottest));
   filter.addEventListener("submit", (event) => event.preventDefault());
   lookup.addEventListener("submit", (event) => {
     event.preventDefault();
-    const link = event.submitter?.value === "browse" ? folderLink : objectLink;
+    const isFolder = event.submitter?.value === "browse" || lookup.elements.name.value.endsWith("/");
+    const link = isFolder ? folderLink : objectLink;
     go(link(lookup.elements.bucket.value, lookup.elements.name.value));
   });
 }

@@ -35,9 +35,17 @@ export async function refresh(nodes, refusing) {
 function showState(nodes, refusing) {
   const ofNodes = nodes.flatMap((n) => {
     const all = n.status ? [...n.status.health.reasons, ...(n.status.ready.ready ? [] : n.status.ready.reasons)] : [n.reason];
-    return [...new Set(all)].map((reason) => el("li", null, el("strong", null, n.name), `: ${reason}`));
+    return [...new Set(all)].map((reason) => el("li", null, el("strong", null, n.name), ": ", ...withCode(reason)));
   });
   const reasons = [...ofNodes, ...refusing.map((r) => el("li", null, ...withCode(r.text)))];
+  showReasons(reasons);
+}
+
+// showUnknownState replaces the state of the nodes while the page's own node does not answer.
+export const showUnknownState = () =>
+  showReasons([el("li", null, "The state of the nodes is unknown, because the node that serves this page does not report it.")]);
+
+function showReasons(reasons) {
   const key = reasons.map((item) => item.textContent).join("\n");
   const box = byId("state");
   if (box.dataset.key === key) {

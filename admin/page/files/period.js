@@ -16,3 +16,11 @@ export function period(choice, now = new Date()) {
       return { from: new Date(now.getTime() - Number(choice) * 86400e3).toISOString() };
   }
 }
+
+const utc = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short", hourCycle: "h23", timeZone: "UTC" });
+
+/**
+ * covered names the period of a report.
+ * @param {{from: string, to: string}} report
+ */
+export const covered = ({ from, to }) => `From ${utc.format(new Date(from))} to ${utc.format(new Date(to))} (UTC).`;

@@ -1,7 +1,7 @@
 // The history of purges.
 
 import { get } from "./api.js";
-import { byId, el, fill, row } from "./dom.js";
+import { byId, el, fill, keyed, offerMore, row } from "./dom.js";
 import { count, time } from "./format.js";
 import { showWarnings } from "./notices.js";
 import { objectLink } from "./route.js";
@@ -17,14 +17,14 @@ export async function refresh() {
   /** @type {PurgeHistory} */
   const history = await get("admin/cache/purges", { limit });
   showWarnings(byId("purges-warnings"), history.missing.map((n) => `The latest purges through ${n.node} may be missing: ${n.reason}.`));
-  byId("purges-more").hidden = !history.more;
-  fill(byId("purges-rows"), history.purges.map((purge) => row(
+  offerMore(byId("purges-more"), byId("purges-rows"), history.more);
+  fill(byId("purges-rows"), history.purges.map((purge) => keyed(purge.id, row(
     el("span", null, ...what(purge)),
     time(purge.time),
     sender(purge),
     purge.node,
     purge.hidden ? "" : el("button", { type: "button", class: "small", onclick: () => onProgress(purge) }, "Progress"),
-  )), "No purges yet.");
+  ))), "No purges yet.");
 }
 
 /** @param {PastPurge} purge */

@@ -38,6 +38,8 @@ export function describe(body) {
 export function confirmed(body) {
   byId("confirm-text").replaceChildren(...describe(body));
   dialog.returnValue = "cancel";
+  const opener = document.activeElement; // the browser returns the focus to it, so its table must keep it
+  opener?.classList.add("opener");
   dialog.showModal();
   return new Promise((resolve) => {
     dialog.addEventListener("close", function closed() {
@@ -45,10 +47,14 @@ export function confirmed(body) {
         return; // the browser sends this event late: it belongs to the question before
       }
       dialog.removeEventListener("close", closed);
+      opener?.classList.remove("opener");
       resolve(dialog.returnValue === "purge");
     });
   });
 }
+
+/** dismiss cancels an open confirmation, because its page is left. */
+export const dismiss = () => dialog.close("cancel");
 
 /**
  * A Display shows the progress of a purge.
@@ -96,37 +102,59 @@ export class Progress {
   async watch(id) {
     const number = ++this.#latest;
     this.#display("Asking the nodes…");
-    try {
-      await this.#follow(number, id, await progressOf(id));
-    } catch (failure) {
-      if (!(failure instanceof Failure) || failure.status !== 404) {
-        throw failure;
+    await this.#follow(number, id, await this.#poll(number, id));
+  }
+
+  /**
+   * poll requests the progress of a purge until the node answers.
+   * @param {number} number of the call of send or watch
+   * @param {string} id
+   * @returns {Promise<Purge | null>} null if the node does not know the purge, or the display has ended
+   */
+  async #poll(number, id) {
+    while (number === this.#latest) {
+      /** @type {Purge | Failure} */
+      const state = await get(`admin/cache/purges/${encodeURIComponent(id)}`).catch((failure) => failure);
+      if (!(state instanceof Failure)) {
+        return state;
       }
-      this.#display("The progress is not known: the purge is too old, or waits on another node for a quorum.");
+      if (number !== this.#latest) {
+        break;
+      }
+      if (state.status === 404) {
+        this.#display("The progress is not known: the purge is too old, or waits on another node for a quorum.");
+        break;
+      }
+      if (state.status === 401 || state.status === 403) {
+        this.#display("The progress is not known.");
+        throw state;
+      }
+      this.#display(`The progress is not known. ${state.message} Trying again…`);
+      await pause();
     }
+    return null;
   }
 
   /**
    * @param {number} number of the call of send or watch
    * @param {string} id
-   * @param {Purge} state the first answer; only that has warnings, and names other buckets
+   * @param {Purge | null} state the first answer; only that has warnings, and names other buckets
    */
   async #follow(number, id, state) {
-    const { warnings, also_purged: others = [], left_out: leftOut = [] } = state;
+    const { warnings, also_purged: others = [], left_out: leftOut = [] } = state ?? {};
     const also = others.length > 0 ? ` The purge also covers these objects in ${others.join(", ")}.` : "";
-    while (number === this.#latest) {
+    while (state && number === this.#latest) {
       this.#display(summary(state, leftOut) + also, { ...state, warnings });
       if (state.complete) {
         return;
       }
-      await new Promise((resolve) => setTimeout(resolve, 500));
-      state = await progressOf(id);
+      await pause();
+      state = await this.#poll(number, id);
     }
   }
 }
 
-/** @type {(id: string) => Promise<Purge>} */
-const progressOf = (id) => get(`admin/cache/purges/${encodeURIComponent(id)}`);
+const pause = () => new Promise((resolve) => setTimeout(resolve, 500));
 
 /**
  * @param {Purge} state

@@ -135,7 +135,7 @@ function state() {
   if (watch.failure) {
     return watch.isRefused() ? "Stopped." : "Trying again…";
   }
-  return watch.hasBegun ? `Watching. The page keeps the newest ${keptLines} lines. Click a line for its details.` : "Asking the nodes…";
+  return watch.hasBegun ? `Watching. The page keeps the newest ${keptLines} lines. A click or Enter opens a line.` : "Asking the nodes…";
 }
 
 /** init is called once. */

@@ -7,13 +7,28 @@ import { byId, el, figures, fill, heads, row, say } from "./dom.js";
 import { exportSavings } from "./export.js";
 import { bytes, count, decimal, money, share, time } from "./format.js";
 import { showCaveats } from "./notices.js";
-import { period } from "./period.js";
+import { covered, period } from "./period.js";
+import { dated } from "./updated.js";
 
 const form = byId("savings-form");
 let currency = "";
 let chart;
 // The answers on the screen, for the table and for the chart.
 let shown = null;
+
+// enter selects the time, the grouping and the order that the address names.
+export function enter(params) {
+  for (const select of form.querySelectorAll("select")) {
+    select.selectedIndex = Math.max(0, Array.from(select.options).findIndex((option) => option.value === params.get(select.name)));
+  }
+  setWaiting(true);
+}
+
+// setWaiting hides the figures and the exports while they are not those of the selection.
+function setWaiting(isWaiting) {
+  byId("savings").classList.toggle("waiting", isWaiting);
+  say(byId("savings-waiting"), isWaiting ? "Waiting for the figures of this selection…" : "");
+}
 
 // refresh shows the savings of the selected time.
 export async function refresh() {
@@ -31,6 +46,8 @@ export async function refresh() {
   }
   shown = { sums, times };
   currency = sums.currency;
+  setWaiting(false);
+  say(byId("savings-period"), covered(sums));
   showCaveats(byId("savings-synthetic"), byId("savings-warnings"), sums, sums.synthetic ? [] : forecast?.warnings);
   say(byId("export-sums"), `Export by ${by} (CSV)`);
   say(byId("export-times"), `Export by ${times.by} (CSV)`);
@@ -50,7 +67,10 @@ function showSums({ by, rows }) {
     ? clientColumns
     : [by === "bucket" ? "Bucket" : "Prefix", ["Reads"], ["Hits"], ["Confirmed"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]];
   byId("savings-head").replaceChildren(...heads(...columns));
-  fill(byId("savings-rows"), rows.map((r) => (isByClient ? clientRow(r, currency) : savingsRow(r))), "Nothing was read in this time.");
+  const order = form.elements.sort.value;
+  const amount = (r) => (order === "reads" ? readsOf(r) : r.cost[order]);
+  const sorted = rows.toSorted((a, b) => amount(b) - amount(a));
+  fill(byId("savings-rows"), sorted.map((r) => (isByClient ? clientRow(r, currency) : savingsRow(r))), "Nothing was read in this time.");
 }
 
 // missing turns a 404 into null: an older node has no predictions or causes.
@@ -61,10 +81,11 @@ function missing(failure) {
   throw failure;
 }
 
-// showForecast shows what the same reads would have cost with disks of other sizes.
+// showForecast shows what the same reads would have cost with disks of other sizes, and with each cluster.spread.
 function showForecast(v, isSynthetic) {
   const isKnown = v?.reads > 0;
   byId("whatif").hidden = !isKnown;
+  byId("spreads").hidden = !isKnown || v.spreads.length === 0;
   say(byId("whatif-note"), isKnown
     ? `Predicted from ${count(v.reads)} reads since ${time(v.from)}.${v.missing.length > 0 ? ` Without ${v.missing.map((m) => m.node).join(", ")}.` : ""}`
     : isSynthetic ? "Synthetic savings allow no prediction." : "Not known yet: the nodes have to see some reads first.");
@@ -73,10 +94,14 @@ function showForecast(v, isSynthetic) {
   }
   const nodesHavePrice = v.capacities.some((c) => c.saved_after_nodes_per_month < c.saved_per_month);
   const ifPriced = (cell) => (nodesHavePrice ? [cell] : []);
-  byId("whatif-head").replaceChildren(...heads("Disks", ["Size"], ["Hit ratio"], ["GETs from S3"], ["Saved per month"], ...ifPriced(["After nodes"])));
+  const savedHeads = [["Saved per month"], ...ifPriced(["After nodes"])];
+  const saved = (c) => [[money(c.saved_per_month, v.currency)], ...ifPriced([money(c.saved_after_nodes_per_month, v.currency)])];
+  byId("whatif-head").replaceChildren(...heads("Disks", ["Size"], ["Hit ratio"], ["GETs from S3"], ...savedHeads));
   fill(byId("whatif-rows"), v.capacities.map((c) => row(c.factor === 1 ? el("strong", null, "as today") : `${decimal(c.factor)} × today's`,
-    [bytes(c.disk_bytes)], [share(c.hit_ratio - (c.confirmed_ratio ?? 0), 1)], [count(c.s3_gets)],
-    [money(c.saved_per_month, v.currency)], ...ifPriced([money(c.saved_after_nodes_per_month, v.currency)]))), "");
+    [bytes(c.disk_bytes)], [share(c.hit_ratio - (c.confirmed_ratio ?? 0), 1)], [count(c.s3_gets)], ...saved(c))), "");
+  byId("spreads-head").replaceChildren(...heads("Value", ["GETs from S3"], ["Between zones"], ...savedHeads));
+  fill(byId("spreads-rows"), v.spreads.map((s) => row(s.today ? el("strong", null, `${s.spread}, as today`) : s.spread,
+    [count(s.s3_gets)], [bytes(s.zone_bytes)], ...saved(s))), "");
 }
 
 function showTotal(cost) {
@@ -109,8 +134,10 @@ function showTimes(sums, hours) {
   });
 }
 
+const readsOf = ({ requests }) => requests.hot + requests.disk + requests.peer + (requests.redis ?? 0) + requests.origin;
+
 function savingsRow(r) {
-  const reads = r.requests.hot + r.requests.disk + r.requests.peer + (r.requests.redis ?? 0) + r.requests.origin;
+  const reads = readsOf(r);
   const sent = Object.values(r.bytes).reduce((sum, n) => sum + n, 0);
   const confirmed = r.confirmed ?? 0;
   return row(placeOf(r), [count(reads)], [share(reads - r.requests.origin - confirmed, reads)], [share(confirmed, reads)],
@@ -129,7 +156,15 @@ function placeOf(r) {
 
 // init is called once. show reports errors of a refresh.
 export function init(show) {
-  form.addEventListener("change", () => show(refresh));
+  form.addEventListener("change", (event) => {
+    history.replaceState(null, "", `#savings?${new URLSearchParams(new FormData(form))}`);
+    if (event.target.name !== "sort") {
+      setWaiting(true);
+      show(() => dated("savings", refresh));
+    } else if (shown) {
+      showSums(shown.sums);
+    }
+  });
   byId("export-sums").addEventListener("click", () => show(() => exportSavings(shown.sums)));
   byId("export-times").addEventListener("click", () => show(() => exportSavings(shown.times)));
   form.addEventListener("submit", (event) => event.preventDefault());

@@ -1,6 +1,6 @@
 // @ts-nocheck
 import { get, post, remove } from "./api.js";
-import { byId, el, fill, row, say } from "./dom.js";
+import { byId, el, fill, keyed, row, say } from "./dom.js";
 import { bytes, count, duration } from "./format.js";
 import { showWarnings } from "./notices.js";
 
@@ -9,6 +9,7 @@ const states = {
   listing: "lists the objects", waiting: "waits for the nodes", warming: "reads", complete: "complete", cancelled: "cancelled", failed: "failed",
 };
 let show;
+let isStarting = false;
 
 // what names the objects of a task.
 function what(task) {
@@ -60,10 +61,7 @@ function change(send) {
 
 function taskRow(task) {
   const cancel = task.ended ? null : el("button", {
-    type: "button", "data-needs": "warm", onclick: (event) => {
-      event.target.blur(); // so that the table can be replaced
-      change(() => remove(`admin/cache/prewarm/${task.id}`));
-    },
+    type: "button", "data-needs": "warm", onclick: () => change(() => remove(`admin/cache/prewarm/${task.id}`)),
   }, "Cancel");
   return row(el("span", null, task.check ? "Check of " : "", el("span", { class: "name" }, what(task))),
     el("div", null, explain(task), ...zonesOf(task)), [`${count(task.objects)} of ${count(task.listed.objects)}`],
@@ -73,7 +71,7 @@ function taskRow(task) {
 // refresh shows all tasks, and why objects could not be read.
 export async function refresh() {
   const { tasks } = await get("admin/cache/prewarm/tasks");
-  fill(byId("warm-rows"), tasks.map(taskRow), "No tasks yet.");
+  fill(byId("warm-rows"), tasks.map((task) => keyed(task.id, taskRow(task))), "No tasks yet.");
   const lastCheck = tasks.find((task) => task.check);
   fill(byId("warm-errors"), tasks.filter((task) => !task.check || task === lastCheck).flatMap((task) => task.errors.map((failure) =>
     row(el("span", { class: "name" }, `${task.bucket}/${failure.key}`), failure.node, failure.error))), "No errors.");
@@ -91,6 +89,11 @@ export function init(run) {
   show = run;
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    change(() => start(event.submitter?.value === "check"));
+    if (!isStarting) {
+      isStarting = true;
+      change(() => start(event.submitter?.value === "check").finally(() => {
+        isStarting = false;
+      }));
+    }
   });
 }
