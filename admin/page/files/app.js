@@ -1,6 +1,7 @@
 // @ts-nocheck
 import { dropToken, get, hasToken, setToken } from "./api.js";
-import { byId, el, say } from "./dom.js";
+import { offerBuckets } from "./buckets.js";
+import { byId, say } from "./dom.js";
 import { identify, ownBuckets } from "./holder.js";
 import * as nodes from "./nodes.js";
 import * as objects from "./objects.js";
@@ -116,20 +117,12 @@ async function refresh() {
     });
     record(all.nodes);
     offerBuckets(ownBuckets(nodes.bucketsOf(all.nodes)));
-    await pages[page].refresh(all.nodes, all.refusing ?? []);
+    await pages[page].refresh?.(all.nodes, all);
   }));
   if (page === current) {
     clearTimeout(timer);
     refreshes++;
     timer = setTimeout(refresh, refreshes <= quickRefreshes ? firstInterval : interval);
-  }
-}
-
-// offerBuckets adds new buckets to the lists of buckets in all forms.
-function offerBuckets(buckets) {
-  for (const list of document.querySelectorAll("select.buckets")) {
-    const offered = new Set(Array.from(list.options, (option) => option.value));
-    list.append(...buckets.filter((bucket) => !offered.has(bucket)).map((bucket) => el("option", { value: bucket }, bucket)));
   }
 }
 

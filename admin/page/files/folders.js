@@ -4,7 +4,7 @@ import { Failure, get } from "./api.js";
 import { byId, el, fill, offerMore, row, say } from "./dom.js";
 import { bytes, count, time } from "./format.js";
 import { showWarnings } from "./notices.js";
-import { folderLink, go, objectLink } from "./route.js";
+import { folderLink, objectLink } from "./route.js";
 
 /**
  * A folder on the screen, with the pages that have been requested so far.
@@ -19,7 +19,6 @@ let buckets = [];
 let purgeButton;
 
 const more = /** @type {HTMLButtonElement} */ (byId("folder-more"));
-const otherBucket = /** @type {HTMLFormElement} */ (byId("other-bucket"));
 
 /**
  * parent returns the folder of a name, up to and including its last slash.
@@ -68,8 +67,8 @@ export function offer(names) {
 }
 
 function showBuckets() {
-  otherBucket.hidden = listing !== null || !buckets.includes("*");
   if (!listing) {
+    say(byId("folder-count"), buckets.includes("*") ? "To open another bucket, enter its name above and choose Browse." : "");
     fill(byId("folder-rows"), buckets.filter((name) => name !== "*").map((name) =>
       row(el("a", { class: "name folder", href: folderLink(name, "") }, name), [""], [""], "")), "No buckets.");
   }
@@ -171,8 +170,4 @@ function rowsOf({ bucket, prefix, pages }) {
 export function init(button) {
   purgeButton = button;
   more.addEventListener("click", () => listing && !listing.isLoading && load(listing));
-  otherBucket.addEventListener("submit", (event) => {
-    event.preventDefault();
-    go(folderLink(String(new FormData(otherBucket).get("bucket")), ""));
-  });
 }

@@ -1,4 +1,5 @@
 import { byId, el, fill, row } from "./dom.js";
+import { time } from "./format.js";
 
 /**
  * showFollowed shows whether each node follows each bucket with that profile, and hides the table if there is none.
@@ -10,7 +11,7 @@ export function showFollowed(nodes) {
     el("span", { class: "name" }, b.bucket),
     el("span", { class: "node" }, b.node),
     el("span", { class: b.followed ? "good" : "bad" }, b.followed ? "followed" : `not followed: ${b.reason}`),
-    `${b.since.slice(0, 19).replace("T", " ")} UTC`,
+    time(b.since),
   ));
   byId("followed").hidden = rows.length === 0;
   fill(byId("followed-rows"), rows, "No bucket has the profile followed.");

@@ -36,7 +36,7 @@ function nodeRows(n) {
   const reasons = [n.unfit, n.reason, ...(s?.health.reasons ?? [])].filter(Boolean);
   const rows = [s
     ? row(el("span", { class: "node" }, n.name), state, s.lease.held ? "held" : el("span", { class: "bad" }, "not held"), ...load(n.name), [used(s.disk)], [used(s.hot)], n.zone || "–", n.version)
-    : row(el("span", { class: "node" }, n.name), state, "unknown", ...Array(4).fill(["unknown"]), n.zone || "–", n.version)];
+    : row(el("span", { class: "node" }, n.name), state, "unknown", ...Array(4).fill(["unknown"]), n.zone || "–", n.version || "–")];
   if (reasons.length > 0) {
     rows[0].classList.add("continued");
     rows.push(el("tr", null, el("td", { colspan: 9 }, el("ul", null, ...reasons.map((reason) => el("li", null, ...withCode(reason)))))));
@@ -62,6 +62,9 @@ function stateOfS3(nodes, bucket) {
     }
     if (b.fault) {
       return [`${n.name} cannot read it: ${b.fault}`];
+    }
+    if (b.denies_reads) {
+      return [`denies nearly all reads of ${n.name}`];
     }
     return b.healthy ? [] : [`does not answer ${n.name}, which serves only cached objects`];
   }));

@@ -1,5 +1,6 @@
 // @ts-nocheck
 import { Failure, get } from "./api.js";
+import { chooseBucket } from "./buckets.js";
 import { byId, el, fill, heads, row, say, withCode } from "./dom.js";
 import * as folders from "./folders.js";
 import { bytes, count, decimal, duration, time } from "./format.js";
@@ -44,10 +45,7 @@ export function enter(params) {
   const name = params.get("name");
   const prefix = name ? folders.parent(name) : params.get("prefix") ?? "";
   if (bucket) {
-    if (!Array.from(lookup.elements.bucket.options).some((option) => option.value === bucket)) {
-      lookup.elements.bucket.append(el("option", { value: bucket }, bucket));
-    }
-    lookup.elements.bucket.value = bucket;
+    chooseBucket(lookup.elements.bucket, bucket);
   }
   lookup.elements.name.value = name ?? prefix;
   progress.stop();

@@ -15,13 +15,13 @@ export function enter() {
   historyShown = -Infinity;
 }
 
-// refresh shows this month's saving, the state of the nodes, and the traffic. refusing has the buckets that
-// refuse most requests.
-export async function refresh(nodes, refusing) {
-  showState(nodes, refusing);
+// refresh shows this month's saving, the state of the nodes, and the traffic. The second argument has
+// the findings about the whole cluster.
+export async function refresh(nodes, { warnings = [], refusing = [], expect = 0 }) {
+  showState(nodes, [...warnings, ...refusing.map((r) => r.text)]);
   const now = latest();
   const all = total();
-  showNow(all, now, nodes);
+  showNow(all, now, nodes, expect);
   byId("sources-head").replaceChildren(...heads("Source", ["Since the start"], ["Share"], ["Last minute"], ["Share"]));
   const shown = answers.filter((name) => name !== "redis" || all.redis > 0);
   fill(byId("sources-rows"), shown.map((name) =>
@@ -32,13 +32,12 @@ export async function refresh(nodes, refusing) {
   }
 }
 
-function showState(nodes, refusing) {
+function showState(nodes, warnings) {
   const ofNodes = nodes.flatMap((n) => {
     const all = n.status ? [...n.status.health.reasons, ...(n.status.ready.ready ? [] : n.status.ready.reasons)] : [n.reason];
     return [...new Set(all)].map((reason) => el("li", null, el("strong", null, n.name), ": ", ...withCode(reason)));
   });
-  const reasons = [...ofNodes, ...refusing.map((r) => el("li", null, ...withCode(r.text)))];
-  showReasons(reasons);
+  showReasons([...ofNodes, ...warnings.map((text) => el("li", null, ...withCode(text)))]);
 }
 
 // showUnknownState replaces the state of the nodes while the page's own node does not answer.
@@ -59,7 +58,7 @@ function showReasons(reasons) {
 }
 
 // showNow shows the figures of the last minute. Shares and latencies are those since the start if it had no reads.
-function showNow(all, now, nodes) {
+function showNow(all, now, nodes, expected) {
   const traffic = now?.reads > 0 ? now : all;
   const recently = now ? `of the last ${Math.round(now.seconds)} s` : "measuring";
   const note = traffic === now ? recently : "since the nodes started";
@@ -71,7 +70,7 @@ function showNow(all, now, nodes) {
     ["Confirmed by S3", share(traffic.confirmed, traffic.reads), "cached, but S3 was asked"],
     ["Latency, median", milliseconds(quantile(traffic, 0.5)), note],
     ["Latency, 99th percentile", milliseconds(quantile(traffic, 0.99)), note],
-    ["Nodes ready", `${ready} of ${nodes.length}`, "in the cluster"],
+    ["Nodes ready", `${ready} of ${Math.max(nodes.length, expected)}`, "in the cluster"],
     ["Requests per second", rate("requests"), recently],
     kind("Lists", "lists"),
     kind("Writes", "writes"),

@@ -46,6 +46,7 @@ function adapt() {
   const scope = form.elements.scope.value;
   const named = Object.hasOwn(labels, scope);
   byId("purge-bucket").hidden = scope === "all";
+  form.elements.bucket.disabled = scope === "all";
   byId("purge-name").hidden = !named;
   byId("purge-name").firstElementChild.textContent = labels[scope] ?? "";
   form.elements.name.required = named;

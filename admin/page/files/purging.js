@@ -144,7 +144,7 @@ export class Progress {
     const { warnings, also_purged: others = [], left_out: leftOut = [] } = state ?? {};
     const also = others.length > 0 ? ` The purge also covers these objects in ${others.join(", ")}.` : "";
     while (state && number === this.#latest) {
-      this.#display(summary(state, leftOut) + also, { ...state, warnings });
+      this.#display(summary(state, leftOut, warnings) + also, { ...state, warnings });
       if (state.complete) {
         return;
       }
@@ -159,10 +159,14 @@ const pause = () => new Promise((resolve) => setTimeout(resolve, 500));
 /**
  * @param {Purge} state
  * @param {string[]} leftOut the buckets that show the objects, and that the token does not cover
+ * @param {string[]} [warnings] about these buckets, or else about names that look like mistakes
  */
-function summary(state, leftOut) {
+function summary(state, leftOut, warnings = []) {
   if (state.complete && leftOut.length > 0) {
     return `Complete, except in ${leftOut.join(", ")}, where nodes may still serve the old objects.`;
+  }
+  if (state.complete && warnings.length > 0) {
+    return "Complete, but only for the name exactly as you entered it. The objects that you meant may still be cached.";
   }
   if (state.complete) {
     return state.soft ? "Complete: all nodes treat these objects as stale." : "Complete: no node serves the old objects any more.";

@@ -55,6 +55,18 @@ const texts = {
   unsigned_operation: "The signature does not cover the operation",
   origin: "Web page not allowed",
   no_certificate: "No client certificate",
+  certificate: "Certificate not accepted",
+  certificate_expired: "Expired certificate",
+  certificate_revoked: "Revoked certificate",
+  revocation_list_expired: "The CA's revocation list has expired",
+  revocation_list_missing: "The CA's revocation list is missing",
+  token_binding: "The token is bound to another certificate",
+  session_policy: "Denied by the session's policy",
+  session_token: "Invalid session token",
+  misdirected: "The connection is for another host",
+  undecided: "An access check failed",
+  s3: "S3 refused the client",
+  other_endpoint: "Signed for another endpoint or bucket",
 };
 
 /**

@@ -1,11 +1,9 @@
 // Shows the requests of all nodes as they finish, like rookery tail. The address has the filter.
 
 import { Failure, get } from "./api.js";
-import { byId, el, fill, say } from "./dom.js";
+import { byId, fill, say } from "./dom.js";
 import { count, time } from "./format.js";
-import { ownBuckets } from "./holder.js";
 import { lineRow } from "./lines.js";
-import { bucketsOf } from "./nodes.js";
 import { missing, showWarnings } from "./notices.js";
 import { go } from "./route.js";
 
@@ -84,18 +82,6 @@ function filterOfForm() {
   const mayHaveSpaces = ["prefix", "client"];
   return Object.fromEntries([...new FormData(form)].filter(([, value]) => value !== "")
     .map(([name, value]) => [name, mayHaveSpaces.includes(name) ? String(value) : String(value).replaceAll(" ", "")]));
-}
-
-/**
- * refresh suggests the configured buckets. The field also accepts those that "*" stands for.
- * @param {unknown[]} nodes
- */
-export function refresh(nodes) {
-  const list = byId("requests-buckets");
-  const names = ownBuckets(bucketsOf(nodes)).filter((name) => name !== "*");
-  if (list.textContent !== names.join("")) {
-    list.replaceChildren(...names.map((name) => el("option", null, name)));
-  }
 }
 
 async function poll() {
