@@ -28,6 +28,23 @@ func (b *browser) login(address, token string) {
 		chromedp.WaitVisible(chromedp.CSS("#pages")))
 }
 
+// visit sets the part of the address after "#", and waits until the page has handled the change.
+func (b *browser) visit(link string) {
+	b.t.Helper()
+	b.expectScript(fmt.Sprintf(`new Promise((done) => { onhashchange = () => done(""); location.hash = %q; })`, link), "")
+}
+
+// lacks checks that the visible text of an element has none of these texts.
+func (b *browser) lacks(selector string, texts ...string) {
+	b.t.Helper()
+	got := b.text(selector)
+	for _, text := range texts {
+		if strings.Contains(got, text) {
+			b.t.Errorf("%s has %q, want it without: %s", selector, text, got)
+		}
+	}
+}
+
 // press clicks the first link or button in an element whose text or label is name, once there is one.
 func (b *browser) press(within, name string) {
 	b.t.Helper()

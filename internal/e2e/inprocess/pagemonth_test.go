@@ -70,12 +70,18 @@ func number(t *testing.T, text string) float64 {
 // export presses a button that saves a CSV file, and returns the file's name and its rows by column.
 func (b *browser) export(button string) (name string, rows []map[string]string) {
 	b.t.Helper()
+	return b.download(func() { b.press("#savings-form", button) })
+}
+
+// download runs an action that saves a CSV file, and returns the file's name and its rows by column.
+func (b *browser) download(save func()) (name string, rows []map[string]string) {
+	b.t.Helper()
 	dir := b.t.TempDir()
 	allow := cdpbrowser.SetDownloadBehaviorParams{Behavior: cdpbrowser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}
 	if _, err := chromedp.CallBrowser(b.ctx, cdpbrowser.SetDownloadBehavior, allow); err != nil {
 		b.t.Fatal(err)
 	}
-	b.press("#savings-form", button)
+	save()
 	var records [][]string
 	testkit.Until(b.t, "the file is saved", func() bool {
 		if files, _ := filepath.Glob(filepath.Join(dir, "*.csv")); len(files) == 1 {

@@ -66,8 +66,8 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		}
 		c.read(0, c.put("many/229", 1, s3test.Meta{}))
 		c.awaitFetches()
-		b.expectScript(`import("/page/folders.js").then((m) => m.reload()).then(() => document.querySelector("#folder-count").innerText)`,
-			"Cached: 1 B of 230 B in the objects shown.")
+		b.expectScript(`import("/page/folders.js").then((m) => m.reload()).then(() => document.querySelector("#folder-count").innerText)
+			.then((text) => text.replace(/ Listed on .*/, ""))`, "Cached: 1 B of 230 B in the objects shown.")
 		b.do(chromedp.SendKeys(chromedp.CSS("#lookup input"), "22"))
 		b.press("#lookup", "Browse")
 		b.awaitRows("#folder-rows", many[220:]...)
@@ -148,6 +148,14 @@ func TestPageFoldersAndPurges(t *testing.T) {
 	b.quiet(host, ann)
 }
 
+// chooseBucket types a bucket's name into a form, which allows that if "*" is configured.
+func (b *browser) chooseBucket(form, name string) {
+	b.t.Helper()
+	b.do(chromedp.WaitVisible(chromedp.CSS(form + " input[name=bucket]")))
+	b.expectScript(fmt.Sprintf(`{ const field = document.querySelector("%s input[name=bucket]"); field.focus(); field.select(); "" }`, form), "")
+	b.keys(name)
+}
+
 // TestPageOfUnusualBuckets shows a bucket that does not exist at S3, and one that only "*" stands for.
 func TestPageOfUnusualBuckets(t *testing.T) {
 	b := newRequestedBrowser(t)
@@ -163,7 +171,9 @@ func TestPageOfUnusualBuckets(t *testing.T) {
 	b.open("nodes")
 	b.await("#s3-rows", "rook-0 cannot read it")
 	b.open("objects")
-	b.do(chromedp.SendKeys(chromedp.CSS("#other-bucket:not([hidden]) input"), "news\r"))
+	b.await("#folder-count", "To open another bucket")
+	b.chooseBucket("#lookup", "news")
+	b.press("#lookup", "Browse")
 	b.press("#folder-rows", "dir/")
 	b.press("#folder-rows", "k")
 	b.await("#found", "No node has this object")

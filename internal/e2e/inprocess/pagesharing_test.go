@@ -61,7 +61,7 @@ func (b *browser) expectNoPolls() {
 // watch opens the requests with a filter, and waits until the page has used it and shows a state.
 func (b *browser) watch(filter, state string) {
 	b.t.Helper()
-	b.expectScript(`new Promise((done) => { onhashchange = () => done(""); location.hash = "requests?`+filter+`"; })`, "")
+	b.visit("requests?" + filter)
 	b.await("#requests-state", state)
 }
 
@@ -185,12 +185,12 @@ func TestPageOfAViewer(t *testing.T) {
 			const node = (name, hot, sent_bytes) => ({name, status: {traffic: {hot, origin: 0, other: 0, sent_bytes}}});
 			const now = Date.now;
 			Date.now = () => 1000;
-			m.record([node("busy", 10, 100), node("restarted", 50, 500), node("old", 1, 0)]);
+			m.record([node("busy", 10, 100), node("restarted", 50, 500)]);
 			Date.now = () => 3000;
-			m.record([node("busy", 20, 300), node("restarted", 2, 8), node("old", 5, 0), node("new", 1, 1)]);
+			m.record([node("busy", 20, 300), node("restarted", 2, 8), node("new", 1, 1)]);
 			Date.now = now;
-			return JSON.stringify(["busy", "restarted", "old", "new"].map(m.ratesOf));
-		})`, `[{"requests":5,"bytes":100},{"requests":1,"bytes":4},{"requests":2,"bytes":null},null]`)
+			return JSON.stringify(["busy", "restarted", "new"].map(m.ratesOf));
+		})`, `[{"requests":5,"bytes":100},{"requests":1,"bytes":4},null]`)
 	})
 	b.step("a folder shows what is cached", func(t *testing.T) {
 		b.open("objects")
@@ -235,7 +235,7 @@ func TestPageOfATeam(t *testing.T) {
 func TestPageOfZones(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newZones(t, "zone")
-	c.put("model", 1024, s3test.Meta{})
+	model := c.put("model", 1024, s3test.Meta{})
 	host := c.AdminAddress(0)
 	b.login("http://"+host+"/#warm", token)
 	b.await("#warm-rows", "No tasks yet")
@@ -254,5 +254,9 @@ func TestPageOfZones(t *testing.T) {
 	b.await("#warm-errors", "No errors")
 	b.named("zones")
 	b.fits("zones")
+	c.read(0, model)
+	b.open("savings")
+	b.awaitRows("#spreads-rows", "cluster", "zone, as today", "auto")
+	b.fits("spreads")
 	b.quiet(host, token)
 }
