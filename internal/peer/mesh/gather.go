@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,7 +18,10 @@ import (
 // gatherTimeout is how long a node waits for the responses of all other nodes.
 const gatherTimeout = 5 * time.Second
 
-var errNodeFailed = errors.New("the node has failed")
+// ErrNodeFailed is the reason why a failed member has given no response.
+var ErrNodeFailed = errors.New("the node has failed")
+
+var errNodeSilent = errors.New("the node has not responded in time")
 
 // GetFromOthers sends a GET to all other nodes concurrently. It passes each response body to the given callback, one
 // call at a time. It returns the nodes for which the callback succeeded, and an error message for each remaining node.
@@ -54,9 +58,12 @@ func (m *Mesh) sendToOthers(
 			continue
 		}
 		others.Go(func() {
-			body, err := []byte(nil), errNodeFailed
+			body, err := []byte(nil), ErrNodeFailed
 			if member.State != cluster.Failed {
 				body, err = m.Do(ctx, Request{Method: r.Method, Node: member.Name, Path: r.Path, Query: r.Query})
+			}
+			if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+				err = errNodeSilent
 			}
 			mu.Lock()
 			defer mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"rookery/cluster"
 	"rookery/internal/peer/mesh"
@@ -70,4 +71,18 @@ func TestGatherHasAValueOrAReasonForEachMember(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+}
+
+func TestAHungNodeGetsAPlainReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := startMeshes(t, []cluster.Member{
+			{Name: "self", State: cluster.Ready, PeerAddress: "pipe"}, {Name: "hung", State: cluster.Ready, PeerAddress: "pipe"},
+		}, func(m *mesh.Mesh) {
+			m.Mux().HandleFunc("/name", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		})
+		const want = "the node has not responded in time"
+		if got := mesh.Gather(t.Context(), all["self"], "/name", nil, "own")[0].Err; got == nil || got.Error() != want {
+			t.Errorf("got %v, want %q", got, want)
+		}
+	})
 }
