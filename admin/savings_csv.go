@@ -25,7 +25,7 @@ func (v *Savings) Notes() []string {
 	return notes
 }
 
-// WriteCSV writes the rows, and the total with the notes as the last one.
+// WriteCSV writes the rows, and the total with the notes as the last one. The rows add up to the total.
 func (v *Savings) WriteCSV(w io.Writer) error {
 	out := csv.NewWriter(w)
 	notes := v.Notes()
@@ -51,9 +51,20 @@ func (v *Savings) WriteCSV(w io.Writer) error {
 		err = errors.Join(err,
 			write(row.cells(at, v.Currency, ""), row.Kind, cellText(row.Client), cellText(row.Issuer)))
 	}
+	if row, ok := v.nodesRow(); ok {
+		err = errors.Join(err, write(row.cells("nodes", v.Currency, "")))
+	}
 	err = errors.Join(err, write(v.Total.cells("total", v.Currency, strings.Join(notes, " ")), "", "", ""))
 	out.Flush()
 	return errors.Join(err, out.Error())
+}
+
+// nodesRow returns the hours and the cost of the nodes, if they are in the total but belong to none of the rows.
+func (v *Savings) nodesRow() (row SavingsRow, ok bool) {
+	byName := v.By == string(savings.ByBucket) || v.By == string(savings.ByPrefix)
+	cost := v.Total.Cost.Nodes
+	row = SavingsRow{NodeHours: v.Total.NodeHours, Cost: Cost{Nodes: cost, SavedAfterNodes: 0 - cost}} // never -0
+	return row, byName && row.NodeHours > 0
 }
 
 func (r *SavingsRow) cells(at, currency, notes string) []string {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/csv"
 	"encoding/json"
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -92,21 +94,71 @@ func TestSavingsAsCSV(t *testing.T) {
 	srv := listen(t, withSavings(&q))
 	_, body := request(t, http.MethodGet, srv.URL+"/admin/savings?by=prefix&format=csv", "Bearer "+token)
 	rows, err := csv.NewReader(strings.NewReader(body)).ReadAll()
-	if err != nil || len(rows) != 4 {
+	if err != nil || len(rows) != 5 {
 		t.Fatalf("%d rows, %v:\n%s", len(rows), err, body)
 	}
 	saved := slices.Index(rows[0], "saved")
-	for i, want := range [][3]string{1: {"public", "'=1+1/", "6.8"}, 2: {"public", "", "-0.8"}, 3: {"", "", "6"}} {
+	for i, want := range [][3]string{1: {"public", "'=1+1/", "6.8"}, 2: {"public", "", "-0.8"}, 3: {"", "", "0"}, 4: {"", "", "6"}} {
 		if i > 0 && ([3]string{rows[i][1], rows[i][2], rows[i][saved]}) != want {
 			t.Errorf("row %d: %q", i, rows[i])
 		}
 	}
-	if notes := rows[3][slices.Index(rows[0],
+	if notes := rows[4][slices.Index(rows[0],
 		"notes")]; notes != "The zones are unknown. The counts of rook-2 are missing: the node has failed" {
 		t.Errorf("notes %q", notes)
 	}
 	if want := (savings.Query{From: noon.Add(-30 * 24 * time.Hour), To: noon, By: savings.ByPrefix}); q != want {
 		t.Errorf("query %v, want %v", q, want)
+	}
+}
+
+func TestTheRowsOfTheCSVAddUpToItsTotal(t *testing.T) {
+	o, now := fixture(), noon.Add(-2*time.Hour)
+	l := savings.New(savings.Options{Depth: 1, Now: func() time.Time { return now }})
+	for i, key := range []string{"a/x", "b/x", "x"} {
+		l.CountRead("public", key, object.Source(i+1), 1<<30)
+		l.CountList("private", key, 1000)
+		l.Add("public", key, savings.Counts{savings.S3Gets: 7, savings.S3Bytes: 1 << 20})
+	}
+	now = noon
+	o.Savings = func(_ context.Context, q savings.Query) (admin.Ledgers, error) {
+		sums, err := l.Sums(q)
+		return admin.Ledgers{Sum: savings.Merge(sums), Prices: savings.Prices{Get: 0.4, List: 5, Egress: 2, Node: 0.25}}, err
+	}
+	srv := listen(t, o)
+	for _, by := range []string{"bucket", "prefix", "client", "day", "hour"} {
+		_, body := request(t, http.MethodGet, srv.URL+"/admin/savings?format=csv&by="+by, "Bearer "+token)
+		rows, err := csv.NewReader(strings.NewReader(body)).ReadAll()
+		if err != nil || rows[len(rows)-1][slices.Index(rows[0], "nodes")] != "0.5" {
+			t.Fatalf("by %s: got %v and %s, want nodes that cost 0.5 in total", by, err, body)
+		}
+		for column, cell := range rows[len(rows)-1] {
+			total, err := strconv.ParseFloat(cell, 64)
+			sum := 0.0
+			for _, row := range rows[1 : len(rows)-1] {
+				n, _ := strconv.ParseFloat(row[column], 64) // texts count as 0
+				sum += n
+			}
+			if err == nil && math.Abs(sum-total) > 1e-8 {
+				t.Errorf("by %s: the rows of %s add up to %v, want %v", by, rows[0][column], sum, total)
+			}
+		}
+	}
+}
+
+func TestALimitedTokenIsToldThatAdviceIsLeftOut(t *testing.T) {
+	o := withSavings(new(savings.Query))
+	settings := admin.NewSettings(token, []string{"public", "private"}, nil).WithTokens([]admin.NamedToken{
+		{Name: "own", Token: "own", Actions: []string{"view"}, Buckets: []string{"public"}},
+		{Name: "other", Token: "other", Actions: []string{"view"}, Buckets: []string{"private"}},
+	})
+	o.Settings = func() *admin.Settings { return settings }
+	srv := listen(t, o)
+	for bearer, want := range map[string]bool{token: false, "own": false, "other": true} {
+		res, body := request(t, http.MethodGet, srv.URL+"/admin/savings/why", "Bearer "+bearer)
+		if got := strings.Contains(body, "the others get no advice"); got != want || res.StatusCode != http.StatusOK {
+			t.Errorf("%s: got %s, want the note: %t", bearer, body, want)
+		}
 	}
 }
 

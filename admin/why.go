@@ -98,16 +98,21 @@ func (h *handler) why(w http.ResponseWriter, r *http.Request) {
 	}
 	q.From = q.Start(now)
 	v, hours := whyView(q, &ledgers)
+	hasForeign := false
 	v.Advice, v.TooFew = advice.Give(&advice.Input{
 		Sum: ledgers.Sum, Prices: ledgers.Prices, Currency: ledgers.Currency, Hours: hours,
 		Forecast: forecasts.Counts,
 		Settings: func(bucket string) (advice.Settings, bool) {
 			if isForeign(r.Context(), bucket) { // advice may quote the patterns of its rules
+				hasForeign = true
 				return advice.Settings{}, false
 			}
 			return h.AdviceSettings(bucket)
 		},
 	})
+	if hasForeign {
+		v.TooFew = append(v.TooFew, "Your token does not cover all buckets, and the others get no advice.")
+	}
 	writeJSON(w, http.StatusOK, v)
 }
 
