@@ -23,6 +23,14 @@ type BucketResponses struct {
 	Responses  uint64         `json:"responses"`
 	Errors     map[int]uint64 `json:"errors"` // by status, as TrafficDetails.Errors counts them
 	DeniedByS3 S3Denials      `json:"denied_by_s3"`
+	// LastMinute has the newest of these responses; nil if the node does not count them.
+	LastMinute *ErrorShare `json:"last_minute,omitempty"`
+}
+
+// ErrorShare counts responses, and the errors among them.
+type ErrorShare struct {
+	Responses uint64 `json:"responses"`
+	Errors    uint64 `json:"errors"`
 }
 
 // S3Denials counts the responses with 401 or 403 that S3 has decided on. The node itself has refused the others.
@@ -31,7 +39,7 @@ type S3Denials struct {
 	Clients uint64 `json:"clients"` // S3 has denied a request that the client has signed
 }
 
-// Refusing is a bucket that has answered more than half of its recent requests with errors.
+// Refusing is a bucket that has answered more than half of its recent requests with errors, and still does.
 type Refusing struct {
 	// Bucket is "" for requests that reached no bucket. Responses then counts those of all buckets too.
 	Bucket    string `json:"bucket"`
@@ -63,12 +71,32 @@ func refusingBuckets(nodes []NodeView) (refusing []Refusing) {
 	responses[""] = all
 	for _, bucket := range slices.Sorted(maps.Keys(errors)) {
 		r := newRefusing(bucket, responses[bucket], errors[bucket])
-		if r.Errors >= leastErrors && 2*r.Errors > r.Responses {
+		if r.Errors >= leastErrors && 2*r.Errors > r.Responses && stillRefuses(nodes, bucket) {
 			r.Text = r.describe(nodes)
 			refusing = append(refusing, r)
 		}
 	}
 	return refusing
+}
+
+// stillRefuses reports whether most of a bucket's responses in the last minute were errors too.
+func stillRefuses(nodes []NodeView, bucket string) bool {
+	var sum ErrorShare
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, b := range n.Status.RecentResponses {
+			last := cmp.Or(b.LastMinute, &ErrorShare{b.Responses, newRefusing("", 0, b.Errors).Errors})
+			if b.Bucket == bucket {
+				sum.Errors += last.Errors
+			}
+			if b.Bucket == bucket || bucket == "" {
+				sum.Responses += last.Responses
+			}
+		}
+	}
+	return 2*sum.Errors > sum.Responses
 }
 
 func newRefusing(bucket string, responses uint64, errors map[int]uint64) Refusing {

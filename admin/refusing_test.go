@@ -16,6 +16,10 @@ func TestBucketsThatRefuseMostRequests(t *testing.T) {
 	of := func(bucket string, responses uint64, errors statuses) admin.BucketResponses {
 		return admin.BucketResponses{Bucket: bucket, Responses: responses, Errors: errors}
 	}
+	lately := func(b admin.BucketResponses, responses, errors uint64) admin.BucketResponses {
+		b.LastMinute = &admin.ErrorShare{Responses: responses, Errors: errors}
+		return b
+	}
 	type nodes = []admin.BucketResponses // one for each node
 	for name, c := range map[string]struct {
 		nodes nodes
@@ -26,6 +30,9 @@ func TestBucketsThatRefuseMostRequests(t *testing.T) {
 		"only half":     {nodes: nodes{of("a", 40, statuses{403: 40}), of("a", 40, nil)}},
 		"few unrouted":  {nodes: nodes{of("", 30, statuses{405: 30}), of("a", 100, nil)}},
 		"most unrouted": {nodes{of("", 30, statuses{405: 30}), of("a", 10, nil)}, []string{" 405 30/40"}, "writes: true"},
+		"repaired":      {nodes: nodes{lately(of("a", 100, statuses{403: 90}), 12, 2)}},
+		"ended":         {nodes: nodes{lately(of("a", 100, statuses{403: 100}), 0, 0)}},
+		"lasting":       {nodes: nodes{lately(of("a", 100, statuses{403: 90}), 3, 2)}, want: []string{"a 403 90/100"}},
 		"all nodes together": {
 			nodes{of("a", 12, statuses{403: 8, 501: 3}), of("a", 12, statuses{501: 9}), of("busy", 1000, statuses{500: 30})},
 			[]string{"a 501 20/24"},

@@ -40,10 +40,10 @@ func (r *Recent) Sample(now time.Time, total Buckets) {
 	r.samples = append(r.samples, bucketsAt{now, total})
 }
 
-// Since returns how much the counts in total have grown since the oldest sample. It leaves out buckets and statuses
-// without new responses.
-func (r *Recent) Since(total Buckets) Buckets {
-	before, recent := r.oldest(), Buckets{}
+// Since returns how much the counts in total have grown since span before the newest sample. It leaves out buckets and
+// statuses without new responses. span is at most RecentSpan.
+func (r *Recent) Since(span time.Duration, total Buckets) Buckets {
+	before, recent := r.oldest(span), Buckets{}
 	for name, now := range total {
 		then := before[name]
 		added := Responses{
@@ -63,11 +63,14 @@ func (r *Recent) Since(total Buckets) Buckets {
 	return recent
 }
 
-func (r *Recent) oldest() Buckets {
+// oldest returns the oldest sample within span of the newest one.
+func (r *Recent) oldest(span time.Duration) Buckets {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.samples) == 0 {
-		return nil
+	for _, s := range r.samples {
+		if r.samples[len(r.samples)-1].time.Sub(s.time) <= span {
+			return s.total
+		}
 	}
-	return r.samples[0].total
+	return nil
 }

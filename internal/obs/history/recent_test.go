@@ -3,6 +3,7 @@ package history
 import (
 	"reflect"
 	"testing"
+	"time"
 )
 
 func TestRecentForgetsOldResponses(t *testing.T) {
@@ -15,11 +16,14 @@ func TestRecentForgetsOldResponses(t *testing.T) {
 	for seconds := 15; seconds <= 300; seconds += 15 {
 		recent.Sample(at(seconds), early)
 	}
-	if got := recent.Since(early); !reflect.DeepEqual(got, early) {
+	if got := recent.Since(RecentSpan, early); !reflect.DeepEqual(got, early) {
 		t.Errorf("after five minutes: got %v, want %v", got, early)
 	}
+	if got := recent.Since(time.Minute, early); len(got) != 0 {
+		t.Errorf("in the last minute: got %v, want nothing", got)
+	}
 	recent.Sample(at(315), early)
-	got := recent.Since(Buckets{
+	got := recent.Since(RecentSpan, Buckets{
 		"a": {All: 35, Errors: map[int]uint64{403: 30, 500: 2}, NodeDenied: 9, ClientsDenied: 4}, "idle": {All: 1},
 	})
 	if want := (Buckets{"a": {All: 5, Errors: map[int]uint64{500: 2}}}); !reflect.DeepEqual(got, want) {

@@ -58,12 +58,16 @@ func (t *Traffic) total() responseCounts {
 // status returns this node's responses since its start, and those of each bucket in the last minutes.
 func (t *Traffic) status() (admin.Traffic, []admin.BucketResponses) {
 	total := t.total()
-	recent, details := t.recent.Since(total.buckets), admin.NewTrafficDetails(total.Details)
+	recent, details := t.recent.Since(history.RecentSpan, total.buckets), admin.NewTrafficDetails(total.Details)
+	lastMinute := t.recent.Since(time.Minute, total.buckets)
 	var buckets []admin.BucketResponses
 	for _, name := range slices.Sorted(maps.Keys(recent)) {
-		r := recent[name]
+		r, last := recent[name], admin.ErrorShare{Responses: lastMinute[name].All}
+		for _, n := range lastMinute[name].Errors {
+			last.Errors += n
+		}
 		buckets = append(buckets, admin.BucketResponses{
-			Bucket: name, Responses: r.All, Errors: r.Errors,
+			Bucket: name, Responses: r.All, Errors: r.Errors, LastMinute: &last,
 			DeniedByS3: admin.S3Denials{Node: r.NodeDenied, Clients: r.ClientsDenied},
 		})
 	}
