@@ -7,6 +7,8 @@ type Listing struct {
 	// Bucket and OriginID are those of the objects' keys.
 	Bucket   string
 	OriginID uint64
+	// Prefix is that of the request, for the savings ledger. It is not sent to other nodes.
+	Prefix string
 	// Sent is when the list was requested from S3 at the earliest, by the clock of the node that compares.
 	Sent time.Time
 	// Replica is as in Info. Such a list renews nothing.

@@ -35,7 +35,7 @@ type otherNodes struct {
 // zoneMeter counts the bytes that come from other zones.
 type zoneMeter interface {
 	countZoneBytes(node string, key object.Key, bytes int64)
-	countZoneList(node, bucket string, bytes int64)
+	countZoneList(node, bucket, prefix string, bytes int64)
 }
 
 // connect creates the clients for requests to other nodes. They find no address until join.

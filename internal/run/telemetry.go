@@ -144,8 +144,8 @@ func (t *telemetry) countZoneBytes(node string, key object.Key, bytes int64) {
 }
 
 // countZoneList is countZoneBytes for a list, which the forecast does not simulate.
-func (t *telemetry) countZoneList(node, bucket string, bytes int64) {
-	t.addZoneBytes(node, object.Key{Bucket: bucket}, bytes)
+func (t *telemetry) countZoneList(node, bucket, prefix string, bytes int64) {
+	t.addZoneBytes(node, object.Key{Bucket: bucket, Name: prefix}, bytes)
 }
 
 // addZoneBytes adds bytes to the ledger and the metrics if the node is in another zone, and reports whether it is.

@@ -104,6 +104,30 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	check(1)
 }
 
+func TestAListCountsUnderOneFolder(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) { cfg.Node.Zone = "zone-of-" + cfg.Node.Name })
+	want := map[string]uint64{}
+	for prefix, folder := range map[string]string{"a/": "a/", "b/c/": "b/", "d/e": "d/"} {
+		c.put(prefix+"k", 1, s3test.Meta{})
+		for i, version := range []string{"", "list-type=2&"} {
+			c.expectStatus(http.StatusOK, i, http.MethodGet, "", version+"prefix="+prefix, nil)
+			want[folder]++
+		}
+	}
+	var v admin.Savings
+	testkit.Until(t, "the lists are counted", func() bool {
+		v = c.savings(0, "by=prefix")
+		return v.Total.Requests.Lists == 6 && v.Total.ZoneBytes > 0
+	})
+	for _, row := range v.Rows {
+		isMisplaced := want[row.Prefix] == 0 && row.ZoneBytes > 0
+		if n := want[row.Prefix]; row.Requests.Lists != n || row.S3.Lists != n || isMisplaced {
+			t.Errorf("%q: got %+v, want %d lists of clients and at S3", row.Prefix, row, n)
+		}
+	}
+}
+
 func TestSavingsOfFarDates(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, fastGossip)

@@ -69,7 +69,7 @@ func (p *process) openClients(identity *peer.Identity, between *mesh.Mesh) (*pee
 	p.onClose(objects.Close)
 	lists := listings.NewClient(listings.Options{
 		Members: p.otherLiveMembers, Dial: between.DialContext, Timeout: peerTimeout, Log: discard, Metrics: p.metrics,
-		Transferred: func(string, string, int64) {},
+		Transferred: func(string, string, string, int64) {},
 	})
 	p.onStop(lists.Close)
 	return objects, lists

@@ -47,6 +47,7 @@ func newMessageCounters(set *metrics.Set) messageCounters {
 // message is an encoded listing (the entries of one page of an S3 list) that is being sent to all other nodes.
 type message struct {
 	bucket   string
+	prefix   string
 	header   http.Header
 	body     []byte
 	path     string        // where body is posted
@@ -64,7 +65,10 @@ func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 		c.addEmpty(l.Page)
 		return
 	}
-	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
+	m := &message{
+		bucket: l.Bucket, prefix: l.Prefix, body: appendListing(nil, l),
+		sent: l.Sent, deadline: time.Now().Add(maxWait),
+	}
 	m.path = entriesPath
 	if l.Scope != nil {
 		m.path, m.body = scopedPath, appendScope(m.body, l.Scope)
@@ -150,7 +154,7 @@ func (c *Client) send(ctx context.Context, p *peer, path string, m *message, con
 	if err != nil {
 		return err
 	}
-	c.transferred(p.name, m.bucket, int64(len(content)))
+	c.transferred(p.name, m.bucket, m.prefix, int64(len(content)))
 	return response.Body.Close()
 }
 

@@ -36,8 +36,8 @@ type Options struct {
 	// in time, it gets no requests for pages during the following Timeout.
 	Timeout time.Duration
 	// Transferred is called with the size of each message that is sent to a node, and of each page that is received
-	// from a node.
-	Transferred func(node, bucket string, bytes int64)
+	// from a node. prefix is that of the list.
+	Transferred func(node, bucket, prefix string, bytes int64)
 	Log         *slog.Logger
 	Metrics     *metrics.Set
 }
@@ -48,7 +48,7 @@ type Client struct {
 	members     func() []Member
 	transport   *http.Transport
 	timeout     time.Duration
-	transferred func(node, bucket string, bytes int64)
+	transferred func(node, bucket, prefix string, bytes int64)
 	log         *slog.Logger
 	count       messageCounters
 	recent      recentPages

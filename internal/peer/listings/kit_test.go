@@ -120,7 +120,7 @@ func (w *network) newClient(t *testing.T, self string) *Client {
 		Members: func() []Member {
 			return slices.DeleteFunc(slices.Clone(w.members), func(m Member) bool { return m.Name == self })
 		},
-		Dial: w.dial, Timeout: ownerTimeout, Transferred: func(string, string, int64) {},
+		Dial: w.dial, Timeout: ownerTimeout, Transferred: func(string, string, string, int64) {},
 		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
 	})
 	t.Cleanup(c.Close)

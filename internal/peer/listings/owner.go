@@ -47,7 +47,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 		_ = body.Close() // ignore this error, and return the one from readHead
 		return nil, c.ownerFailed(ctx, p, err)
 	}
-	c.transferred(node, q.Key.Bucket, a.Length)
+	c.transferred(node, q.Key.Bucket, q.List.Prefix, a.Length)
 	a.Body = body
 	return a, nil
 }

@@ -48,7 +48,14 @@ type ledgerCounter struct {
 	isEvery bool // the route is that of object.Every
 }
 
-func (c *ledgerCounter) Done(e *serve.Event) { c.count(e, e.Key.Name, "") }
+// Done counts a list under its prefix, like the request to S3 that it may cause.
+func (c *ledgerCounter) Done(e *serve.Event) {
+	name := e.Key.Name
+	if e.Kind == s3api.ListObjects {
+		name = e.Name
+	}
+	c.count(e, name, "")
+}
 
 // count counts a request under a name, or under unverified if its bucket may not exist.
 func (c *ledgerCounter) count(e *serve.Event, name, unverified string) {

@@ -263,7 +263,8 @@ func (f *queryFetch) markSent() object.PurgeIndex {
 func (f *queryFetch) announce(d *document) {
 	key := f.query.Key
 	list := &object.Listing{
-		Bucket: key.Bucket, OriginID: key.OriginID, Sent: f.sent, Replica: d.Replica, Entries: d.Entries,
+		Bucket: key.Bucket, OriginID: key.OriginID, Prefix: f.query.List.Prefix,
+		Sent: f.sent, Replica: d.Replica, Entries: d.Entries,
 	}
 	f.cache.mu.Lock()
 	list.IsOwn = f.isOwn
