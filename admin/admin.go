@@ -39,6 +39,8 @@ type Options struct {
 	Operators func() Operators
 	// Buckets names the configured buckets; other names are refused.
 	Buckets []string
+	// Expect is the number of nodes that the cluster should have.
+	Expect int
 	// Settings returns the current Token, Buckets and Views; nil if they never change.
 	Settings func() *Settings
 

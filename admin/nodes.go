@@ -10,6 +10,9 @@ type Nodes struct {
 	Nodes []NodeView `json:"nodes"`
 	// Refusing lists the buckets that have refused most of their recent requests, on all nodes together.
 	Refusing []Refusing `json:"refusing,omitempty"`
+	// Warnings are the other problems of the cluster that no node's health has, as sentences.
+	Warnings []string `json:"warnings,omitempty"`
+	Expect   int      `json:"expect,omitempty"` // cluster.expect
 }
 
 // NodeView is one member of the cluster.
@@ -63,6 +66,8 @@ type S3Bucket struct {
 	// Fault is S3's answer while a setting is wrong, such as the bucket's name or region.
 	// The node's health has the cure.
 	Fault string `json:"fault,omitempty"`
+	// DeniesReads says that S3 has denied nearly all of the node's latest reads.
+	DeniesReads bool `json:"denies_reads,omitempty"`
 }
 
 // Traffic counts the answers to clients since the node started.
@@ -100,5 +105,8 @@ func (h *handler) nodes(w http.ResponseWriter, r *http.Request) {
 			s.Reserves = ownReserves(r.Context(), s.Reserves)
 		}
 	}
-	writeJSON(w, http.StatusOK, Nodes{Nodes: listed(all), Refusing: refusingBuckets(all)})
+	writeJSON(w, http.StatusOK, Nodes{
+		Nodes: listed(all), Refusing: refusingBuckets(all), Expect: h.Expect,
+		Warnings: append(fewerNodes(all, h.Expect, h.councilView().Voters), deniedBuckets(all)...),
+	})
 }

@@ -33,6 +33,8 @@ type status struct {
 	NodesError string           `json:"nodes_error,omitempty"`
 	// Refusing has the buckets that refuse most requests.
 	Refusing []admin.Refusing `json:"refusing,omitempty"`
+	// Warnings are the cluster's other problems.
+	Warnings []string `json:"warnings,omitempty"`
 	// WeightAdvice says which weights would fit the nodes' disks, if the present ones do not.
 	WeightAdvice string `json:"weight_advice,omitempty"`
 	// FileErrors are the errors in the node's file on this machine, as this command has read it.
@@ -78,6 +80,7 @@ func fetchStatus(ctx context.Context, node *client) (status, error) {
 		s.NodesError = err.Error()
 	}
 	s.Nodes, s.Refusing, s.WeightAdvice = all.Nodes, all.Refusing, weightAdvice(all.Nodes)
+	s.Warnings = all.Warnings
 	return s, ctx.Err()
 }
 
@@ -93,6 +96,9 @@ func (s *status) text() string {
 	terminal.Fprintf(table, "health\t%s\n", s.healthText())
 	for _, r := range s.Refusing {
 		terminal.Fprintf(table, "refusing\t%s\n", r.Text)
+	}
+	for _, text := range s.Warnings {
+		terminal.Fprintf(table, "warning\t%s\n", text)
 	}
 	terminal.Fprintf(table, "ready\t%s\n", ready)
 	for _, b := range s.Health.Followed {
@@ -113,11 +119,14 @@ func (s *status) text() string {
 	return out.String()
 }
 
-// healthText describes the node's health. Refused requests do not change that state, so the text adds them.
+// healthText describes the node's health. The cluster's problems do not change that state, so the text adds them.
 func (s *status) healthText() string {
 	text := string(s.Health.State) + because(s.Health.Reasons)
-	if len(s.Refusing) > 0 {
+	switch {
+	case len(s.Refusing) > 0:
 		text += " for the node itself; the cluster refuses requests, see below"
+	case len(s.Warnings) > 0:
+		text += " for the node itself; the cluster needs attention, see below"
 	}
 	return text
 }

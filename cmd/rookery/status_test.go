@@ -81,9 +81,9 @@ func TestStatusShowsRefusingBucketsAndConfirmedHits(t *testing.T) {
 	own := &admin.NodeStatus{Traffic: admin.Traffic{Details: admin.TrafficDetails{Confirmed: admin.ConfirmedHits{Hot: 2, Disk: 5}}}}
 	s := status{
 		Health: admin.Health{Node: "rook-1"}, Refusing: []admin.Refusing{{Text: "Bucket b refuses most requests"}},
-		Nodes: []admin.NodeView{{Member: admin.Member{Name: "rook-1"}, Status: own}},
+		Nodes: []admin.NodeView{{Member: admin.Member{Name: "rook-1"}, Status: own}}, Warnings: []string{"Too few."},
 	}
-	for _, want := range []string{"refusing Bucket b refuses most requests", "confirmed 7 of its clients' hits"} {
+	for _, want := range []string{"refusing Bucket b refuses most requests", "warning Too few.", "confirmed 7 of its clients' hits"} {
 		if got := s.text(); !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
 			t.Errorf("got %s, want %q", got, want)
 		}

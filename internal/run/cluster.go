@@ -15,6 +15,7 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/peer"
 	"rookery/internal/peer/mesh"
+	"rookery/internal/run/status"
 	"rookery/node"
 	"rookery/ring"
 )
@@ -33,7 +34,9 @@ type membership struct {
 	purges   *purges
 
 	members *mesh.Members
-	ring    *ring.Ring
+	// sightings get each list of members before members does.
+	sightings status.Sightings
+	ring      *ring.Ring
 	// allZones is the ring of all zones if ring is that of this node's zone, and nil otherwise.
 	allZones *ring.Ring
 	// mesh is the HTTP between nodes. A node alone has one too, which never serves and finds no other node.
@@ -68,7 +71,7 @@ func (m *membership) join(
 		Weight: &c.Weight, OwnsSince: createdAt(disksOf(e.cfg).Dir),
 		Label: c.Label, Bind: c.Bind, Advertise: c.Advertise, PeerAddress: c.PeerAdvertise(), Join: c.Join,
 		PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol, Fingerprint: e.options.Fingerprint,
-		Ring: m.ring, AllZones: m.allZones, OnChange: m.members.Set, Log: m.log, Metrics: e.metrics,
+		Ring: m.ring, AllZones: m.allZones, OnChange: m.setMembers, Log: m.log, Metrics: e.metrics,
 	}
 	if e.options.Loopback {
 		o.Profile = cluster.Loopback
@@ -93,6 +96,12 @@ func (m *membership) join(
 	e.life.onClose("cluster", m.leaveCluster)
 	m.identity.watch(e, m.cluster.SetKeys)
 	return nil
+}
+
+// setMembers passes on gossip's new list.
+func (m *membership) setMembers(list []cluster.Member) {
+	m.sightings.See(list, time.Now())
+	m.members.Set(list)
 }
 
 // createdAt returns when the store's folder got its entries, which is at the node's first start with this disk. The

@@ -82,7 +82,7 @@ type noMeter struct{}
 
 func (noMeter) countS3(string) func(bucket, name string, u s3client.Usage) { return nil }
 
-func (noMeter) explainS3() func(*object.Reply) (object.Cause, float64) { return nil }
+func (noMeter) explainS3(string) func(*object.Reply) (object.Cause, float64) { return nil }
 
 func (noMeter) timeS3(_, _ string) func(time.Duration) { return nil }
 

@@ -45,8 +45,8 @@ type reserveFunc = func(bucket string, size int64) (free func(), ok bool)
 type originMeter interface {
 	// countS3 returns the function that counts the requests of a configured bucket.
 	countS3(configured string) func(bucket, name string, u s3client.Usage)
-	// explainS3 returns the function that finds the cause of a request.
-	explainS3() func(*object.Reply) (object.Cause, float64)
+	// explainS3 returns the function that finds the cause of a configured bucket's request.
+	explainS3(configured string) func(*object.Reply) (object.Cause, float64)
 	// timeS3 returns the function that records the durations at a replica; "" is the first one.
 	timeS3(bucket, replica string) func(time.Duration)
 	// removeMetrics calls unregister while nothing reads the metrics.
@@ -156,7 +156,7 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		AllowLinkLocal: o.allowLinkLocal, Timeout: p.Timeout, LongTimeout: p.LongTimeout, Dial: o.dial,
 		MaxConns: b.S3.MaxConns, Log: o.log, Metrics: o.metrics,
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
-		Explain: o.meter.explainS3(), Timed: o.meter.timeS3(b.Name, replica),
+		Explain: o.meter.explainS3(b.Name), Timed: o.meter.timeS3(b.Name, replica),
 		NoTrailers: p.UploadTrailers != nil && !*p.UploadTrailers, AvoidsTrailers: p.UploadTrailers == nil,
 		Profile: p.Profile,
 	}

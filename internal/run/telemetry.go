@@ -87,6 +87,7 @@ type telemetry struct {
 	forecast  *forecast.Forecast
 	causes    *causes.Explainer
 	watches   tail.Watches
+	denials   status.Denials
 }
 
 // newTelemetry begins to count. The ledger counts the node's hours from this call.
@@ -128,7 +129,12 @@ func (t *telemetry) countS3(configured string) func(bucket, name string, u s3cli
 	return newS3Counter(t, configured).count
 }
 
-func (t *telemetry) explainS3() func(*object.Reply) (object.Cause, float64) { return t.causes.Explain }
+func (t *telemetry) explainS3(configured string) func(*object.Reply) (object.Cause, float64) {
+	return func(r *object.Reply) (object.Cause, float64) {
+		t.denials.Count(configured, r)
+		return t.causes.Explain(r)
+	}
+}
 
 func (t *telemetry) timeS3(bucket, replica string) func(time.Duration) {
 	return t.durations.ofReplica(bucket, replica)

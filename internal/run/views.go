@@ -31,6 +31,7 @@ type views struct {
 	clients   *status.Savings
 	forecasts *status.Forecasts
 	tail      *status.Tail
+	sightings *status.SightingsKeeper
 }
 
 // viewSources are the parts that the views read.
@@ -53,6 +54,7 @@ type viewSources struct {
 func newViews(e env, s viewSources) *views {
 	v, c, t := new(views), &e.cfg.Cluster, s.telemetry
 	others, state, current := s.membership.mesh, s.purges.state, s.live.withOrigins
+	seen := &s.membership.sightings
 	v.council = &status.Council{
 		Mesh: others, Status: s.purges.council.Status, Founder: founderText(c), Expect: max(c.Expect, 1),
 		Recovers: c.RecoverAfter > 0, Node: e.cfg.Node.Name, NamesUsedTwice: s.membership.namesUsedTwice,
@@ -76,12 +78,17 @@ func newViews(e env, s viewSources) *views {
 	v.traffic = &status.Traffic{Mesh: others, Readout: &t.readout, Durations: t.durations.toBuckets}
 	v.nodes = &status.Nodes{
 		Mesh: others, Health: v.health, Cache: v.cache, Traffic: v.traffic, Purges: state, Current: current,
-		Gossip: s.membership.gossipMembers, Metrics: e.metrics,
+		Gossip: s.membership.gossipMembers, Metrics: e.metrics, Council: v.council, Sightings: seen, Denials: &t.denials,
 	}
+	v.sightings = &status.SightingsKeeper{Sightings: seen, Store: s.disk, Mesh: others, Log: e.log}
 	v.explainer = &status.Explainer{Copies: v.copies, Nodes: v.nodes, Store: s.disk, Current: current}
 	v.purges = &status.PurgeHistory{Mesh: others, Store: s.disk, Log: e.log}
-	v.savings = &status.Savings{Name: status.SavingsLedger, Mesh: others, Ledger: t.ledger, Prices: s.live.prices}
-	v.clients = &status.Savings{Name: status.ClientLedger, Mesh: others, Ledger: t.clients, Prices: s.live.prices}
+	v.savings = &status.Savings{
+		Name: status.SavingsLedger, Mesh: others, Ledger: t.ledger, Prices: s.live.prices, Sightings: seen,
+	}
+	v.clients = &status.Savings{
+		Name: status.ClientLedger, Mesh: others, Ledger: t.clients, Prices: s.live.prices, Sightings: seen,
+	}
 	v.forecasts = &status.Forecasts{
 		Mesh: others, Forecast: t.forecast, Savings: v.savings, Store: s.disk,
 		DiskBytes: e.cfg.Cache.TotalDiskBytes(),
@@ -102,10 +109,12 @@ func (v *views) register() {
 	v.clients.Register()
 	v.forecasts.Register()
 	v.tail.Register()
+	v.sightings.Register()
 }
 
-// keepHistories samples the traffic and stores the history of purges until the node closes.
+// keepHistories samples the traffic and stores the history of purges and the sightings of nodes until the node closes.
 func (v *views) keepHistories(life *lifecycle) {
+	life.onStop("sightings of nodes", v.sightings.Start())
 	stopTraffic, stopPurges := v.traffic.Start(), v.purges.Start()
 	life.onClose("histories", func(ctx context.Context) error {
 		stopTraffic()
@@ -143,8 +152,8 @@ func (v *views) adminOptions(e env, s adminSources) admin.Options {
 			return folder(ctx, s.cache, q)
 		},
 		RecentTraffic: v.traffic.Recent, PurgeLog: v.purges, Savings: v.savings.Sum, Forecasts: v.forecasts.Sum,
-		AdviceSettings: s.telemetry.adviceSettings,
-		Council:        s.purges.council, Prewarm: prewarm.Anywhere{Zones: s.prewarm},
+		AdviceSettings: s.telemetry.adviceSettings, Expect: v.council.Expect,
+		Council: s.purges.council, Prewarm: prewarm.Anywhere{Zones: s.prewarm},
 		Reload: s.reloader.tryReload, Drain: e.options.Drain,
 		Log: e.log, Metrics: e.metrics, Audit: s.telemetry.outputs.audit,
 	}

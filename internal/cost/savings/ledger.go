@@ -17,6 +17,8 @@ const (
 	// maxHours and maxDays are how many hours and days the ledger keeps: 14 days and 13 months.
 	maxHours = 14 * 24
 	maxDays  = 396
+	// Retention is how long the ledger keeps a count.
+	Retention = maxDays * hoursPerDay * time.Hour
 
 	hoursPerDay = 24
 	hourSeconds = 60 * 60

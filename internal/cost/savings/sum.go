@@ -109,6 +109,12 @@ func (q Query) Start(now time.Time) time.Time {
 	return time.Unix(s.from*s.hours*hourSeconds, 0).UTC()
 }
 
+// End returns the end of the last hour or day that the sums count.
+func (q Query) End(now time.Time) time.Time {
+	s := q.span(now)
+	return time.Unix(s.to*s.hours*hourSeconds, 0).UTC()
+}
+
 // Sums adds up what this node has counted, and the copies that it has of other ledgers. The hours that
 // contain From and To count as a whole, or the days where there are no hours any more.
 func (l *Ledger) Sums(q Query) ([]DiskSum, error) {

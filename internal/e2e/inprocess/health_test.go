@@ -79,7 +79,7 @@ func TestAWrongRegionIsNotBlamedOnTheCredentials(t *testing.T) {
 	}
 }
 
-func TestAForgottenNodeLeavesEveryView(t *testing.T) {
+func TestAForgottenNodeLeavesEveryViewButTheSavings(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 3, shortLeases)
@@ -102,7 +102,10 @@ func TestAForgottenNodeLeavesEveryView(t *testing.T) {
 		t.Fatalf("forget: %d", status)
 	}
 	for _, i := range c.Running() {
-		testkit.Until(t, "no view has it", func() bool { return failed(i) == 0 && views(i) == 0 })
+		testkit.Until(t, "only one view has it", func() bool { return failed(i) == 0 && views(i) == 1 })
+		if got := c.savings(i, "").Missing; len(got) != 1 || got[0].Node != nodeName(gone) {
+			t.Errorf("got %v, want that the ledger of %s is missing", got, nodeName(gone))
+		}
 	}
 	c.NoDNS = true // the others have to find it, as after a partition
 	c.start(gone, c.Gossip[gone])

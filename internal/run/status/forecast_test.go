@@ -33,7 +33,10 @@ func TestForecastsWithoutALedgerAndANode(t *testing.T) {
 	defer m.Close()
 	f := Forecasts{
 		Mesh: m, Forecast: forecast.New(1<<20, nil),
-		Savings: &Savings{Mesh: m, Ledger: ledger, Prices: func() (savings.Prices, string) { return savings.Prices{}, "USD" }},
+		Savings: &Savings{
+			Mesh: m, Ledger: ledger, Sightings: new(Sightings),
+			Prices: func() (savings.Prices, string) { return savings.Prices{}, "USD" },
+		},
 	}
 	if _, err := f.Sum(t.Context()); !errors.Is(err, disk.err) {
 		t.Errorf("%v, want the disk's error", err)

@@ -3,6 +3,8 @@ package status
 import (
 	"context"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -27,6 +29,10 @@ type Nodes struct {
 	Purges  *purge.State
 	Current Current
 	Metrics *metrics.Set
+
+	Council   *Council
+	Sightings *Sightings
+	Denials   *Denials
 }
 
 // Register serves this node's state to other nodes.
@@ -36,13 +42,31 @@ func (n *Nodes) Register() {
 
 // Members returns the members, without sending a request to them.
 func (n *Nodes) Members() (all []admin.Member) {
-	for _, m := range n.Gossip() {
+	for _, m := range n.withUnlisted(n.Gossip()) {
 		all = append(all, admin.Member{
 			Name: m.Name, State: m.State.String(), Zone: m.Zone,
 			PeerAddress: m.PeerAddress, Version: m.Version, Weight: m.Weight, Unfit: m.Unfit,
 		})
 	}
 	return all
+}
+
+// withUnlisted adds the failed members that gossip does not list, as after this node's restart. They are those members
+// of the council that have not drained.
+func (n *Nodes) withUnlisted(members []cluster.Member) []cluster.Member {
+	isListed := map[string]bool{}
+	for _, m := range members {
+		isListed[m.Name] = true
+	}
+	latest := n.Sightings.latest(time.Now())
+	for _, name := range n.Council.Status().Members {
+		if seen := latest[name]; !isListed[name] && !seen.HasLeft {
+			failed := cluster.Member{Name: name, State: cluster.Failed, Zone: seen.Zone, Weight: seen.Weight}
+			members = append(members, failed)
+		}
+	}
+	slices.SortFunc(members, func(a, b cluster.Member) int { return strings.Compare(a.Name, b.Name) })
+	return members
 }
 
 // All returns the state of all members.
@@ -54,6 +78,9 @@ func (n *Nodes) All(ctx context.Context) []admin.NodeView {
 	var all []admin.NodeView
 	for _, m := range n.Members() {
 		v := admin.NodeView{Member: m, Reason: "the node has joined just now"}
+		if m.State == cluster.Failed.String() {
+			v.Reason = mesh.ErrNodeFailed.Error()
+		}
 		if a, ok := byName[m.Name]; ok {
 			v.Status, v.Reason = a.Value, ""
 			if a.Err != nil {
@@ -76,6 +103,7 @@ func (n *Nodes) own() *admin.NodeStatus {
 	for _, b := range cfg.Buckets {
 		if o := origins[b.Name]; o != nil {
 			state := admin.S3Bucket{Bucket: b.Name, Healthy: o.Healthy(), Refused: o.Refused()}
+			state.DeniesReads = n.Denials.DeniesReads(b.Name)
 			if all := o.Faults(); len(all) > 0 {
 				state.Fault = all[0].Symptom
 			}

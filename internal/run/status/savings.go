@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -18,6 +19,8 @@ type Savings struct {
 	Name   string // SavingsLedger or ClientLedger
 	Mesh   *mesh.Mesh
 	Ledger *savings.Ledger
+	// Sightings say which ledgers a sum should have.
+	Sightings *Sightings
 	// Prices returns the prices in use and their currency.
 	Prices func() (savings.Prices, string)
 
@@ -48,6 +51,9 @@ func (s *Savings) Sum(ctx context.Context, q savings.Query) (admin.Ledgers, erro
 		sums = append(sums, more...)
 		return err
 	})
+	lost := s.Sightings.lostLedgers(q, sums, time.Now())
+	maps.Copy(lost, all.Missing)
+	all.Missing = lost
 	all.Nodes, all.Sum = append(all.Nodes, s.Mesh.Self()), savings.Merge(sums)
 	return all, nil
 }

@@ -1,6 +1,6 @@
 // Package status has the views of a node and of its cluster that package admin shows to operators: health, the
-// nodes, the cache's contents, traffic, purges and savings. It also stores the two records that outlive a node: the
-// savings ledger and the history of purges. It never changes what a node caches or serves.
+// nodes, the cache's contents, traffic, purges and savings. It also stores the records that outlive a node: the
+// savings ledger, the history of purges and the sightings of nodes. It never changes what a node caches or serves.
 //
 // Each view is a struct whose exported fields are its dependencies. Set all of them before the first call; the
 // methods are then safe for concurrent use. A view of the whole cluster gathers the other nodes' parts through the

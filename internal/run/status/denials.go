@@ -1,0 +1,71 @@
+package status
+
+import (
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/history"
+	"rookery/internal/origin/s3client"
+)
+
+// A bucket's score rises by one with each read that S3 denies, and halves with each that it allows. So the order of
+// the reads decides, and neither hits nor the misses before a change of rights can hide it.
+const (
+	// deniedScore is the score from which S3 counts as denying nearly all reads.
+	deniedScore = 10
+	// maxScore is so low that two allowed reads bring any score below deniedScore.
+	maxScore = 32
+)
+
+// Denials notices that S3 denies nearly all of this node's reads of a bucket. Anybody who requests names that S3 denies
+// can cause that, so it must never change the node's health or readiness. The zero value is ready. Safe for concurrent
+// use.
+type Denials struct {
+	mu       sync.Mutex
+	byBucket map[string]denialScore
+}
+
+type denialScore struct {
+	score  int
+	denied time.Time // the last denial
+}
+
+// Count counts S3's reply to one of the node's own requests for a configured bucket. Lists are left out, because they
+// need another right.
+func (d *Denials) Count(bucket string, r *object.Reply) {
+	if r.Query != nil || errors.Is(r.Err, s3client.ErrCredentials) {
+		return
+	}
+	refused, ok := errors.AsType[*object.OriginError](r.Err)
+	isDenied := ok && (refused.Status == http.StatusUnauthorized || refused.Status == http.StatusForbidden)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch s := d.current(bucket); {
+	case isDenied:
+		if d.byBucket == nil {
+			d.byBucket = map[string]denialScore{}
+		}
+		d.byBucket[bucket] = denialScore{min(s.score+1, maxScore), time.Now()}
+	case s.score > 0:
+		d.byBucket[bucket] = denialScore{s.score / 2, s.denied}
+	}
+}
+
+// DeniesReads reports whether S3 has denied nearly all of the latest reads of a bucket.
+func (d *Denials) DeniesReads(bucket string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.current(bucket).score >= deniedScore
+}
+
+// current returns a bucket's score, which ends history.RecentSpan after the last denial. The caller holds mu.
+func (d *Denials) current(bucket string) denialScore {
+	s := d.byBucket[bucket]
+	if s.score > 0 && time.Since(s.denied) > history.RecentSpan {
+		return denialScore{}
+	}
+	return s
+}

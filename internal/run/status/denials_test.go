@@ -1,0 +1,59 @@
+package status
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// countReplies counts a reply for each letter: an allowed read, a denied one, a missing object, or a list.
+func countReplies(d *Denials, letters string) {
+	replies := map[rune]*object.Reply{
+		'a': {}, 'd': {Err: &object.OriginError{Status: 403}}, 'm': {Err: &object.OriginError{Status: 404}},
+		'l': {Query: new(object.Query)}, 'L': {Query: new(object.Query), Err: &object.OriginError{Status: 403}},
+	}
+	for _, letter := range letters {
+		d.Count("b", replies[letter])
+	}
+}
+
+func TestWhenS3DeniesNearlyAllReads(t *testing.T) {
+	times := strings.Repeat
+	for name, c := range map[string]struct {
+		replies string
+		want    bool
+	}{
+		"too few":            {times("d", 9), false},
+		"after many allowed": {times("a", 1000) + times("d", 10), true},
+		"nearly all":         {times(times("d", 19)+"a", 5), true},
+		"half":               {times("ad", 1000), false},
+		"three in four":      {times("mddd", 1000), false},
+		"lists are allowed":  {times("dl", 10), true},
+		"lists are denied":   {times("L", 100), false},
+	} {
+		var d Denials
+		countReplies(&d, c.replies)
+		if got := d.DeniesReads("b"); got != c.want || d.DeniesReads("other") {
+			t.Errorf("%s: got %t, want %t, and only for this bucket", name, got, c.want)
+		}
+	}
+}
+
+func TestDenialsOfAStrangerAreSoonForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d Denials
+		countReplies(&d, strings.Repeat("d", 10_000)+"aa")
+		if d.DeniesReads("b") {
+			t.Error("got a warning after two allowed reads, want none")
+		}
+		countReplies(&d, strings.Repeat("d", 10_000))
+		time.Sleep(5*time.Minute + 1)
+		countReplies(&d, "d")
+		if d.DeniesReads("b") {
+			t.Error("got a warning for one denial after five minutes, want none")
+		}
+	})
+}
