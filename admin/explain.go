@@ -9,17 +9,57 @@ import (
 // explainTimeout limits the wait for the nodes and for S3.
 const explainTimeout = 15 * time.Second
 
-// Explanation is the answer of GET /admin/cache/explain: why reads of an object cost requests to S3.
+// Explanation is the answer of GET /admin/cache/explain: what is cached of an object, how its next reads will be
+// served, and why they cost requests to S3.
 type Explanation struct {
 	Key string `json:"key"`
-	// Cached says that a node has the object's metadata, fresh or stale.
-	Cached bool `json:"cached"`
+	// Cached says that the nodes have all bytes of the object, fresh or stale.
+	Cached bool       `json:"cached"`
+	State  CacheState `json:"state"`
+	// CachedStatus is 404 or 403 with StateError, and otherwise 0.
+	CachedStatus int    `json:"cached_status,omitempty"`
+	Text         string `json:"text"` // the state for people
+	// NextReads has a prediction for each kind of client.
+	NextReads []NextRead `json:"next_reads"`
 	// S3Status is the status of the HEAD that was sent for this explanation; 0 if none was.
 	S3Status int `json:"s3_status,omitempty"`
 	// Headers are those of S3's headers that decide about caching.
 	Headers map[string][]string `json:"headers"`
 	// Reasons is empty if nothing keeps reads from being hits.
 	Reasons []CacheReason `json:"reasons"`
+	// Warnings are about a name that looks like a mistake.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// CacheState says what is cached of an object.
+type CacheState string
+
+// The states.
+const (
+	StateCached     CacheState = "cached"     // all bytes
+	StateIncomplete CacheState = "incomplete" // the metadata, but not all bytes
+	StateError      CacheState = "error"      // S3's 404 or 403
+	StateNone       CacheState = "none"
+	StateUnknown    CacheState = "unknown" // an owner has not answered
+)
+
+// ClientKind is a kind of client with its own rules of freshness.
+type ClientKind string
+
+// The kinds of client.
+const (
+	S3Client   ClientKind = "s3"   // S3 confirms its reads unless a lifetime is chosen
+	HTTPClient ClientKind = "http" // such as a browser
+)
+
+// NextRead predicts the response to the next GET of a whole object, without conditions, from a client that may read it.
+type NextRead struct {
+	Client ClientKind `json:"client"`
+	// XCache and Status are those of the response. They are zero if the response cannot be predicted. XCache is MISS
+	// even if only a later extent is missing, although the header may then describe the first one.
+	XCache string `json:"x_cache"`
+	Status int    `json:"status,omitempty"`
+	Text   string `json:"text"` // all this for people
 }
 
 // CacheReason is one reason why reads of an object cost requests to S3.
@@ -57,7 +97,9 @@ func (h *handler) explain(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), explainTimeout)
 	defer cancel()
 	v := h.Explain(ctx, key)
-	v.Key, v.Reasons = key.String(), listed(v.Reasons)
+	v.Key, v.Reasons, v.NextReads = key.String(), listed(v.Reasons), listed(v.NextReads)
+	names := h.addressing(ctx, key.Bucket)
+	v.Warnings = append(blankWarnings(false, key.Name), names.keyWarnings([]string{key.Name})...)
 	if v.Headers == nil {
 		v.Headers = map[string][]string{}
 	}

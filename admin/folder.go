@@ -33,8 +33,11 @@ type Folder struct {
 type FolderObject struct {
 	Name      string `json:"name"`
 	SizeBytes int64  `json:"size_bytes"`
-	// CachedBytes is only set if the request asks for it.
+	// If the request asks what is cached, either Unknown or both Cached and CachedBytes are set. Cached says that the
+	// nodes have all bytes. Unknown says which node has not answered.
+	Cached      *bool  `json:"cached,omitempty"`
 	CachedBytes *int64 `json:"cached_bytes,omitempty"`
+	Unknown     string `json:"unknown,omitempty"`
 }
 
 const (
@@ -42,8 +45,9 @@ const (
 	// maxPageBytes is the length of the longest token for a page. Some stores encode a whole name in it.
 	maxPageBytes  = 4 * object.MaxNameBytes
 	folderTimeout = 30 * time.Second
-	// findersOfFolder is how many objects of a folder are looked up at once.
-	findersOfFolder = 16
+	// findersOfFolder is how many objects of a folder are looked up at once. A silent node delays a page of the default
+	// size only once.
+	findersOfFolder = defaultFolderLimit
 )
 
 func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
@@ -77,17 +81,18 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, v)
 }
 
-// addCached sets CachedBytes of the objects that the sender of the request may read, until ctx ends.
+// addCached says what is cached of the objects that the sender of the request may read.
 func addCached(ctx context.Context, find prewarm.Finder, bucket string, objects []FolderObject) {
 	var all sync.WaitGroup
-	for some := range slices.Chunk(objects, len(objects)/findersOfFolder+1) {
+	for some := range slices.Chunk(objects, (len(objects)-1)/findersOfFolder+1) {
 		all.Go(func() {
 			for i, o := range some {
 				if !mayRead(ctx, object.Key{Bucket: bucket, Name: o.Name}) {
 					continue
 				}
-				if f := find(ctx, bucket, object.Listed{Name: o.Name, Size: o.SizeBytes}); ctx.Err() == nil {
-					some[i].CachedBytes = &f.Bytes
+				f := find(ctx, bucket, object.Listed{Name: o.Name, Size: o.SizeBytes})
+				if some[i].Unknown = f.Unknown; f.Unknown == "" {
+					some[i].Cached, some[i].CachedBytes = &f.IsWhole, &f.Bytes
 				}
 			}
 		})

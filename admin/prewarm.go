@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"rookery/internal/object"
@@ -27,14 +28,42 @@ type Prewarm interface {
 
 // PrewarmTasks is the answer of GET /admin/cache/prewarm/tasks, with the newest task first.
 type PrewarmTasks struct {
-	Tasks []prewarm.Task `json:"tasks"`
+	Tasks []PrewarmTask `json:"tasks"`
 }
 
-// PrewarmStarted is the answer of POST /admin/cache/prewarm.
-type PrewarmStarted struct {
+// PrewarmTask is a task in any response.
+type PrewarmTask struct {
 	prewarm.Task
-	// Warnings are about names that look like mistakes.
+	// Warnings are about names that look like mistakes, and about objects that the task has not found or not cached.
+	// Only the response to the request that starts the task has those about its keys.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// taskView adds the warnings to a task. keys are the first keys of its request, if they are still known.
+func (h *handler) taskView(ctx context.Context, t *prewarm.Task, keys []string) PrewarmTask {
+	return PrewarmTask{Task: *t, Warnings: slices.Concat(
+		blankWarnings(true, t.Prefix), blankWarnings(false, keys...),
+		h.prewarmWarnings(ctx, &prewarmRequest{order: t.Order, firstKeys: keys}), resultWarnings(t),
+	)}
+}
+
+// resultWarnings returns the ways in which a task has done less than its state suggests.
+func resultWarnings(t *prewarm.Task) (warnings []string) {
+	switch isEmpty := t.State == prewarm.Complete && t.Listed.Objects == 0; {
+	case isEmpty && t.Filter != nil:
+		warnings = append(warnings, "no object matches the patterns")
+	case isEmpty && t.Prefix != "":
+		warnings = append(warnings, fmt.Sprintf("no name in the bucket begins with %q", t.Prefix))
+	}
+	if t.Refused > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d of %d objects may not be cached, so each read of them goes to S3",
+			t.Refused, t.Listed.Objects))
+	}
+	if t.Unknown > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d of %d objects count as not cached, because a node did not answer",
+			t.Unknown, t.Listed.Objects))
+	}
+	return warnings
 }
 
 // prewarm answers POST /admin/cache/prewarm.
@@ -62,7 +91,7 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 		h.Log.Error("starting to prewarm failed", "bucket", q.order.Bucket, "err", err)
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, err.Error())
 	default:
-		writeJSON(w, http.StatusAccepted, PrewarmStarted{Task: task, Warnings: h.prewarmWarnings(r.Context(), &q)})
+		writeJSON(w, http.StatusAccepted, h.taskView(r.Context(), &task, q.firstKeys))
 	}
 }
 
@@ -81,11 +110,11 @@ func (h *handler) prewarmTasks(w http.ResponseWriter, r *http.Request) {
 		badRequest(w, err)
 		return
 	}
-	v := PrewarmTasks{Tasks: []prewarm.Task{}}
+	v := PrewarmTasks{Tasks: []PrewarmTask{}}
 	sees := taskSight(r.Context())
 	for _, task := range h.Prewarm.All() {
 		if sees(&task.Order) {
-			v.Tasks = append(v.Tasks, task)
+			v.Tasks = append(v.Tasks, h.taskView(r.Context(), &task, nil))
 		}
 	}
 	writeJSON(w, http.StatusOK, v)
@@ -108,7 +137,7 @@ func (h *handler) prewarmTask(w http.ResponseWriter, r *http.Request) {
 			fmt.Sprintf("no prewarming task %q is known: it may have ended long ago", id))
 		return
 	}
-	writeJSON(w, http.StatusOK, task)
+	writeJSON(w, http.StatusOK, h.taskView(r.Context(), &task, nil))
 }
 
 // taskSight returns a function that reports whether the sender of a request may see a task. Its counts and

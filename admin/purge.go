@@ -110,7 +110,8 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
 	v := purgeView(withID(report, request.order.ID), h.Cluster().Members)
 	v.AlsoPurged, v.LeftOut = others.purged, others.leftOut
-	v.Warnings = append(others.warnings(), h.purgeWarnings(r.Context(), request.order.Scopes)...)
+	scopes := request.order.Scopes
+	v.Warnings = slices.Concat(others.warnings(), blanksInScopes(scopes), h.purgeWarnings(r.Context(), scopes))
 	writePurge(w, &v)
 }
 

@@ -146,6 +146,12 @@ func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	return n.parts.entries.HasBytes(key, info, from, to)
 }
 
+// HasChunk reports whether this node has stored all bytes of a chunk, and has fetched them after the purge mark.
+func (n *Node) HasChunk(key object.Key, pin object.Pin, chunk int64, mark object.PurgeIndex) bool {
+	from := chunk * object.ChunkBytes
+	return n.parts.entries.IsStored(n.WithOriginID(key), pin, from, object.ChunkEnd(from, pin.Size), mark)
+}
+
 // Owners returns an extent's owner and the owner's successors. If this node has not stored the object's info, Owners
 // assumes that the object is large.
 func (n *Node) Owners(key object.Key, extent int64) []string {
@@ -153,8 +159,22 @@ func (n *Node) Owners(key object.Key, extent int64) []string {
 	return n.parts.Rings.Owners(key, extent, info.Size)
 }
 
-// Inventory returns a view of the infos and bytes that the cluster's nodes have stored.
-func (n *Node) Inventory() remote.Inventory { return n.parts.remote.Inventory() }
+type (
+	// Inventory is a view of the infos and bytes that the cluster's nodes have stored.
+	Inventory = remote.Inventory
+	// Cached is the result of Survey.
+	Cached = remote.Cached
+)
+
+// Inventory returns the cluster's inventory.
+func (n *Node) Inventory() Inventory { return n.parts.remote.Inventory() }
+
+// Survey returns what the cluster has cached of an object for this node's clients, without a request to S3. The key
+// must have its origin ID set.
+func (n *Node) Survey(ctx context.Context, key object.Key) Cached {
+	n.lists.CompareKey(&key)
+	return n.Inventory().Survey(ctx, key)
+}
 
 // CopiedInfo returns this node's copy of the info of an object that another node owns, or nil. The key must have its
 // origin ID set.

@@ -165,24 +165,24 @@ func (c *warmCmd) Run(ctx context.Context, p *process) error {
 	if c.JSON {
 		out.w = io.Discard
 	}
-	task, err := c.follow(ctx, node, &started.Task, &out)
+	task, err := c.follow(ctx, node, started, &out)
 	if err != nil {
 		return err
 	}
-	if task.State == prewarm.Complete && task.Listed.Objects == 0 && task.Prefix != "" {
-		warn(p.stderr, fmt.Sprintf("no name in the bucket begins with %q", task.Prefix))
-	}
+	isPrinted := func(warning string) bool { return slices.Contains(started.Warnings, warning) }
+	later := slices.DeleteFunc(slices.Clone(task.Warnings), isPrinted)
+	warn(p.stderr, later...)
 	if c.JSON {
-		err = printJSON(p.stdout, admin.PrewarmStarted{Task: *task, Warnings: started.Warnings})
+		err = printJSON(p.stdout, admin.PrewarmTask{Task: task.Task, Warnings: append(started.Warnings, later...)})
 	}
 	if err != nil || c.Cancel != nil {
 		return err
 	}
-	return c.outcome(task)
+	return c.outcome(&task.Task)
 }
 
-func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*admin.PrewarmStarted, error) {
-	task := new(admin.PrewarmStarted)
+func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*admin.PrewarmTask, error) {
+	task := new(admin.PrewarmTask)
 	switch {
 	case c.Task != nil:
 		return task, node.get(ctx, taskPath(*c.Task), task)
@@ -216,14 +216,14 @@ func taskPath(id string) string { return prewarmPath + "/" + url.PathEscape(id) 
 
 // follow polls the task until it has ended or c.Wait has passed, and returns its last state.
 func (c *warmCmd) follow(
-	ctx context.Context, node *client, task *prewarm.Task, out *warmProgress,
-) (*prewarm.Task, error) {
+	ctx context.Context, node *client, task *admin.PrewarmTask, out *warmProgress,
+) (*admin.PrewarmTask, error) {
 	var expired <-chan time.Time // never, if c.Wait is nil
 	if c.Wait != nil {
 		expired = time.After(*c.Wait)
 	}
 	for failures := 0; ; {
-		if err := out.show(task); err != nil || task.State.Ended() || c.Wait != nil && *c.Wait == 0 {
+		if err := out.show(&task.Task); err != nil || task.State.Ended() || c.Wait != nil && *c.Wait == 0 {
 			return task, err
 		}
 		select {
@@ -234,7 +234,7 @@ func (c *warmCmd) follow(
 			return task, nil
 		case <-time.After(pollInterval):
 		}
-		next := new(prewarm.Task)
+		next := new(admin.PrewarmTask)
 		err := node.get(ctx, taskPath(task.ID), next)
 		switch {
 		case err == nil:

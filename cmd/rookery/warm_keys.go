@@ -21,7 +21,7 @@ const uploadTimeout = time.Hour
 
 // sendKeys starts a task with the names in a file, or from stdin if it is "-". The list is sent while it is read.
 func sendKeys(
-	ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *admin.PrewarmStarted,
+	ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *admin.PrewarmTask,
 ) error {
 	if list != "-" {
 		state, err := os.Stat(list)

@@ -36,6 +36,9 @@ func (*warmNode) List(_ context.Context, order *prewarm.Order, _ string) ([]obje
 	if prefix == "a/" {
 		all = all[:2]
 	}
+	if strings.HasPrefix(prefix, "none/") {
+		all = nil
+	}
 	return all, "", nil
 }
 
@@ -94,6 +97,16 @@ func TestWarm(t *testing.T) {
 	r = rookery(t, env, "warm", "--task", id)
 	if r.code != exitFailed || !strings.Contains(r.stderr, "was cancelled") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestWarmPrintsEachWarningOfTheNodeOnce(t *testing.T) {
+	env, _ := warming(t)
+	r := rookery(t, env, "warm", "--bucket", "public", "--prefix", "none/ ", "--json")
+	for _, want := range []string{"has blanks around it", "no name in the bucket begins with"} {
+		if r.code != exitDone || strings.Count(r.stderr, want) != 1 || strings.Count(r.stdout, want) != 1 {
+			t.Errorf("got %+v, want success, and %q once in each output", r, want)
+		}
 	}
 }
 

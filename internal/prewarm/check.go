@@ -16,6 +16,8 @@ type Found struct {
 	Bytes     int64
 	IsWhole   bool
 	IsExpired bool // its next read revalidates it
+	// Unknown says why more than Bytes may be cached; "" if that is all.
+	Unknown string
 }
 
 // check counts the cached objects of a list. This node asks their owners, so it does not wait for other tasks.
@@ -52,7 +54,12 @@ func (s *Share) countFound(name string, f Found) {
 		return
 	}
 	s.Uncached++
+	failure := Failure{Key: name, Error: "not cached", Node: s.Node}
+	if f.Unknown != "" {
+		s.Unknown++
+		failure.Error = "unknown, because " + f.Unknown
+	}
 	if len(s.Errors) < maxFailures {
-		s.Errors = append(s.Errors, Failure{Key: name, Error: "not cached", Node: s.Node})
+		s.Errors = append(s.Errors, failure)
 	}
 }

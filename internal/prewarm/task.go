@@ -60,6 +60,8 @@ type Counts struct {
 	Uncached    int64 `json:"not_cached,omitempty"`
 	Expired     int64 `json:"expired,omitempty"`
 	CachedBytes int64 `json:"cached_bytes,omitempty"`
+	// Unknown counts those of Uncached whose owner has not answered.
+	Unknown int64 `json:"unknown,omitempty"`
 }
 
 func (c *Counts) add(o *Counts) {
@@ -70,6 +72,7 @@ func (c *Counts) add(o *Counts) {
 	c.Failed += o.Failed
 	c.Bytes += o.Bytes
 	c.Uncached += o.Uncached
+	c.Unknown += o.Unknown
 	c.Expired += o.Expired
 	c.CachedBytes += o.CachedBytes
 }

@@ -134,14 +134,16 @@ func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f pr
 		key.Name = mirror.Warmer{Reader: m.Reader}.Home(ctx, key)
 	}
 	key = w.cache.WithOriginID(key)
-	info := w.cache.Inventory().Info(ctx, key)
-	isReplaced := info != nil && (info.Validated.IsZero() || (o.Size >= 0 && o.Size != info.Size)) // as a list says
-	if info == nil || isReplaced {
-		return f
+	cached := w.cache.Survey(ctx, key)
+	isReplaced := cached.Info != nil && o.Size >= 0 && o.Size != cached.Info.Size // as a list says
+	if !isReplaced {
+		f.Bytes, f.IsWhole = cached.Bytes, cached.IsWhole()
 	}
-	f.Bytes = w.cache.Inventory().OwnedBytes(ctx, key, info)
-	f.IsWhole = f.Bytes == info.Size
-	f.IsExpired = !w.cache.Inventory().IsFresh(key, info)
+	if f.IsWhole {
+		f.IsExpired = !w.cache.Inventory().IsFresh(key, cached.Info)
+	} else if cached.Silent != "" {
+		f.Unknown = cached.Silent + " did not answer"
+	}
 	return f
 }
 

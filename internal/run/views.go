@@ -81,7 +81,7 @@ func newViews(e env, s viewSources) *views {
 		Gossip: s.membership.gossipMembers, Metrics: e.metrics, Council: v.council, Sightings: seen, Denials: &t.denials,
 	}
 	v.sightings = &status.SightingsKeeper{Sightings: seen, Store: s.disk, Mesh: others, Log: e.log}
-	v.explainer = &status.Explainer{Copies: v.copies, Nodes: v.nodes, Store: s.disk, Current: current}
+	v.explainer = &status.Explainer{Node: s.cache, Nodes: v.nodes, Store: s.disk, Current: current}
 	v.purges = &status.PurgeHistory{Mesh: others, Store: s.disk, Log: e.log}
 	v.savings = &status.Savings{
 		Name: status.SavingsLedger, Mesh: others, Ledger: t.ledger, Prices: s.live.prices, Sightings: seen,

@@ -15,7 +15,7 @@ import (
 // warm runs a task of prewarming to its end. keys are those of its request, besides the bucket.
 func (w *world) warm(keys string) prewarm.Task {
 	w.T.Helper()
-	var started admin.PrewarmStarted
+	var started admin.PrewarmTask
 	w.Admin("POST", "/admin/cache/prewarm", web.Body(`{"bucket": "hf", `+keys+`}`)).RequireStatus(202).RequireJSON(&started)
 	task := started.Task
 	testkit.Until(w.T, "the end of the task", func() bool {

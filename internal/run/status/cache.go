@@ -118,14 +118,22 @@ func (c *Cache) Held(key object.Key) (admin.Held, bool) {
 		freshness = freshness.Unfollowed()
 	}
 	fresh := freshness.Lifetime(&info).Fresh
-	switch c.Purges.Judge(key, info.Tags(settings.TagHeaders), info.PurgeIndex) {
+	tags := info.Tags(settings.TagHeaders)
+	switch c.Purges.Judge(key, tags, info.PurgeIndex) {
 	case purge.Dead: // it is still on the disk, but never served
 		return admin.Held{}, false
 	case purge.Stale, purge.Suspect: // it is revalidated first
 		fresh = 0
 	}
-	return admin.Held{
-		Info: info, Hot: inMemory, Fresh: fresh,
-		HasChunk: func(chunk int64) bool { return c.Store.Has(key, info.Version, chunk) },
-	}, true
+	// The hot set may have only the info, another version, or bytes from before a purge.
+	isHot := inMemory && hot.Info.Version == info.Version && int64(len(hot.Body)) == info.Size &&
+		c.Purges.Judge(key, tags, hot.Info.PurgeIndex) != purge.Dead
+	return admin.Held{Info: info, Hot: isHot, Fresh: fresh, HasChunk: c.hasChunk(key, info.Pin(), tags)}, true
+}
+
+// hasChunk returns a function that reports whether this node has a chunk of a version. A purge leaves its chunks on the
+// disk, and they stay invalid even if S3 has confirmed the same version since.
+func (c *Cache) hasChunk(key object.Key, pin object.Pin, tags purge.Tags) func(chunk int64) bool {
+	mark := c.Purges.PurgeMark(c.Node.WithOriginID(key), tags)
+	return func(chunk int64) bool { return c.Node.HasChunk(key, pin, chunk, mark) }
 }

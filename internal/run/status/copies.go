@@ -51,6 +51,10 @@ func (c *Copies) Of(ctx context.Context, key object.Key) []admin.Copy {
 	}
 	query.Set("content", large.Version)
 	query.Set("size", strconv.FormatInt(large.SizeBytes, 10))
+	cfg, _ := c.Cache.Current()
+	if b := cfg.Bucket(key.Bucket); b != nil {
+		query["tag"] = slices.Collect(infoOf(large).Tags(b.TagHeaders))
+	}
 	for _, a := range mesh.Gather(ctx, c.Mesh, chunksPath, query, c.chunksOf(query)) {
 		at := slices.IndexFunc(all, func(one admin.Copy) bool { return one.Node == a.Node })
 		if at >= 0 && a.Err == nil {
@@ -61,7 +65,7 @@ func (c *Copies) Of(ctx context.Context, key object.Key) []admin.Copy {
 }
 
 // chunksOf returns the chunks of a version on this node's disk. The query names the object, the version
-// of its bytes, and its size.
+// of its bytes, its size and its tags.
 func (c *Copies) chunksOf(q url.Values) *admin.Chunks {
 	content, err := hex.DecodeString(q.Get("content"))
 	size, errSize := strconv.ParseInt(q.Get("size"), 10, 64)
@@ -70,8 +74,8 @@ func (c *Copies) chunksOf(q url.Values) *admin.Chunks {
 		return nil
 	}
 	copy(version[:], content)
-	key := c.Cache.Node.WithOriginID(keyOf(q))
-	chunks := admin.HeldChunks(size, func(chunk int64) bool { return c.Cache.Store.Has(key, version, chunk) })
+	pin := object.Pin{Version: version, Size: size}
+	chunks := admin.HeldChunks(size, c.Cache.hasChunk(keyOf(q), pin, slices.Values(q["tag"])))
 	return &chunks
 }
 
@@ -88,4 +92,15 @@ func (c *Copies) describeHeld(key object.Key) *admin.Info {
 	}
 	v := admin.Describe(key, &held, c.Cache.Node.Owners, time.Now())
 	return &v
+}
+
+// infoOf returns an info with the headers of a copy.
+func infoOf(held *admin.Info) *object.Info {
+	info := new(object.Info)
+	for name, values := range held.Headers {
+		for _, value := range values {
+			info.Header = append(info.Header, object.Field{Name: name, Value: value})
+		}
+	}
+	return info
 }

@@ -13,36 +13,42 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/origin"
+	"rookery/node"
 	"rookery/store"
 )
 
 // Explainer is the view of why reads of an object cost requests to S3. It sends its HEAD past the cache, so the
 // response is not stored and purges nothing.
 type Explainer struct {
-	Copies  *Copies
+	Node    *node.Node
 	Nodes   *Nodes
 	Store   *store.Store
 	Current Current
 }
 
-// Explain returns the reasons for an object. It asks S3 unless a node has a fresh copy. The caller has checked that the
-// operator may read the object.
-func (e *Explainer) Explain(ctx context.Context, key object.Key) admin.Explanation {
+// Explain returns what is cached of an object, how its next reads will be served, and why. It asks S3 unless all
+// clients get hits. The caller has checked that the operator may read the object.
+func (e *Explainer) Explain(ctx context.Context, key object.Key) (v admin.Explanation) {
 	cfg, origins := e.Current()
 	b := cfg.Bucket(key.Bucket)
 	if b == nil || origins[b.Name] == nil { // a reload has removed the bucket
-		return admin.Explanation{Reasons: unknown("The bucket is not configured.")}
+		const text = "The bucket is not configured."
+		return admin.Explanation{State: admin.StateUnknown, Text: text, Reasons: unknown(text)}
 	}
-	copies, nodes := e.gather(ctx, key)
-	held := newestCopy(copies)
 	p := newPolicy(cfg, b, key.Name, e.Store.Stats().HotObjectBytes)
-	p.fallback = fallbackText(b.Name, nodes)
-	v := admin.Explanation{Cached: held != nil}
-	var info *object.Info
-	if held != nil && held.TTLSeconds >= 0 {
-		info = infoOf(held)
-	} else {
-		info, v.S3Status, v.Reasons = askS3(ctx, origins[b.Name], key, p)
+	o := outlook{key: e.Node.WithOriginID(key), inventory: e.Node.Inventory(), policy: p}
+	var nodes []admin.NodeView
+	o.Cached, nodes = e.gather(ctx, o.key)
+	o.unleased, p.fallback = slices.Contains(leaseless(nodes), o.Node), fallbackText(b.Name, nodes)
+	info := o.Info
+	if !o.isHitForAll() {
+		o.current, o.status, v.Reasons = askS3(ctx, origins[b.Name], key, p)
+		info, v.S3Status = o.current, o.status
+	}
+	v.State, v.Text = o.state()
+	v.Cached, v.NextReads = o.IsWhole(), []admin.NextRead{o.nextRead(admin.S3Client), o.nextRead(admin.HTTPClient)}
+	if v.State == admin.StateError {
+		v.CachedStatus = o.Absence.Status
 	}
 	if info == nil {
 		return v
@@ -51,41 +57,33 @@ func (e *Explainer) Explain(ctx context.Context, key object.Key) admin.Explanati
 	if v.Reasons = p.notStored(info); len(v.Reasons) > 0 {
 		return v
 	}
-	if held == nil {
-		v.Reasons = append(v.Reasons, absence(p, nodes, e.Copies.Cache.Node.Owners(key, 0)))
-	}
-	v.Reasons = slices.Concat(v.Reasons, p.confirmed(info), withoutLease(b, nodes))
+	v.Reasons = slices.Concat(e.notCached(&o, nodes), p.confirmed(info), withoutLease(b, nodes))
 	return v
 }
 
-// gather asks for the copies and the nodes' states at the same time, so that a silent node delays it only once.
-func (e *Explainer) gather(ctx context.Context, key object.Key) (copies []admin.Copy, nodes []admin.NodeView) {
+// gather asks for the cached data and the nodes' states at the same time, so that a silent node delays it only once.
+func (e *Explainer) gather(ctx context.Context, key object.Key) (cached node.Cached, nodes []admin.NodeView) {
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes = e.Nodes.All(ctx) })
-	copies = e.Copies.Of(ctx, key)
+	cached = e.Node.Survey(ctx, key)
 	asking.Wait()
-	return copies, nodes
+	return cached, nodes
 }
 
-// newestCopy returns the copy that stays fresh longest; nil if there is none.
-func newestCopy(copies []admin.Copy) (newest *admin.Info) {
-	for _, c := range copies {
-		if c.Held != nil && (newest == nil || c.Held.TTLSeconds > newest.TTLSeconds) {
-			newest = c.Held
-		}
+// notCached returns why the cache lacks an object that S3 has and that may be stored; nil if it has all bytes.
+func (e *Explainer) notCached(o *outlook, nodes []admin.NodeView) []admin.CacheReason {
+	switch {
+	case o.IsWhole():
+		return nil
+	case o.Silent != "":
+		return unknown(fmt.Sprintf("The owner, %s, did not answer. See the nodes' health.", o.Silent))
+	case o.Absence != nil:
+		return []admin.CacheReason{{
+			Effect: admin.EffectNotRead,
+			Text:   "S3 has the object now. Purge its name to end the cached error at once.",
+		}}
 	}
-	return newest
-}
-
-// infoOf returns those parts of a copy's info that decide about caching.
-func infoOf(held *admin.Info) *object.Info {
-	info := &object.Info{Size: held.SizeBytes, Validated: held.Validated}
-	for name, values := range held.Headers {
-		for _, value := range values {
-			info.Header = append(info.Header, object.Field{Name: name, Value: value})
-		}
-	}
-	return info
+	return []admin.CacheReason{absence(o.policy, nodes, e.Node.Owners(o.key, 0))}
 }
 
 // askS3 sends a HEAD. It returns either the info, or the reason why there is none. status is 0 if it sent nothing.
@@ -124,21 +122,26 @@ func absence(p *policy, nodes []admin.NodeView, owners []string) admin.CacheReas
 			}
 		}
 	}
-	text := "The object may be cached. Nobody has read it yet, or it was purged or evicted."
+	text := "The object may be cached. Nobody has read all of it yet, or it was purged or evicted."
 	if p.redisBytes > 0 {
 		text += " Redis may have it, and was not asked."
 	}
 	return admin.CacheReason{Effect: admin.EffectNotRead, Text: text}
 }
 
-// withoutLease returns a reason if some nodes must have their hits confirmed.
-func withoutLease(b *config.Bucket, nodes []admin.NodeView) []admin.CacheReason {
-	var names []string
+// leaseless returns the nodes that hold no lease.
+func leaseless(nodes []admin.NodeView) (names []string) {
 	for _, n := range nodes {
 		if n.Status != nil && !n.Status.Lease.Held {
 			names = append(names, n.Name)
 		}
 	}
+	return names
+}
+
+// withoutLease returns a reason if some nodes must have their hits confirmed.
+func withoutLease(b *config.Bucket, nodes []admin.NodeView) []admin.CacheReason {
+	names := leaseless(nodes)
 	if len(names) == 0 || b.StaleWithoutLease {
 		return nil
 	}

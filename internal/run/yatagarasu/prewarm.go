@@ -53,7 +53,7 @@ func (f *Facade) tasks(w http.ResponseWriter, r *http.Request) {
 	}
 	list := make([]fields, len(all.Tasks))
 	for i := range all.Tasks {
-		list[i] = taskView(&all.Tasks[i])
+		list[i] = taskView(&all.Tasks[i].Task)
 	}
 	write(w, http.StatusOK, fields{"tasks": list})
 }

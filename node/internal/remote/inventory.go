@@ -52,30 +52,35 @@ func (v Inventory) Info(ctx context.Context, key object.Key) *object.Info {
 
 func (v Inventory) find(ctx context.Context, key object.Key) (info *object.Info, isAtOwner bool) {
 	for i, name := range v.holders(key, 0, 0) {
-		if info := v.infoAt(ctx, name, key); info != nil && v.nodes.validity.CheckPurges(key, info) != purge.Dead {
+		info, err := v.infoAt(ctx, name, key)
+		if err == nil && v.nodes.validity.CheckPurges(key, info) != purge.Dead {
 			return info, i == 0
 		}
 	}
 	return nil, false
 }
 
-func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *object.Info {
-	r := v.nodes
-	if node == r.Name {
-		if info, ok := r.Store.Info(key); ok {
-			return &info
-		}
-		return nil
+func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) (*object.Info, error) {
+	if node != v.nodes.Name {
+		return v.requestInfo(ctx, node, key)
 	}
-	before := r.validity.PurgeIndex()
+	if info, ok := v.nodes.Store.Info(key); ok {
+		return &info, nil
+	}
+	return nil, object.ErrNotHeld
+}
+
+// requestInfo reads the info from a node's cache. The error may be a cached 404 or 403.
+func (v Inventory) requestInfo(ctx context.Context, node string, key object.Key) (*object.Info, error) {
+	before := v.nodes.validity.PurgeIndex()
 	req := storedInfoRequest(key, false)
 	req.IsOnlySource = true
 	res, err := v.lookUp(ctx, node, peerop.Read{ReadRequest: req})
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	res.Info.PurgeIndex = purge.Lower(res.Info.PurgeIndex, before)
-	return &res.Info
+	return &res.Info, nil
 }
 
 // call executes an operation on a node, which uses the bucket of its current configuration.
@@ -141,7 +146,10 @@ func (v Inventory) part(key object.Key, info *object.Info, from, to int64) *flig
 func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, from, to int64) bool {
 	for ; from < to; from = object.ExtentEnd(from, to) {
 		p := v.part(key, info, from, to)
-		holds := func(node string) bool { return v.holds(ctx, node, p) }
+		holds := func(node string) bool {
+			has, _ := v.holds(ctx, node, p) // a silent node counts as empty
+			return has
+		}
 		if ctx.Err() != nil || !slices.ContainsFunc(v.holders(key, object.ExtentOf(from), info.Size), holds) {
 			return false
 		}
@@ -149,35 +157,14 @@ func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, f
 	return true
 }
 
-// IsFresh reports whether an info from Inventory.Info can be served without revalidation.
+// IsFresh reports whether an info from Info or Survey can be served without revalidation.
 func (v Inventory) IsFresh(key object.Key, info *object.Info) bool {
 	return v.nodes.validity.IsFresh(key, info) && v.nodes.validity.CheckPurges(key, info) == purge.Alive
 }
 
-// OwnedBytes returns how many bytes of a version this node's clients can read without S3. It counts an extent (a part
-// of the object with its own owner) only if a node has all of the extent. That node must be in the ring that owns the
-// object, because a read does not look in other zones.
-func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
-	r := v.nodes
-	in := r.Rings.RingFor(key, info.Size).Load()
-	if len(in.Members()) == 0 {
-		in = r.Rings.Far.Load()
-	}
-	keepsAll := r.IsAlone() || r.Rings.OwnsNothing
-	isRead := func(node string) bool { return in.Has(node) || (keepsAll && node == r.Name) }
-	for from := int64(0); from < info.Size && ctx.Err() == nil; from += object.ExtentBytes {
-		p := v.part(key, info, from, info.Size)
-		holds := func(node string) bool { return isRead(node) && v.holds(ctx, node, p) }
-		if slices.ContainsFunc(v.holders(key, object.ExtentOf(from), info.Size), holds) {
-			bytes += p.To - p.From
-		}
-	}
-	return bytes
-}
-
-func (v Inventory) holds(ctx context.Context, node string, p *flight.Part) bool {
+func (v Inventory) holds(ctx context.Context, node string, p *flight.Part) (bool, error) {
 	res, err := v.lookUp(ctx, node, peerop.Question{Part: partOf(p, ""), AsksSlowNode: true})
-	return err == nil && res.Outcome == object.Hit
+	return err == nil && res.Outcome == object.Hit, err
 }
 
 // Open returns the stored bytes [from, to) of a version. The body fails with io.ErrUnexpectedEOF at the first byte
