@@ -3,6 +3,8 @@ package prewarm
 import (
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -51,7 +53,12 @@ func formatError(format string) error {
 
 func (m *inventory) decode(text io.Reader) error {
 	limited := &io.LimitedReader{R: savedtext.Reader(text), N: maxManifest}
-	err := json.NewDecoder(limited).Decode(m)
+	// With its legacy errors, the decoder would go on after an invalid entry.
+	options := jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	value, err := jsontext.NewDecoder(limited, options).ReadValue()
+	if err == nil {
+		err = jsonv2.Unmarshal(value, m, options)
+	}
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF) && limited.N == 0:
 		return fmt.Errorf("the manifest is longer than %d bytes when it is unpacked", maxManifest)
