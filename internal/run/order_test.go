@@ -48,7 +48,7 @@ var closingOrder = []string{
 	"hand-over of the savings ledger", "hand-over of the clients ledger",
 	"listener for operators",
 	"watch of files: admin_tls",
-	"histories",
+	"histories", "sightings of nodes",
 	"prewarming",
 	"warming of writes",
 	"writes",
