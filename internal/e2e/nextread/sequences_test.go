@@ -41,7 +41,9 @@ func pick[T any](random *rand.Rand, all []T) T { return all[random.IntN(len(all)
 func newSequence(w *world, seed uint64) *sequence {
 	random := rand.New(rand.NewPCG(seed, 1))
 	s := &sequence{world: w, random: random, meta: s3test.Meta{Header: http.Header{"Surrogate-Key": {"tag"}}}}
-	s.object = pattern.Object{Bucket: pick(random, []string{"unchosen", "chosen"}), Key: fmt.Sprintf("%d/k", seed), Size: pick(random, sizes)}
+	bucket := pick(random, []string{"unchosen", "chosen"})
+	s.object = pattern.Object{Bucket: bucket, Key: fmt.Sprintf("%d/k", seed), Size: pick(random, sizes)}
+	s.meta.NoETag = seed%8 == 7
 	if control := pick(random, controls); control != "" {
 		s.meta.Header.Set("Cache-Control", control)
 	}
@@ -114,7 +116,7 @@ func (s *sequence) check(client admin.ClientKind) string {
 	next := v.NextReads[slices.IndexFunc(v.NextReads, func(r admin.NextRead) bool { return r.Client == client })]
 	got, want := fmt.Sprint(response.Header.Get("X-Cache"), " ", response.Status), fmt.Sprint(next.XCache, " ", next.Status)
 	if got != want {
-		s.t.Errorf("%+v with %v after %q: a read by %s got %s, want %s; %s", s.object, s.meta.Header, s.steps, client, got, want, v.Text)
+		s.t.Errorf("%+v with %+v after %q: a read by %s got %s, want %s; %s", s.object, s.meta, s.steps, client, got, want, v.Text)
 	}
 	if requests := s.s3.Requests(); next.XCache == "HIT" && len(requests) > 0 {
 		s.t.Errorf("%s after %q: S3 got %v for a predicted hit, want no requests", s.path(), s.steps, requests)
