@@ -67,11 +67,15 @@ var meanings = []meaning{
 	{code: "ExpiredToken", cause: WrongCredentials, refusesNode: true},
 	{code: "InvalidAccessKeyId", cause: WrongCredentials, refusesNode: true},
 	{code: "InvalidSecurity", cause: WrongCredentials, refusesNode: true},
+	{code: "InvalidSessionException", scope: signedS3, cause: WrongCredentials, refusesNode: true},
+	{code: "InvalidSignature", scope: signedS3, cause: WrongCredentials, refusesNode: true},
 	{code: "InvalidToken", cause: WrongCredentials, refusesNode: true},
 	{code: "NotSignedUp", cause: WrongCredentials, refusesNode: true},
 	{code: "SignatureDoesNotMatch", cause: WrongCredentials, refusesNode: true},
 	{code: "TokenRefreshRequired", cause: WrongCredentials, refusesNode: true},
-	{code: "XAdminUserNotFound", cause: WrongCredentials, refusesNode: true}, // versitygw
+	{code: "UnsupportedSignature", scope: signedS3, cause: WrongCredentials, refusesNode: true},
+	{code: "InvalidTokenId", scope: signedS3, cause: WrongCredentials, refusesNode: true}, // MinIO
+	{code: "XAdminUserNotFound", cause: WrongCredentials, refusesNode: true},              // versitygw
 	{ // R2. A gateway may use the same code for one object
 		code: "Unauthorized", status: 401, scope: signedS3, cause: WrongCredentials, refusesNode: true,
 		message: beginning(`Unauthorized$`),
