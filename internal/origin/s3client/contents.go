@@ -36,6 +36,23 @@ func (s *scanner) recordListField(text []byte) {
 	}
 }
 
+// withoutOwnFolder removes the object with an empty name from a list that has the names that clients see. The key of
+// that object is the view's prefix.
+func withoutOwnFolder(list []byte) []byte {
+	before, after, _ := bytes.Cut(list, []byte("<Key></Key>"))
+	before, _, isOpened := bytes.CutLast(before, []byte("<Contents>"))
+	_, after, isClosed := bytes.Cut(after, []byte("</Contents>"))
+	if !isOpened || !isClosed {
+		return list
+	}
+	rest := string(before) + string(after)
+	count, _, _ := element(rest, "KeyCount")
+	if n, err := strconv.Atoi(count); err == nil && n > 0 {
+		rest = strings.Replace(rest, "<KeyCount>"+count, "<KeyCount>"+strconv.Itoa(n-1), 1)
+	}
+	return []byte(rest)
+}
+
 // entries returns the objects in a response to ListObjects or ListObjectsV2. It returns nil for other documents. It
 // leaves out the keys that no client can read.
 func (s *scanner) entries(view *object.View) []object.ListEntry {

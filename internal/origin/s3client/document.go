@@ -38,6 +38,9 @@ func readDocument(text []byte, q *object.Query, view *object.View) (*object.Docu
 	if text, err = s.rewrite(q, view); err != nil {
 		return nil, err
 	}
+	if view.Prefix != "" && q.IsList() && object.IsDirectoryName(view.Bucket) {
+		text = withoutOwnFolder(text)
+	}
 	return &object.Document{Text: text, Entries: s.entries(view)}, nil
 }
 

@@ -69,10 +69,11 @@ func (k *responseChecker) readRefusal(res *http.Response) (refused *object.Origi
 	return refused, document
 }
 
-// refusalInSDK returns the error response in an error of the SDK, and its header. It returns nil if there is none.
+// refusalInSDK returns the error response in an error of the SDK, and its header. It returns nil if there is none, or
+// if the response is that of a source of credentials, such as STS.
 func refusalInSDK(err error) (*object.OriginError, http.Header) {
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
-	if !ok || answer.HTTPStatusCode() == 0 {
+	if !ok || answer.HTTPStatusCode() == 0 || errors.Is(err, ErrCredentials) {
 		return nil, nil
 	}
 	refused := &object.OriginError{Status: answer.HTTPStatusCode()}

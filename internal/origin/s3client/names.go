@@ -71,7 +71,8 @@ func (v *view) toS3(q *object.Query) (err error) {
 
 // listAtS3 translates a list's prefix and start key into S3 keys. Many tools create an empty object such as "team-a/"
 // to represent a folder. If the view's prefix is "team-a/", that object's name would be empty for clients. To skip the
-// object, a list of the whole view starts after the key that equals the view's prefix.
+// object, a list of the whole view starts after the key that equals the view's prefix. A directory bucket refuses a
+// start key, so withoutOwnFolder removes the object from its lists.
 func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
 	if !v.isLiteral && !object.StaysInside(prefix) {
 		return "", "", outside()
@@ -84,7 +85,7 @@ func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err
 	switch {
 	case !isInside || !isFromInside:
 		return "", "", outside()
-	case after == "" && prefix != "":
+	case after == "" && (prefix != "" || object.IsDirectoryName(v.Bucket)):
 		return begin, "", nil
 	}
 	return begin, from, nil

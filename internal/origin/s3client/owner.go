@@ -111,7 +111,7 @@ func (c *Client) sendHeadBucket(ctx context.Context, account string) (res *http.
 		Bucket: &c.view.Bucket, ExpectedBucketOwner: optional(account),
 	}, c.inRegion)
 	if err != nil {
-		return nil, err
+		return sessionRefusal(err)
 	}
 	return response(out.ResultMetadata)
 }

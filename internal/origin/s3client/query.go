@@ -83,7 +83,7 @@ func (c *Client) send(ctx context.Context, q *object.Query) (res *http.Response,
 	defer noPanic(&err)
 	metadata, err := c.sendQuery(ctx, q)
 	if err != nil {
-		return nil, err
+		return sessionRefusal(err)
 	}
 	return response(metadata)
 }

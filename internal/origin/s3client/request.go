@@ -68,7 +68,7 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 		}
 		out, err := b.client.HeadObject(ctx, in, with...)
 		if err != nil {
-			return nil, err
+			return sessionRefusal(err)
 		}
 		return response(out.ResultMetadata)
 	}
@@ -78,7 +78,7 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 		PartNumber: part,
 	}, with...)
 	if err != nil {
-		return nil, err
+		return sessionRefusal(err)
 	}
 	return response(out.ResultMetadata)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"rookery/internal/object"
 	"rookery/internal/origin/dialer"
 	"rookery/internal/origin/roundtrip"
 )
@@ -93,7 +94,7 @@ func (o *Options) fillDefaults() {
 }
 
 func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Client {
-	return s3.NewFromConfig(cfg, func(so *s3.Options) {
+	client := s3.NewFromConfig(cfg, func(so *s3.Options) {
 		so.HTTPClient = wire{transport}
 		so.UsePathStyle = o.PathStyle
 		so.Retryer = aws.NopRetryer{}
@@ -105,6 +106,10 @@ func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Clie
 		}
 		chooseEndpoint(so, o.Endpoint)
 	})
+	if object.HasSpecialSigning(o.Bucket) || o.Bucket == object.Every {
+		return s3.New(client.Options(), withSessions(client, o.Timeout))
+	}
+	return client
 }
 
 // awsConfig returns the SDK's configuration. If the options select the default credential chain, it reads the files and
