@@ -37,7 +37,7 @@ func initFollowed(t *testing.T, flags string) string {
 
 func TestInitAsksForTheAccountOfTheQueue(t *testing.T) {
 	var urls []string
-	for _, endpoint := range []string{"", "https://s3.cn-north-1.amazonaws.com"} {
+	for _, endpoint := range []string{"", "https://s3.cn-north-1.amazonaws.com.cn"} {
 		var out bytes.Buffer
 		dir, replies := t.TempDir(), "shop\ncn-north-1\n"+endpoint+"\n\n\n\nn\n\nfollowed\n111122223333\n"
 		p := &process{stdin: strings.NewReader(replies), stdout: &out, stderr: &out, getenv: noVariables}

@@ -70,7 +70,7 @@ func (l *localNode) printLifetime(w io.Writer, purge string) {
 		terminal.Fprintf(w, "After a change at S3:\n  %s\n", purge)
 	default:
 		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or --cache-profile immutable or lakehouse.")
-		if !l.anonymous && object.StoreOf(l.endpoint) != object.AWS {
+		if !l.anonymous && !object.IsAWS(object.StoreOf(l.endpoint, l.region)) {
 			fmt.Fprintln(w, "At MinIO, --cache-profile followed is the safe choice, because changes still show.")
 		}
 		terminal.Fprintf(w, "Browsers and curl get cached objects for an hour, unless their headers say otherwise. "+

@@ -73,11 +73,15 @@ type Bucket struct {
 
 // OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
 // objects. It depends on the prefix of their keys, and on Identity, or else on the endpoint and bucket of the first
-// replica.
+// replica. Without an endpoint, it depends on the region's partition.
 func (b *Bucket) OriginID() uint64 {
 	identity := "identity\x00" + b.Identity
 	if b.Identity == "" {
-		identity = "place\x00" + b.S3.Endpoint + "\x00" + b.S3.Bucket
+		place := b.S3.Endpoint
+		if place == "" && b.S3.Store() != object.AWS {
+			place = b.S3.Store()
+		}
+		identity = "place\x00" + place + "\x00" + b.S3.Bucket
 	}
 	if b.S3.Prefix != "" {
 		identity += "\x00" + b.S3.Prefix

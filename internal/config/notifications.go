@@ -16,7 +16,7 @@ func (c *Config) StoreViews() (all object.StoreViews) {
 		for _, at := range b.S3.locations() {
 			all = append(all, object.StoreView{
 				View:  object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix},
-				Store: object.StoreOf(at.Endpoint), Origin: b.OriginID(),
+				Store: at.Store(), Origin: b.OriginID(),
 			})
 		}
 	}
@@ -31,7 +31,8 @@ func warnNotifications(events *section, buckets []*section, c *Config) {
 	}
 	places := c.StoreViews()
 	warnUnknown := func(s *section, endpoint string) {
-		isThere := func(p object.StoreView) bool { return p.Store == object.StoreOf(endpoint) }
+		sender := places.Sender(endpoint)
+		isThere := func(p object.StoreView) bool { return p.Store == sender }
 		if endpoint != "" && !slices.ContainsFunc(places, isThere) {
 			s.doc.warn(s.where("endpoint"), "%s: no bucket is at %s, so its notifications give streams a reset "+
 				"without names: write it as in the buckets' s3.endpoint", s.key("endpoint"), endpoint)

@@ -20,16 +20,24 @@ func (o *S3) locations() []*Location {
 	return all
 }
 
-// server returns a name for the endpoint that is equal for its usual spellings: "" for all endpoints of
-// AWS, whose buckets have one namespace.
+// Store returns the name of the location's store, as object.StoreOf does.
+func (o *Location) Store() string { return object.StoreOf(o.Endpoint, o.Region) }
+
+// IsAWS reports whether the location is in any partition of AWS.
+func (o *Location) IsAWS() bool { return object.IsAWS(o.Store()) }
+
+// server returns a name for the endpoint that is equal for its usual spellings. In doubt it is equal, unlike Store.
 func (o *Location) server() string {
+	if o.IsAWS() {
+		return o.Store()
+	}
 	u, err := url.Parse(o.Endpoint)
 	if err != nil {
 		return o.Endpoint
 	}
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
-	if host == "" || strings.HasSuffix(host, ".amazonaws.com") {
-		return ""
+	if strings.HasSuffix(host, ".amazonaws.com") {
+		return object.AWS
 	}
 	if address, err := netip.ParseAddr(host); err == nil && address.IsLoopback() {
 		host = "localhost"

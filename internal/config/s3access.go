@@ -80,7 +80,7 @@ const CostOfDistrust = "signed ranges and parts come from the store even if they
 
 // warnUntrusted warns if the store is not AWS, and the file does not say whether to trust its 304.
 func (b *Bucket) warnUntrusted(s *section) {
-	if b.Auth.S3.Trust304 == nil && object.StoreOf(b.S3.Endpoint) != object.AWS {
+	if b.Auth.S3.Trust304 == nil && !b.S3.IsAWS() {
 		s.doc.warn(s.keyAt("auth"), "%s: without auth.s3.trust_304: true, %s. rookery check --connect says whether "+
 			"that line is safe at your store. If it is not, say false", s.name(), CostOfDistrust)
 	}
@@ -121,11 +121,7 @@ func (b *Bucket) checkS3Access(s *section) {
 // names returns the names under which clients know the endpoint; nil if it has only an address.
 func (o *Location) names() []string {
 	if o.Endpoint == "" {
-		domain := ".amazonaws.com"
-		if strings.HasPrefix(o.Region, "cn-") {
-			domain += ".cn"
-		}
-		all := []string{"s3." + o.Region + domain}
+		all := []string{"s3." + o.Region + object.PartitionOf(o.Region).Domain}
 		if o.Region == "us-east-1" {
 			all = append(all, "s3.amazonaws.com")
 		}

@@ -6,22 +6,19 @@ import (
 	"strings"
 )
 
-// AWS is the store of all of AWS's endpoints, whose buckets have one namespace.
-const AWS = "aws"
-
 // StoreOf returns a name for the store at an endpoint, which is equal for the endpoint's usual spellings. An empty
-// endpoint is AWS. A text that is no URL is returned as it is.
-func StoreOf(endpoint string) string {
+// endpoint is AWS in region; other endpoints need no region. A text that is no URL is returned as it is.
+func StoreOf(endpoint, region string) string {
 	if endpoint == "" {
-		return AWS
+		return PartitionOf(region).Name
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
 		return endpoint
 	}
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
-	if isS3OfAWS(host) {
-		return AWS
+	if partition := partitionOfHost(host); partition != "" {
+		return partition
 	}
 	if host == "127.0.0.1" || host == "::1" {
 		host = "localhost"
@@ -30,15 +27,6 @@ func StoreOf(endpoint string) string {
 		port = ""
 	}
 	return host + ":" + port
-}
-
-// isS3OfAWS is false for balancers and machines at AWS, which may run another store.
-func isS3OfAWS(host string) bool {
-	service, ok := strings.CutSuffix(host, ".amazonaws.com")
-	labels := strings.Split(service, ".")
-	return ok && !slices.Contains(labels, "elb") && slices.ContainsFunc(labels, func(label string) bool {
-		return label == "s3" || strings.HasPrefix(label, "s3-") || strings.HasPrefix(label, "s3express-")
-	})
 }
 
 // StoreView is a view with its store.
@@ -54,6 +42,17 @@ func (p *StoreView) mayHave(s3Bucket string) bool { return p.Bucket == s3Bucket 
 // StoreViews are those of all configured buckets, with one for each replica. They tell whether a notification, which
 // names a bucket at S3 but no store, is about the objects of a configured bucket.
 type StoreViews []StoreView
+
+// Sender returns the store that the sender of notifications stands for. endpoint is a URL or the name of a partition.
+// If no bucket is in the usual partition, "aws" stands for the partition of the first bucket at AWS.
+func (all StoreViews) Sender(endpoint string) string {
+	if endpoint == AWS && !all.at(AWS) {
+		if i := slices.IndexFunc(all, func(p StoreView) bool { return IsAWS(p.Store) }); i >= 0 {
+			return all[i].Store
+		}
+	}
+	return StoreOf(endpoint, "")
+}
 
 // Notice is what a notification says about its object.
 type Notice struct {

@@ -8,7 +8,11 @@ import (
 func TestStoreOf(t *testing.T) {
 	stores := [][]string{
 		{"", "aws", "https://s3.amazonaws.com", "https://s3.eu-central-1.amazonaws.com", "https://bucket.vpce-1.s3.us-east-1.vpce.amazonaws.com"},
-		{"https://minio.example", "https://MinIO.example.:443", "http://minio.example/"},
+		{"@cn-north-1", "aws-cn", "https://s3.cn-northwest-1.amazonaws.com.cn", "https://s3.cn-north-1.amazonaws.com.cn@us-east-1"},
+		{"@eusc-de-east-1", "https://s3.eusc-de-east-1.amazonaws.eu", "https://s3.dualstack.eusc-de-east-1.amazonaws.eu"},
+		{"https://s3-1.cn-north-1.elb.amazonaws.com.cn"},
+		{"https://s3.amazonaws.eu.example"},
+		{"https://minio.example", "https://minio.example@cn-north-1", "https://MinIO.example.:443", "http://minio.example/"},
 		{"https://minio.example:9000"},
 		{"http://localhost:9000", "http://127.0.0.1:9000", "http://[::1]:9000"},
 		{"http://127.0.0.2:9000"},
@@ -16,13 +20,31 @@ func TestStoreOf(t *testing.T) {
 		{"http://ec2-192-0-2-1.compute-1.amazonaws.com"},
 		{"%"},
 	}
+	storeOf := func(place string) string {
+		endpoint, region, _ := strings.Cut(place, "@")
+		return StoreOf(endpoint, region)
+	}
 	for i, spellings := range stores {
+		if got, want := IsAWS(storeOf(spellings[0])), i < 3; got != want {
+			t.Errorf("%q: got AWS: %t, want %t", spellings[0], got, want)
+		}
 		for k, others := range stores {
 			for _, endpoint := range spellings {
-				if got := StoreOf(endpoint); (got == StoreOf(others[0])) != (i == k) {
-					t.Errorf("%q is %q, and %q is %q", endpoint, got, others[0], StoreOf(others[0]))
+				if got := storeOf(endpoint); (got == storeOf(others[0])) != (i == k) {
+					t.Errorf("%q is %q, and %q is %q", endpoint, got, others[0], storeOf(others[0]))
 				}
 			}
+		}
+	}
+}
+
+func TestSenderAWSStandsForThePartitionOfTheBuckets(t *testing.T) {
+	for places, want := range map[string]string{
+		"a=minio/b/": "aws", "a=minio/b/ c=aws-cn/b/": "aws-cn", "a=aws-eusc/b/": "aws-eusc", "a=aws-cn/b/ c=aws/b/": "aws",
+	} {
+		all := placesOf(places)
+		if got, byURL := all.Sender(AWS), all.Sender("https://s3.amazonaws.com"); got != want || byURL != AWS {
+			t.Errorf("%s: got %s, and %s for the URL; want %s and aws", places, got, byURL, want)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func eventSourcesOf(cfg *config.Config, b *config.Bucket) (hasQueue, mayStream b
 	if b.HuggingFace != nil || object.IsDirectoryName(b.S3.Bucket) {
 		return false, false
 	}
-	return len(queuesFor(cfg, b)) > 0, object.StoreOf(b.S3.Endpoint) != object.AWS
+	return len(queuesFor(cfg, b)) > 0, !b.S3.IsAWS()
 }
 
 // adviceSettings implements advice.Input.Settings.

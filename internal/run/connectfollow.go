@@ -33,7 +33,7 @@ func WhyUnfollowed(cfg *config.Config, b *config.Bucket) string {
 	switch {
 	case !b.IsFollowed() || len(queuesFor(cfg, b)) > 0:
 		return ""
-	case object.StoreOf(b.S3.Endpoint) == object.AWS:
+	case b.S3.IsAWS():
 		return status.WithCure("AWS sends events only to a queue, and events.sqs has none for it",
 			"add one, as rookery init --cache-profile followed does")
 	case b.S3.WebServer:
@@ -60,7 +60,7 @@ func checkEvents(ctx context.Context, cfg *config.Config, b *config.Bucket, at *
 	switch queues := queuesFor(cfg, b); {
 	case len(queues) > 0:
 		f = checkNotifications(ctx, b, at, queues)
-	case object.StoreOf(b.S3.Endpoint) == object.AWS:
+	case b.S3.IsAWS():
 		f.Failed = true
 	default: // also without credentials, because a bucket's policy may let everybody subscribe
 		f = checkStream(ctx, at)

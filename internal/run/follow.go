@@ -66,7 +66,7 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 			for _, q := range queuesFor(cfg, b) {
 				sources = append(sources, sqs.Subscription{Readers: queues, Queue: q})
 			}
-			if sources == nil && object.StoreOf(b.S3.Endpoint) != object.AWS {
+			if sources == nil && !b.S3.IsAWS() {
 				sources = append(sources, follow.Stream{
 					Store: live.origin(b.Name), Endpoint: b.S3.Endpoint, Purger: target,
 					HasWriters: slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Writes }),
@@ -81,14 +81,15 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 	return use
 }
 
-// queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for AWS if
-// it is at AWS, and otherwise for all other stores.
+// queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for its
+// own partition if it is at AWS, and otherwise for all stores outside AWS.
 func queuesFor(cfg *config.Config, b *config.Bucket) (all []sqs.Queue) {
-	store := object.StoreOf(b.S3.Endpoint)
+	store := b.S3.Store()
 	for _, q := range queuesOf(cfg) {
-		isNamed := q.Endpoint != "" && object.StoreOf(q.Endpoint) == store
-		isImplied := q.Endpoint == "" && strings.Contains(q.URL, ".amazonaws.com") == (store == object.AWS)
-		if isNamed || isImplied {
+		hasStore := q.Endpoint != "" || strings.Contains(q.URL, ".amazonaws.")
+		isOwn := hasStore && object.StoreOf(q.Endpoint, q.Region) == store
+		isImplied := !hasStore && !object.IsAWS(store)
+		if isOwn || isImplied {
 			all = append(all, q)
 		}
 	}

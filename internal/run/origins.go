@@ -168,8 +168,8 @@ func hasLiteralNames(b *config.Bucket, at *origin.Origin) bool {
 	if at != nil {
 		return at.HasLiteralNames()
 	}
-	isOther := func(r config.Replica) bool { return object.StoreOf(r.Endpoint) != object.AWS }
-	isAWS := object.StoreOf(b.S3.Endpoint) == object.AWS && !slices.ContainsFunc(b.S3.Replicas, isOther)
+	isOther := func(r config.Replica) bool { return !r.IsAWS() }
+	isAWS := b.S3.IsAWS() && !slices.ContainsFunc(b.S3.Replicas, isOther)
 	return b.S3.LiteralNames || isAWS && !b.S3.WebServer
 }
 

@@ -29,6 +29,9 @@ func queuesFollower(queues *sqs.Readers) follower {
 
 func queuesOf(cfg *config.Config) (all []sqs.Queue) {
 	for _, q := range cfg.Events.Queues {
+		if q.Endpoint == object.AWS { // S3 sends events only within its partition
+			q.Endpoint = object.PartitionOf(q.Region).Name
+		}
 		all = append(all, sqs.Queue{
 			URL: q.URL, Region: q.Region, CAFile: q.CAFile, AllowLinkLocal: cfg.Network.AllowLinkLocal, Warm: q.Warm,
 			Endpoint: q.Endpoint,

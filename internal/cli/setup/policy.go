@@ -65,13 +65,10 @@ func (n *node) policy() string {
 }
 
 func (s *Settings) partition() string {
-	switch {
-	case strings.HasPrefix(s.Region, "cn-"):
-		return "aws-cn"
-	case strings.HasPrefix(s.Region, "us-gov-"):
+	if strings.HasPrefix(s.Region, "us-gov-") {
 		return "aws-us-gov"
 	}
-	return "aws"
+	return object.PartitionOf(s.Region).Name
 }
 
 // BucketARNs returns the names that policies have for the buckets.

@@ -19,7 +19,7 @@ var (
 
 // NeedsQueue reports whether the cluster follows the buckets at AWS, which sends its events only to a queue.
 func (s *Settings) NeedsQueue() bool {
-	return s.Profile == "followed" && object.StoreOf(s.Endpoint) == object.AWS
+	return s.Profile == "followed" && object.IsAWS(object.StoreOf(s.Endpoint, s.Region))
 }
 
 // NeedsStream reports whether the cluster follows the buckets by MinIO's stream of events.
@@ -48,9 +48,5 @@ func (n *node) QueueARN() string {
 
 // QueueURL returns the address at which nodes read the queue.
 func (n *node) QueueURL() string {
-	host := "sqs." + n.Region + ".amazonaws.com"
-	if n.partition() == "aws-cn" {
-		host += ".cn"
-	}
-	return "https://" + host + "/" + n.Account + "/" + n.Queue
+	return "https://sqs." + n.Region + object.PartitionOf(n.Region).Domain + "/" + n.Account + "/" + n.Queue
 }

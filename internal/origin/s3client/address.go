@@ -20,7 +20,12 @@ import (
 // endpointOfAWS matches the host names of AWS's S3 endpoints, without a bucket name in front. If a host name has
 // anything in front of the endpoint's name, AWS treats that part as the bucket.
 var endpointOfAWS = regexp.MustCompile(
-	`^s3(-fips|-accelerate)?(\.dualstack)?([.-][a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com(\.cn)?$`)
+	`^s3(-fips|-accelerate)?(\.dualstack)?([.-][a-z]{2,4}(-[a-z]+)+-\d+)?\.amazonaws\.(com|com\.cn|eu)$`)
+
+// isEndpointOfPartition reports whether a host name is an endpoint of the partition of AWS in which the bucket is.
+func (v *view) isEndpointOfPartition(name string) bool {
+	return endpointOfAWS.MatchString(name) && object.StoreOf("https://"+name, "") == v.store
+}
 
 // KnowsAddress reports whether S3 is known to route a request with this address (host name and addressing style) to
 // a.Bucket. If so, the caller need not test the address with ProbeAddress.
@@ -28,9 +33,9 @@ func (c *Client) KnowsAddress(a object.Address) bool {
 	name := hostName(a)
 	if a.IsVirtual {
 		endpoint, hasBucket := strings.CutPrefix(name, a.Bucket+".")
-		return hasBucket && c.view.isAWS && endpointOfAWS.MatchString(endpoint)
+		return hasBucket && c.view.isEndpointOfPartition(endpoint)
 	}
-	if name == c.view.pathHost || c.view.isAWS && endpointOfAWS.MatchString(name) {
+	if name == c.view.pathHost || c.view.isEndpointOfPartition(name) {
 		return true
 	}
 	_, err := netip.ParseAddr(name)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"rookery/internal/object"
@@ -141,7 +140,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	standing := newStanding(o, cfg.Region, found)
 	via := connections{transport, roundtrip.New(transport)}
 	c := &Client{
-		view:        newView(&o, aws.ToString(sdk.Options().BaseEndpoint)),
+		view:        newView(&o, sdk.Options()),
 		sdk:         sdk,
 		objects:     newSender(ctx, sdk, &o, via),
 		standing:    standing,

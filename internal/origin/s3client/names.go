@@ -6,6 +6,9 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
 	"rookery/internal/object"
 )
 
@@ -23,18 +26,21 @@ type view struct {
 	isWebServer bool
 	isLiteral   bool // the store does not interpret keys as paths
 	isAWS       bool
+	store       string // from object.StoreOf
 	// pathHost is the endpoint's host name if the node's own requests use path-style addressing. Otherwise it is "".
 	pathHost string
 }
 
-// newView returns the view of a client. endpoint is the URL that the SDK actually uses, which may come from the
-// environment.
-func newView(o *Options, endpoint string) view {
-	isAWS := object.StoreOf(endpoint) == object.AWS
+// newView returns the view of a client. sdk has the endpoint and the region that are actually used, which may come
+// from the environment.
+func newView(o *Options, sdk s3.Options) view {
+	endpoint := aws.ToString(sdk.BaseEndpoint)
+	store := object.StoreOf(endpoint, sdk.Region)
+	isAWS := object.IsAWS(store)
 	isLiteral := o.LiteralNames || o.Dialect != nil || isAWS
 	v := view{
 		View:        object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix},
-		isWebServer: o.WebServer, isLiteral: isLiteral && !o.WebServer, isAWS: isAWS,
+		isWebServer: o.WebServer, isLiteral: isLiteral && !o.WebServer, isAWS: isAWS, store: store,
 	}
 	if u, err := url.Parse(endpoint); err == nil && o.PathStyle {
 		v.pathHost = u.Hostname()

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"rookery/internal/object"
 )
 
 // bucketRegion is the header in which S3 names a bucket's region.
@@ -95,7 +97,7 @@ func (c *Client) followingRegion(ctx context.Context, send func() (*http.Respons
 }
 
 // ofAWS matches S3's hosts at AWS, with or without a bucket's name in front.
-var ofAWS = regexp.MustCompile(`(^|\.)s3([.-](dualstack\.)?[a-z0-9-]+)?\.amazonaws\.com(\.cn)?$`)
+var ofAWS = regexp.MustCompile(`(^|\.)s3([.-](dualstack\.)?[a-z0-9-]+)?\.amazonaws\.(com|com\.cn|eu)$`)
 
 func mayFollow(from, to *url.URL) bool {
 	if to.Scheme != from.Scheme || to.User != nil {
@@ -104,7 +106,8 @@ func mayFollow(from, to *url.URL) bool {
 	if to.Host == from.Host {
 		return true
 	}
-	return ofAWS.MatchString(from.Host) && ofAWS.MatchString(to.Host)
+	isSamePartition := object.StoreOf(from.String(), "") == object.StoreOf(to.String(), "")
+	return isSamePartition && ofAWS.MatchString(from.Host) && ofAWS.MatchString(to.Host)
 }
 
 // drop discards a response. The connection is reused if little of the body is left.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -94,6 +95,28 @@ func TestHostsOfRedirects(t *testing.T) {
 	} {
 		if got := ofAWS.MatchString(host); got != want {
 			t.Errorf("%s: %t", host, got)
+		}
+	}
+}
+
+func TestPartitionsAreAWSButSeparateStores(t *testing.T) {
+	hosts := map[string]string{
+		"eu-west-2": "s3.eu-west-2.amazonaws.com", "cn-north-1": "s3.cn-north-1.amazonaws.com.cn",
+		"eusc-de-east-1": "s3.eusc-de-east-1.amazonaws.eu",
+	}
+	for region, own := range hosts {
+		for _, endpoint := range []string{"", "https://" + own} {
+			c := newEverywhere(t).connect(t, func(o *Options) { o.Region, o.Endpoint = region, endpoint })
+			if !c.IsAWS() || !c.HasLiteralNames() {
+				t.Errorf("%s at %q: got AWS: %t and literal names: %t, want both", region, endpoint, c.IsAWS(), c.HasLiteralNames())
+			}
+			for _, host := range hosts {
+				knows := c.KnowsAddress(object.Address{Host: "bucket." + host, Bucket: "bucket", IsVirtual: true})
+				follows := mayFollow(&url.URL{Scheme: "https", Host: own}, &url.URL{Scheme: "https", Host: "bucket." + host})
+				if want := host == own; knows != want || follows != want {
+					t.Errorf("%s at %q: got %s known: %t and followed: %t, want %t", region, endpoint, host, knows, follows, want)
+				}
+			}
 		}
 	}
 }

@@ -98,7 +98,7 @@ type Batch struct {
 func (s *Source) NewBatch(buckets Buckets, endpoint string) *Batch {
 	b := &Batch{source: s, buckets: buckets, here: map[eventMark]bool{}, covered: map[Purge]bool{}}
 	if endpoint != "" {
-		b.store = object.StoreOf(endpoint)
+		b.store = buckets.Places.Sender(endpoint)
 	}
 	return b
 }

@@ -85,7 +85,7 @@ func TestARecordOfATenantPurgesBothNamesOfItsBucket(t *testing.T) {
 func TestOnlyTheSendersBucketsGetDetails(t *testing.T) {
 	near, far := object.View{Name: "near", Bucket: "acme"}, object.View{Name: "far", Bucket: "acme"}
 	buckets := Buckets{Views: object.Views{near, far}, Places: object.StoreViews{
-		{View: near, Store: object.StoreOf("http://near"), Origin: 1}, {View: far, Store: object.AWS, Origin: 2},
+		{View: near, Store: object.StoreOf("http://near", ""), Origin: 1}, {View: far, Store: object.AWS, Origin: 2},
 	}}
 	quiet, resets := purge.Details{Cause: purge.Quiet}, purge.Details{Cause: purge.Quiet, Resets: true}
 	for endpoint, want := range map[string][]purge.Details{

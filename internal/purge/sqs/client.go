@@ -36,7 +36,7 @@ type Queue struct {
 	CAFile         string
 	AllowLinkLocal bool
 	Warm           bool // fetch new objects
-	// Endpoint is that of the store that sends to the queue: a URL, "aws", or "" if it is unknown.
+	// Endpoint is that of the store that sends to the queue: a URL, a partition of AWS, or "" if it is unknown.
 	Endpoint string
 }
 
