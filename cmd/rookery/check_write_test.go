@@ -19,6 +19,7 @@ import (
 
 // policedS3 is a bucket that denies some rights, and keeps a list of everything in it.
 type policedS3 struct {
+	server    string // its Server header
 	denied    []string
 	versioned bool
 	suspended bool // as at MinIO, a DELETE then replaces the object by a marker that it does not name
@@ -34,6 +35,7 @@ type policedS3 struct {
 func (s *policedS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	w.Header().Set("Server", s.server)
 	body, _ := io.ReadAll(r.Body)
 	hasTrailer := r.Header.Get("X-Amz-Trailer") != ""
 	if hasTrailer && s.trailers == 0 {
@@ -90,6 +92,7 @@ buckets:
 
 func TestCheckTriesWrites(t *testing.T) {
 	for _, c := range []struct {
+		server     string
 		denied     []string
 		versioned  bool
 		suspended  bool
@@ -99,6 +102,7 @@ func TestCheckTriesWrites(t *testing.T) {
 		{},
 		{versioned: true},
 		{suspended: true},
+		{server: "MinIO", denied: []string{"GET acl"}},
 		{denied: []string{"GET versioning"}, suspended: true, want: []string{"s3:GetBucketVersioning"}},
 		{denied: []string{"PUT"}, versioned: true, code: exitFailed, want: []string{"failed: S3 denies PutObject", "s3:PutObject\n"}},
 		{denied: []string{"DELETE"}, code: exitFailed, want: []string{"failed: S3 denies DeleteObject", "s3:DeleteObject\n"}},
@@ -113,7 +117,7 @@ func TestCheckTriesWrites(t *testing.T) {
 			want: []string{"s3:DeleteObjectVersion", `left a version with the id "id+2" of rookery-write-check-`, `"id+1"`, `"id+3"`, `"id+4"`},
 		},
 	} {
-		s3 := &policedS3{denied: c.denied, versioned: c.versioned, suspended: c.suspended}
+		s3 := &policedS3{server: c.server, denied: c.denied, versioned: c.versioned, suspended: c.suspended}
 		server := httptest.NewServer(s3)
 		r := rookery(t, nil, "check", "--connect", "--write", "--config",
 			writeConfig(t, fmt.Sprintf(writable, t.TempDir(), server.URL, true, "write")))

@@ -86,7 +86,10 @@ func (c *check) tryUpload(ctx context.Context) {
 		}
 		written = &object.Written{} // carry on to the deletion, because S3 may have stored the object despite the error
 	} else {
-		c.tryOptional(ctx, "GetObjectAcl", c.request(http.MethodGet, "acl="))
+		// MinIO has no ACLs, and refuses a policy with s3:GetObjectAcl.
+		if !slices.Contains(written.Header, object.Field{Name: "Server", Value: "MinIO"}) {
+			c.tryOptional(ctx, "GetObjectAcl", c.request(http.MethodGet, "acl="))
+		}
 		c.tryTrailer(ctx)
 	}
 	if version := versionOf(written); version != "" && c.deleteVersion(ctx, "a version", version) {
