@@ -112,7 +112,7 @@ func TestTheQueuesScriptKeepsOtherNotifications(t *testing.T) {
 	for i, wants := range [][]string{
 		{"create-queue", "-dead "},
 		{"create-queue " + path.Base(written(t, dir, "rookery.yaml").Events.Queues[0].URL) + " ", arn + "-dead", "s3:::used"},
-		{"configuration new", arn, "s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:LifecycleExpiration:*"},
+		{"configuration new", arn, "s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:LifecycleExpiration:*", "s3:ObjectRetention:Put"},
 		{"configuration used", arn, "theirs"},
 	} {
 		for _, want := range wants {
