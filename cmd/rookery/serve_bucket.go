@@ -94,7 +94,7 @@ func (f *bucketFlags) check() error {
 func (f *bucketFlags) node(ambient *s3client.Ambient) *localNode {
 	l := &localNode{
 		bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous,
-		profile: f.Profile, caFile: ambient.CAFile, addressingStyle: ambient.AddressingStyle,
+		ambient: ambient, caFile: ambient.CAFile, addressingStyle: ambient.AddressingStyle,
 		ttl: f.TTL, cacheProfile: f.CacheProfile,
 	}
 	if f.Endpoint != nil {
@@ -167,7 +167,8 @@ func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
 type localNode struct {
 	bucket           *bucketURL
 	endpoint, region string
-	profile, caFile  string
+	ambient          *s3client.Ambient // provides the credentials
+	caFile           string
 	addressingStyle  string
 	anonymous        bool
 	lacksCredentials bool // anonymous without the flag
@@ -236,7 +237,7 @@ func (l *localNode) config() (*config.Config, error) {
 
 // useProfile applies the settings of AWS's profile, which nodes with a configuration file ignore.
 func (l *localNode) useProfile(at *config.Location) {
-	at.Profile = l.profile
+	at.Ambient = l.ambient
 	if !strings.HasPrefix(at.Endpoint, "http:") {
 		at.CAFile = l.caFile
 	}

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -76,6 +78,23 @@ func TestServeFollowsTheProfile(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestServeRunsTheCredentialProcessOnce(t *testing.T) {
+	asNewUser(t)
+	s3 := s3test.Start(t)
+	s3.Put(pattern.Object{Bucket: "acme", Key: "k", Version: "1", Size: 100}, s3test.Meta{})
+	runs := filepath.Join(t.TempDir(), "runs")
+	t.Setenv("AWS_CONFIG_FILE", writeConfig(t, "[profile 'my tool']\ncredential_process = echo run >> "+runs+
+		` && echo '{"Version": 1, "AccessKeyId": "A", "SecretAccessKey": "s"}' && true`))
+	node := begin(t, "serve", "s3://acme", "--port", "0", "--endpoint", s3.URL, "--profile", "my tool", "--cache-profile", "followed")
+	testkit.Until(t, "the hints", func() bool { node.mustRun(); return strings.Contains(node.stdout.String(), "Ctrl-C") })
+	if got := answered(t, "GET", node.printed(`curl .* (http\S+/acme/k)\n`), ""); got != "200 MISS" {
+		t.Errorf("got %s, want 200 MISS", got)
+	}
+	if got, err := os.ReadFile(runs); string(got) != "run\n" {
+		t.Errorf("got %q and %v, want one run", got, err)
 	}
 }
 

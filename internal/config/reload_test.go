@@ -113,7 +113,7 @@ func TestEveryFieldHasAKey(t *testing.T) {
 	delete(fields, "Config.Cluster.ElectsFounder") // only a start uses it, so naming the default founder needs none
 	maps.Copy(fields, fieldsOf("Bucket", reflect.ValueOf(&next.Buckets[0]).Elem()))
 	delete(fields, "Bucket.Name")
-	delete(fields, "Bucket.S3.Location.Profile") // only serve --profile sets it, and that node has no file to reload
+	delete(fields, "Bucket.S3.Location.Ambient") // only serve s3:// sets it, and that node has no file to reload
 	delete(fields, "Bucket.Freshness.Unsettled") // a profile copies it from cache.freshness
 	delete(fields, "Config.Cache.Freshness.Unsettled")
 	delete(fields, "Bucket.Freshness.ExpiresOnly") // each mirror has it

@@ -46,8 +46,8 @@ type Location struct {
 	// UploadTrailers passes a client's trailing checksum on to S3. Otherwise the node verifies it. nil leaves that
 	// to the endpoint's scheme.
 	UploadTrailers *bool
-	// Profile is the profile in ~/.aws for the default chain. It has no key: only serve --profile sets it.
-	Profile string
+	// Ambient is nil, or the *s3client.Ambient that replaces the default chain. Only serve s3:// sets it.
+	Ambient any
 }
 
 // CredentialsFile is the file that a location's keys are from.

@@ -146,6 +146,7 @@ func (o *origins) openBucket(ctx context.Context, b *config.Bucket) (*origin.Ori
 }
 
 func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Location) origin.Options {
+	ambient, _ := p.Ambient.(*s3client.Ambient)
 	return origin.Options{
 		Name: b.Name, Replica: replica, Bucket: p.Bucket, Prefix: b.S3.Prefix, Region: p.Region, Endpoint: p.Endpoint,
 		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey),
@@ -158,7 +159,7 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
 		Explain: o.meter.explainS3(b.Name), Timed: o.meter.timeS3(b.Name, replica),
 		NoTrailers: p.UploadTrailers != nil && !*p.UploadTrailers, AvoidsTrailers: p.UploadTrailers == nil,
-		Profile: p.Profile,
+		Ambient: ambient,
 	}
 }
 

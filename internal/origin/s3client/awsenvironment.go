@@ -28,7 +28,10 @@ type Ambient struct {
 	CAFile          string // the profile's ca_bundle; "" if there is none, or if AWS_CA_BUNDLE overrides it
 	AddressingStyle string // "path" or "virtual"; any other value leaves the choice to the client
 
-	credentials aws.CredentialsProvider
+	config aws.Config
+	load   func(context.Context) (aws.Config, error) // reads config again
+	// first holds the result of HasCredentials. Clients begin with it, so that a credential_process runs only once.
+	first aws.Credentials
 }
 
 // ReadAmbient reads AWS's settings from the environment and from the files in ~/.aws. It sends no request. A region and
@@ -39,18 +42,18 @@ func ReadAmbient(ctx context.Context, region, profileName string, anonymous bool
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of AWS: %w", err)
 	}
-	p := readProfile(&env, cmp.Or(profileName, env.SharedConfigProfile, "default"))
+	p := readAWSFiles(&env).asForCommand().profile(cmp.Or(profileName, env.SharedConfigProfile, "default"))
 	a := &Ambient{AddressingStyle: p["s3.addressing_style"]}
 	if env.CustomCABundle == "" {
 		a.CAFile = p["ca_bundle"]
 	}
-	o := &Options{Region: region, Profile: profileName}
+	o := &Options{Region: region}
 	o.fillDefaults()
-	cfg, found, err := awsConfig(ctx, o)
-	switch {
+	with := loadOptions(o)
+	a.load = func(ctx context.Context) (aws.Config, error) { return loadAsCommand(ctx, profileName, with) }
+	switch a.config, err = a.load(ctx); {
 	case err == nil:
-		a.Region, a.credentials = cfg.Region, found.provider
-		a.Endpoint = aws.ToString(s3.NewFromConfig(cfg).Options().BaseEndpoint)
+		a.Region, a.Endpoint = a.config.Region, aws.ToString(s3.NewFromConfig(a.config).Options().BaseEndpoint)
 	case anonymous && len(p) > 0: // the SDK returns no settings of a profile whose credentials it cannot use
 		a.Region, a.Endpoint = cmp.Or(region, env.Region, p["region"], "us-east-1"), p.endpoint(&env)
 	case errors.Is(err, config.AssumeRoleTokenProviderNotSetError{}):
@@ -62,17 +65,17 @@ func ReadAmbient(ctx context.Context, region, profileName string, anonymous bool
 }
 
 // HasCredentials reports whether the default credential chain provides credentials. It returns an error if credentials
-// are set up but cannot be used, for example because an SSO session has ended.
-func (a *Ambient) HasCredentials(ctx context.Context) (bool, error) {
-	source, ok := a.credentials.(aws.CredentialProviderSource)
+// are set up but cannot be used, for example because an SSO session has ended. Call it before a Client uses a.
+func (a *Ambient) HasCredentials(ctx context.Context) (has bool, err error) {
+	source, ok := a.config.Credentials.(aws.CredentialProviderSource)
 	if !ok || !slices.Equal(source.ProviderSources(), []aws.CredentialSource{aws.CredentialSourceIMDS}) {
-		_, err := a.credentials.Retrieve(ctx)
+		a.first, err = a.config.Credentials.Retrieve(ctx)
 		return err == nil, err
 	}
 	// No credentials are set up, so the chain has fallen back to the EC2 instance role. Limit the wait for that role,
 	// because this machine may not be an EC2 instance.
 	limited, cancel := context.WithTimeout(ctx, metadataWait)
 	defer cancel()
-	_, err := a.credentials.Retrieve(limited)
+	a.first, err = a.config.Credentials.Retrieve(limited)
 	return err == nil, ctx.Err()
 }

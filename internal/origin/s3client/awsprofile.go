@@ -13,32 +13,27 @@ import (
 // such as "s3.addressing_style" here.
 type profile map[string]string
 
-// readProfile reads a profile from both of AWS's files, together with the section "services" that it names.
-func readProfile(env *config.EnvConfig, name string) profile {
-	p, file := profile{}, cmp.Or(env.SharedConfigFile, config.DefaultSharedConfigFilename())
+// profile returns a profile from both files, together with the section "services" that it names.
+func (f awsFiles) profile(name string) profile {
+	p := profile{}
 	if name == "default" {
-		p.read(file, name)
+		p.read(f.config, name)
 	}
-	p.read(file, "profile "+name)
-	p.read(cmp.Or(env.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()), name)
-	p.read(file, "services "+p["services"])
+	p.read(f.config, "profile "+name)
+	p.read(f.credentials, name)
+	p.read(f.config, "services "+p["services"])
 	return p
 }
 
 // read adds the settings of a file's section. A setting is nested if it is indented below one without a value.
-func (p profile) read(file, section string) {
-	text, _ := os.ReadFile(file) // a missing file has no settings
-	current, parent, parentIndent := "", "", 0
-	for line := range strings.Lines(string(text)) {
+func (p profile) read(text, section string) {
+	parent, parentIndent := "", 0
+	for current, line := range linesBySection(text) {
 		indent := len(line) - len(strings.TrimLeft(line, " \t"))
-		line, _, _ = strings.Cut(strings.TrimSpace(line), " #")
-		name, value, isSetting := strings.Cut(line, "=")
-		name, value = strings.ToLower(strings.TrimSpace(name)), strings.Trim(value, " \t\"")
-		switch {
-		case strings.HasPrefix(line, "["):
-			header, _, _ := strings.Cut(strings.ReplaceAll(line[1:], `"`, ""), "]")
-			current, parent = strings.Join(strings.Fields(header), " "), ""
-		case current != section || !isSetting || strings.IndexAny(line, "#;") == 0:
+		switch name, value := settingOf(line); {
+		case current != section:
+			parent = ""
+		case name == "":
 			continue
 		case parent != "" && indent > parentIndent:
 			p[parent+"."+name] = value
@@ -48,6 +43,11 @@ func (p profile) read(file, section string) {
 			p[name], parent = value, ""
 		}
 	}
+}
+
+// assumesRole reports whether the profile assumes a role with other credentials, and not with a web identity.
+func (p profile) assumesRole() bool {
+	return p["role_arn"] != "" && cmp.Or(p["source_profile"], p["credential_source"]) != ""
 }
 
 // endpoint returns the URL of S3 in the order of precedence of AWS's tools, or "" for AWS.

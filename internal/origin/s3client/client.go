@@ -29,8 +29,8 @@ type Options struct {
 	// default credential chain is used.
 	AccessKey, SecretKey, SessionToken string
 	Anonymous                          bool
-	// Profile selects a profile in ~/.aws for the default chain. Unlike AWS_PROFILE, it overrides AWS_ACCESS_KEY_ID.
-	Profile string
+	// Ambient replaces the default chain by that of the aws command. It may be nil.
+	Ambient *Ambient
 	// KeysFromFile says that the credentials come from s3.credentials_file. A Fault about the credentials then tells
 	// the operator to correct that file.
 	KeysFromFile bool

@@ -41,6 +41,17 @@ type keys struct {
 	isRefused bool
 }
 
+// newKeys returns keys that come from provider, until they are refused and load reads the chain again.
+func newKeys(o *Options, provider aws.CredentialsProvider, load func(context.Context) (aws.Config, error)) *keys {
+	return &keys{
+		provider: provider, now: o.Now, log: o.Log.With("bucket", o.Name, "replica", o.Replica),
+		find: func(ctx context.Context) (aws.CredentialsProvider, error) {
+			cfg, err := load(ctx)
+			return cfg.Credentials, err
+		},
+	}
+}
+
 // renewal is one request to the credential provider for new credentials. result and err are set before done is closed.
 type renewal struct {
 	done   chan struct{}

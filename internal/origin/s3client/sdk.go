@@ -124,30 +124,39 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 			Region: region, Credentials: newConfigured(Credentials{o.AccessKey, o.SecretKey, o.SessionToken}),
 		}, nil, nil
 	}
-	with := []func(*config.LoadOptions) error{
+	if a := o.Ambient; a != nil {
+		cfg, found := a.config, newKeys(o, a.config.Credentials, a.load)
+		found.finish(a.first, nil)
+		cfg.Region, cfg.Credentials = region, found
+		return cfg, found, nil
+	}
+	with := loadOptions(o)
+	load := func(ctx context.Context) (aws.Config, error) { return config.LoadDefaultConfig(ctx, with...) }
+	cfg, err := load(ctx)
+	if err != nil {
+		return cfg, nil, err
+	}
+	found := newKeys(o, cfg.Credentials, load)
+	cfg.Credentials = found
+	return cfg, found, nil
+}
+
+type loadOption = func(*config.LoadOptions) error
+
+// loadOptions returns the options with which the SDK loads the default credential chain.
+func loadOptions(o *Options) []loadOption {
+	with := []loadOption{
 		config.WithLogger(sdkLog{o.Log}), // by default the SDK logs to stderr, where a write may block
 		// Make the SDK's cache report the real expiry time, which keys.finish needs to schedule the next renewal.
 		config.WithCredentialsCacheOptions(func(cache *aws.CredentialsCacheOptions) { cache.ExpiryWindow = 0 }),
-		config.WithRegion(o.Region), config.WithDefaultRegion(region), config.WithSharedConfigProfile(o.Profile),
+		config.WithRegion(o.Region), config.WithDefaultRegion("us-east-1"),
 	}
 	// Give the SDK the decoded contents of the CA file. If the SDK read the file itself, it would not accept all the
 	// text encodings in which editors save files.
 	if text := bundle(); text != nil {
 		with = append(with, func(l *config.LoadOptions) error { l.CustomCABundle = bytes.NewReader(text); return nil })
 	}
-	cfg, err := config.LoadDefaultConfig(ctx, with...)
-	if err != nil {
-		return cfg, nil, err
-	}
-	found := &keys{
-		provider: cfg.Credentials, now: o.Now, log: o.Log.With("bucket", o.Name, "replica", o.Replica),
-		find: func(ctx context.Context) (aws.CredentialsProvider, error) {
-			again, err := config.LoadDefaultConfig(ctx, with...)
-			return again.Credentials, err
-		},
-	}
-	cfg.Credentials = found
-	return cfg, found, nil
+	return with
 }
 
 // leaveAnswer disables the SDK's response parser for the operations whose responses this package parses itself. The
