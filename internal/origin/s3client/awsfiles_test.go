@@ -84,7 +84,10 @@ func TestAmbientChoosesCredentialsAsTheCommandDoes(t *testing.T) {
 	token := filepath.Join(cache, fmt.Sprintf("%x.json", sha1.Sum([]byte("my company"))))
 	testkit.Must(t, os.MkdirAll(cache, 0o700), os.WriteFile(credentials, []byte(commandsCredentials), 0o600),
 		os.WriteFile(token, []byte(`{"accessToken": "t", "expiresAt": "2999-01-01T00:00:00Z"}`), 0o600))
-	mocks := " AWS_SHARED_CREDENTIALS_FILE=" + credentials + " AWS_ENDPOINT_URL=" + serving(t, issueRoles)
+	mocks, mock := " AWS_SHARED_CREDENTIALS_FILE="+credentials, serving(t, issueRoles)
+	for _, service := range []string{"S3", "STS", "SSO", "SSO_OIDC"} { // the SDK's providers ignore AWS_ENDPOINT_URL
+		mocks += " AWS_ENDPOINT_URL_" + service + "=" + mock
+	}
 	pod := " AWS_ROLE_ARN=arn:aws:iam::1:role/POD AWS_WEB_IDENTITY_TOKEN_FILE=" + token
 	const keys = " AWS_ACCESS_KEY_ID=ENV AWS_SECRET_ACCESS_KEY=s"
 	for _, c := range []struct{ env, variable, flag, want string }{

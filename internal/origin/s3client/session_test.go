@@ -52,11 +52,11 @@ func TestErrorOfASessionMeansTheSameAsForAGet(t *testing.T) {
 func TestSessionWithoutCredentialsNamesThem(t *testing.T) {
 	sts := serving(t, storeError{403, "AccessDenied", "no role"}.handler())
 	withAWSFile(t, "[default]\nrole_arn = arn:aws:iam::1:role/r\nsource_profile = default\n"+
-		"aws_access_key_id = A\naws_secret_access_key = S\n", "AWS_ENDPOINT_URL="+sts)
+		"aws_access_key_id = A\naws_secret_access_key = S\n", "AWS_ENDPOINT_URL_STS="+sts)
 	for _, bucket := range []func(*Options){directoryBucket, everyBucket} {
 		c := connect(t, sts, func(o *Options) { bucket(o); o.AccessKey, o.SecretKey = "", "" })
-		if got := summary(c.Check(within(t))); !strings.HasPrefix(got, "credentials: no credentials") {
-			t.Errorf("%s: got %q, want missing credentials", c.view.Bucket, got)
+		if got := c.Check(within(t)).Fault; got == nil || got.Symptom != "no credentials" || !strings.Contains(got.Detail, "no role") {
+			t.Errorf("%s: got %+v, want missing credentials with the message of STS", c.view.Bucket, got)
 		}
 	}
 }
