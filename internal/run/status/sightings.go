@@ -14,8 +14,8 @@ import (
 const (
 	// maxSightings limits the sightings of a node. The oldest ones are dropped beyond it.
 	maxSightings = 2000
-	// copySlack is how much older than the last sighting a complete copy of a ledger may seem, because gossip takes
-	// time and clocks differ.
+	// copySlack is how much older than its node's drain the copy of a ledger may seem, because gossip takes time and
+	// clocks differ.
 	copySlack = time.Minute
 )
 
@@ -163,8 +163,12 @@ func (s *sighting) isCounted(sums []savings.DiskSum) bool {
 	if s.Ledger == nil { // its copy cannot be recognised
 		return s.HasLeft
 	}
+	slack := time.Second // a copy's time has whole seconds
+	if s.HasLeft {
+		slack = copySlack
+	}
 	return slices.ContainsFunc(sums, func(sum savings.DiskSum) bool {
-		isComplete := sum.Taken == 0 || s.Last.Sub(time.Unix(sum.Taken, 0)) <= copySlack
+		isComplete := sum.Taken == 0 || s.Last.Sub(time.Unix(sum.Taken, 0)) <= slack
 		return isComplete && slices.Equal(sum.Disk[:], s.Ledger)
 	})
 }

@@ -28,9 +28,10 @@ func TestWhichLedgersAreLost(t *testing.T) {
 		"in its first hour":      {failed, savings.Query{From: always.From, To: began.Add(-time.Minute)}, nil, true},
 		"in its last hour":       {failed, savings.Query{From: ended.Add(time.Minute), To: now}, nil, true},
 		"after its last hour":    {failed, savings.Query{From: ended.Add(30 * time.Minute), To: now}, nil, false},
-		"handed over":            {draining, always, copyAt(ended.Add(-time.Second)), false},
+		"handed over":            {draining, always, copyAt(ended.Add(-5 * time.Second)), false},
 		"its holder is away":     {draining, always, nil, true},
-		"has run after its copy": {failed, always, copyAt(ended.Add(-time.Hour)), true},
+		"has run after its copy": {failed, always, copyAt(ended.Add(-5 * time.Second)), true},
+		"failed to hand over":    {draining, always, copyAt(ended.Add(-time.Hour)), true},
 		"is starting again":      {member(cluster.Joining, 0), always, []savings.DiskSum{{Disk: ledger}}, false},
 	} {
 		var witness, newcomer Sightings
