@@ -3,6 +3,7 @@ package authn
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"unicode/utf8"
@@ -24,41 +25,10 @@ func ParseObject(text []byte) (map[string]any, error) {
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("not one JSON value")
 	}
-	// The decoder keeps only the last member with each name.
-	if membersOf(object) != membersIn(text) {
+	// The decoder keeps only the last member with each name. Half a surrogate pair is allowed, because an issuer
+	// may cut a user's name in the middle of a character.
+	if !jsontext.Value(text).IsValid(jsontext.AllowInvalidUTF8(true)) {
 		return nil, errors.New("a name occurs twice")
 	}
 	return object, nil
-}
-
-// membersOf returns the number of members of all objects in a decoded value.
-func membersOf(value any) (members int) {
-	switch value := value.(type) {
-	case map[string]any:
-		for _, inner := range value {
-			members += 1 + membersOf(inner)
-		}
-	case []any:
-		for _, inner := range value {
-			members += membersOf(inner)
-		}
-	}
-	return members
-}
-
-// membersIn returns the number of members of all objects in well-formed JSON. Each member has one colon outside of
-// strings, and nothing else has one.
-func membersIn(text []byte) (members int) {
-	isInString := false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++ // an escaped quote does not end the string
-		case c == '"':
-			isInString = !isInString
-		case c == ':' && !isInString:
-			members++
-		}
-	}
-	return members
 }

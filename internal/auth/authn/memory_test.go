@@ -26,8 +26,12 @@ func TestMemoryOfCoversTheHeap(t *testing.T) {
 		}
 		return text + "}"
 	}
+	groups := `{"a":[null` // the decoder would store equal strings once
+	for i := range 200 {
+		groups += fmt.Sprintf(`,"%08d-8b86-4011-b42d-00c04fc964ff"`, i)
+	}
 	for name, text := range map[string]string{
-		"groups":        list(`"6f9619ff-8b86-4011-b42d-00c04fc964ff"`, 200),
+		"groups":        groups + "]}",
 		"numbers":       list("0", 1000),
 		"empty objects": list("{}", 1000),
 		"small objects": list(`{"":{}}`, 500),
