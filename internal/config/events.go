@@ -63,5 +63,5 @@ func (c *Config) SameS3(one, other string) bool {
 	viewA, _ := views.Of(one)
 	viewB, _ := views.Of(other)
 	return a.Identity != "" && a.Identity == b.Identity ||
-		a.S3.Endpoint == b.S3.Endpoint && viewA.Bucket == viewB.Bucket
+		a.S3.Endpoint == b.S3.Endpoint && a.S3.Store() == b.S3.Store() && viewA.Bucket == viewB.Bucket
 }

@@ -33,7 +33,8 @@ buckets:
 				t.Errorf("%s%s: got the queues %v, want %s", b.Name, sender, got, want)
 			}
 			for _, other := range cfg.Buckets[:i] {
-				if other.OriginID() == b.OriginID() || cfg.StoreViews().SharesStore(b.Name, other.Name) {
+				isSameStore := cfg.StoreViews().SharesStore(b.Name, other.Name) || cfg.SameS3(b.Name, other.Name)
+				if other.OriginID() == b.OriginID() || isSameStore {
 					t.Errorf("got one origin or store for %s and %s, want two", b.Name, other.Name)
 				}
 			}

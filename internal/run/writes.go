@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 
 	"rookery/internal/config"
@@ -81,7 +82,7 @@ func (w writeBuckets) Find(name string) (writes.Bucket, bool) {
 		return writes.Bucket{}, false
 	}
 	b := w.of.cfg.Bucket(name)
-	endpoint := b.S3.Endpoint
+	endpoint := cmp.Or(b.S3.Endpoint, b.S3.Store())
 	if b.HuggingFace != nil { // no S3 can copy from a mirror, whatever its address
 		endpoint = "huggingface"
 	}
