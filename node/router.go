@@ -181,10 +181,10 @@ func (r *router) askNode(
 		defer r.Gate.Leave()
 	}
 	before, asked := r.validity.PurgeIndex(), r.Now()
-	res, err := r.remote.Send(ctx, node, req)
+	res, err := r.send(ctx, node, req)
 	if again := r.repeatRequest(req, res, before); again != nil {
 		res.CloseBody()
-		if res, err = r.remote.Send(ctx, node, again); r.repeatRequest(again, res, before) != nil {
+		if res, err = r.send(ctx, node, again); r.repeatRequest(again, res, before) != nil {
 			res.CloseBody()
 			res, err = nil, remote.NotApplied(node, again.PurgeMark)
 		}
@@ -204,6 +204,32 @@ func (r *router) askNode(
 	res.Source = object.SourcePeer
 	r.validity.Bucket(req.Key).Count.PeerResult(res)
 	return res, nil
+}
+
+// send sends a request to another node. While a new configuration is rolled out, that node may still use a lifetime
+// where this node's settings have S3 confirm each read. send then repeats the request, and demands the confirmation.
+func (r *router) send(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+	res, err := r.remote.Send(ctx, node, req)
+	hasOwnTerms := req.Pin != nil || req.CacheControl != nil
+	if hasOwnTerms || !isWithinLifetime(res, err) || !r.validity.Freshness(req.Key).RevalidatesEveryRead() {
+		return res, err
+	}
+	if res != nil {
+		res.CloseBody()
+	}
+	confirmed := *req
+	confirmed.CacheControl = req.CacheControl.WithNoCache()
+	return r.remote.Send(ctx, node, &confirmed)
+}
+
+// isWithinLifetime reports whether a node has taken a result or an error from its cache, without asking S3.
+func isWithinLifetime(res *object.Result, err error) bool {
+	if err == nil {
+		isFresh := res.Outcome == object.Hit && res.TTL > 0
+		return isFresh || res.Outcome == object.Stale
+	}
+	absent, ok := errors.AsType[*object.OriginError](err)
+	return ok && absent.Remembered > 0
 }
 
 // repeatRequest checks another node's result res against the purges that this node has applied. If a purge covers res,
