@@ -17,6 +17,9 @@ import (
 // storeInfo stores the info that an info fetch got from S3, by calling putInfo. It skips the info if a later info fetch
 // has superseded f, or if a purge has covered the object since the request was sent.
 func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
+	if observe := f.bucket.Observe; observe != nil {
+		observe(info)
+	}
 	r.entries.SetNewer(key)
 	r.entries.Unstorable.Set(key, !r.validity.Lifetime(key, info).Keep)
 	if !r.fetches.mayStore(f, key) || r.validity.CheckPurges(key, info) == purge.Dead {
@@ -41,7 +44,8 @@ func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (cha
 	return r.entries.ReplaceInfo(key, info, f.absentAt)
 }
 
-// cacheError puts an info fetch's 404 or 403 into the negative cache.
+// cacheError puts an info fetch's 404 or 403 into the negative cache. A missing bucket is left out: that error comes
+// from the cached list of buckets, which may predate the object's event.
 func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	origin, _ := errors.AsType[*object.OriginError](err)
 	ttl := r.validity.Freshness(key).NotFound
@@ -54,7 +58,8 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	r.entries.DropInfo(key, object.Version{})
 	f.storing.Lock()
 	defer f.storing.Unlock()
-	if origin.Status != http.StatusNotFound || !f.isListedOtherwise(nil) {
+	isContradicted := origin.Status == http.StatusNotFound && f.isListedOtherwise(nil)
+	if !isContradicted && origin.Code != "NoSuchBucket" {
 		r.entries.Negative.Put(key, origin, f.purgeIndex, ttl)
 	}
 }

@@ -3,8 +3,6 @@ package run
 import (
 	"cmp"
 	"context"
-	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -19,13 +17,6 @@ import (
 
 // notificationsTimeout limits the request for a bucket's notifications.
 const notificationsTimeout = 10 * time.Second
-
-// neededEvents are the kinds of events that a followed bucket must send to its queue.
-var neededEvents = []string{
-	"s3:ObjectCreated:Put", "s3:ObjectCreated:Post", "s3:ObjectCreated:Copy",
-	"s3:ObjectCreated:CompleteMultipartUpload", "s3:ObjectRemoved:Delete", "s3:ObjectRemoved:DeleteMarkerCreated",
-	"s3:LifecycleExpiration:Delete", "s3:LifecycleExpiration:DeleteMarkerCreated",
-}
 
 // WhyUnfollowed returns what keeps the cluster from following a bucket with the profile followed, and the cure, as far
 // as the file shows that. Otherwise it returns "".
@@ -103,14 +94,7 @@ func checkNotifications(ctx context.Context, b *config.Bucket, at *origin.Origin
 		return Finding{IsRemark: true, Detail: err.Error(), Text: status.WithCure(
 			"the bucket's notifications cannot be read", "allow s3:GetBucketNotification")}
 	}
-	missing := slices.Clone(neededEvents)
-	for arn, sent := range n.Events {
-		if slices.ContainsFunc(queues, func(q sqs.Queue) bool { return isARNOf(q, arn) }) {
-			missing = slices.DeleteFunc(missing, func(kind string) bool {
-				return slices.Contains(sent, kind) || slices.Contains(sent, kind[:strings.LastIndex(kind, ":")]+":*")
-			})
-		}
-	}
+	missing := missingEvents(n, arnEnds(queues))
 	switch {
 	case len(missing) == 0:
 		return Finding{Result: "the bucket sends them to the queue"}
@@ -121,9 +105,4 @@ func checkNotifications(ctx context.Context, b *config.Bucket, at *origin.Origin
 	return Finding{Failed: true, Detail: "missing: " + strings.Join(missing, " "), Text: status.WithCure(
 		"the bucket does not send all changes to the queue", "add the queue to its notifications, with "+
 			"s3:ObjectCreated:*, s3:ObjectRemoved:* and s3:LifecycleExpiration:*, and no filter beyond s3.prefix")}
-}
-
-// isARNOf reports whether an ARN has the queue's region, account and name.
-func isARNOf(q sqs.Queue, arn string) bool {
-	return strings.HasSuffix(arn, ":"+q.Region+":"+path.Base(path.Dir(q.URL))+":"+path.Base(q.URL))
 }

@@ -63,7 +63,11 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 				continue
 			}
 			var sources []follow.Source
-			for _, q := range queuesFor(cfg, b) {
+			own := queuesFor(cfg, b)
+			if own != nil && b.Name != object.Every {
+				sources = append(sources, notificationWatch{live.origin(b.Name), arnEnds(own)})
+			}
+			for _, q := range own {
 				sources = append(sources, sqs.Subscription{Readers: queues, Queue: q})
 			}
 			if sources == nil && !b.S3.IsAWS() {

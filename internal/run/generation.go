@@ -65,12 +65,16 @@ func (g *generation) nodeBuckets(f *follow.Follower) map[string]node.Bucket {
 		freshness, rules := freshnessOf(b)
 		freshness.MayResolvePaths = !hasLiteralNames(b, g.origins[b.Name])
 		var isFollowed func() bool
+		var observe func(*object.Info)
 		if origin := b.OriginID(); b.IsFollowed() {
 			isFollowed = func() bool { return f.IsFollowed(b.Name, origin) }
 		}
+		if b.IsFollowed() && !b.S3.IsAWS() {
+			observe = func(info *object.Info) { f.NoticeReplica(b.Name, info) }
+		}
 		all[b.Name] = node.Bucket{
 			Origin: source, OriginID: b.OriginID(), Freshness: freshness,
-			Rules: rules, IsFollowed: isFollowed, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
+			Rules: rules, IsFollowed: isFollowed, Observe: observe, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
 			IsSparse: !b.FillChunks, HasVariants: b.HasVariants(),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
 			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers, Writes: b.WritePolicy(),

@@ -24,6 +24,8 @@ type store struct {
 	state    streamState
 	requests int
 	lateness time.Duration // of the events for uploads
+	// notifications are the elements of the bucket's NotificationConfiguration, or denied.
+	notifications string
 }
 
 // streamState is what the store does with subscriptions.
@@ -38,12 +40,14 @@ const (
 )
 
 func startStore(ln net.Listener, queue *sqstest.Server) *store {
-	s := &store{queue: queue, streams: map[chan string]bool{}}
+	s := &store{queue: queue, streams: map[chan string]bool{}, notifications: toQueue("events", allEvents)}
 	s.Server = s3test.ServeBehind(ln, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Query().Has("events") && s.streamState() != unknown:
 				s.listen(w, r)
+			case r.URL.Query().Has("notification"):
+				s.describeNotifications(w)
 			case r.Method == http.MethodPut:
 				s.upload(w, r)
 			default:
@@ -52,6 +56,36 @@ func startStore(ln net.Listener, queue *sqstest.Server) *store {
 		})
 	})
 	return s
+}
+
+const (
+	allEvents = "ObjectCreated:* ObjectRemoved:* LifecycleExpiration:*"
+	denied    = "denied"
+)
+
+// toQueue returns the notifications that send some kinds of events to a queue.
+func toQueue(name, kinds string) string {
+	text := "<QueueConfiguration><Queue>arn:aws:sqs:" + sqstest.Region + ":111122223333:" + name + "</Queue>"
+	for kind := range strings.FieldsSeq(kinds) {
+		text += "<Event>s3:" + kind + "</Event>"
+	}
+	return text + "</QueueConfiguration>"
+}
+
+func (s *store) setNotifications(elements string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.notifications = elements
+}
+
+func (s *store) describeNotifications(w http.ResponseWriter) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.notifications == denied {
+		w.WriteHeader(http.StatusForbidden)
+		return
+	}
+	fmt.Fprint(w, "<NotificationConfiguration>", s.notifications, "</NotificationConfiguration>")
 }
 
 func (s *store) streamState() streamState {

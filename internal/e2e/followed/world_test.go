@@ -48,6 +48,8 @@ const stream, queue source = "stream", "queue"
 type settings struct {
 	cache string // the keys of the bucket's cache section
 	s3    string // further keys of its s3 section
+	// isEvery makes the entry show all of the store's buckets.
+	isEvery bool
 }
 
 // world is three nodes, their store and a client, in a synctest bubble. The store has the object "probe".
@@ -129,7 +131,10 @@ func (w *world) start(s settings) {
 }
 
 func (w *world) file(ip, dir string) string {
-	s := w.settings.Load()
+	s, name := w.settings.Load(), bucket
+	if s.isEvery {
+		name = `"*"`
+	}
 	text := fmt.Sprintf(`
 node: {name: %[10]s, data_dir: %[2]q}
 server: {address: %[1]s, port: 8080, drain: 0s}
@@ -143,7 +148,7 @@ buckets:
     cache: {%[6]s}
     s3: {bucket: %[5]s, region: us-east-1, endpoint: %[7]q, access_key: node, secret_key: secret, %[8]s}
     %[9]s
-`, ip, dir, inproc.Secret, strings.Repeat("A", 43)+"=", bucket, s.cache, w.store.URL, s.s3, clientAuth, nodeName(ip))
+`, ip, dir, inproc.Secret, strings.Repeat("A", 43)+"=", name, s.cache, w.store.URL, s.s3, clientAuth, nodeName(ip))
 	if q := w.store.queue; q != nil {
 		text += fmt.Sprintf("events: {sqs: [{url: %q, region: %s, access_key: %s, secret_key: %s}]}\n",
 			q.URL, sqstest.Region, sqstest.AccessKey, sqstest.SecretKey)

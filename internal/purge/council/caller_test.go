@@ -48,7 +48,9 @@ func (w *world) throttle(n *node, bytesPerSecond int) *slowLink {
 func TestANodeOnASlowLinkCatchesUp(t *testing.T) {
 	const purges, names, nameBytes = 20, 200, 1000
 	const missed = purges * names * nameBytes
-	name := func(purge, i int) string { return fmt.Sprintf("%03d %03d %s", purge, i, strings.Repeat("x", nameBytes-8)) }
+	name := func(purge, i int) string {
+		return fmt.Sprintf("%03d %03d %s", purge, i, strings.Repeat("x", nameBytes-8))
+	}
 	for from, snapshotBytes := range map[string]int64{"the log": 2 * missed, "a snapshot": missed / 4} {
 		for _, megabits := range []int{1, 10} {
 			t.Run(fmt.Sprintf("from %s at %d Mbit", from, megabits), func(t *testing.T) {

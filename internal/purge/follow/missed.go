@@ -85,3 +85,15 @@ func (f *Follower) Changed(bucket string, key object.Key, old object.Version, s3
 		f.missed.raise(bucket, time.Now())
 	})
 }
+
+// NoticeReplica makes a bucket fall back if an object has come to it by replication. Call it for stores other than
+// AWS: MinIO sends no event for any change that its replication makes. NoticeReplica does not block.
+func (f *Follower) NoticeReplica(bucket string, info *object.Info) {
+	if info.Get("X-Amz-Replication-Status") != "REPLICA" {
+		return
+	}
+	if time.Since(f.missed.last(bucket)) >= missedFor {
+		f.log.Warn("the bucket has objects from replication, for which the store sends no events", "bucket", bucket)
+	}
+	f.missed.raise(bucket, time.Now())
+}

@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,6 +127,28 @@ func (c *client) delete(ctx context.Context, messages []message) (deleted int, e
 	return len(out.Successful), err
 }
 
+// delay returns for how long the queue hides each new message.
+func (c *client) delay(ctx context.Context) (time.Duration, error) {
+	seconds, err := c.attribute(ctx, types.QueueAttributeNameDelaySeconds)
+	if err != nil {
+		return 0, err
+	}
+	return time.ParseDuration(cmp.Or(seconds, "0") + "s")
+}
+
+// attribute returns a setting of the queue, or "".
+func (c *client) attribute(ctx context.Context, name types.QueueAttributeName) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	out, err := c.sdk.GetQueueAttributes(ctx, &sdk.GetQueueAttributesInput{
+		QueueUrl: &c.url, AttributeNames: []types.QueueAttributeName{name},
+	})
+	if err != nil {
+		return "", err
+	}
+	return out.Attributes[string(name)], nil
+}
+
 // Check tries a queue and its credentials with one request, which receives no message.
 func Check(ctx context.Context, q Queue) (hasDeadLetterRule bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -135,12 +158,6 @@ func Check(ctx context.Context, q Queue) (hasDeadLetterRule bool, err error) {
 		return false, err
 	}
 	defer c.access.Close()
-	const rule = types.QueueAttributeNameRedrivePolicy
-	out, err := c.sdk.GetQueueAttributes(ctx, &sdk.GetQueueAttributesInput{
-		QueueUrl: &c.url, AttributeNames: []types.QueueAttributeName{rule},
-	})
-	if err != nil {
-		return false, err
-	}
-	return out.Attributes[string(rule)] != "", nil
+	rule, err := c.attribute(ctx, types.QueueAttributeNameRedrivePolicy)
+	return rule != "", err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"rookery/internal/purge/follow"
 )
 
 // followPoll is the wait of a subscription's polls. An empty response is its only sign that nothing has changed.
@@ -23,6 +25,14 @@ func (s Subscription) Subscribe(ctx context.Context, caughtUp func(asOf time.Tim
 		return fmt.Errorf("the queue %s is not being read", s.Queue.URL)
 	}
 	defer r.close()
+	if err := r.connect(ctx); err != nil {
+		return fmt.Errorf("read the queue %s: %w", s.Queue.URL, err)
+	}
+	// A node without the right to read the queue's settings assumes the default, which is no delay.
+	if delay, err := r.client.delay(ctx); err == nil && delay > 0 {
+		return fmt.Errorf("%w: the queue %s delays them by %s: set its DelaySeconds to 0",
+			follow.ErrRefused, s.Queue.URL, delay)
+	}
 	for {
 		began := time.Now()
 		got, err := r.round(ctx, 1, followPoll)

@@ -74,6 +74,14 @@ func (r *reader) run(ctx context.Context) {
 	r.close()
 }
 
+// connect creates the client, unless it exists.
+func (r *reader) connect(ctx context.Context) (err error) {
+	if r.client == nil {
+		r.client, err = newClient(ctx, &r.queue, &r.Options)
+	}
+	return err
+}
+
 func (r *reader) close() {
 	if r.client != nil {
 		r.client.access.Close()
@@ -87,10 +95,8 @@ type received struct {
 }
 
 func (r *reader) round(ctx context.Context, polls int, wait time.Duration) (got received, err error) {
-	if r.client == nil {
-		if r.client, err = newClient(ctx, &r.queue, &r.Options); err != nil {
-			return got, err
-		}
+	if err := r.connect(ctx); err != nil {
+		return got, err
 	}
 	messages, err := r.receive(ctx, polls, wait)
 	if len(messages) == 0 {

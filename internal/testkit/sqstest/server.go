@@ -41,6 +41,8 @@ const (
 // Server has one queue. Safe for concurrent use.
 type Server struct {
 	URL string // of the queue
+	// Attributes are the settings that the queue reports. They have no effect. Set them before the first request.
+	Attributes map[string]string
 
 	mu       sync.Mutex
 	now      time.Time
@@ -175,7 +177,7 @@ func (s *Server) answer(r *http.Request, action string, fault Fault) any {
 	case "DeleteMessageBatch":
 		return s.delete(&q, fault)
 	case "GetQueueAttributes":
-		return struct{}{} // the queue has no dead-letter rule
+		return map[string]any{"Attributes": s.Attributes}
 	}
 	return refusal{http.StatusBadRequest, "InvalidAction"}
 }

@@ -51,7 +51,9 @@ type Bucket struct {
 	// IsFollowed is nil unless the lifetimes hold only while the cluster gets the store's events. It then reports
 	// whether they hold now.
 	IsFollowed func() bool
-	Retry      flight.Retry
+	// Observe is called with each info that S3 sends or confirms. It must not block, and may be nil.
+	Observe func(*object.Info)
+	Retry   flight.Retry
 	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
 	Parallel int
 	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
