@@ -80,7 +80,9 @@ func TestReadsStayCurrentWhileAProfileIsRolledOut(t *testing.T) {
 					w.do(node, http.MethodGet, name).StatusIs(http.StatusNotFound)
 					for _, text := range []string{"old", "new"} {
 						w.store.put(name, text)
-						w.do(node, http.MethodGet, name).BodyIs(text)
+						for range 5 { // until the node has a copy
+							w.do(node, http.MethodGet, name).BodyIs(text)
+						}
 					}
 				}
 			})

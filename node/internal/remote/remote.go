@@ -105,10 +105,10 @@ func (r *Nodes) send(ctx context.Context, node string, op peerop.Operation) (*ob
 // setValidated sets the validation time of another node's result by this node's clock, because the two clocks may
 // differ. It derives the result's age from the remaining TTL, and adds the duration of the request to that age (RFC
 // 9111 §4.2.3). A stale result is left unchanged: a soft purge may have made the result stale, and then its TTL does
-// not show its age.
+// not show its age. During a rollout the other node may have a longer lifetime, which must not give a negative age.
 func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
 	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
-		res.Info.Validated = sent.Add(res.TTL - r.validity.Lifetime(key, &res.Info).Fresh)
+		res.Info.Validated = sent.Add(min(0, res.TTL-r.validity.Lifetime(key, &res.Info).Fresh))
 	}
 }
 
