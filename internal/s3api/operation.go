@@ -112,7 +112,7 @@ func (o *Operation) findResource(r *Request) (resource string, isForeign bool) {
 	for p := range Parameters(r.Query) {
 		switch {
 		case slices.Contains(r.Tokens, p.Name):
-		case !isResource(p.Name):
+		case !p.selectsOperation():
 			isForeign = isForeign || isWrite && p.isFlag() && isForeignName(p.Name, isV2Write)
 		case resource != "":
 			o.fail(errTwoResources)
@@ -121,6 +121,12 @@ func (o *Operation) findResource(r *Request) (resource string, isForeign bool) {
 		}
 	}
 	return resource, isForeign
+}
+
+// selectsOperation reports whether a parameter is a sub-resource. That of GetPart counts only without a value, because
+// links often have "?part=2" for their own ends.
+func (p Parameter) selectsOperation() bool {
+	return isResource(p.Name) || p.Name == "part" && p.isFlag()
 }
 
 // isForeignName reports whether no listed write takes a parameter of that name.

@@ -244,3 +244,12 @@ func checkQueryForS3(t *testing.T, r Request, o *Operation) {
 		t.Fatalf("%+v: %+v, and before %+v", r, again, *o)
 	}
 }
+
+func TestGetPartIsNotTakenForAnotherOperation(t *testing.T) {
+	if o := parse("GET k?part=&partNumber=1&uploadId=u"); o.Err == nil {
+		t.Errorf("GetPart: got the kind %d, want an error", o.Kind)
+	}
+	if o := parse("GET k?part=2"); o.Err != nil || o.Kind != GetObject {
+		t.Errorf("a link's own parameter: got the kind %d and %v, want GetObject", o.Kind, o.Err)
+	}
+}

@@ -185,8 +185,8 @@ func isResource(name string) bool { return resources[name] }
 
 // resources are the sub-resources in the S3 API reference.
 var resources = setOf(
-	"abac", "accelerate", "acl", "analytics", "annotation", "attributes", "cors", "delete", "encryption",
-	"intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location",
+	"abac", "accelerate", "acl", "analytics", "annotation", "attributes", "cors", "default-storage-class", "delete",
+	"encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location",
 	"logging", "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable",
 	"metadataTable", "metrics", "notification",
 	"object-lock", "ownershipControls", "policy", "policyStatus",

@@ -16,17 +16,17 @@ func TestAllSubResourcesOfTheSDKAreKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(sdk)), "serializers.go"))
+	source, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(sdk)), "schemas", "schemas.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	uris := regexp.MustCompile(`SplitURI\("[^"?]*\?([^"]*)"\)`).FindAllStringSubmatch(string(source), -1)
+	uris := regexp.MustCompile(`URI: +"[^"?]*\?([^"]*)"`).FindAllStringSubmatch(string(source), -1)
 	if len(uris) < 90 {
 		t.Fatalf("%d URIs with a query: the format in the SDK has changed", len(uris))
 	}
 	for _, uri := range uris {
 		for name := range strings.SplitSeq(uri[1], "&") {
-			if !strings.Contains(name, "=") && !isResource(name) {
+			if !strings.Contains(name, "=") && !(Parameter{Name: name}).selectsOperation() {
 				t.Errorf("?%s is an operation of its own", name)
 			}
 		}
