@@ -42,9 +42,9 @@ func TestSDKsRenewTheirSessions(t *testing.T) {
 		start       sdk
 		left        time.Duration // so little that the SDK renews the session, or will soon
 	}{
-		{"go", "sts", goSDK, 0},
-		{"go", "credentials", goSDK, 0},
-		{"go", "root", goSDK, 0},
+		{"go", "sts", goSDK, 30 * time.Second},
+		{"go", "credentials", goSDK, 30 * time.Second},
+		{"go", "root", goSDK, 30 * time.Second},
 		{"boto3", "root", python("boto3"), 5 * time.Minute},
 		{"boto3", "sts", python("boto3"), 5 * time.Minute},
 		{"boto3", "credentials", python("boto3"), 5 * time.Minute},

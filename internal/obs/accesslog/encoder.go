@@ -203,7 +203,7 @@ func (e *encoder) escaped(s string) {
 		case r < ' ':
 			e.line = append(e.line, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
 		case r == utf8.RuneError && size == 1:
-			e.line = append(e.line, `\ufffd`...)
+			e.line = utf8.AppendRune(e.line, r)
 		case r == '\u2028' || r == '\u2029':
 			e.line = append(e.line, `\u202`...)
 			e.line = append(e.line, hex[r&15])
