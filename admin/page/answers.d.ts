@@ -151,8 +151,18 @@ interface TrafficDetails {
 /** GET /admin/objects */
 interface Folder {
   folders: string[];
-  objects: { name: string; size_bytes: number; cached_bytes?: number }[];
+  objects: FolderObject[];
   next: string;
+}
+
+interface FolderObject {
+  name: string;
+  size_bytes: number;
+  /** all bytes are cached */
+  cached?: boolean;
+  cached_bytes?: number;
+  /** why the last two are left out */
+  unknown?: string;
 }
 
 /** The body of POST /admin/cache/purge. */

@@ -116,7 +116,8 @@ async function load(to, leastPages = 0) {
     await load(to, leastPages);
     return;
   }
-  showWarnings(byId("folder-warnings"));
+  const silences = to.pages.flatMap((one) => one.objects).flatMap((o) => o.unknown ?? []);
+  showWarnings(byId("folder-warnings"), silences.map((why) => `It is unknown whether some objects are cached: ${why}.`));
   fill(byId("folder-rows"), rowsOf(to), "Nothing is here.");
   say(byId("folder-count"), summary(to));
   offerMore(more, byId("folder-rows"), Boolean(page.next));
@@ -131,23 +132,23 @@ function summary({ pages, began }) {
   const names = objects.length + pages.flatMap((page) => page.folders).length;
   const known = objects.filter((o) => o.cached_bytes !== undefined);
   const sum = (/** @type {"cached_bytes" | "size_bytes"} */ field) => bytes(known.reduce((all, o) => all + (o[field] ?? 0), 0));
+  const without = known.length < objects.length ? ", without the unknown ones" : "";
   return [
     pages.at(-1)?.next && `The first ${count(names)} names.`,
-    known.length > 0 && `Cached: ${sum("cached_bytes")} of ${sum("size_bytes")} in the objects shown.`,
+    known.length > 0 && `Cached: ${sum("cached_bytes")} of ${sum("size_bytes")} in the objects shown${without}.`,
     `Listed on ${time(began)}.`,
   ].filter(Boolean).join(" ");
 }
 
 /**
- * cachedPart says how much of an object is cached. Bytes do not show that for an empty object.
- * @param {number | undefined} cached
- * @param {number} size
+ * cachedPart says how much of an object is cached, or "unknown" if the node has not said it.
+ * @param {FolderObject} object
  */
-function cachedPart(cached, size) {
-  if (cached === 0) {
-    return size === 0 ? "–" : "none";
+function cachedPart({ cached, cached_bytes: part }) {
+  if (cached) {
+    return el("span", { class: "good" }, "all");
   }
-  return cached === size ? el("span", { class: "good" }, "all") : bytes(cached);
+  return part === 0 ? "none" : bytes(part);
 }
 
 /** @param {Listing} folder */
@@ -157,9 +158,9 @@ function rowsOf({ bucket, prefix, pages }) {
   return pages.flatMap((page) => [
     ...page.folders.map((name) =>
       row(el("a", { class: "name folder", href: folderLink(bucket, name) }, short(name)), [""], [""], purgeButton(bucket, { prefix: name }))),
-    ...page.objects.map(({ name, size_bytes: size, cached_bytes: cached }) =>
-      row(el("a", { class: "name", href: objectLink(bucket, name) }, short(name)), [bytes(size)], [cachedPart(cached, size)],
-        purgeButton(bucket, { key: name }))),
+    ...page.objects.map((o) =>
+      row(el("a", { class: "name", href: objectLink(bucket, o.name) }, short(o.name)), [bytes(o.size_bytes)], [cachedPart(o)],
+        purgeButton(bucket, { key: o.name }))),
   ]);
 }
 

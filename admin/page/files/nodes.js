@@ -64,7 +64,7 @@ function stateOfS3(nodes, bucket) {
       return [`${n.name} cannot read it: ${b.fault}`];
     }
     if (b.denies_reads) {
-      return [`denies nearly all reads of ${n.name}`];
+      return [`denies nearly all misses of ${n.name}`];
     }
     return b.healthy ? [] : [`does not answer ${n.name}, which serves only cached objects`];
   }));

@@ -3,7 +3,7 @@ import { Failure, get } from "./api.js";
 import { chooseBucket } from "./buckets.js";
 import { byId, el, fill, heads, row, say, withCode } from "./dom.js";
 import * as folders from "./folders.js";
-import { bytes, count, decimal, duration, time } from "./format.js";
+import { bytes, count, decimal, time } from "./format.js";
 import { ownBuckets } from "./holder.js";
 import { bucketsOf } from "./nodes.js";
 import { showWarnings } from "./notices.js";
@@ -54,10 +54,6 @@ export function enter(params) {
   byId("found").hidden = !selected;
   if (selected) {
     say(byId("found-name"), `${bucket}/${name}`);
-    say(byId("found-text"), "Asking the nodes…");
-    say(byId("found-time"), "");
-    byId("found-reasons").replaceChildren();
-    byId("found-details").replaceChildren();
     byId("found-actions").replaceChildren(el("a", { href: objectLink(bucket, name) }, "Link to this object"), purgeButton(bucket, { key: name }));
     showObject();
   }
@@ -68,9 +64,14 @@ export function enter(params) {
   }
 }
 
-// showObject shows the copies of the selected object, and then why its reads cost requests, for which S3 may be asked.
+// showObject shows the copies of the selected object, and then the node's explanation, for which S3 may be asked.
 async function showObject() {
   const object = selected;
+  say(byId("found-text"), "Asking the nodes…");
+  say(byId("found-time"), "");
+  showWarnings(byId("found-warnings"));
+  byId("found-reasons").replaceChildren();
+  byId("found-details").replaceChildren();
   const request = (path) => get(path, { key: `${object.bucket}:${object.name}` }).catch((failure) => failure);
   const v = await request("admin/cache/copies");
   if (object !== selected) {
@@ -88,10 +89,15 @@ async function showObject() {
   if (object !== selected) {
     return;
   }
-  const reasons = why instanceof Failure ? [{ effect: "unknown", text: why.message }] : why.reasons;
-  say(byId("found-text"), explain(v, best, reasons));
-  byId("found-reasons").replaceChildren(...reasons.map((reason) => el("li", null, ...withCode(reason.text))));
-  byId("found-details").firstChild.replaceWith(facts(v, best?.held, why.headers ?? {}));
+  if (why instanceof Failure) {
+    say(byId("found-text"), `It is unknown what is cached. ${why.message}`);
+    return;
+  }
+  say(byId("found-text"), why.text);
+  showWarnings(byId("found-warnings"), why.warnings);
+  const findings = [...why.next_reads, ...why.reasons];
+  byId("found-reasons").replaceChildren(...findings.map((finding) => el("li", null, ...withCode(finding.text))));
+  byId("found-details").firstChild.replaceWith(facts(v, best?.held, why.headers));
 }
 
 const progress = new Progress((text, state) => {
@@ -112,44 +118,6 @@ function purgeButton(bucket, scope) {
     }
   };
   return el("button", { type: "button", class: "small", "data-needs": "purge", "aria-label": `Purge ${name}`, onclick }, "Purge…");
-}
-
-// explain says what the next read of the object does. The reasons are shown below it.
-function explain(v, best, reasons) {
-  const has = (effect) => reasons.some((reason) => reason.effect === effect);
-  const silent = v.copies.filter((c) => c.reason).map((c) => c.node);
-  if (!best) {
-    return silent.length > 0
-      ? `No node that answered has this object. ${silent.join(", ")} did not answer.`
-      : `No node has this object${has("not_stored") ? ", and each read is a miss" : has("not_read") ? ", so the next read is a miss" : ""}.`;
-  }
-  if (has("not_stored")) {
-    return "A node still has an earlier copy, but each read is a miss.";
-  }
-  const { ttl_seconds: left, chunks, hot } = best.held;
-  if (best.node !== v.owner) {
-    return `The owner, ${v.owner || "which is unknown"}, has no copy: it reads the object from S3, or from a node that owned it before.`;
-  }
-  if (left < 0) {
-    return `The object has been stale for ${duration(left)}. The next read asks S3 whether it has changed.`;
-  }
-  const cached = cachedChunks(v.copies, best);
-  if (!hot && cached < chunks.examined) {
-    return `Fresh for another ${duration(left)}, but only ${count(cached)} of ${count(chunks.examined)} chunks are known to be cached. Reads of the others are misses.`;
-  }
-  return `${has("confirmed") ? "Reads come from the cache, but can cost a request to S3" : "Reads are hits"}. The object is fresh for another ${duration(left)}.`;
-}
-
-// cachedChunks counts the chunks that are on any disk. Those of a large object have several owners.
-function cachedChunks(copies, best) {
-  const ranges = copies.some((c) => c.chunks) ? copies.flatMap((c) => c.chunks?.ranges ?? []) : best.held.chunks.ranges;
-  let sum = 0;
-  let next = 0; // the first chunk that is not counted yet
-  for (const [first, last] of ranges.toSorted((a, b) => a[0] - b[0])) {
-    sum += Math.max(0, last + 1 - Math.max(first, next));
-    next = Math.max(next, last + 1);
-  }
-  return sum;
 }
 
 // facts lists what is known of the object. headers are those of S3 that decide about caching.

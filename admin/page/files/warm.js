@@ -49,6 +49,8 @@ function zonesOf(task) {
   return (task.zones ?? []).map((part) => el("div", { class: "hint" }, `${part.zone}: ${stateOf(part, task.check)}`));
 }
 
+const warningsOf = (task) => (task.warnings ?? []).map((text) => el("div", { class: "bad" }, text));
+
 // change starts or cancels a task. A refusal stays beside the form, where the next refresh does not remove it.
 function change(send) {
   say(byId("warm-text"), "");
@@ -64,7 +66,7 @@ function taskRow(task) {
     type: "button", "data-needs": "warm", onclick: () => change(() => remove(`admin/cache/prewarm/${task.id}`)),
   }, "Cancel");
   return row(el("span", null, task.check ? "Check of " : "", el("span", { class: "name" }, what(task))),
-    el("div", null, explain(task), ...zonesOf(task)), [`${count(task.objects)} of ${count(task.listed.objects)}`],
+    el("div", null, explain(task), ...zonesOf(task), ...warningsOf(task)), [`${count(task.objects)} of ${count(task.listed.objects)}`],
     [count(task.already_cached)], [task.check ? "–" : bytes(task.bytes)], [count(task.failed)], cancel ?? "");
 }
 
@@ -82,7 +84,6 @@ async function start(check) {
   const body = prefix.value ? { bucket: bucket.value, prefix: prefix.value } : { bucket: bucket.value };
   const task = await post("admin/cache/prewarm", { ...body, check, all_zones: zones.checked });
   say(byId("warm-text"), `Started${check ? " a check" : ""}: ${what(task)}.`);
-  showWarnings(byId("warm-warnings"), task.warnings);
 }
 
 export function init(run) {

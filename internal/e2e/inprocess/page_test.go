@@ -111,7 +111,7 @@ func TestPage(t *testing.T) {
 		b.await("#hottest-keys", "b/=1+1")
 		b.await("#hottest-keys", "b/"+strange.Key)
 		b.do(chromedp.Click(chromedp.CSS("#hottest-keys a")))
-		b.await("#found", "Reads are hits")
+		b.await("#found", "plain HTTP client is a hit")
 		b.await("#found h2", "b/"+strange.Key)
 		b.await("#found tbody", "3 of 3 chunks")
 		if n := evaluate[int](b, "document.images.length"); n != 0 {
@@ -142,7 +142,7 @@ func TestPage(t *testing.T) {
 		b.await("#progress-rows", "rook-2")
 		b.open("objects")
 		b.do(chromedp.SendKeys(chromedp.CSS("#lookup input"), strange.Key+"\r"))
-		b.await("#found", "No node has this object")
+		b.await("#found", "The object is not cached")
 	})
 	b.step("a node that fails", func(t *testing.T) {
 		b.open("overview")

@@ -70,7 +70,7 @@ func TestPageOfCostlyReads(t *testing.T) {
 		b.await("#found-reasons", "S3 confirms each read, because S3 sends Cache-Control: no-cache.")
 		b.fits("confirmed")
 		lookUp("unstored")
-		b.await("#found-text", "each read is a miss")
+		b.await("#found-reasons", "goes to S3, because the object may not be cached")
 		b.await("#found-reasons", "The object is not stored, because S3 sends Cache-Control: no-store")
 		b.await("#found .facts", header)
 		if n := evaluate[int](b, "document.images.length"); n != 0 {

@@ -154,7 +154,7 @@ func objectsByKeys(b *browser) {
 	b.awaitRows("#folder-rows", "k")
 	b.lacks("#objects", "Link to this object")
 	b.tab("k", kb.Enter)
-	b.await("#found-text", "Reads are hits")
+	b.await("#found-text", "All bytes are cached")
 	b.tab("k", "")
 	b.tab("Purge b/hit/k", kb.Enter)
 	b.awaitFocus("Cancel")
@@ -175,7 +175,8 @@ func TestPageWithAHastyPointer(t *testing.T) {
 	c.put("k", 1000, s3test.Meta{})
 	b.login("http://"+c.AdminAddress(0)+"/#warm", token)
 	b.await("#warm-rows", "No tasks yet")
-	at := evaluate[[]float64](b, "{ const box = document.querySelector('#warm-form button').getBoundingClientRect(); [box.x + 9, box.y + 9] }")
+	at := evaluate[[]float64](b,
+		"{ const box = document.querySelector('#warm-form button').getBoundingClientRect(); [box.x + 9, box.y + 9] }")
 	b.do(chromedp.MouseClickXY(at[0], at[1]))
 	b.await("#warm-text", "Started")
 	b.do(chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2)))

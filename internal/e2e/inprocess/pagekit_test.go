@@ -34,6 +34,14 @@ func (b *browser) visit(link string) {
 	b.expectScript(fmt.Sprintf(`new Promise((done) => { onhashchange = () => done(""); location.hash = %q; })`, link), "")
 }
 
+// replaceText selects the text of a field, and types over it.
+func (b *browser) replaceText(field, keys string) {
+	b.t.Helper()
+	b.do(chromedp.WaitVisible(chromedp.CSS(field)))
+	b.expectScript(fmt.Sprintf(`{ const field = document.querySelector(%q); field.focus(); field.select(); "" }`, field), "")
+	b.keys(keys)
+}
+
 // lacks checks that the visible text of an element has none of these texts.
 func (b *browser) lacks(selector string, texts ...string) {
 	b.t.Helper()

@@ -153,7 +153,7 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 			t.Errorf("the file has the notes %q", total["notes"])
 		}
 		if !strings.HasPrefix(name, "rookery-synthetic-savings-by-bucket-"+time.Now().UTC().Format("2006-01")+"-01-to-") ||
-			len(rows) != 3 ||
+			len(rows) != 4 || // two buckets, the nodes and the total
 			math.Abs(exported-saved) > 0.1 || math.Abs(100*exported/alone-share) > 0.1+100*0.1/alone {
 			t.Errorf("the overview has $%v and %v%%, and %s has %v", saved, share, name, rows)
 		}
@@ -181,6 +181,7 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		b.await("#objects-purge", "Complete")
 		b.press("#folder-rows", "index.html")
 		b.await("#found tbody", "owner")
+		b.await("#found-reasons", "The next read")
 		b.fits("object")
 		b.open("purge")
 		b.press("#purges-rows", "Progress")

@@ -76,12 +76,12 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		b.press("#folder-path", "b")
 		b.press("#folder-rows", folder)
 		b.press("#folder-rows", name)
-		b.await("#found", "Reads are hits")
+		b.await("#found", "plain HTTP client is a hit")
 		link := evaluate[string](b, "document.querySelector('#found-actions a').href")
 		b.press("header", "Log out")
 		b.do(chromedp.Navigate("about:blank"))
 		b.login(link, token)
-		b.await("#found", "Reads are hits")
+		b.await("#found", "plain HTTP client is a hit")
 		b.awaitRows("#folder-rows", name)
 		if shown := b.text("#found-name"); shown != "b/"+odd.Key || evaluate[int](b, "document.images.length") != 0 {
 			t.Errorf("%s shows %q", link, shown)
@@ -93,7 +93,7 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		b.await("#confirm-text", odd.Key)
 		b.press("#confirm", "Purge")
 		b.await("#objects-purge", "Complete")
-		b.await("#found", "No node has this object")
+		b.await("#found", "The object is not cached")
 		b.await("#found-reasons", "purged or evicted")
 		b.await("#folder-count", "Cached: 0 B of 1,000 B")
 		b.fits("purged")
@@ -101,8 +101,7 @@ func TestPageFoldersAndPurges(t *testing.T) {
 	b.step("purges and prewarming show their warnings", func(t *testing.T) {
 		b.open("warm")
 		b.do(chromedp.SendKeys(chromedp.CSS("#warm-form input"), "many/*\r"))
-		b.await("#warm-warnings:not([hidden])", "*")
-		b.await("#warm-rows", "many/*")
+		b.await("#warm-rows", `the prefix "many/*" is taken literally`)
 		b.fits("warm")
 		b.open("purge")
 		b.do(chromedp.SendKeys(chromedp.CSS("#purge-name input"), "many/*\r"))
@@ -148,14 +147,6 @@ func TestPageFoldersAndPurges(t *testing.T) {
 	b.quiet(host, ann)
 }
 
-// chooseBucket types a bucket's name into a form, which allows that if "*" is configured.
-func (b *browser) chooseBucket(form, name string) {
-	b.t.Helper()
-	b.do(chromedp.WaitVisible(chromedp.CSS(form + " input[name=bucket]")))
-	b.expectScript(fmt.Sprintf(`{ const field = document.querySelector("%s input[name=bucket]"); field.focus(); field.select(); "" }`, form), "")
-	b.keys(name)
-}
-
 // TestPageOfUnusualBuckets shows a bucket that does not exist at S3, and one that only "*" stands for.
 func TestPageOfUnusualBuckets(t *testing.T) {
 	b := newRequestedBrowser(t)
@@ -172,9 +163,9 @@ func TestPageOfUnusualBuckets(t *testing.T) {
 	b.await("#s3-rows", "rook-0 cannot read it")
 	b.open("objects")
 	b.await("#folder-count", "To open another bucket")
-	b.chooseBucket("#lookup", "news")
+	b.replaceText("#lookup input[name=bucket]", "news")
 	b.press("#lookup", "Browse")
 	b.press("#folder-rows", "dir/")
 	b.press("#folder-rows", "k")
-	b.await("#found", "No node has this object")
+	b.await("#found", "The object is not cached")
 }
