@@ -5,6 +5,9 @@ import { byId, el } from "./dom.js";
 import { count } from "./format.js";
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("confirm"));
+/** @type {(() => void) | null} ends the last question with the dialog's answer */
+let settle = null;
+dialog.addEventListener("close", () => dialog.open || settle?.());
 
 /**
  * describe names what a request purges. Names are elements, so that they stand out from the text.
@@ -36,20 +39,18 @@ export function describe(body) {
  * @returns {Promise<boolean>}
  */
 export function confirmed(body) {
+  settle?.(); // the browser may not have sent the event "close" of the question before yet
   byId("confirm-text").replaceChildren(...describe(body));
   dialog.returnValue = "cancel";
   const opener = document.activeElement; // the browser returns the focus to it, so its table must keep it
   opener?.classList.add("opener");
   dialog.showModal();
   return new Promise((resolve) => {
-    dialog.addEventListener("close", function closed() {
-      if (dialog.open) {
-        return; // the browser sends this event late: it belongs to the question before
-      }
-      dialog.removeEventListener("close", closed);
+    settle = () => {
+      settle = null;
       opener?.classList.remove("opener");
       resolve(dialog.returnValue === "purge");
-    });
+    };
   });
 }
 

@@ -168,7 +168,7 @@ func objectsByKeys(b *browser) {
 	b.await("#folder-rows button:focus", "Purge")
 }
 
-// TestPageWithAHastyPointer clicks twice, and goes back while a dialog is open.
+// TestPageWithAHastyPointer clicks twice, goes back while a dialog is open, and cancels a purge just before the next.
 func TestPageWithAHastyPointer(t *testing.T) {
 	b := newRequestedBrowser(t)
 	c := newCluster(t, 1, alone)
@@ -188,6 +188,22 @@ func TestPageWithAHastyPointer(t *testing.T) {
 	b.expectScript(`new Promise((done) => { onhashchange = () => done(""); history.back(); })`, "")
 	b.expectScript(`String(document.querySelector("#confirm").open)`, "false")
 	b.awaitFocus("Prewarm")
+
+	// The second question begins before the browser reports the end of the first.
+	b.open("purge")
+	b.expectScript(`{
+		const form = document.querySelector("#purge-form");
+		form.requestSubmit();
+		document.querySelector("#confirm").close("cancel");
+		form.elements.name.value = "confirmed";
+		form.requestSubmit();
+		"";
+	}`, "")
+	b.press("#confirm", "Purge")
+	b.await("#progress-text", "Complete")
+	if sent := len(b.queries(purgePath)); sent != 1 {
+		t.Errorf("got %d purges, want only the confirmed one", sent)
+	}
 }
 
 // TestPageHasWordsForEachReason compares the page's table with those of the manual.
