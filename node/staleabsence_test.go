@@ -67,7 +67,7 @@ func passing(d time.Duration) func(*testing.T, *purgedCluster) {
 func TestWhenA404IsServedStale(t *testing.T) {
 	confirming := directives(object.CacheControl{NoCache: true, Confirms: true})
 	strict := func(c *testCluster) { c.fresh.NotFound, c.fresh.Forbidden = 0, 0 }
-	const pastTheHour = 59*time.Minute + 5*time.Second // but within the hour after the 404's lifetime
+	const pastTheWindow = 59*time.Minute + 5*time.Second // but within the hour after the 404's lifetime
 	for name, s := range map[string]absenceCase{
 		"a 500":            {isStale: true},
 		"no response":      {failure: &s3test.Stub{Drop: true}, isStale: true},
@@ -87,9 +87,9 @@ func TestWhenA404IsServedStale(t *testing.T) {
 			},
 			isStale: true,
 		},
-		"near the end":             {between: passing(pastTheHour), isStale: true},
+		"near the end":             {between: passing(pastTheWindow), isStale: true},
 		"too old":                  {between: passing(time.Hour)},
-		"too old to be confirmed":  {between: passing(pastTheHour), control: confirming},
+		"too old to be confirmed":  {between: passing(pastTheWindow), control: confirming},
 		"the built-in time":        {setUp: func(c *testCluster) { c.fresh.HasStaleIfError = false }},
 		"stale_if_error: 0":        {setUp: func(c *testCluster) { c.fresh.StaleIfError = 0 }},
 		"SlowDown":                 {failure: &s3test.Stub{Status: http.StatusServiceUnavailable, Code: "SlowDown"}},

@@ -42,7 +42,6 @@ func (r *reader) readShortRange(key object.Key, want object.Range, mayOpen bool,
 	if ix == nil {
 		return nil
 	}
-	var scratch [maxEntryKey]byte
 	hash := key.Hash()
 	known := r.strongInfo(ix, key, hash)
 	if known == nil {
@@ -50,23 +49,14 @@ func (r *reader) readShortRange(key object.Key, want object.Range, mayOpen bool,
 	}
 	info := known.info
 	from, to, err := want.Resolve(info.Size)
-	chunk, extentEnd := object.ChunkOf(to-1), object.ExtentEnd(from, info.Size)
-	if err != nil || from == to || to-from > shortRangeBytes || to > extentEnd || chunk >= maxChunksStored {
+	if err != nil || !isShortRange(from, to, info.Size) {
 		return nil
 	}
-	if object.ChunkEnd(to-1, info.Size) < extentEnd &&
-		ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
+	before, h := ix.headsOfRange(key, hash, info, from, to)
+	if h == nil {
 		return nil
 	}
-	h := ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk)), key)
-	// The first bytes may lie in the chunk before. A hit has one purge index, so the two chunks must have the same.
-	before, split := h, max(0, chunk*object.ChunkBytes-from)
-	if split > 0 {
-		before = ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk-1)), key)
-	}
-	if h == nil || before == nil || before.purgeIndex != h.purgeIndex {
-		return nil
-	}
+	split := max(0, object.ChunkOf(to-1)*object.ChunkBytes-from) // the bytes in the chunk before
 	o := newHit(to - from)
 	o.Info, o.PurgeIndex, o.Offset, o.length = *info, h.purgeIndex, from, to-from
 	isWanted := accept(o) && r.countInfo(known)
@@ -79,6 +69,33 @@ func (r *reader) readShortRange(key object.Key, want object.Range, mayOpen bool,
 		return nil
 	}
 	return o
+}
+
+// isShortRange reports whether a range of an object is short, not empty, and within one extent that can be stored.
+func isShortRange(from, to, size int64) bool {
+	isShort := from < to && to-from <= shortRangeBytes
+	return isShort && to <= object.ExtentEnd(from, size) && object.ChunkOf(to-1) < maxChunksStored
+}
+
+// headsOfRange returns the cached heads of the chunks with a short range's first and last byte. Both are nil if one is
+// not cached, or if that of the extent's next chunk is not.
+func (ix *index) headsOfRange(key object.Key, hash object.Hash, info *object.Info, from, to int64) (before, h *head) {
+	var scratch [maxEntryKey]byte
+	chunk := object.ChunkOf(to - 1)
+	if object.ChunkEnd(to-1, info.Size) < object.ExtentEnd(from, info.Size) &&
+		ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
+		return nil, nil
+	}
+	h = ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk)), key)
+	before = h
+	if object.ChunkOf(from) < chunk {
+		before = ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk-1)), key)
+	}
+	// A hit has one purge index, so the two chunks must have the same.
+	if h == nil || before == nil || before.purgeIndex != h.purgeIndex {
+		return nil, nil
+	}
+	return before, h
 }
 
 // openVerified sets o.File to the chunk that h describes, and counts the request. It returns false and does nothing if

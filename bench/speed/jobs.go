@@ -117,7 +117,7 @@ func (s *server) call(ctx context.Context, path string, order map[string]any, st
 		return err
 	}
 	request.Header.Set("Authorization", "Bearer bench")
-	response, err := http.DefaultClient.Do(request)
+	response, err := new(http.Client).Do(request)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,8 @@ func newViews(e env, s viewSources) *views {
 	v.traffic = &status.Traffic{Mesh: others, Readout: &t.readout, Durations: t.durations.toBuckets}
 	v.nodes = &status.Nodes{
 		Mesh: others, Health: v.health, Cache: v.cache, Traffic: v.traffic, Purges: state, Current: current,
-		Gossip: s.membership.gossipMembers, Metrics: e.metrics, Council: v.council, Sightings: seen, Denials: &t.denials,
+		Gossip: s.membership.gossipMembers, Metrics: e.metrics, Council: v.council,
+		Sightings: seen, Denials: &t.denials,
 	}
 	v.sightings = &status.SightingsKeeper{Sightings: seen, Store: s.disk, Mesh: others, Log: e.log}
 	v.explainer = &status.Explainer{Node: s.cache, Nodes: v.nodes, Store: s.disk, Current: current}

@@ -20,7 +20,7 @@ const maxWindowBits = 22
 // on the fly, because a result is stored; they still do several megabytes a second.
 var encoders = map[string]func(to io.Writer, windowBits int) (io.WriteCloser, error){
 	"gzip": func(to io.Writer, _ int) (io.WriteCloser, error) { return gzip.NewWriterLevel(to, 8) },
-	"br": func(to io.Writer, windowBits int) (io.WriteCloser, error) { //nolint:unparam // the map's type has the error
+	"br": func(to io.Writer, windowBits int) (io.WriteCloser, error) {
 		return brotli.NewWriterOptions(to, brotli.WriterOptions{Quality: 6, LGWin: windowBits}), nil
 	},
 	"zstd": func(to io.Writer, windowBits int) (io.WriteCloser, error) {

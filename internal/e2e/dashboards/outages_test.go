@@ -25,8 +25,8 @@ const (
 	withClientKey = `writes: true, auth: {enabled: true, sigv4: {keys: [{access_key: CLIENT, secret_key: ` + clientSecret +
 		`, actions: [read, write]}]}}`
 
-	// ruleMinute is how long a minute of the rules lasts.
-	ruleMinute = 5 * time.Second
+	// ruleUnit is how long a minute of the rules lasts.
+	ruleUnit = 5 * time.Second
 	// leastScrapes cover twelve such minutes.
 	leastScrapes = 30
 )
@@ -131,7 +131,7 @@ func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
 		s.start(t, program)
 		jobs[name] = s.nodes
 	}
-	p := startPrometheus(t, jobs, ruleMinute)
+	p := startPrometheus(t, jobs, ruleUnit)
 	for name, s := range scenes {
 		s.discover = func(targets []target) { p.setTargets(name, targets) }
 		s.awaitScrape = func() { p.awaitScrape(name) }

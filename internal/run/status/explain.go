@@ -122,7 +122,7 @@ func absence(p *policy, nodes []admin.NodeView, owners []string) admin.CacheReas
 			}
 		}
 	}
-	text := "The object may be cached. Nobody has read all of it yet, or it was purged or evicted."
+	text := "Nothing forbids caching the object. Nobody has read all of it yet, or it was purged or evicted."
 	if p.redisBytes > 0 {
 		text += " Redis may have it, and was not asked."
 	}

@@ -64,13 +64,8 @@ func (v Inventory) servedInfoAt(ctx context.Context, node string, key object.Key
 // countBytes sets c.Bytes. It counts only the nodes in the ring that owns the object, because a read does not look in
 // other zones.
 func (v Inventory) countBytes(ctx context.Context, key object.Key, c *Cached) {
-	r, info := v.nodes, c.Info
-	in := r.Rings.RingFor(key, info.Size).Load()
-	if len(in.Members()) == 0 {
-		in = r.Rings.Far.Load()
-	}
-	keepsAll := r.IsAlone() || r.Rings.OwnsNothing
-	isRead := func(node string) bool { return in.Has(node) || (keepsAll && node == r.Name) }
+	info := c.Info
+	isRead := v.readsFrom(key, info.Size)
 	for from := int64(0); from < info.Size; from += object.ExtentBytes {
 		p, extent := v.part(key, info, from, info.Size), object.ExtentOf(from)
 		holds := func(node string) bool {
@@ -91,6 +86,17 @@ func (v Inventory) countBytes(ctx context.Context, key object.Key, c *Cached) {
 	if mayBeHot && v.isHotAt(ctx, c.Node, key, info) {
 		c.Bytes = info.Size
 	}
+}
+
+// readsFrom returns a function that reports whether this node's reads of an object may go to a node.
+func (v Inventory) readsFrom(key object.Key, size int64) func(node string) bool {
+	r := v.nodes
+	in := r.Rings.RingFor(key, size).Load()
+	if len(in.Members()) == 0 {
+		in = r.Rings.Far.Load()
+	}
+	keepsAll := r.IsAlone() || r.Rings.OwnsNothing
+	return func(node string) bool { return in.Has(node) || (keepsAll && node == r.Name) }
 }
 
 // isHotAt reports whether a node serves a version from memory although its disk lacks the bytes. The disk may be full,
