@@ -44,8 +44,8 @@ func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (cha
 	return r.entries.ReplaceInfo(key, info, f.absentAt)
 }
 
-// cacheError puts an info fetch's 404 or 403 into the negative cache. A missing bucket is left out: that error comes
-// from the cached list of buckets, which may predate the object's event.
+// cacheError puts an info fetch's 404 or 403 into the negative cache. It leaves out a bucket that object.Every lacks:
+// that error comes from the cached list of buckets, which may predate the object's event.
 func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	origin, _ := errors.AsType[*object.OriginError](err)
 	ttl := r.validity.Freshness(key).NotFound
@@ -59,7 +59,8 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	f.storing.Lock()
 	defer f.storing.Unlock()
 	isContradicted := origin.Status == http.StatusNotFound && f.isListedOtherwise(nil)
-	if !isContradicted && origin.Code != "NoSuchBucket" {
+	isFromList := origin.Code == "NoSuchBucket" && f.bucket.Name == object.Every
+	if !isContradicted && !isFromList {
 		r.entries.Negative.Put(key, origin, f.purgeIndex, ttl)
 	}
 }
