@@ -210,7 +210,7 @@ func TestTheHostsOfAWSNeedNoProbe(t *testing.T) {
 	for name, want := range map[string]bool{
 		"s3.amazonaws.com": true, "s3.eu-west-1.amazonaws.com:443": true, "s3-eu-west-1.amazonaws.com": true,
 		"s3.dualstack.us-gov-west-1.amazonaws.com": true, "s3-fips.us-east-1.amazonaws.com": true,
-		"s3.cn-north-1.amazonaws.com.cn": true,
+		"s3.cn-north-1.amazonaws.com.cn": false, // another partition, which may have a bucket of the same name
 		"s3.example.com":                 false, "mine.s3.amazonaws.com": false, "s3-website.eu-west-1.amazonaws.com": false,
 		"s3.amazonaws.com.example.com": false,
 	} {
