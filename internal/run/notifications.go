@@ -2,7 +2,9 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
@@ -32,32 +34,55 @@ type notificationWatch struct {
 	queues string // from arnEnds
 }
 
-// Subscribe implements follow.Source. Notifications that the node cannot read, or that go to a relay, count as right.
+// Subscribe implements follow.Source. If S3 fails later, the last comparison stands.
 func (w notificationWatch) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
-	var compared time.Time
-	for {
+	err := w.compare(ctx)
+	for compared := time.Now(); err == nil; err = pause.For(ctx, time.Second) {
 		if time.Since(compared) >= compareEvery {
 			compared = time.Now()
-			if missing := w.missing(ctx); len(missing) > 0 {
-				return fmt.Errorf("%w: the bucket's notifications to the queue lack %s",
-					follow.ErrRefused, strings.Join(missing, " "))
+			if err := w.compare(ctx); errors.Is(err, follow.ErrRefused) {
+				return err
 			}
 		}
 		caughtUp(time.Now())
-		if err := pause.For(ctx, time.Second); err != nil {
-			return err
-		}
 	}
+	return err
 }
 
-func (w notificationWatch) missing(ctx context.Context) []string {
+// compare returns follow.ErrRefused if the notifications lack events, and another error if S3 fails. Notifications
+// that go to a relay, or that the store does not show to the node, count as right.
+func (w notificationWatch) compare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, compareFor)
 	defer cancel()
 	n, err := w.at.Notifications(ctx)
-	if err != nil || n.IsRelayed {
-		return nil
+	if err != nil && !isFinal(err) {
+		return fmt.Errorf("read the bucket's notifications: %w", err)
 	}
-	return missingEvents(n, w.queues)
+	if missing := missingEvents(n, w.queues); err == nil && !n.IsRelayed && len(missing) > 0 {
+		return fmt.Errorf("%w: the bucket's notifications to the queue lack %s",
+			follow.ErrRefused, strings.Join(missing, " "))
+	}
+	return nil
+}
+
+// statusError is an error of the SDK. Its status is 0 if there was no response.
+type statusError interface {
+	error
+	HTTPStatusCode() int
+}
+
+// isFinal reports whether the SDK's error comes from a response that another attempt would get too.
+func isFinal(err error) bool {
+	response, ok := errors.AsType[statusError](err)
+	if !ok {
+		return false
+	}
+	switch status := response.HTTPStatusCode(); status {
+	case 0, http.StatusTooManyRequests:
+		return false
+	default:
+		return status < http.StatusInternalServerError || status == http.StatusNotImplemented
+	}
 }
 
 // arnEnds returns the ends of the queues' ARNs, with the region, the account and the name. Blanks separate them.

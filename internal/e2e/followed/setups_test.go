@@ -20,6 +20,7 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 		"no deletions":  {toQueue("events", "ObjectCreated:*"), false},
 		"a relay":       {"<EventBridgeConfiguration/>", true},
 		"not readable":  {denied, true},
+		"an outage":     {failing, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSource(t, queue, "", func(w *world) {
@@ -31,6 +32,10 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 				if c.isFollowed {
 					return
 				}
+				w.store.setNotifications(failing)
+				time.Sleep(time.Minute)
+				w.requireFollowed(false)
+
 				w.store.setNotifications(toQueue("events", allEvents))
 				time.Sleep(time.Minute)
 				w.requireFollowed(true)
@@ -38,6 +43,14 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNotificationsThatTheNodeMayNotReadCountAsRight(t *testing.T) {
+	inWorld(t, queue, func(w *world) {
+		w.store.setNotifications(denied)
+		w.start(settings{cache: "profile: followed"})
+		w.requireFollowed(true)
+	})
 }
 
 func TestAQueueThatDelaysItsMessagesActsAsStrict(t *testing.T) {

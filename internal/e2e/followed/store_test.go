@@ -24,7 +24,7 @@ type store struct {
 	state    streamState
 	requests int
 	lateness time.Duration // of the events for uploads
-	// notifications are the elements of the bucket's NotificationConfiguration, or denied.
+	// notifications are the elements of the bucket's NotificationConfiguration.
 	notifications string
 }
 
@@ -60,7 +60,8 @@ func startStore(ln net.Listener, queue *sqstest.Server) *store {
 
 const (
 	allEvents = "ObjectCreated:* ObjectRemoved:* LifecycleExpiration:*"
-	denied    = "denied"
+	// In place of notifications, these make the store respond with 403 and 503.
+	denied, failing = "denied", "failing"
 )
 
 // toQueue returns the notifications that send some kinds of events to a queue.
@@ -81,8 +82,8 @@ func (s *store) setNotifications(elements string) {
 func (s *store) describeNotifications(w http.ResponseWriter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.notifications == denied {
-		w.WriteHeader(http.StatusForbidden)
+	if status := map[string]int{denied: 403, failing: 503}[s.notifications]; status != 0 {
+		w.WriteHeader(status)
 		return
 	}
 	fmt.Fprint(w, "<NotificationConfiguration>", s.notifications, "</NotificationConfiguration>")
