@@ -122,10 +122,11 @@ func (s *status) text() string {
 // healthText describes the node's health. The cluster's problems do not change that state, so the text adds them.
 func (s *status) healthText() string {
 	text := string(s.Health.State) + because(s.Health.Reasons)
+	hasFailed := func(m admin.Member) bool { return m.State == "failed" }
 	switch {
 	case len(s.Refusing) > 0:
 		text += " for the node itself; the cluster refuses requests, see below"
-	case len(s.Warnings) > 0:
+	case len(s.Warnings) > 0, slices.ContainsFunc(s.Cluster.Members, hasFailed):
 		text += " for the node itself; the cluster needs attention, see below"
 	}
 	return text

@@ -112,3 +112,16 @@ func TestHealthLineMentionsRefusedRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestHealthLineMentionsFailedMembers(t *testing.T) {
+	for state, want := range map[string]string{
+		"joining": "ok", "ready": "ok", "draining": "ok",
+		"failed": "ok for the node itself; the cluster needs attention, see below",
+	} {
+		s := status{Health: admin.Health{State: admin.HealthOK}}
+		s.Cluster.Members = []admin.Member{{Name: "rook-0", State: "ready"}, {Name: "rook-1", State: state}}
+		if got := strings.Join(strings.Fields(strings.Split(s.text(), "\n")[1]), " "); got != "health "+want {
+			t.Errorf("with a member that is %s: got %q, want the health %q", state, got, want)
+		}
+	}
+}
