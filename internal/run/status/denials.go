@@ -3,6 +3,7 @@ package status
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// A bucket's score rises by one with each read that S3 denies, and halves with each that it allows. So the order of
-// the reads decides, and neither hits nor the misses before a change of rights can hide it.
+// A bucket's score is the number of different names that S3 has denied, and halves with each read that it allows. So
+// the order of the reads decides, and neither hits nor the misses before a change of rights can hide it.
 const (
 	// deniedScore is the score from which S3 counts as denying nearly all reads.
 	deniedScore = 10
@@ -29,9 +30,12 @@ type Denials struct {
 }
 
 type denialScore struct {
-	score  int
-	denied time.Time // the last denial
+	keys   []object.Key // the oldest first
+	denied time.Time    // the last denial
 }
+
+// newest returns the last n keys.
+func (s denialScore) newest(n int) []object.Key { return s.keys[len(s.keys)-n:] }
 
 // Count counts S3's reply to one of the node's own requests for a configured bucket. Lists are left out, because they
 // need another right.
@@ -41,16 +45,20 @@ func (d *Denials) Count(bucket string, r *object.Reply) {
 	}
 	refused, ok := errors.AsType[*object.OriginError](r.Err)
 	isDenied := ok && (refused.Status == http.StatusUnauthorized || refused.Status == http.StatusForbidden)
+	isArchived := ok && refused.Code == "InvalidObjectState" // S3 checks the right first
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch s := d.current(bucket); {
-	case isDenied:
+	case isDenied && !isArchived:
 		if d.byBucket == nil {
 			d.byBucket = map[string]denialScore{}
 		}
-		d.byBucket[bucket] = denialScore{min(s.score+1, maxScore), time.Now()}
-	case s.score > 0:
-		d.byBucket[bucket] = denialScore{s.score / 2, s.denied}
+		if !slices.Contains(s.keys, r.Key) {
+			s.keys = append(s.keys, r.Key)
+		}
+		d.byBucket[bucket] = denialScore{s.newest(min(len(s.keys), maxScore)), time.Now()}
+	case len(s.keys) > 0:
+		d.byBucket[bucket] = denialScore{s.newest(len(s.keys) / 2), s.denied}
 	}
 }
 
@@ -58,13 +66,13 @@ func (d *Denials) Count(bucket string, r *object.Reply) {
 func (d *Denials) DeniesReads(bucket string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.current(bucket).score >= deniedScore
+	return len(d.current(bucket).keys) >= deniedScore
 }
 
 // current returns a bucket's score, which ends history.RecentSpan after the last denial. The caller holds mu.
 func (d *Denials) current(bucket string) denialScore {
 	s := d.byBucket[bucket]
-	if s.score > 0 && time.Since(s.denied) > history.RecentSpan {
+	if len(s.keys) > 0 && time.Since(s.denied) > history.RecentSpan {
 		return denialScore{}
 	}
 	return s

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,14 +10,21 @@ import (
 	"rookery/internal/object"
 )
 
-// countReplies counts a reply for each letter: an allowed read, a denied one, a missing object, or a list.
+// countReplies counts a reply for each letter: an allowed read, a denied one, a missing object, an archived one, or a
+// list. Each has a name of its own, except that each digit is a denied read of one name.
 func countReplies(d *Denials, letters string) {
-	replies := map[rune]*object.Reply{
+	replies := map[rune]object.Reply{
+		'g': {Err: &object.OriginError{Status: 403, Code: "InvalidObjectState"}},
 		'a': {}, 'd': {Err: &object.OriginError{Status: 403}}, 'm': {Err: &object.OriginError{Status: 404}},
 		'l': {Query: new(object.Query)}, 'L': {Query: new(object.Query), Err: &object.OriginError{Status: 403}},
 	}
-	for _, letter := range letters {
-		d.Count("b", replies[letter])
+	for i, letter := range letters {
+		reply, ok := replies[letter]
+		reply.Key.Name = "name-" + strconv.Itoa(i)
+		if !ok {
+			reply = object.Reply{Key: object.Key{Name: string(letter)}, Err: replies['d'].Err}
+		}
+		d.Count("b", &reply)
 	}
 }
 
@@ -26,6 +34,10 @@ func TestWhenS3DeniesNearlyAllReads(t *testing.T) {
 		replies string
 		want    bool
 	}{
+		"one name":           {times("0", 100), false},
+		"nine names":         {times("012345678", 100), false},
+		"ten names":          {times("0123456789", 100), true},
+		"archived":           {times("g", 100), false},
 		"too few":            {times("d", 9), false},
 		"after many allowed": {times("a", 1000) + times("d", 10), true},
 		"nearly all":         {times(times("d", 19)+"a", 5), true},
