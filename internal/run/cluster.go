@@ -98,6 +98,9 @@ func (m *membership) join(
 	return nil
 }
 
+// forget removes a failed member from gossip's list. It must not be called before join.
+func (m *membership) forget(name string) error { return m.cluster.Forget(name) }
+
 // setMembers passes on gossip's new list.
 func (m *membership) setMembers(list []cluster.Member) {
 	m.sightings.See(list, time.Now())

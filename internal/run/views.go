@@ -81,7 +81,9 @@ func newViews(e env, s viewSources) *views {
 		Gossip: s.membership.gossipMembers, Metrics: e.metrics, Council: v.council,
 		Sightings: seen, Denials: &t.denials,
 	}
-	v.sightings = &status.SightingsKeeper{Sightings: seen, Store: s.disk, Mesh: others, Log: e.log}
+	v.sightings = &status.SightingsKeeper{
+		Sightings: seen, Store: s.disk, Mesh: others, Forget: s.membership.forget, Log: e.log,
+	}
 	v.explainer = &status.Explainer{Node: s.cache, Nodes: v.nodes, Store: s.disk, Current: current}
 	v.purges = &status.PurgeHistory{Mesh: others, Store: s.disk, Log: e.log}
 	v.savings = &status.Savings{

@@ -2,12 +2,21 @@ package inprocess
 
 import (
 	"fmt"
+	"io"
+	"log"
+	"net"
 	"net/http"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"rookery/admin"
+	"rookery/cluster"
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
@@ -97,6 +106,54 @@ func TestADrainedNodeIsOnlyCounted(t *testing.T) {
 		c.awaitAttention("after the restarts", attention{warnings: warnings})
 		c.CloseAll()
 	}
+}
+
+// lossyGossip is a transport that sends nothing to some addresses.
+type lossyGossip struct {
+	memberlist.Transport
+	isLost func(to string) bool
+}
+
+func (g lossyGossip) WriteTo(packet []byte, to string) (time.Time, error) {
+	if g.isLost(to) {
+		return time.Now(), nil
+	}
+	return g.Transport.WriteTo(packet, to)
+}
+
+func (g lossyGossip) DialTimeout(to string, timeout time.Duration) (net.Conn, error) {
+	if g.isLost(to) {
+		return nil, os.ErrDeadlineExceeded
+	}
+	return g.Transport.DialTimeout(to, timeout)
+}
+
+func TestANodeThatMissesADrainLearnsOfIt(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	var isCutOff atomic.Bool
+	var gossipOf sync.Map // the addresses, by name
+	c := newCluster(t, 4, func(cfg *config.Config, o *run.Options) {
+		fastGossip(cfg, o)
+		cfg.Cluster.Expect = 3
+		sockets, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
+			BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0),
+		})
+		testkit.Must(t, err)
+		gossipOf.Store(cfg.Node.Name, fmt.Sprint("127.0.0.1:", sockets.GetAutoBindPort()))
+		o.AdjustGossip = func(g *cluster.Options) {
+			g.Transport = lossyGossip{sockets, func(to string) bool {
+				victim, _ := gossipOf.Load("rook-1")
+				return isCutOff.Load() && (g.Name == "rook-1" || to == victim)
+			}}
+		}
+	})
+	c.awaitMembers(1, 3)
+	c.awaitAttention("at first", attention{})
+	isCutOff.Store(true)
+	c.leave(3)
+	isCutOff.Store(false)
+	c.awaitAttention("after the drain", attention{})
 }
 
 func TestDeniedMissesNeedAttentionButLeaveTheNodeHealthy(t *testing.T) {

@@ -52,7 +52,7 @@ func (n *Nodes) Members() (all []admin.Member) {
 }
 
 // withUnlisted adds the failed members that gossip does not list, as after this node's restart. They are those members
-// of the council that have not drained.
+// of the council that were seen running, and have not drained since.
 func (n *Nodes) withUnlisted(members []cluster.Member) []cluster.Member {
 	isListed := map[string]bool{}
 	for _, m := range members {
@@ -60,7 +60,7 @@ func (n *Nodes) withUnlisted(members []cluster.Member) []cluster.Member {
 	}
 	latest := n.Sightings.latest(time.Now())
 	for _, name := range n.Council.Status().Members {
-		if seen := latest[name]; !isListed[name] && !seen.HasLeft {
+		if seen, ok := latest[name]; ok && !isListed[name] && !seen.HasLeft {
 			failed := cluster.Member{Name: name, State: cluster.Failed, Zone: seen.Zone, Weight: seen.Weight}
 			members = append(members, failed)
 		}

@@ -28,7 +28,8 @@ type sighting struct {
 	Ledger []byte // the id of the node's ledgers on that disk; nil until the node has told it
 
 	First, Last time.Time
-	HasLeft     bool // the node began to drain at Last
+	Appeared    time.Time // when a node's gossip last began to list it as joining or ready
+	HasLeft     bool      // the node began to drain at Last
 }
 
 // Sightings records which nodes have run, and when. Gossip forgets a failed node at a restart, and the council
@@ -52,14 +53,17 @@ func (s *Sightings) See(members []cluster.Member, now time.Time) {
 // seeMembers records the running members. The caller holds mu.
 func (s *Sightings) seeMembers(now time.Time) {
 	for _, m := range s.members {
-		isDraining := m.State == cluster.Draining
-		if !isRunning(m) || isDraining && s.byDisk[string(m.Disk[:])].HasLeft {
+		if !isRunning(m) {
 			continue
 		}
-		s.add(sighting{
+		seen := sighting{
 			Node: m.Name, Zone: m.Zone, Weight: m.Weight, Disk: m.Disk[:],
-			First: time.Unix(m.OwnsSince, 0), Last: now.Round(0), HasLeft: isDraining,
-		})
+			First: time.Unix(m.OwnsSince, 0), Last: now.Round(0), HasLeft: m.State == cluster.Draining,
+		}
+		if !seen.HasLeft {
+			seen.Appeared = m.Since.Round(0)
+		}
+		s.add(seen)
 	}
 }
 
@@ -72,17 +76,39 @@ func (s *Sightings) add(seen sighting) {
 		s.byDisk = map[string]sighting{}
 	}
 	if other, ok := s.byDisk[string(seen.Disk)]; ok {
-		if other.Last.After(seen.Last) {
-			seen, other = other, seen
-		}
-		if other.First.Before(seen.First) {
-			seen.First = other.First
-		}
-		if seen.Ledger == nil {
-			seen.Ledger = other.Ledger
-		}
+		seen = combine(seen, other)
 	}
 	s.byDisk[string(seen.Disk)] = seen
+}
+
+// combine makes one sighting of two with the same disk. A drain holds until the node appears again. A later Last
+// does not end it, because a node that was paused or cut off still lists the drained one for a while.
+func combine(a, b sighting) sighting {
+	if b.Appeared.After(a.Appeared) {
+		a, b = b, a
+	}
+	appeared := a.Appeared
+	a.HasLeft, b.HasLeft = a.HasLeft && a.Last.After(appeared), b.HasLeft && b.Last.After(appeared)
+	isEarlierDrain := b.HasLeft && (!a.HasLeft || b.Last.Before(a.Last))
+	isLaterSighting := !a.HasLeft && b.Last.After(a.Last)
+	if isEarlierDrain || isLaterSighting {
+		a, b = b, a
+	}
+	a.Appeared = appeared
+	if b.First.Before(a.First) {
+		a.First = b.First
+	}
+	if a.Ledger == nil {
+		a.Ledger = b.Ledger
+	}
+	return a
+}
+
+// hasLeft reports whether the node with a disk has drained, and has not appeared since.
+func (s *Sightings) hasLeft(disk string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byDisk[disk].HasLeft
 }
 
 // merge adds the sightings of another node, or of an earlier run.

@@ -1,11 +1,13 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"rookery/cluster"
 	"rookery/internal/cost/savings"
+	"rookery/internal/purge/council"
 )
 
 func TestWhichLedgersAreLost(t *testing.T) {
@@ -47,6 +49,59 @@ func TestWhichLedgersAreLost(t *testing.T) {
 		}
 		if got := newcomer.lostLedgers(c.query, c.sums, now)["n"]; got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+// Each node's view has a letter for each hour: the member is ready, draining, failed or absent, or its disk runs under
+// another name.
+func TestOnlyANodeThatHasFailedIsNamed(t *testing.T) {
+	began := time.Now().Add(-24 * time.Hour)
+	hour := func(i int) time.Time { return began.Add(time.Duration(i) * time.Hour) }
+	watch := func(view string) []sighting {
+		var s Sightings
+		for i, letter := range view {
+			state := map[rune]cluster.State{'r': cluster.Ready, 'o': cluster.Ready, 'd': cluster.Draining, 'f': cluster.Failed}[letter]
+			since := hour(len(strings.TrimRight(view[:i], string(letter))))
+			members := []cluster.Member{{Name: "n", State: state, Since: since, Disk: [16]byte{1}}}
+			switch letter {
+			case 'o':
+				members[0].Name = "other"
+			case '-':
+				members = nil
+			}
+			s.See(members, hour(i))
+		}
+		return s.list(hour(len(view)))
+	}
+	for name, c := range map[string]struct {
+		one, other string
+		isNamed    bool
+		last       int // the hour of the last sighting
+	}{
+		"crashed":                           {"rrf", "rf", true, 2},
+		"drained":                           {"rd-", "rd-", false, 1},
+		"a paused node misses the drain":    {"rd-", "rrrrf", false, 1},
+		"a paused node sees the drain late": {"rd-", "rrrrd-", false, 1},
+		"returned and crashed":              {"rd-", "---rf", true, 4},
+		"a paused node misses the return":   {"rd-rf", "rrrrrf", true, 5},
+		"drained twice":                     {"rd-", "rd-rd-", false, 4},
+		"its disk has another name":         {"rd-", "rd-o", false, 4},
+		"left before the first sighting":    {"-", "-", false, 0},
+	} {
+		for _, views := range [][]string{{c.one, c.other}, {c.other, c.one}} {
+			n := Nodes{Sightings: new(Sightings), Council: &Council{
+				Status: func() council.Status { return council.Status{Members: []string{"n"}} },
+			}}
+			for _, view := range views {
+				n.Sightings.merge(watch(view))
+			}
+			if got := n.withUnlisted(nil); (len(got) > 0) != c.isNamed {
+				t.Errorf("%s, %q: got the failed members %v, want one: %t", name, views, got, c.isNamed)
+			}
+			if got := n.Sightings.list(time.Now()); len(got) > 0 && !got[0].Last.Equal(hour(c.last)) {
+				t.Errorf("%s, %q: got the last sighting after %v, want %d h", name, views, got[0].Last.Sub(began), c.last)
+			}
 		}
 	}
 }

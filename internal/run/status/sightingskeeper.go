@@ -8,9 +8,11 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
+	"rookery/cluster"
 	"rookery/internal/lib/pause"
 	"rookery/internal/peer/mesh"
 	"rookery/store"
@@ -33,7 +35,9 @@ type SightingsKeeper struct {
 	Sightings *Sightings
 	Store     *store.Store
 	Mesh      *mesh.Mesh
-	Log       *slog.Logger
+	// Forget removes a failed member from gossip's list.
+	Forget func(name string) error
+	Log    *slog.Logger
 }
 
 // Register serves this node's sightings to other nodes.
@@ -115,7 +119,7 @@ func (k *SightingsKeeper) fetchFromJoiners(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, changed := k.Mesh.Members().All()
 		running := k.Sightings.running()
-		maps.DeleteFunc(isFetched, func(disk string, _ bool) bool { return running[disk] == "" })
+		k.dropOutdated(isFetched, running)
 		var retry <-chan time.Time
 		for disk, node := range running {
 			isFetched[disk] = isFetched[disk] || node == k.Mesh.Self() || k.fetch(ctx, node)
@@ -123,10 +127,35 @@ func (k *SightingsKeeper) fetchFromJoiners(ctx context.Context) {
 				retry = time.After(sightingsPause)
 			}
 		}
+		k.forgetDrained()
 		select {
 		case <-changed:
 		case <-retry:
 		case <-ctx.Done():
+		}
+	}
+}
+
+// dropOutdated removes the absent members from isFetched. If one of them seems to have failed, it removes the holders
+// too, because they may have seen a drain that this node has missed.
+func (k *SightingsKeeper) dropOutdated(isFetched map[string]bool, running map[string]string) {
+	var witnesses []string
+	for disk := range isFetched {
+		if running[disk] == "" && !k.Sightings.hasLeft(disk) {
+			witnesses = holders(k.Mesh)
+		}
+	}
+	maps.DeleteFunc(isFetched, func(disk string, _ bool) bool {
+		return running[disk] == "" || slices.Contains(witnesses, running[disk])
+	})
+}
+
+// forgetDrained removes the members from gossip's list that count as failed only because it has missed their drain.
+func (k *SightingsKeeper) forgetDrained() {
+	members, _ := k.Mesh.Members().All()
+	for _, m := range members {
+		if m.State == cluster.Failed && k.Sightings.hasLeft(string(m.Disk[:])) {
+			_ = k.Forget(m.Name) // fails only if the node is closing
 		}
 	}
 }
