@@ -132,7 +132,10 @@ func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex)
 	if f.purgeStatus(key, &stored) == purge.Dead || isLater {
 		return
 	}
-	c := &history.Change{Key: withoutOriginID(key), OriginID: key.OriginID, Node: f.self.name, Version: now.number, At: w.record.Now()}
+	c := &history.Change{
+		Key: withoutOriginID(key), OriginID: key.OriginID, Node: f.self.name, At: w.record.Now(),
+		Cached: w.memoryS3.numbered(withoutOriginID(key), stored.Get(versionHeader)).number, Version: now.number,
+	}
 	w.record.Change(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()

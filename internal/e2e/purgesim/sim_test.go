@@ -143,7 +143,7 @@ func checkUnseenCoverage(t *testing.T, v *history.Summary, s setting) {
 	}
 	// Another purge can cover the old version after the simulation has compared the versions and before the node
 	// does.
-	if 50*changes.Unpurged > changes.Checked+changes.Excused+changes.Unanswered {
+	if 50*changes.Unpurged > changes.Checked+changes.Excused+changes.Unanswered+changes.Shared {
 		t.Errorf("%d changes had no purge", changes.Unpurged)
 	}
 	// Without faults only the owner finds a change. Its next answer may show a second change before the purge.

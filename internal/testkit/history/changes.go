@@ -16,6 +16,7 @@ type Change struct {
 	Key      object.Key
 	OriginID uint64
 	Node     string
+	Cached   int // the version that the node had
 	Version  int // the version in S3; it may be a deletion
 	At       Moment
 	// Order is the purge that the node ordered at once, or was already waiting for; nil if there was none.
@@ -45,8 +46,9 @@ type Order struct {
 // Changes counts the changes that nodes found, and their purges.
 type Changes struct {
 	// Checked changes bind all reads after the first answer with the new version. Excused changes do not, because
-	// their purge failed or took too long. Unanswered changes reached no client.
-	Checked, Excused, Unanswered int
+	// their purge failed or took too long. Unanswered changes reached no client. Shared changes were left to
+	// the purge of another request, which binds later reads when it is complete.
+	Checked, Excused, Unanswered, Shared int
 	// Unpurged are the changes, of any of these kinds, for which the node neither ordered a purge nor asked again.
 	Unpurged int
 	// Orders counts the purges. Repeated counts those that followed another purge without a change in S3 in
@@ -55,9 +57,9 @@ type Changes struct {
 }
 
 func (c Changes) String() string {
-	return fmt.Sprintf("changes found: %d checked, %d excused by a late purge, %d without an answer; "+
-		"%d had no purge; %d purges, %d of them repeated",
-		c.Checked, c.Excused, c.Unanswered, c.Unpurged, c.Orders, c.Repeated)
+	return fmt.Sprintf("changes found: %d checked, %d excused by a late purge, %d without an answer, "+
+		"%d left to another purge; %d had no purge; %d purges, %d of them repeated",
+		c.Checked, c.Excused, c.Unanswered, c.Shared, c.Unpurged, c.Orders, c.Repeated)
 }
 
 // Change records a change. Its Order and AskedAgain may be set until Check is called.
@@ -136,9 +138,30 @@ func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	return nil
 }
 
+// hasOpenPurge reports whether a hard purge of a change's cached version was requested after S3 had replaced that
+// version, and was not complete at the moment at. Such a purge can remove the version from the node between S3's
+// response and the node's decision, so that the node orders no purge of its own.
+func (r *Recorder) hasOpenPurge(c *Change, at Moment) bool {
+	cached, successor := r.overwrites[c.Key][c.Cached-1], r.overwrites[c.Key][c.Cached]
+	open := newBinding()
+	addIfOpen := func(p *Purge) {
+		isComplete := p.Completed != 0 && p.Completed < at
+		if !p.Soft && !isComplete && successor.Invoked < p.Invoked && p.Invoked < at {
+			open.add(p)
+		}
+	}
+	for i := range r.purges {
+		addIfOpen(&r.purges[i])
+	}
+	for _, o := range r.orders {
+		addIfOpen(o.purge())
+	}
+	return open.over(c.Key, cached.Tags) != nil
+}
+
 // checkChanges checks that answers waited for the purges of changes. It returns a purge for each answer that binds
-// later reads. If the node ordered no purge, the answer still binds reads of the object, but not cached lists,
-// because only a purge invalidates those.
+// later reads. If the node ordered no purge and no other purge is open, the answer still binds reads of the object,
+// but not cached lists, because only a purge invalidates those.
 func (r *Recorder) checkChanges(v *Summary) (binding []*Purge) {
 	answers := r.fetchedAnswers()
 	for _, c := range r.changes {
@@ -152,6 +175,8 @@ func (r *Recorder) checkChanges(v *Summary) (binding []*Purge) {
 		switch {
 		case g == nil:
 			v.Changes.Unanswered++
+		case o == nil && r.hasOpenPurge(c, g.Answered):
+			v.Changes.Shared++
 		case o == nil || o.Completed != 0 && o.Completed < g.Answered:
 			v.Changes.Checked++
 			via := fmt.Sprintf("%s found version %d at %d, and a client got it", c.Node, c.Version, c.At)

@@ -2,6 +2,8 @@ package history
 
 import (
 	"testing"
+
+	"rookery/internal/object"
 )
 
 // replace is a change of catKey's strong ETag.
@@ -13,7 +15,7 @@ func (s *story) replace() {
 // find lets node a find version 2 for a client. between runs before the client has the answer.
 func (s *story) find(between func(*Change)) {
 	g := Get{Key: catKey, Version: 2, FetchedBy: "a", Invoked: s.Now()}
-	c := &Change{Key: catKey, Node: "a", Version: 2, At: s.Now()}
+	c := &Change{Key: catKey, Node: "a", Cached: 1, Version: 2, At: s.Now()}
 	s.Change(c)
 	between(c)
 	g.Answered, g.Completed = s.Now(), s.Now()
@@ -26,6 +28,16 @@ func (s *story) order() *Order {
 	o.Completed = o.Ended
 	s.Order(o)
 	return o
+}
+
+// failedOrder is a purge of a change that has not become complete.
+func (s *story) failedOrder() { s.order().Completed = 0 }
+
+// openPurge is an operator's purge that has not become complete.
+func (s *story) openPurge(key object.Key, isSoft bool) {
+	p := objectPurge(key, s.Now(), 0, "")
+	p.Soft = isSoft
+	s.Purge(*p)
 }
 
 // list gives a client a list with catKey's current version, after the nodes have received it.
@@ -60,6 +72,23 @@ func TestUnseenChanges(t *testing.T) {
 		"absent after a list":         func(s *story) { s.list("a"); s.read(0, "a") },
 		"older than an earlier list":  func(s *story) { s.list("a"); s.replace(); s.list("b"); s.read(1, "a") },
 		"copied before the list":      func(s *story) { s.copy("b", "a"); s.list("a"); s.read(1, "a") },
+		"old after a purge that failed later": func(s *story) {
+			s.find(func(*Change) {})
+			s.failedOrder()
+			s.read(1)
+		},
+		"old beside an open soft purge": func(s *story) {
+			s.find(func(*Change) { s.openPurge(catKey, true) })
+			s.read(1)
+		},
+		"old beside an open purge of another object": func(s *story) {
+			s.find(func(*Change) { s.openPurge(object.Key{Bucket: catKey.Bucket, Name: "other"}, false) })
+			s.read(1)
+		},
+		"old after an own purge, beside an open one": func(s *story) {
+			s.find(func(c *Change) { s.openPurge(catKey, false); c.Order = s.order() })
+			s.read(1)
+		},
 		"copied from a slower node": func(s *story) {
 			p := &Page{Entries: []Entry{{&catKey, 2}}}
 			s.Receive(p, "a")
@@ -79,6 +108,19 @@ func TestUnseenChanges(t *testing.T) {
 		"copied from a silent node":   func(s *story) { s.list("a", "c"); s.copy("b", "a"); s.copy("a", "c"); s.read(1, "c") },
 		"a list of another S3 bucket": func(s *story) { s.list("a").OriginID = 1; s.read(1, "a") },
 		"deleted after a list":        func(s *story) { s.list("a"); s.remove(catKey); s.read(0, "a") },
+		"old after the failed purge of a parallel read": func(s *story) {
+			s.find(func(*Change) { s.failedOrder() })
+			s.read(1)
+		},
+		"old after the failed purge of an earlier read": func(s *story) {
+			s.failedOrder()
+			s.find(func(*Change) {})
+			s.read(1)
+		},
+		"old beside an open purge": func(s *story) {
+			s.find(func(*Change) { s.openPurge(catKey, false) })
+			s.read(1)
+		},
 	}
 	for want, stories := range []map[string]func(*story){allowed, forbidden} {
 		for name, play := range stories {
