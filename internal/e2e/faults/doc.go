@@ -63,6 +63,8 @@
 //     pictures. These objects have at most 1 MiB, because an overwrite may cut off the body of a larger one.
 //   - 3 writes a second through the cluster. One response in ten takes S3 up to 2 s.
 //   - 2 overwrites or deletions a second at S3, each with a purge of any scope, and 2 cached lists.
+//   - 2 more overwrites or deletions a second without a purge. S3 clients read the object three times before and three
+//     times afterwards, through an entry without a chosen lifetime.
 //   - Six streams, Server-Sent Events and WebSockets, that resume on the next node every 15 s.
 //
 // A fault lasts 20 s. There is one every 150 s in an hour, and one each minute in runs of up to 24 minutes. The kinds
@@ -82,8 +84,8 @@
 // A run fails unless all of this holds:
 //
 //   - The bodies of successful requests add up to 115 GB an hour.
-//   - Every byte and pixel is right, and package history accepts every version, also in lists. S3 gets each write once,
-//     and each purge completes.
+//   - Every byte and pixel is right, and package history accepts every version, also in lists. The confirmed reads of
+//     each object are linearisable. S3 gets each write once, and each purge completes.
 //   - Each stream has an event for each acknowledged write. A reset replaces the events of the minute before it, and
 //     counts as an error, as do broken streams and writes with a pending purge.
 //   - Errors reach clients only between the start of a fault and 30 s after its end.

@@ -263,10 +263,15 @@ func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 	return p.read(m, s, func(g *history.Get) (bool, error) { return p.request(ctx, r, m, s, g) })
 }
 
-// getConfirmed is like get for an S3 client of confirmedBucket. Its responses do not count as hits.
+// getConfirmed is readConfirmed for a client with little patience.
 func (p *purging) getConfirmed(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout(r))
 	defer cancel()
+	return p.readConfirmed(ctx, r, m, s)
+}
+
+// readConfirmed records a read by an S3 client of confirmedBucket. Its responses do not count as hits.
+func (p *purging) readConfirmed(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
 	return p.read(m, s, func(g *history.Get) (bool, error) {
 		g.IsConfirmed = true
 		_, err := p.request(ctx, r, m, s, g)

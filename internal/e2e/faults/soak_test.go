@@ -17,10 +17,11 @@ import (
 	"time"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/soak"
 )
 
-// soakBuckets leave the breakers and timeouts at their defaults. "written" shows the objects of "purged".
+// soakBuckets leave the breakers and timeouts at their defaults. "written" and "confirmed" show the objects of "purged".
 const soakBuckets = `
   - name: still
     s3: {bucket: still, endpoint: %[1]q, anonymous: true}
@@ -37,6 +38,8 @@ const soakBuckets = `
     s3: {bucket: purged, endpoint: %[1]q, anonymous: true}
     auth: ` + writerAuth + `
     cache: {on_write: true}
+  - name: confirmed
+    s3: {bucket: purged, endpoint: %[1]q, anonymous: true}
 `
 
 // TestSoak keeps three nodes under a mixed load and injects faults. It reads these environment variables:
@@ -108,6 +111,7 @@ type soaking struct {
 	resultsMu    sync.Mutex // guards all below
 	results      soak.Run
 	acknowledged []acknowledgement
+	confirmed    history.Confirmed
 	reported     map[string]bool // the violations of the history that are in results
 	printed      int             // violations in this minute
 	fromS3       int64           // bytes
@@ -206,6 +210,7 @@ func (s *soaking) conclude(followers []*follower, cores float64) {
 	s.results.Remarks = append(s.results.Remarks,
 		fmt.Sprintf("S3 sent %.1f GB.", float64(s.fromS3)/1e9),
 		fmt.Sprintf("%d streams got %d events; %d writes were acknowledged.", len(followers), events, len(s.acknowledged)),
+		fmt.Sprintf("%d confirmed reads were checked, %d of them the first after a change.", s.confirmed.Checked, s.confirmed.Changed),
 		fmt.Sprintf("%d texts were compressed, and %d sent as they are.", s.compressed.Load(), s.unchanged.Load()),
 		fmt.Sprintf("The clients and S3 used %.2f cores.", cores))
 }

@@ -26,6 +26,7 @@ const (
 	largeReads    = "reads up to 160 MiB"
 	rangeReads    = "ranges"
 	changingReads = "reads of changing objects"
+	clientReads   = "confirmed reads"
 	uploading     = "writes"
 	listing       = "lists"
 	purgeCalls    = "purges"
@@ -35,7 +36,8 @@ const (
 )
 
 var loadNames = []string{
-	smallReads, mediumReads, largeReads, rangeReads, changingReads, uploading, listing, purgeCalls, imageReads, textReads, streaming,
+	smallReads, mediumReads, largeReads, rangeReads, changingReads, clientReads,
+	uploading, listing, purgeCalls, imageReads, textReads, streaming,
 }
 
 const (
@@ -62,6 +64,7 @@ func (s *soaking) sources() []source {
 		perSecond(3, s.writeAndRead),
 		perSecond(2, s.overwriteAndPurge),
 		perSecond(2, s.list),
+		perSecond(2, s.readAroundOverwrite),
 	}
 }
 
@@ -158,6 +161,18 @@ func (s *soaking) overwriteAndPurge(ctx context.Context, r *rand.Rand) {
 		return nil
 	})
 	s.readShelf(ctx, r, s.anyReady(r), shelf)
+}
+
+// readAroundOverwrite changes an object straight at S3, and tells no node. S3 clients read it before and afterwards.
+func (s *soaking) readAroundOverwrite(ctx context.Context, r *rand.Rand) {
+	const readsOnEachSide = 3
+	shelf := oneOf(r, s.plain)
+	for i := range 2 * readsOnEachSide {
+		if i == readsOnEachSide {
+			shelf.overwrite(s.s3, &s.record, r)
+		}
+		s.measure(ctx, clientReads, func(ctx context.Context) error { return s.readConfirmed(ctx, r, s.anyReady(r), shelf) })
+	}
 }
 
 // measure runs a request and records its outcome.

@@ -67,7 +67,7 @@ func (s *soaking) checkHistory() {
 	}
 	s.resultsMu.Lock()
 	defer s.resultsMu.Unlock()
-	s.results.Bound = summary.Newer
+	s.results.Bound, s.confirmed = summary.Newer, summary.Confirmed
 	for _, v := range summary.Violations {
 		id := fmt.Sprint(v.Get.Key, v.Get.Invoked)
 		if s.reported[id] {
