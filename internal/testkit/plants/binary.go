@@ -49,6 +49,26 @@ func build(ctx context.Context, root, pkg, scratch string, sources map[string]st
 	return b, nil
 }
 
+// compileSwitched compiles the module with all bugs that have a switch. Its error names the plants whose new text no
+// longer fits the code around it.
+func compileSwitched(ctx context.Context, root string, plants []*plant) error {
+	scratch, err := os.MkdirTemp("", "rookery-plants-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	overlay, err := writeOverlay(scratch, newSwitched(root, plants).sources())
+	if err != nil {
+		return fmt.Errorf("writing the overlay: %w", err)
+	}
+	cmd := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", os.DevNull, "./...")
+	cmd.Dir = root
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("with the switches of all bugs, the module %w: %w\n%s", errBuild, err, output)
+	}
+	return nil
+}
+
 // writeOverlay writes sources into scratch and returns the path of a file for go's -overlay flag.
 func writeOverlay(scratch string, sources map[string]string) (string, error) {
 	replace := map[string]string{}

@@ -36,7 +36,7 @@ func run(ctx context.Context, root string, args []string, out io.Writer) int {
 				"A name may be a pattern such as 'council-*'. Without names all plants run.")
 		flags.PrintDefaults()
 	}
-	checkOnly := flags.Bool("check", false, "only check that each old text occurs once and that each test exists")
+	checkOnly := flags.Bool("check", false, "only check that the bugs apply and compile, and that their tests exist")
 	// Many tests mostly wait, so there are more jobs than processors.
 	jobs := flags.Uint("jobs", uint(2*runtime.GOMAXPROCS(0)), "how many plants run at once")
 	timeout := flags.Duration("timeout", 90*time.Second, "the limit for one run of one test")
@@ -53,13 +53,16 @@ func run(ctx context.Context, root string, args []string, out io.Writer) int {
 
 	plants := loadAll(root, names, out)
 	good, outcome := len(plants), "invalid"
-	if !*checkOnly {
+	if *checkOnly {
+		err = compileSwitched(ctx, root, plants)
+	} else {
 		r := runner{root: root, jobs: max(1, int(*jobs)), timeout: *timeout, out: out}
-		if good, err = r.runAll(ctx, plants); err != nil {
-			fmt.Fprintln(out, err)
-			return 1
-		}
+		good, err = r.runAll(ctx, plants)
 		outcome = "not caught"
+	}
+	if err != nil {
+		fmt.Fprintln(out, err)
+		return 1
 	}
 	fmt.Fprintf(out, "%d plants, %d %s\n", len(names), len(names)-good, outcome)
 	if good < len(names) {

@@ -89,4 +89,5 @@ func TestSwitches(t *testing.T) {
 func TestATypeErrorNamesItsPlant(t *testing.T) {
 	root := newModule(t, map[string]string{"outdated.plant": shopPlant("TestPrice", "-* 3\n+* rate")})
 	expectRun(t, root, nil, 1, "outdated.plant:1: undefined: rate", "1 plants, 1 not caught")
+	expectRun(t, root, []string{"-check"}, 1, "outdated.plant:1: undefined: rate")
 }
