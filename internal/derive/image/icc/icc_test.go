@@ -171,7 +171,12 @@ func TestUnusableProfilesAreIgnoredInLittleMemory(t *testing.T) {
 	sampled := matrixProfile(adobeColors, curve(decode))
 	nested := slices.Concat([]byte("mAB \x00\x00\x00\x00\x03\x03\x00\x00\x00\x00\x00\x20"), make([]byte, 16),
 		curve(decode), claim(curve(decode), 8))
+	dense := binary.BigEndian.AppendUint32([]byte("curv\x00\x00\x00\x00"), maxCurvePoints+2)
+	for point := range uint16(maxCurvePoints + 2) {
+		dense = binary.BigEndian.AppendUint16(dense, 15*point)
+	}
 	for name, profile := range map[string][]byte{
+		"a dense curve":       matrixProfile(adobeColors, dense),
 		"grey":                grayProfile(gamma(1.8)),
 		"cut":                 p3[:len(p3)-9],
 		"text":                bytes.Repeat([]byte("profile "), 50),
