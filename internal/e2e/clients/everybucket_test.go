@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -21,9 +20,7 @@ func TestEveryBucket(t *testing.T) {
 		all[i] = sdk(t, node, nil)
 	}
 	const unnamed = "un-named.bucket"
-	if _, err := sdk(t, w.direct, nil).CreateBucket(testkit.Context(t), &s3.CreateBucketInput{Bucket: aws.String(unnamed)}); err != nil {
-		t.Fatal(err)
-	}
+	createBucket(t, w.direct, unnamed)
 	on := writer{t, all[0], all, unnamed}
 	on.upload()
 	on.copyAndDelete()

@@ -4,11 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
-	"rookery/internal/testkit"
 )
 
 // TestProgramsWithCredentialsOfS3 changes files in a bucket whose requests S3 authorizes. Each program signs for
@@ -18,9 +13,7 @@ func TestProgramsWithCredentialsOfS3(t *testing.T) {
 	w := newWorld(t,
 		"  - {name: "+owned+", writes: true, s3: {bucket: "+owned+
 			", %[1]s}, auth: {enabled: true, s3: {enabled: true, hosts: [127.0.0.1, "+domain+"]}}}\n")
-	if _, err := sdk(t, w.direct, nil).CreateBucket(testkit.Context(t), &s3.CreateBucketInput{Bucket: aws.String(owned)}); err != nil {
-		t.Fatal(err)
-	}
+	createBucket(t, w.direct, owned)
 	for _, c := range append(clients(w.tools), javaScript(t)) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

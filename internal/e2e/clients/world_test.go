@@ -84,9 +84,7 @@ func newWorld(t *testing.T, more ...string) *world {
 	})
 	w := &world{tools: tools, direct: target{name: store, keys: keysOfS3, address: address}}
 	fill(t, w.direct)
-	if _, err := sdk(t, w.direct, nil).CreateBucket(testkit.Context(t), &s3.CreateBucketInput{Bucket: aws.String(written)}); err != nil {
-		t.Fatal(err)
-	}
+	createBucket(t, w.direct, written)
 	trailers := ""
 	if atCeph {
 		trailers = ", upload_trailers: false"
