@@ -10,6 +10,7 @@ A tool whose bill is counted has these two, and may lack the others:
 
 import importlib
 import json
+import os
 import sys
 from types import ModuleType
 
@@ -56,7 +57,8 @@ def job(tool: ModuleType, case: Case) -> dict[str, str]:
 def main() -> None:
     tool = importlib.import_module(f"use_{sys.argv[1]}")
     phase = {"prepare": prepare, "write": write, "read": read, "write-large": write_large, "job": job}[sys.argv[2]]
-    print(json.dumps([phase(tool, Case(**case)) for case in json.load(sys.stdin)]))
+    print(json.dumps([phase(tool, Case(**case)) for case in json.load(sys.stdin)]), flush=True)
+    os._exit(0)  # Arrow's threads can abort the process while the interpreter shuts down
 
 
 if __name__ == "__main__":
