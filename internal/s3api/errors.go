@@ -91,7 +91,7 @@ var (
 	}
 	ErrPreconditionFailed = &Error{
 		Status: 412, Code: "PreconditionFailed",
-		Message: "At least one of the pre-conditions you specified did not hold.",
+		Message: "At least one of the pre-conditions you specified did not hold",
 	}
 	errInvalidRange   = &Error{Status: 416, Code: "InvalidRange", Message: "The requested range is not satisfiable"}
 	ErrSlowDown       = &Error{Status: 429, Code: "SlowDown", Message: "Please reduce your request rate."}
