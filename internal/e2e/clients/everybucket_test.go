@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/stores"
 )
 
 // TestEveryBucket changes a bucket that the configuration does not name, and that was created in S3 after the
@@ -20,7 +21,7 @@ func TestEveryBucket(t *testing.T) {
 		all[i] = sdk(t, node, nil)
 	}
 	const unnamed = "un-named.bucket"
-	createBucket(t, w.direct, unnamed)
+	stores.CreateBucket(t, sdk(t, w.direct, nil), unnamed)
 	on := writer{t, all[0], all, unnamed}
 	on.upload()
 	on.copyAndDelete()

@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/stores"
 )
 
 const (
@@ -55,7 +56,7 @@ func objects() []pattern.Object {
 func fill(t *testing.T, p target) {
 	t.Helper()
 	client := sdk(t, p, nil)
-	createBucket(t, p, bucket)
+	stores.CreateBucket(t, client, bucket)
 	for _, o := range objects() {
 		put := func() error { return putWhole(t, client, o) }
 		if o.Size > partBytes {
@@ -102,13 +103,4 @@ func putParts(t *testing.T, client *s3.Client, o pattern.Object) error {
 		Bucket: aws.String(bucket), Key: &o.Key, UploadId: begun.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: done},
 	})
 	return err
-}
-
-// createBucket creates a bucket in the tests' region, which a store outside us-east-1 wants to have named.
-func createBucket(t *testing.T, p target, name string) {
-	t.Helper()
-	_, err := sdk(t, p, nil).CreateBucket(testkit.Context(t), &s3.CreateBucketInput{
-		Bucket: &name, CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: region},
-	})
-	testkit.Must(t, err)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit/stores"
 )
 
 // TestProgramsWithCredentialsOfS3 changes files in a bucket whose requests S3 authorizes. Each program signs for
@@ -13,7 +15,7 @@ func TestProgramsWithCredentialsOfS3(t *testing.T) {
 	w := newWorld(t,
 		"  - {name: "+owned+", writes: true, s3: {bucket: "+owned+
 			", %[1]s}, auth: {enabled: true, s3: {enabled: true, hosts: [127.0.0.1, "+domain+"]}}}\n")
-	createBucket(t, w.direct, owned)
+	stores.CreateBucket(t, sdk(t, w.direct, nil), owned)
 	for _, c := range append(clients(w.tools), javaScript(t)) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -84,7 +84,7 @@ func newWorld(t *testing.T, more ...string) *world {
 	})
 	w := &world{tools: tools, direct: target{name: store, keys: keysOfS3, address: address}}
 	fill(t, w.direct)
-	createBucket(t, w.direct, written)
+	stores.CreateBucket(t, sdk(t, w.direct, nil), written)
 	trailers := ""
 	if atCeph {
 		trailers = ", upload_trailers: false"

@@ -106,9 +106,7 @@ func newRealCluster(t *testing.T) (*testCluster, *realS3) {
 	t.Helper()
 	origin := startRealS3(t)
 	root := clientAt(t, origin.address, rootKey, rootSecret, true)
-	if _, err := root.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(realBucket)}); err != nil {
-		t.Fatal(err)
-	}
+	stores.CreateBucket(t, root, realBucket)
 	_, err := root.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(realBucket), Policy: aws.String(realPolicy)})
 	testkit.Must(t, err)
 	return newCluster(t, 2, func(cfg *config.Config, o *run.Options) {

@@ -76,12 +76,7 @@ func TestRealOrigins(t *testing.T) {
 				Program: r.program, AccessKey: realKey, SecretKey: realSecret, Region: realRegion, Domain: realDomain,
 			})
 			w := newWriter(t, address)
-			bucket := realBucket
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			if _, err := w.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}); err != nil {
-				t.Fatal(err)
-			}
+			stores.CreateBucket(t, w.Client, realBucket)
 			t.Run("lists", func(t *testing.T) {
 				realLists(t, address, connect(t, "http://"+address, func(o *Options) {
 					o.Bucket, o.Region, o.AccessKey, o.SecretKey = listBucket, realRegion, realKey, realSecret

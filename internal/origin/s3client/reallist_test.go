@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit/stores"
 )
 
 const (
@@ -75,9 +76,7 @@ func realLists(t *testing.T, address string, c *Client) {
 		Credentials: credentials.NewStaticCredentialsProvider(realKey, realSecret, ""),
 	})
 	bucket := listBucket
-	if _, err := straight.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}); err != nil {
-		t.Fatal(err)
-	}
+	stores.CreateBucket(t, straight, bucket)
 	fillLists(ctx, t, newWriter(t, address))
 	for _, l := range []object.List{
 		{MaxKeys: -1, URLEncoded: true},

@@ -46,8 +46,7 @@ func multipartChecksumsAt(t *testing.T, program string) {
 	straight := s3.New(newWriter(t, address).Options(), func(o *s3.Options) {
 		o.Credentials = credentials.NewStaticCredentialsProvider(key, secret, "")
 	})
-	_, err := straight.CreateBucket(testkit.Context(t), &s3.CreateBucketInput{Bucket: aws.String(realBucket)})
-	testkit.Must(t, err)
+	stores.CreateBucket(t, straight, realBucket)
 	node := func(avoids bool) *Client {
 		return connect(t, "http://"+address, func(o *Options) {
 			o.Bucket, o.Region, o.AccessKey, o.SecretKey, o.AvoidsTrailers = realBucket, realRegion, key, secret, avoids
