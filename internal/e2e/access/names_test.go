@@ -105,10 +105,14 @@ func TestRealOddNames(t *testing.T) {
 			defer services.Close()
 			rules := nameRules(services.URL)
 			w := newNameWorld(t, program, rules)
-			for i := range *spellings {
+			requests := *spellings
+			if program == stores.Versitygw { // it refuses most odd names itself, so fewer of them test the node
+				requests *= 3
+			}
+			for i := range requests {
 				w.try(&rules[i%len(rules)])
 			}
-			t.Logf("seed %d, %d requests: %v", *seed, *spellings, w.counts)
+			t.Logf("seed %d, %d requests: %v", *seed, requests, w.counts)
 			if got := w.counts[readAtStore]; got < *spellings/100 {
 				t.Errorf("the store itself gave a protected object for %d odd names, want more", got)
 			}

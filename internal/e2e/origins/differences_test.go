@@ -44,10 +44,6 @@ var knownDifferences = []difference{
 		reason: "Swift refuses partNumber, and nodes do not cache the refusal",
 	},
 	{
-		row: "conditions", stores: "versitygw", deviation: deviation{store: "200 304 200 200 412 200", nodes: "200 304 200 200 412 304"},
-		reason: "versitygw sends the object if If-Modified-Since is its own date",
-	},
-	{
 		row: "conditions", stores: "rclone", deviation: deviation{store: "200 304 200 200 200 200", nodes: "200 304 200 200 412 304"},
 		reason: "rclone ignores If-Match, and sends the object if If-Modified-Since is its own date",
 	},
