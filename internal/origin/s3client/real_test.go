@@ -39,7 +39,7 @@ const (
 
 var realOrigins = []realOrigin{
 	{program: stores.Versitygw, refuses: []string{
-		"/", ".", "..", "../up", "trailing/", "tab\tnl\nnul\x00",
+		"/", ".", "..", "../up", "a/./b", "a/../b", "trailing/", "tab\tnl\nnul\x00",
 	}},
 	{program: stores.MinIO, refuses: []string{
 		"/", ".", "..", "../up", "a/./b", "a/../b", "dir//file", "tab\tnl\nnul\x00", "\xff\xfe",
