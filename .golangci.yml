@@ -298,7 +298,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/maypok86/otter, desc: "the hot set belongs to store, and small caches to cache"}]
         aws:
-          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go", "!${base-path}/internal/testkit/sigtest/*.go", "!${base-path}/internal/purge/sqs/client.go", "!${base-path}/cmd/rookery/watch_credentials.go", "!${base-path}/internal/cli/try/offline.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go", "!${base-path}/internal/testkit/{sigtest,stores}/*.go", "!${base-path}/internal/purge/sqs/client.go", "!${base-path}/cmd/rookery/watch_credentials.go", "!${base-path}/internal/cli/try/offline.go"]
           list-mode: lax
           deny:
             - {pkg: github.com/aws, desc: S3 and its credentials belong to s3client; SQS belongs to sqs/client.go}
