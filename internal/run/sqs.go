@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"rookery/internal/config"
@@ -61,6 +62,18 @@ func (t queueTarget) Buckets() s3event.Buckets {
 
 func (t queueTarget) PurgeMany(ctx context.Context, all []purge.Order, wait time.Duration) ([]*council.Report, error) {
 	return t.purges.council.PurgeMany(ctx, all, wait)
+}
+
+func (t queueTarget) ConfirmFollowed(ctx context.Context, queueURL string) error {
+	var names []string
+	cfg := t.live.config()
+	isQueue := func(q sqs.Queue) bool { return q.URL == queueURL }
+	for i := range cfg.Buckets {
+		if b := &cfg.Buckets[i]; b.IsFollowed() && slices.ContainsFunc(queuesFor(cfg, b), isQueue) {
+			names = append(names, b.Name)
+		}
+	}
+	return t.purges.register.ConfirmAll(ctx, names)
 }
 
 func (t queueTarget) AwaitComplete(ctx context.Context, number uint64) error {

@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,6 +32,8 @@ type world struct {
 	readers *Readers
 
 	noLease, noQuorum atomic.Bool
+	noMarks           atomic.Bool           // ConfirmFollowed fails
+	marks             atomic.Int64          // its successful calls
 	committing        func(context.Context) // runs before each commit
 	complete          chan struct{}         // purges are complete once it is closed
 
@@ -103,6 +106,14 @@ func (w *world) PurgeMany(ctx context.Context, orders []purge.Order, _ time.Dura
 		all = append(all, &council.Report{Number: w.commits})
 	}
 	return all, nil
+}
+
+func (w *world) ConfirmFollowed(_ context.Context, queueURL string) error {
+	if w.noMarks.Load() || queueURL != w.URL {
+		return errors.New("no merged mark")
+	}
+	w.marks.Add(1)
+	return nil
 }
 
 func (w *world) AwaitComplete(ctx context.Context, _ uint64) error {

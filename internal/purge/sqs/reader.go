@@ -28,18 +28,17 @@ const (
 	stopGrace = 2 * time.Second
 	// warnEvery is the shortest time between two equal warnings.
 	warnEvery = time.Minute
-	// maxLoggedBytes bounds the part of a deleted, unreadable message that is logged.
-	maxLoggedBytes = 1024
 )
 
 // reader reads one queue, in rounds: it receives messages, commits their purges together, and deletes them.
 type reader struct {
 	Options
-	queue  Queue
-	source *s3event.Source
-	meter  *meter
-	warmer *refill.Queue // nil if the queue does not warm
-	stop   context.CancelFunc
+	queue   Queue
+	source  *s3event.Source
+	covered *coveredMessages
+	meter   *meter
+	warmer  *refill.Queue // nil if the queue does not warm
+	stop    context.CancelFunc
 
 	// Only run's goroutine uses the following fields.
 	client *client              // nil until it could be created
@@ -129,28 +128,28 @@ func (r *reader) receive(ctx context.Context, polls int, wait time.Duration) ([]
 // hold up the messages behind it. process returns when the oldest readable message was sent.
 func (r *reader) process(ctx context.Context, messages []message) (oldest time.Time, _ error) {
 	batch := r.source.NewBatch(r.Node.Buckets(), r.queue.Endpoint)
-	var done []message
+	var done, unreadable []message
 	for _, m := range messages {
 		records, err := s3event.Records([]byte(m.body), r.Log)
 		if err == nil {
 			err = batch.Add(records)
 		}
-		switch {
-		case err == nil:
+		if err == nil {
 			r.meter.received(m.sent)
 			oldest = earlier(cmp.Or(oldest, m.sent), m.sent)
 			done = append(done, m)
-		case r.queue.IsFIFO(): // each is logged, because the log is its only trace
-			r.meter.unreadable.Inc()
-			r.Log.Warn("deleting an unreadable message of a FIFO queue",
-				"id", m.id, "err", err, "body", m.body[:min(len(m.body), maxLoggedBytes)])
-			done = append(done, m)
-		default:
-			r.meter.unreadable.Inc()
-			r.warn("a message of SQS is unreadable, and stays for the dead-letter rule", "id", m.id, "err", err)
+		} else {
+			r.reportUnreadable(m, err)
+			unreadable = append(unreadable, m)
 		}
 	}
+	if r.queue.IsFIFO() {
+		done = append(done, unreadable...)
+	}
 	number, err := batch.Commit(ctx, r.Node)
+	if err == nil {
+		err = r.cover(ctx, unreadable)
+	}
 	if err != nil {
 		r.meter.kept.Add(len(done))
 		return oldest, err
