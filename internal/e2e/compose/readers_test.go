@@ -28,12 +28,13 @@ func samples(t *testing.T) map[string][]byte {
 	t.Helper()
 	all := map[string][]byte{}
 	files, err := filepath.Glob("../../../docs/*.*")
-	if err != nil || len(files) < 10 {
-		t.Fatalf("%d samples: %v", len(files), err)
-	}
+	testkit.Must(t, err)
 	for _, file := range files {
 		all[filepath.Base(file)], err = os.ReadFile(file)
 		testkit.Must(t, err)
+	}
+	if all["page-overview.png"] == nil {
+		t.Fatalf("got the samples %q, want page-overview.png among them, which the manual reads", files)
 	}
 	return all
 }
