@@ -64,7 +64,7 @@ func (t queueTarget) PurgeMany(ctx context.Context, all []purge.Order, wait time
 	return t.purges.council.PurgeMany(ctx, all, wait)
 }
 
-func (t queueTarget) ConfirmFollowed(ctx context.Context, queueURL string) error {
+func (t queueTarget) NoticeUnreadable(ctx context.Context, queueURL string, sent time.Time) error {
 	var names []string
 	cfg := t.live.config()
 	isQueue := func(q sqs.Queue) bool { return q.URL == queueURL }
@@ -73,7 +73,7 @@ func (t queueTarget) ConfirmFollowed(ctx context.Context, queueURL string) error
 			names = append(names, b.Name)
 		}
 	}
-	return t.purges.register.ConfirmAll(ctx, names)
+	return t.purges.follower.NoticeUnreadable(ctx, names, sent)
 }
 
 func (t queueTarget) AwaitComplete(ctx context.Context, number uint64) error {

@@ -132,44 +132,6 @@ func TestALostMessageCountsAtItsRedelivery(t *testing.T) {
 	})
 }
 
-func TestAnUnreadableMessageIsAGap(t *testing.T) {
-	const withoutKey = `{"Records":[{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":"data"}}}]}`
-	withSource(t, queue, "", func(w *world) {
-		w.cache("o")
-		for i, body := range []string{ // the readers of all nodes compete for them
-			"changed was overwritten",
-			`{"bucket":"data","key":"changed"}`,
-			`{"Type":"Notification","Message":"changed was overwritten"}`,
-			`{"detail-type":"Object Created","detail":{"key":"changed"}}`,
-			`{"Records":[7]}`,
-			withoutKey,
-		} {
-			changed, missing := fmt.Sprint("changed", i), fmt.Sprint("missing", i)
-			w.cache(changed)
-			w.do(0, http.MethodGet, missing).StatusIs(http.StatusNotFound)
-			w.store.putUnseen(changed, "new")
-			w.store.putUnseen(missing, "new")
-			w.store.queue.Send(body)
-			time.Sleep(time.Second)
-			w.expect(changed, "new")
-			w.expect(missing, "new")
-			w.expectCost("an unchanged object", 1, func() { w.expect("o", "old") })
-		}
-		time.Sleep(2 * noticeTime)
-		w.requireFollowed(true)
-	})
-}
-
-func TestAnUnreadableMessageKeepsTheLifetimesOfOtherProfiles(t *testing.T) {
-	inWorld(t, queue, func(w *world) {
-		w.start(settings{cache: "freshness: {default: 1h}"})
-		w.cache("o")
-		w.store.queue.Send("hello")
-		time.Sleep(recovery)
-		w.expectCost("a cached object", 0, func() { w.expect("o", "old") })
-	})
-}
-
 // noticeTime is ample time for the nodes to conclude that no event follows a change.
 const noticeTime = time.Minute
 

@@ -9,7 +9,7 @@
 // leader's position, and then uses the lifetimes until the verdict expires. A lost leader, a cut and a silent store
 // therefore all end the lifetimes in the same way: no new verdict arrives.
 //
-// A node that sees a change without an event reports it with its next request (missed.go).
+// A node that sees a change without an event, or an unreadable event, reports it with its next request (missed.go).
 package follow
 
 import (

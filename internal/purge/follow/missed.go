@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"context"
 	"net/url"
 	"sync"
 	"time"
@@ -96,4 +97,27 @@ func (f *Follower) NoticeReplica(bucket string, info *object.Info) {
 		f.log.Warn("the bucket has objects from replication, for which the store sends no events", "bucket", bucket)
 	}
 	f.missed.raise(bucket, time.Now())
+}
+
+// NoticeUnreadable makes buckets fall back because a message in their queue is unreadable, and may report a change of
+// any object. The fallback counts from the time at which the message was sent, so a redelivery does not extend it.
+//
+// The message that begins a fallback also gets a merged mark, which holds even if this node fails before it has told
+// the leader. Further messages get none: the fallback ends with a mark, and many marks would cost more than strict.
+func (f *Follower) NoticeUnreadable(ctx context.Context, buckets []string, sent time.Time) error {
+	var beginning []string
+	for _, bucket := range buckets {
+		last := f.missed.last(bucket)
+		isNew, hasFallenBack := sent.After(last), time.Since(last) < missedFor
+		if isNew && !hasFallenBack {
+			beginning = append(beginning, bucket)
+		}
+	}
+	if err := f.cluster.ConfirmAll(ctx, beginning); err != nil {
+		return err
+	}
+	for _, bucket := range buckets {
+		f.missed.raise(bucket, sent)
+	}
+	return nil
 }

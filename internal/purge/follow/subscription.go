@@ -30,7 +30,7 @@ var (
 	errNoSource  = errors.New("no queue is configured for the store: add one to events.sqs")
 	errNoLeader  = errors.New("the cluster has no leader to hold the subscription")
 	errOtherFile = errors.New("the leader has another configuration of the bucket")
-	errMissed    = errors.New("a replica or a change without an event was seen in the last 10 minutes")
+	errMissed    = errors.New("the last 10 minutes had a replica, an unreadable message or a change without an event")
 	errNoReply   = errors.New("the leader has not confirmed its subscription")
 )
 

@@ -3,7 +3,7 @@
 // The package therefore stores nothing, and the nodes do not coordinate.
 //
 // Parsing is left to package s3event. A failing queue shows in the log and the metrics, and affects nothing else.
-// An unreadable message is a gap for the buckets that follow the queue (unreadable.go).
+// An unreadable message makes the buckets that follow the queue fall back (unreadable.go).
 //
 // A reader works in rounds: receive, commit, delete. While all its polls are full, their number doubles up to eight, so
 // a backlog costs one commit for 80 messages. Nothing is retried within a round: a message returns after the visibility

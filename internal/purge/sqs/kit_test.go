@@ -32,8 +32,7 @@ type world struct {
 	readers *Readers
 
 	noLease, noQuorum atomic.Bool
-	noMarks           atomic.Bool           // ConfirmFollowed fails
-	marks             atomic.Int64          // its successful calls
+	noMarks           atomic.Bool           // NoticeUnreadable fails
 	committing        func(context.Context) // runs before each commit
 	complete          chan struct{}         // purges are complete once it is closed
 
@@ -41,6 +40,7 @@ type world struct {
 	commits uint64
 	purged  []string // names
 	read    []string
+	noticed time.Time // the last argument of NoticeUnreadable
 	pauses  []time.Duration
 	log     strings.Builder
 }
@@ -108,11 +108,13 @@ func (w *world) PurgeMany(ctx context.Context, orders []purge.Order, _ time.Dura
 	return all, nil
 }
 
-func (w *world) ConfirmFollowed(_ context.Context, queueURL string) error {
+func (w *world) NoticeUnreadable(_ context.Context, queueURL string, sent time.Time) error {
 	if w.noMarks.Load() || queueURL != w.URL {
 		return errors.New("no merged mark")
 	}
-	w.marks.Add(1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.noticed = sent
 	return nil
 }
 

@@ -33,12 +33,11 @@ const (
 // reader reads one queue, in rounds: it receives messages, commits their purges together, and deletes them.
 type reader struct {
 	Options
-	queue   Queue
-	source  *s3event.Source
-	covered *coveredMessages
-	meter   *meter
-	warmer  *refill.Queue // nil if the queue does not warm
-	stop    context.CancelFunc
+	queue  Queue
+	source *s3event.Source
+	meter  *meter
+	warmer *refill.Queue // nil if the queue does not warm
+	stop   context.CancelFunc
 
 	// Only run's goroutine uses the following fields.
 	client *client              // nil until it could be created
@@ -139,7 +138,7 @@ func (r *reader) process(ctx context.Context, messages []message) (oldest time.T
 			oldest = earlier(cmp.Or(oldest, m.sent), m.sent)
 			done = append(done, m)
 		} else {
-			r.reportUnreadable(m, err)
+			r.logUnreadable(m, err)
 			unreadable = append(unreadable, m)
 		}
 	}
@@ -148,7 +147,7 @@ func (r *reader) process(ctx context.Context, messages []message) (oldest time.T
 	}
 	number, err := batch.Commit(ctx, r.Node)
 	if err == nil {
-		err = r.cover(ctx, unreadable)
+		err = r.noticeUnreadable(ctx, unreadable)
 	}
 	if err != nil {
 		r.meter.kept.Add(len(done))

@@ -21,9 +21,8 @@ type Node interface {
 	// Buckets returns the buckets of the current configuration.
 	Buckets() s3event.Buckets
 	s3event.Council
-	// ConfirmFollowed makes S3 confirm each cached response of the followed buckets whose events go to a queue. It
-	// returns once the council has committed that.
-	ConfirmFollowed(ctx context.Context, queueURL string) error
+	// NoticeUnreadable is follow.Follower.NoticeUnreadable for the followed buckets whose events go to a queue.
+	NoticeUnreadable(ctx context.Context, queueURL string, sent time.Time) error
 	// AwaitComplete waits until the purges up to a number are complete.
 	AwaitComplete(ctx context.Context, number uint64) error
 	// Open reads an object as for a client.
@@ -48,7 +47,6 @@ type Readers struct {
 	o Options
 	// source is not the webhook's, which also counts an event as seen if its purge is only queued on this node's disk.
 	source  *s3event.Source
-	covered *coveredMessages
 	running sync.WaitGroup
 
 	mu    sync.Mutex
@@ -63,9 +61,7 @@ func New(o Options) *Readers {
 	if o.After == nil {
 		o.After = time.After
 	}
-	return &Readers{
-		o: o, source: s3event.NewSource(o.Metrics, o.Log), covered: newCoveredMessages(), byURL: map[string]*reader{},
-	}
+	return &Readers{o: o, source: s3event.NewSource(o.Metrics, o.Log), byURL: map[string]*reader{}}
 }
 
 // Use replaces the queues, whose URLs must differ. It does not wait. The reader of an unchanged queue continues; the
@@ -93,10 +89,7 @@ func (rs *Readers) Use(queues []Queue) {
 
 func (rs *Readers) start(q Queue, m *meter) {
 	ctx, stop := context.WithCancel(context.Background())
-	r := &reader{
-		Options: rs.o, queue: q, source: rs.source, covered: rs.covered, meter: m, stop: stop,
-		warned: map[string]time.Time{},
-	}
+	r := &reader{Options: rs.o, queue: q, source: rs.source, meter: m, stop: stop, warned: map[string]time.Time{}}
 	r.Log = r.Log.With("queue", q.URL)
 	rs.byURL[q.URL] = r
 	if q.Warm {
@@ -116,7 +109,7 @@ func (rs *Readers) beside(q Queue) *reader {
 		return nil
 	}
 	return &reader{
-		Options: r.Options, queue: q, source: r.source, covered: r.covered, meter: r.meter, warmer: r.warmer,
+		Options: r.Options, queue: q, source: r.source, meter: r.meter, warmer: r.warmer,
 		warned: map[string]time.Time{},
 	}
 }

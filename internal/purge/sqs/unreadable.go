@@ -4,28 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
-
-	"rookery/internal/lib/cache"
 )
 
-const (
-	// maxLoggedBytes bounds the part of a deleted, unreadable message that is logged.
-	maxLoggedBytes = 1024
-	// maxCovered bounds the unreadable messages that a node remembers. A forgotten one is covered again.
-	maxCovered = 4096
-	// maxRetention is the longest time for which SQS keeps a message.
-	maxRetention = 14 * 24 * time.Hour
-)
+// maxLoggedBytes bounds the part of a deleted, unreadable message that is logged.
+const maxLoggedBytes = 1024
 
-// coveredMessages has the unreadable messages that the readers of a node have covered.
-type coveredMessages = cache.Loading[messageKey, struct{}]
-
-type messageKey struct{ queueURL, id string }
-
-func newCoveredMessages() *coveredMessages { return cache.NewLoading[messageKey, struct{}](maxCovered) }
-
-func (r *reader) reportUnreadable(m message, err error) {
+func (r *reader) logUnreadable(m message, err error) {
 	r.meter.unreadable.Inc()
 	if !r.queue.IsFIFO() {
 		r.warn("a message of SQS is unreadable, and stays for the dead-letter rule", "id", m.id, "err", err)
@@ -36,21 +20,17 @@ func (r *reader) reportUnreadable(m message, err error) {
 		"id", m.id, "err", err, "body", m.body[:min(len(m.body), maxLoggedBytes)])
 }
 
-// cover makes S3 confirm what the queue's followed buckets have cached, because an unreadable message may report a
-// change of any object. SQS keeps redelivering such a message, so cover skips those that this node has covered before.
-func (r *reader) cover(ctx context.Context, unreadable []message) error {
-	isNew := func(m message) bool {
-		_, isCovered := r.covered.Get(messageKey{r.queue.URL, m.id}, r.Now())
-		return !isCovered
-	}
-	if !slices.ContainsFunc(unreadable, isNew) {
+// noticeUnreadable tells the node when the newest of some unreadable messages was sent.
+func (r *reader) noticeUnreadable(ctx context.Context, unreadable []message) error {
+	if len(unreadable) == 0 {
 		return nil
 	}
-	if err := r.Node.ConfirmFollowed(ctx, r.queue.URL); err != nil {
-		return fmt.Errorf("commit the merged marks for an unreadable message: %w", err)
+	sent := slices.MaxFunc(unreadable, func(a, b message) int { return a.sent.Compare(b.sent) }).sent
+	if now := r.Now(); sent.IsZero() || sent.After(now) {
+		sent = now
 	}
-	for _, m := range unreadable {
-		r.covered.Add(messageKey{r.queue.URL, m.id}, cache.Entry[struct{}]{Until: r.Now().Add(maxRetention)})
+	if err := r.Node.NoticeUnreadable(ctx, r.queue.URL, sent); err != nil {
+		return fmt.Errorf("commit the merged marks for an unreadable message: %w", err)
 	}
 	return nil
 }
