@@ -144,6 +144,28 @@ func TestAnExplainedChangeIsNoAlarm(t *testing.T) {
 	}
 }
 
+func TestABacklogOfUnreadableMessagesBeginsOneFallback(t *testing.T) {
+	for _, age := range []time.Duration{-time.Minute, 0, 9 * time.Minute, time.Hour} {
+		inBubble(t, age.String(), func(t *testing.T) {
+			w := newWorld(t, conditions{})
+			before := w.settle()
+			for range 20 {
+				if err := w.followers["b"].NoticeUnreadable(t.Context(), []string{bucket}, time.Now().Add(-age)); err != nil {
+					t.Fatal(err)
+				}
+				w.elapse(200 * time.Millisecond)
+			}
+			if marks := w.state.PurgeIndex().Applied - before.Applied; marks != 1 {
+				t.Errorf("got %d merged marks, want 1", marks)
+			}
+			w.elapse(9 * time.Minute)
+			w.expectReason("an unreadable message")
+			w.elapse(time.Minute)
+			w.settle()
+		})
+	}
+}
+
 func TestTheSummaryHasNoTextOfTheStore(t *testing.T) {
 	const secret = "10.1.2.3"
 	for want, c := range map[string]conditions{

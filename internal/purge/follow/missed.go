@@ -100,24 +100,28 @@ func (f *Follower) NoticeReplica(bucket string, info *object.Info) {
 }
 
 // NoticeUnreadable makes buckets fall back because a message in their queue is unreadable, and may report a change of
-// any object. The fallback counts from the time at which the message was sent, so a redelivery does not extend it.
+// any object. It skips a message that was sent before the bucket's last such change, as a redelivered one was: the
+// merged mark at the end of that fallback covers it.
 //
 // The message that begins a fallback also gets a merged mark, which holds even if this node fails before it has told
-// the leader. Further messages get none: the fallback ends with a mark, and many marks would cost more than strict.
+// the leader. Further messages get none, because many marks would cost more than the profile strict.
 func (f *Follower) NoticeUnreadable(ctx context.Context, buckets []string, sent time.Time) error {
-	var beginning []string
+	var affected, beginning []string
 	for _, bucket := range buckets {
 		last := f.missed.last(bucket)
-		isNew, hasFallenBack := sent.After(last), time.Since(last) < missedFor
-		if isNew && !hasFallenBack {
+		if !sent.After(last) {
+			continue
+		}
+		affected = append(affected, bucket)
+		if time.Since(last) >= missedFor {
 			beginning = append(beginning, bucket)
 		}
 	}
 	if err := f.cluster.ConfirmAll(ctx, beginning); err != nil {
 		return err
 	}
-	for _, bucket := range buckets {
-		f.missed.raise(bucket, sent)
+	for _, bucket := range affected {
+		f.missed.raise(bucket, time.Now())
 	}
 	return nil
 }

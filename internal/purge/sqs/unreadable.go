@@ -26,8 +26,8 @@ func (r *reader) noticeUnreadable(ctx context.Context, unreadable []message) err
 		return nil
 	}
 	sent := slices.MaxFunc(unreadable, func(a, b message) int { return a.sent.Compare(b.sent) }).sent
-	if now := r.Now(); sent.IsZero() || sent.After(now) {
-		sent = now
+	if sent.IsZero() {
+		sent = r.Now()
 	}
 	if err := r.Node.NoticeUnreadable(ctx, r.queue.URL, sent); err != nil {
 		return fmt.Errorf("commit the merged marks for an unreadable message: %w", err)
