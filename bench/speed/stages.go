@@ -61,7 +61,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 	quiet := *o
 	quiet.out = &held
 	if o.only == "" {
-		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
+		fmt.Fprint(os.Stderr, "The first table follows in 5 to 20 minutes.\n\n")
 	}
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareLight,
 		compareConfirmed, compareConfirmedOverTLS, compareColdOverTLS, compareLogged, compareLoggedFromDisk,
