@@ -192,7 +192,7 @@ func (r reader) checkPrivate(ctx context.Context, token string) error {
 	}{
 		{"without a token", own, nil, http.StatusForbidden},
 		{"with a malformed token", own, bearer("hello"), http.StatusForbidden},
-		{"with a forged token", own, bearer(token[:len(token)-2] + "AA"), http.StatusForbidden},
+		{"with a forged token", own, bearer(forged(token)), http.StatusForbidden},
 		{"with the token", own, bearer(token), http.StatusOK},
 		{"another user's object, with the token", others, bearer(token), http.StatusForbidden},
 		{"without a token, once it is cached", own, nil, http.StatusForbidden},

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -16,4 +17,10 @@ const tokenLife = 30 * 24 * time.Hour
 func tokenOf(subject string) (string, error) {
 	claims := jwt.MapClaims{"sub": subject, "exp": time.Now().Add(tokenLife).Unix()}
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tokenSecret))
+}
+
+// forged returns a token with the same claims and a wrong signature.
+func forged(token string) string {
+	signed, signature, _ := strings.CutLast(token, ".")
+	return signed + "." + strings.Repeat("A", len(signature))
 }
