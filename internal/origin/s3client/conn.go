@@ -22,7 +22,7 @@ type lenientConn struct {
 	fast    *sockets.Conn // reads and writes Conn
 	closing sync.Once
 	closed  chan struct{}
-	pieces  *pieces                 // shared by all the Client's connections
+	large   largeUploads            // limits the large upload buffers; shared by all the Client's connections
 	sender  atomic.Pointer[attempt] // the upload that has begun last; nil when it has ended
 
 	mu sync.Mutex
@@ -35,13 +35,13 @@ type dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // lenient wraps a dial function so that it returns lenientConns.
 func lenient(plain dial) dial {
-	sizes := newPieces(maxLargeUploads, maxHugeUploads)
+	large := make(largeUploads, maxLargeUploads)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := plain(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		c := &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), pieces: sizes}
+		c := &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), large: large}
 		c.fast.OnSent = c.restartTimeout
 		return c, nil
 	}
