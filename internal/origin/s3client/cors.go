@@ -192,21 +192,11 @@ func (c *Client) sendPreflight(ctx context.Context, q object.CORSQuery, _ string
 }
 
 // readAsPage sends a signed read of an object, with the web page's origin in the Origin header.
-func (c *Client) readAsPage(ctx context.Context, q object.CORSQuery, name string) (res *http.Response, err error) {
-	defer noPanic(&err)
+func (c *Client) readAsPage(ctx context.Context, q object.CORSQuery, name string) (*http.Response, error) {
 	from := s3.WithAPIOptions(smithyhttp.SetHeaderValue("Origin", q.Origin))
 	if q.Method == http.MethodHead {
-		out, err := c.sdk.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &c.view.Bucket, Key: &name}, c.inRegion, from)
-		if err != nil {
-			return nil, err
-		}
-		return response(out.ResultMetadata)
+		return unparsed(ctx, c.sdk.HeadObject, &s3.HeadObjectInput{Bucket: &c.view.Bucket, Key: &name}, c.inRegion, from)
 	}
-	out, err := c.sdk.GetObject(ctx, &s3.GetObjectInput{
-		Bucket: &c.view.Bucket, Key: &name, Range: aws.String("bytes=0-0"),
-	}, c.inRegion, from)
-	if err != nil {
-		return nil, err
-	}
-	return response(out.ResultMetadata)
+	in := &s3.GetObjectInput{Bucket: &c.view.Bucket, Key: &name, Range: aws.String("bytes=0-0")}
+	return unparsed(ctx, c.sdk.GetObject, in, c.inRegion, from)
 }

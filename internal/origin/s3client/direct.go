@@ -3,13 +3,10 @@ package s3client
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
@@ -31,7 +29,7 @@ import (
 const (
 	checksumMode = "X-Amz-Checksum-Mode"
 	enabled      = "ENABLED"
-	invocation   = "Amz-Sdk-Invocation-Id"
+	invocation   = "Amz-Sdk-Invocation-Id" // a random UUID, which helps AWS support to find a request
 	payloadHash  = "X-Amz-Content-Sha256"
 	requestPayer = "X-Amz-Request-Payer"
 )
@@ -214,17 +212,22 @@ func (d *direct) once(ctx context.Context, r *request, at *target, encodings []s
 func (d *direct) sendAny(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
 	q := at.request.WithContext(ctx)
 	q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)
-	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
+	if err := d.complete(q, at.region, encodings); err != nil {
 		return nil, err
 	}
-	maps.Copy(q.Header, d.plain)
-	q.Header[invocation] = []string{newInvocation()}
-	q.Header[acceptEncoding] = encodings
 	res, err := wire{d.pool}.Do(q)
 	if err != nil {
 		return nil, fmt.Errorf("%s object: %w", r.method, err)
 	}
 	return res, nil
+}
+
+// complete signs a request without a body, and then adds the header fields that are not signed.
+func (d *direct) complete(q *http.Request, region string, encodings []string) error {
+	err := d.sign(q.Context(), q, d.signed.Get(payloadHash), region)
+	maps.Copy(q.Header, d.plain)
+	q.Header[invocation], q.Header[acceptEncoding] = []string{uuid.NewV4().String()}, encodings
+	return err
 }
 
 // url returns the object's URL. S3 expects the name to be escaped exactly once, and the path not to be cleaned.
@@ -261,22 +264,6 @@ func (d *direct) header(r *request) http.Header {
 		h[checksumMode] = []string{enabled}
 	}
 	return h
-}
-
-// newInvocation returns a random UUID (RFC 9562 §5.4), which helps AWS support to find a request.
-func newInvocation() string {
-	var id [16]byte
-	binary.LittleEndian.PutUint64(id[:8], rand.Uint64())
-	binary.LittleEndian.PutUint64(id[8:], rand.Uint64())
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-	var text [36]byte
-	hex.Encode(text[:8], id[:4])
-	hex.Encode(text[9:13], id[4:6])
-	hex.Encode(text[14:18], id[6:8])
-	hex.Encode(text[19:23], id[8:10])
-	hex.Encode(text[24:], id[10:])
-	text[8], text[13], text[18], text[23] = '-', '-', '-', '-'
-	return string(text[:])
 }
 
 // clockOfS3 returns the estimated time on S3's clock, for use in signatures.

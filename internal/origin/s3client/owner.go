@@ -105,13 +105,7 @@ func (c *Client) headBucket(ctx context.Context, account string) (status int, er
 	return out.StatusCode, nil
 }
 
-func (c *Client) sendHeadBucket(ctx context.Context, account string) (res *http.Response, err error) {
-	defer noPanic(&err)
-	out, err := c.sdk.HeadBucket(ctx, &s3.HeadBucketInput{
-		Bucket: &c.view.Bucket, ExpectedBucketOwner: optional(account),
-	}, c.inRegion)
-	if err != nil {
-		return sessionRefusal(err)
-	}
-	return response(out.ResultMetadata)
+func (c *Client) sendHeadBucket(ctx context.Context, account string) (*http.Response, error) {
+	in := &s3.HeadBucketInput{Bucket: &c.view.Bucket, ExpectedBucketOwner: optional(account)}
+	return unparsed(ctx, c.sdk.HeadBucket, in, c.inRegion)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"uuid"
 
 	"rookery/internal/obs/trace"
 )
@@ -94,7 +95,7 @@ func (d *direct) sendPlain(ctx context.Context, r *request, at *target, encoding
 	if head == nil {
 		return nil, err
 	}
-	head = appendAll(head, d.plainForm.lines, invocation, ": ", newInvocation(), "\r\n")
+	head = appendAll(head, d.plainForm.lines, invocation, ": ", uuid.NewV4().String(), "\r\n")
 	head = appendAll(head, acceptEncoding, ": ", encodings[0], "\r\n\r\n")
 	q := at.request.WithContext(ctx)
 	q.Method = r.method

@@ -8,14 +8,9 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/smithy-go/middleware"
 
 	"rookery/internal/object"
 )
@@ -75,112 +70,12 @@ func kindOf(o object.Operation) kind {
 	return listKind
 }
 
-// send signs and sends the query. The SDK sends queries about objects, and the lists of buckets with special signing.
-func (c *Client) send(ctx context.Context, q *object.Query) (res *http.Response, err error) {
-	if d, ok := c.objects.(*direct); ok && q.IsList() {
-		return d.list(ctx, q)
-	}
-	defer noPanic(&err)
-	metadata, err := c.sendQuery(ctx, q)
-	if err != nil {
-		return sessionRefusal(err)
-	}
-	return response(metadata)
-}
-
-func (c *Client) sendQuery(ctx context.Context, q *object.Query) (middleware.Metadata, error) {
-	switch q.Operation {
-	case object.ListObjectsV2:
-		out, err := c.sdk.ListObjectsV2(ctx, c.view.listV2(&q.List), c.inRegion)
-		if err != nil {
-			return middleware.Metadata{}, err
-		}
-		return out.ResultMetadata, nil
-	case object.ListObjects:
-		out, err := c.sdk.ListObjects(ctx, c.view.listV1(&q.List), c.inRegion)
-		if err != nil {
-			return middleware.Metadata{}, err
-		}
-		return out.ResultMetadata, nil
-	case object.GetObjectAttributes:
-		out, err := c.sdk.GetObjectAttributes(ctx, c.view.attributes(q), c.inRegion)
-		if err != nil {
-			return middleware.Metadata{}, err
-		}
-		return out.ResultMetadata, nil
-	case object.GetObjectTagging:
-		out, err := c.sdk.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{
-			Bucket: &c.view.Bucket, Key: &q.Key.Name, VersionId: optional(q.Key.Version),
-		}, c.inRegion)
-		if err != nil {
-			return middleware.Metadata{}, err
-		}
-		return out.ResultMetadata, nil
-	}
-	return middleware.Metadata{}, fmt.Errorf("operation %d is not implemented", q.Operation)
-}
-
 // inRegion is an option for the SDK's requests. It sends the request to the region in which the bucket was found, which
 // may differ from the configured region.
 func (c *Client) inRegion(o *s3.Options) {
 	if d, ok := c.objects.(*direct); ok && d.inRegion != nil {
 		o.Region = d.at.Load().region
 	}
-}
-
-func (v *view) listV2(l *object.List) *s3.ListObjectsV2Input {
-	in := &s3.ListObjectsV2Input{
-		Bucket: &v.Bucket, Prefix: optional(l.Prefix),
-		Delimiter: optional(l.Delimiter), StartAfter: optional(l.After),
-		ContinuationToken: optional(l.Token), MaxKeys: maxKeys(l), EncodingType: encoding(l),
-		OptionalObjectAttributes: extras(l),
-	}
-	if l.FetchOwner {
-		in.FetchOwner = aws.Bool(true)
-	}
-	return in
-}
-
-func (v *view) listV1(l *object.List) *s3.ListObjectsInput {
-	return &s3.ListObjectsInput{
-		Bucket: &v.Bucket, Prefix: optional(l.Prefix), Delimiter: optional(l.Delimiter), Marker: optional(l.After),
-		MaxKeys: maxKeys(l), EncodingType: encoding(l), OptionalObjectAttributes: extras(l),
-	}
-}
-
-func maxKeys(l *object.List) *int32 {
-	if l.MaxKeys < 0 {
-		return nil
-	}
-	return aws.Int32(int32(min(l.MaxKeys, object.MaxListKeys)))
-}
-
-func encoding(l *object.List) types.EncodingType {
-	if l.URLEncoded {
-		return types.EncodingTypeUrl
-	}
-	return ""
-}
-
-func extras(l *object.List) []types.OptionalObjectAttributes {
-	if l.RestoreStatus {
-		return []types.OptionalObjectAttributes{types.OptionalObjectAttributesRestoreStatus}
-	}
-	return nil
-}
-
-func (v *view) attributes(q *object.Query) *s3.GetObjectAttributesInput {
-	in := &s3.GetObjectAttributesInput{Bucket: &v.Bucket, Key: &q.Key.Name, VersionId: optional(q.Key.Version)}
-	for name := range strings.SplitSeq(q.Attributes.Names, ",") {
-		in.ObjectAttributes = append(in.ObjectAttributes, types.ObjectAttributes(name))
-	}
-	if q.Attributes.MaxParts > 0 {
-		in.MaxParts = aws.Int32(int32(q.Attributes.MaxParts))
-	}
-	if q.Attributes.PartsFrom > 0 {
-		in.PartNumberMarker = aws.String(strconv.Itoa(q.Attributes.PartsFrom))
-	}
-	return in
 }
 
 // passedOn lists the header fields of a query's response that clients may see.

@@ -119,7 +119,7 @@ func realPages(ctx context.Context, t *testing.T, c *Client, straight *s3.Client
 	ours := object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "route"}, List: l}
 	in := &s3.ListObjectsV2Input{
 		Bucket: aws.String(listBucket), Prefix: optional(l.Prefix), Delimiter: optional(l.Delimiter), StartAfter: optional(l.After),
-		MaxKeys: maxKeys(&l), EncodingType: encoding(&l),
+		MaxKeys: maxKeysOf(&l), EncodingType: encodingOf(&l),
 	}
 	if l.FetchOwner {
 		in.FetchOwner = aws.Bool(true)

@@ -49,8 +49,7 @@ type bySDK struct {
 	bucket string
 }
 
-func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err error) {
-	defer noPanic(&err)
+func (b bySDK) send(ctx context.Context, r *request) (*http.Response, error) {
 	// Set the checksum mode as a raw header. Setting ChecksumMode in the SDK's input would make the SDK verify the
 	// body.
 	var with []func(*s3.Options)
@@ -62,25 +61,16 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 		part = aws.Int32(int32(r.part()))
 	}
 	if r.method == http.MethodHead {
-		in := &s3.HeadObjectInput{
+		return unparsed(ctx, b.client.HeadObject, &s3.HeadObjectInput{
 			Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
 			IfNoneMatch: optional(r.IfNoneMatch), PartNumber: part,
-		}
-		out, err := b.client.HeadObject(ctx, in, with...)
-		if err != nil {
-			return sessionRefusal(err)
-		}
-		return response(out.ResultMetadata)
+		}, with...)
 	}
-	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{
+	return unparsed(ctx, b.client.GetObject, &s3.GetObjectInput{
 		Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
 		IfMatch: optional(r.IfMatch), IfNoneMatch: optional(r.IfNoneMatch), Range: optional(r.ranged()),
 		PartNumber: part,
 	}, with...)
-	if err != nil {
-		return sessionRefusal(err)
-	}
-	return response(out.ResultMetadata)
 }
 
 // optional returns nil for "", so that the SDK omits the parameter.

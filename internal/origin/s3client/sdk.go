@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
@@ -100,7 +98,7 @@ func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Clie
 		so.Retryer = aws.NopRetryer{}
 		so.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		so.Logger = sdkLog{o.Log}
-		so.APIOptions = append(so.APIOptions, leaveAnswer, encodingAfterSigning, simplifyRequest)
+		so.APIOptions = append(so.APIOptions, encodingAfterSigning, beforeSigning("NoOperationName", dropOperationName))
 		if o.RequesterPays {
 			so.APIOptions = append(so.APIOptions, payAsRequester)
 		}
@@ -159,25 +157,6 @@ func loadOptions(o *Options) []loadOption {
 	return with
 }
 
-// leaveAnswer disables the SDK's response parser for the operations whose responses this package parses itself. The
-// SDK's parser fails on malformed headers, and reads error documents of any length. For the same reasons, leaveAnswer
-// removes the SDK's check for an error document in a 200; checkQuery makes that check instead. The SDK's internal
-// requests, such as creating a session for a directory bucket, keep the SDK's parser.
-func leaveAnswer(stack *middleware.Stack) error {
-	result := emptyResult(stack.ID())
-	if result == nil {
-		return nil
-	}
-	const behind200 = "S3:ProcessResponseFor200Error"
-	if _, there := stack.Deserialize.Get(behind200); there {
-		if _, err := stack.Deserialize.Remove(behind200); err != nil {
-			return err
-		}
-	}
-	_, err := stack.Deserialize.Swap("OperationDeserializer", standIn{result})
-	return err
-}
-
 // encodingAfterSigning sets Accept-Encoding after the request is signed. Google's S3 and other
 // front ends change this header, which would invalidate a signature that includes it.
 func encodingAfterSigning(stack *middleware.Stack) error {
@@ -188,71 +167,32 @@ func encodingAfterSigning(stack *middleware.Stack) error {
 	return stack.Finalize.Insert(setter, "Signing", middleware.After)
 }
 
-// simplifyRequest removes two habits of the SDK that some stores refuse, before the request is signed. The SDK puts the
-// operation's name in the query parameter x-id, which no store needs, and sends a header line for each item of a list.
-func simplifyRequest(stack *middleware.Stack) error {
-	return stack.Build.Add(middleware.BuildMiddlewareFunc("SimplifyRequest", func(
-		ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler,
-	) (middleware.BuildOutput, middleware.Metadata, error) {
-		if r, ok := in.Request.(*smithyhttp.Request); ok {
-			isName := func(pair string) bool { return strings.HasPrefix(pair, "x-id=") }
-			r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), isName), "&")
-			joinLines(r.Header)
-		}
-		return next.HandleBuild(ctx, in)
-	}), middleware.After)
+// beforeSigning returns an option that lets edit change each request before it is signed.
+func beforeSigning(id string, edit func(*smithyhttp.Request)) func(*middleware.Stack) error {
+	return func(stack *middleware.Stack) error {
+		return stack.Build.Add(middleware.BuildMiddlewareFunc(id, func(
+			ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler,
+		) (middleware.BuildOutput, middleware.Metadata, error) {
+			edit(in.Request.(*smithyhttp.Request))
+			return next.HandleBuild(ctx, in)
+		}), middleware.After)
+	}
+}
+
+// dropOperationName removes the SDK's query parameter x-id, which no store needs and some refuse.
+func dropOperationName(r *smithyhttp.Request) {
+	isName := func(pair string) bool { return strings.HasPrefix(pair, "x-id=") }
+	r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), isName), "&")
 }
 
 // payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. Requests that bypass
 // the SDK's client get the header too, because direct copies its constant headers from a request that the SDK has
 // built.
 func payAsRequester(stack *middleware.Stack) error {
-	if emptyResult(stack.ID()) == nil {
+	if !slices.Contains([]string{"GetObject", "HeadObject", "HeadBucket", "ListObjectsV2"}, stack.ID()) {
 		return nil
 	}
 	return smithyhttp.SetHeaderValue(requestPayer, "requester")(stack)
-}
-
-type standIn struct{ result any }
-
-func (standIn) ID() string { return "OperationDeserializer" }
-
-func (s standIn) HandleDeserialize(
-	ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler,
-) (middleware.DeserializeOutput, middleware.Metadata, error) {
-	out, metadata, err := next.HandleDeserialize(ctx, in)
-	out.Result = s.result
-	return out, metadata, err
-}
-
-// emptyResult returns an empty value of the type that the SDK expects as an operation's result. It returns nil if this
-// package does not parse the operation's response itself.
-func emptyResult(operation string) any {
-	switch operation {
-	case "GetObject":
-		return &s3.GetObjectOutput{}
-	case "HeadBucket":
-		return &s3.HeadBucketOutput{}
-	case "HeadObject":
-		return &s3.HeadObjectOutput{}
-	case "ListObjectsV2":
-		return &s3.ListObjectsV2Output{}
-	case "ListObjects":
-		return &s3.ListObjectsOutput{}
-	case "GetObjectAttributes":
-		return &s3.GetObjectAttributesOutput{}
-	case "GetObjectTagging":
-		return &s3.GetObjectTaggingOutput{}
-	}
-	return nil
-}
-
-// response returns the unparsed response from the SDK's metadata.
-func response(m middleware.Metadata) (*http.Response, error) {
-	if raw, ok := awsmiddleware.GetRawResponse(m).(*smithyhttp.Response); ok && raw != nil && raw.Response != nil {
-		return raw.Response, nil
-	}
-	return nil, errors.New("aws sdk: no answer and no error")
 }
 
 // noPanic turns a panic within the SDK into an error. Requests run in goroutines of the node, where
