@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"io"
 	"syscall"
 	"time"
 
@@ -20,15 +21,14 @@ type frontSocket struct {
 	deadline func(time.Time) error // for writes
 	writable func(fd uintptr) bool // s.onWritable
 
-	// The write in progress: first, second, then the span.
-	first, second []byte
-	span          object.Span
-	sent          int64
-	failed        error
-	waits         bool
-	started       time.Time // when the send buffer was full
-	until         time.Time // the deadline; zero for none
-	cut           func()    // s.cutOff
+	// The write in progress.
+	left    sockets.Message
+	sent    int64
+	failed  error
+	waits   bool
+	started time.Time // when the send buffer was full
+	until   time.Time // the deadline; zero for none
+	cut     func()    // s.cutOff
 }
 
 func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, timeouts Timeouts) {
@@ -40,23 +40,20 @@ func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, timeouts Timeout
 // cutOff aborts a blocked write.
 func (s *frontSocket) cutOff() { _ = s.deadline(time.Unix(1, 0)) }
 
-// errFileEnds says that a file is shorter than a span of it.
-var errFileEnds = errors.New("file ends early")
-
 // write sends first, second and the span, and returns the number of bytes sent. Without an error it may
 // send only one piece of second or the span, and nothing of the span if its file was truncated.
 func (s *frontSocket) write(first, second []byte, span object.Span) (int64, error) {
-	s.first, s.second, s.span, s.sent, s.failed, s.waits = first, second, span, 0, nil, false
+	s.left, s.sent, s.failed, s.waits = span.After(first, second), 0, nil, false
 	var err error
 	// A small answer nearly always fits into the send buffer, so the runtime's poller is not needed first.
 	if small := s.fd != 0 && len(second) == 0 && span.Length == 0; !small || !s.onWritable(s.fd) {
 		err = s.socket.Write(s.writable)
 	}
-	s.first, s.second = nil, nil
+	s.left.First, s.left.Second = nil, nil
 	if err == nil {
 		err = s.failed
 	}
-	if errors.Is(err, errFileEnds) {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = nil // the caller reads the rest from elsewhere
 	}
 	if !s.waits {
@@ -67,25 +64,15 @@ func (s *frontSocket) write(first, second []byte, span object.Span) (int64, erro
 	return s.sent, err
 }
 
-func (s *frontSocket) left() int64 { return int64(len(s.first)+len(s.second)) + s.span.Length }
-
 // onWritable sends what the send buffer has room for. It returns false if bytes are left. Then the runtime's
 // poller calls it again when there is room.
 func (s *frontSocket) onWritable(fd uintptr) bool {
-	for s.left() > 0 {
-		n, err := s.writeSome(fd)
-		switch {
-		case err == nil:
-			s.advance(n)
-		case errors.Is(err, unix.EINTR):
-		case errors.Is(err, unix.EAGAIN):
-			s.wait()
-			return false
-		default:
-			s.failed = err
-			return true
-		}
+	n, err := s.left.Send(fd)
+	if s.sent += n; errors.Is(err, unix.EAGAIN) {
+		s.wait()
+		return false
 	}
+	s.failed = err
 	return true
 }
 
@@ -93,48 +80,13 @@ func (s *frontSocket) onWritable(fd uintptr) bool {
 func (s *frontSocket) wait() {
 	if !s.waits {
 		s.waits = true
-		s.second, s.span.Length = s.second[:min(len(s.second), pieceBytes)], min(s.span.Length, pieceBytes)
+		s.left.Second = s.left.Second[:min(len(s.left.Second), pieceBytes)]
+		s.left.Length = min(s.left.Length, pieceBytes)
 		s.started, s.until = s.writeTimer.begin()
 		if !s.until.IsZero() {
 			_ = s.deadline(s.until) // fails only on a dead connection
 		}
 	}
-}
-
-// writeSome makes one system call.
-func (s *frontSocket) writeSome(fd uintptr) (int, error) {
-	switch {
-	case len(s.first) == 0 && len(s.second) > 0:
-		return sockets.Write(fd, s.second)
-	case len(s.first) == 0:
-		return s.sendFile(fd)
-	case len(s.second) > 0:
-		return sockets.WriteBoth(fd, s.first, s.second)
-	case s.span.Length > 0:
-		return sockets.WriteMore(fd, s.first) // sent in one packet with the file's bytes
-	}
-	return sockets.Write(fd, s.first)
-}
-
-func (s *frontSocket) sendFile(fd uintptr) (int, error) {
-	if s.span.IsPipe {
-		return sockets.Splice(fd, s.span.FD, int(s.span.Length))
-	}
-	n, err := sockets.SendFile(fd, s.span.FD, s.span.Offset, int(s.span.Length))
-	if n == 0 && err == nil {
-		return 0, errFileEnds
-	}
-	return n, err
-}
-
-func (s *frontSocket) advance(n int) {
-	s.sent += int64(n)
-	k := min(n, len(s.first))
-	s.first, n = s.first[k:], n-k
-	k = min(n, len(s.second))
-	s.second, n = s.second[k:], n-k
-	s.span.Offset += int64(n)
-	s.span.Length -= int64(n)
 }
 
 // closedByClient reports whether the client has closed its end of the connection, even if there are

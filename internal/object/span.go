@@ -1,6 +1,10 @@
 package object
 
-import "slices"
+import (
+	"slices"
+
+	"rookery/internal/lib/sockets"
+)
 
 // Span is a piece of an open file with the next bytes of a body.
 type Span struct {
@@ -15,6 +19,13 @@ type Span struct {
 	Source SpanSource
 	// Generation is for Source: it identifies the state of the file in which the bytes were verified.
 	Generation uint64
+}
+
+// After returns the message for a socket that has the bytes of first and second, and then those of the span.
+func (s *Span) After(first, second []byte) sockets.Message {
+	return sockets.Message{
+		First: first, Second: second, File: s.FD, IsPipe: s.IsPipe, Offset: s.Offset, Length: s.Length,
+	}
 }
 
 // SpanSource is the stored data that a Span is a part of.

@@ -25,7 +25,7 @@ func (w *reply) chooseFrames(a *object.Result, r *request) {
 	s := w.session
 	w.pos = a.Offset
 	w.unchecked = s.unchecked && r.uncheckedAbove > 0 && sizeOf(&a.Info, r.read) > r.uncheckedAbove
-	if s.clear && (r.blocks || w.unchecked) && s.link.socket != nil {
+	if s.clear && (r.blocks || w.unchecked) && s.link.Socket != nil {
 		w.file, _ = a.Body.(fileBody)
 	}
 }
@@ -88,7 +88,7 @@ func (w *reply) appendSpan(left int64) {
 // appendBulk appends a frame without CRCs, whose bytes are sent outside of TLS. tags is the number of bytes to reserve
 // for authentication tags before the data.
 func (w *reply) appendBulk(body io.Reader, left int64, t frameType, tags int) (int64, error) {
-	if left > maxDataBytes && w.session.link.socket != nil {
+	if left > maxDataBytes && w.session.link.Socket != nil {
 		w.out = w.session.server.buffers.enlarge(w.out)
 	}
 	// If w.out is not a bulkBuffer, read at most one block. Filling the rest of the buffer would read only a part of

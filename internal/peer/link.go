@@ -2,7 +2,6 @@ package peer
 
 import (
 	"errors"
-	"io"
 	"net"
 	"os"
 	"syscall"
@@ -23,10 +22,9 @@ const maxHeldBytes = smallBufferBytes - 64
 //
 // One goroutine may read while another one writes, except while the link is holding a message back.
 type link struct {
-	net.Conn
-	socket  syscall.RawConn // nil if Conn has no socket; the link then writes every message at once
-	buffers *buffers
-	stall   time.Duration // time limit for writing a message that was held back
+	*sockets.Conn // without a socket, the link writes every message at once
+	buffers       *buffers
+	stall         time.Duration // time limit for writing a message that was held back
 	// slow is notified when an exchange turns out to be slow, and may be nil. The link calls slow.watch when a Read
 	// reaches its deadline, or when the socket's send buffer is full. The watch method must set a new read deadline,
 	// and must set this field to nil. The Read then continues.
@@ -37,15 +35,11 @@ type link struct {
 	readUntil time.Time // the read deadline, if extendRead has set it
 	gaps      uint32    // the value of sockets.Gaps at the last call of hasNewGaps
 
-	// These fields are the state of the Read in progress.
-	onReady func(fd uintptr) bool // the method value l.transfer, allocated once
-	into    []byte
-	got     int
-	failed  error
+	onReady func(fd uintptr, p []byte) (int, error) // the method value l.transfer, allocated once
 }
 
 func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
-	l := &link{Conn: sockets.NewConn(raw), socket: sockets.Of(raw), buffers: b, stall: stall}
+	l := &link{Conn: sockets.NewConn(raw), buffers: b, stall: stall}
 	l.onReady = l.transfer
 	return l
 }
@@ -53,7 +47,7 @@ func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
 // hold makes the link buffer the next message until the next Read or flush. length is the message's length. hold
 // returns false if the message will be written at once instead.
 func (l *link) hold(length int) bool {
-	if l.socket == nil || length > maxHeldBytes {
+	if l.Socket == nil || length > maxHeldBytes {
 		return false
 	}
 	l.held = l.buffers.leaseSmall()[:0]
@@ -91,64 +85,43 @@ func (l *link) release() {
 
 // Read first writes the message that hold has buffered, if there is one, and then reads from the socket.
 func (l *link) Read(p []byte) (int, error) {
-	if l.socket == nil || len(p) == 0 {
+	if l.Socket == nil || len(p) == 0 {
 		return l.Conn.Read(p)
 	}
 	for {
-		l.into, l.got, l.failed = p, 0, nil
-		err := l.socket.Read(l.onReady)
-		l.into = nil
+		n, err := l.Receive(p, l.onReady)
 		switch {
 		case l.slow != nil && errors.Is(err, os.ErrDeadlineExceeded):
 			l.slow.watch()
 		case l.held != nil:
 			l.flush()
-		case err != nil:
-			return 0, err
 		default:
-			return l.got, l.failed
+			return n, err
 		}
 	}
 }
 
-// transfer is the callback for l.socket.Read. It writes the message that hold has buffered, or reads from the socket if
-// there is no such message. The runtime's poller calls transfer once immediately, and again whenever bytes arrive,
-// until transfer returns true.
-func (l *link) transfer(fd uintptr) bool {
-	if l.held != nil {
-		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // the error is ignored: Read then calls flush, which retries
-		if l.heldSent += max(n, 0); l.heldSent < len(l.held) {
-			return true
-		}
-		l.release()
-		return false
+// transfer writes the message that hold has buffered, or reads from the socket if there is no such message.
+func (l *link) transfer(fd uintptr, p []byte) (int, error) {
+	if l.held == nil {
+		return sockets.Read(fd, p)
 	}
-	for {
-		n, err := sockets.Read(fd, l.into)
-		switch {
-		case err == nil && n == 0:
-			l.failed = io.EOF
-		case err == nil:
-			l.got = n
-		case errors.Is(err, syscall.EINTR):
-			continue
-		case errors.Is(err, syscall.EAGAIN):
-			return false
-		default:
-			l.failed = os.NewSyscallError("read", err)
-		}
-		return true
+	n, _ := sockets.Write(fd, l.held[l.heldSent:]) // the error is ignored: Read then calls flush, which retries
+	if l.heldSent += max(n, 0); l.heldSent < len(l.held) {
+		return 0, nil
 	}
+	l.release()
+	return 0, syscall.EAGAIN // wait for the reply
 }
 
 // hasUnread reports whether the socket has received bytes that are still unread. Callers check this after a timeout:
 // with thousands of runnable goroutines, a Read may run so late that it times out although the bytes arrived in time.
 // The link may be nil.
 func (l *link) hasUnread() (yes bool) {
-	if l == nil || l.socket == nil {
+	if l == nil || l.Socket == nil {
 		return false
 	}
-	_ = l.socket.Control(func(fd uintptr) { // it fails only on a closed connection
+	_ = l.Socket.Control(func(fd uintptr) { // it fails only on a closed connection
 		n, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
 		yes = err == nil && n > 0
 	})
@@ -158,8 +131,8 @@ func (l *link) hasUnread() (yes bool) {
 // hasNewGaps reports whether incoming packets have been lost since the last call.
 func (l *link) hasNewGaps() bool {
 	before := l.gaps
-	if l.socket != nil {
-		_ = l.socket.Control(func(fd uintptr) { l.gaps = sockets.Gaps(fd) }) // it fails only on a closed connection
+	if l.Socket != nil {
+		_ = l.Socket.Control(func(fd uintptr) { l.gaps = sockets.Gaps(fd) }) // it fails only on a closed connection
 	}
 	return l.gaps != before
 }

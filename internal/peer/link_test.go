@@ -161,9 +161,10 @@ func TestAHeldMessageWaitsForRoomInTheSendBuffer(t *testing.T) {
 		l.hold(maxHeldBytes)
 		_, _ = l.Write(o.Bytes(sent, sent+maxHeldBytes))
 		sent += maxHeldBytes
-		if err := l.socket.Control(func(fd uintptr) { isFull = l.transfer(fd) }); err != nil {
+		if err := l.Socket.Control(func(fd uintptr) { _, _ = l.transfer(fd, nil) }); err != nil {
 			t.Fatal(err)
 		}
+		isFull = l.held != nil
 	}
 	l.flush()
 	reply := make([]byte, len("reply"))

@@ -15,7 +15,7 @@ const promptTime = 20 * time.Millisecond
 // startPrompt returns the state for one request on conn, as start does. Unlike start, it watches ctx for cancellation
 // only once the response is late or turns out to be long.
 func (c *Client) startPrompt(ctx context.Context, conn *conn) *body {
-	if conn.link.socket == nil {
+	if conn.link.Socket == nil {
 		return c.start(ctx, conn)
 	}
 	b := &body{client: c, node: conn.node, conn: conn, ctx: ctx}

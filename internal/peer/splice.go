@@ -1,10 +1,7 @@
 package peer
 
 import (
-	"errors"
-	"io"
 	"os"
-	"syscall"
 	"time"
 
 	"rookery/internal/lib/sockets"
@@ -25,7 +22,7 @@ type piped struct {
 // beginSplicing lets the method Span move the body's bytes with splice(2), if the response is a cache hit. For any
 // other response the owner may have to wait for S3, so the body must go through Read, where such waits are measured.
 func (b *body) beginSplicing(h *head) {
-	if b.unchecked && h.outcome == object.Hit && b.conn != nil && b.conn.link.socket != nil {
+	if b.unchecked && h.outcome == object.Hit && b.conn != nil && b.conn.link.Socket != nil {
 		b.splices, b.conn.records.sparing = true, true
 	}
 }
@@ -64,10 +61,11 @@ func (b *body) receivePiped() error {
 		return nil
 	}
 	most := int(min(int64(b.data.left), b.left-1, pipeBytes))
+	splice := func(fd uintptr, _ []byte) (int, error) { return sockets.Splice(b.piped.pipe.In, fd, most) }
 	for last := b.client.opts.Now(); ; {
 		b.meter.beginWait()
-		n, err := b.conn.link.splice(b.piped.pipe, most)
-		tooSlow := b.meter.endWait(max(n, 0))
+		n, err := b.conn.link.Receive(nil, splice)
+		tooSlow := b.meter.endWait(n)
 		if err == nil {
 			b.piped.length = n
 			b.data.left -= n
@@ -93,23 +91,4 @@ func (b *body) releasePipe() {
 		b.client.pipes.put(b.piped.pipe, b.piped.length == 0)
 		b.piped = piped{}
 	}
-}
-
-// splice waits for bytes on the socket, and moves them into an empty pipe. The argument most limits their number.
-func (l *link) splice(to *sockets.Pipe, most int) (n int, err error) {
-	var failed error
-	err = l.socket.Read(func(fd uintptr) bool {
-		for {
-			if n, failed = sockets.Splice(to.In, fd, most); !errors.Is(failed, syscall.EINTR) {
-				return !errors.Is(failed, syscall.EAGAIN)
-			}
-		}
-	})
-	switch {
-	case err != nil:
-		return 0, err
-	case failed == nil && n == 0:
-		return 0, io.EOF
-	}
-	return n, os.NewSyscallError("splice", failed)
 }

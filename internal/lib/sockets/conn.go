@@ -13,101 +13,99 @@ import (
 // monitor thread after each idle moment, and that costs more than a short message does. Safe for concurrent use.
 type Conn struct {
 	net.Conn
-	// OnSent is called whenever the socket has accepted bytes, so that a long Write can show its progress. It may be
-	// nil. Set it before the first Write.
-	OnSent func()
+	// Socket is nil if the connection has no socket. The Conn then passes all calls on.
+	Socket syscall.RawConn
 
-	socket  syscall.RawConn // nil if the connection has no socket
 	in, out transfer
 }
 
-// transfer is the state of a Read or a Write. It is part of the Conn, so that a call allocates nothing.
+// transfer is the state of a read or a write. It is part of the Conn, so that a call allocates nothing.
 type transfer struct {
 	mu      sync.Mutex
 	onReady func(fd uintptr) bool // the callback for the runtime's poller
-	buffer  []byte
+	bytes   Message               // a read fills First
+	read    func(fd uintptr, p []byte) (int, error)
+	onSent  func()
 	done    int
 	failed  error
 }
 
-// NewConn wraps a connection. If that has no socket, the Conn passes all calls on.
+// NewConn wraps a connection.
 func NewConn(conn net.Conn) *Conn {
-	c := &Conn{Conn: conn, socket: Of(conn)}
-	c.in.onReady, c.out.onReady = c.in.read, c.write
+	c := &Conn{Conn: conn, Socket: Of(conn)}
+	c.in.onReady, c.out.onReady = c.in.receive, c.out.send
 	return c
 }
 
 // Of returns the socket of a connection, or nil if it has none.
 func Of(conn net.Conn) syscall.RawConn {
-	tcp, ok := conn.(syscall.Conn)
-	if !ok {
-		return nil
+	if tcp, ok := conn.(syscall.Conn); ok {
+		if socket, err := tcp.SyscallConn(); err == nil {
+			return socket
+		}
 	}
-	socket, err := tcp.SyscallConn()
-	if err != nil {
-		return nil
-	}
-	return socket
+	return nil
 }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	if c.socket == nil || len(p) == 0 {
+	if c.Socket == nil || len(p) == 0 {
 		return c.Conn.Read(p)
 	}
-	n, err := c.run(&c.in, "read", c.socket.Read, p)
+	return c.Receive(p, Read)
+}
+
+// Receive is like Read, but lets the function read make the system call. It calls read at once, and again whenever
+// bytes arrive, until read returns something other than syscall.EAGAIN. The connection must have a socket.
+func (c *Conn) Receive(p []byte, read func(fd uintptr, p []byte) (int, error)) (int, error) {
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	c.in.bytes.First, c.in.read = p, read
+	n, err := c.end(&c.in, "read", c.Socket.Read(c.in.onReady))
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
 	return n, err
 }
 
-func (c *Conn) Write(p []byte) (int, error) {
-	if c.socket == nil {
-		return c.Conn.Write(p)
+func (c *Conn) Write(p []byte) (int, error) { return c.Send(Message{First: p}, nil) }
+
+// Send writes a message, and returns the number of bytes sent. It calls onSent whenever the socket has accepted bytes,
+// so that a long write can show its progress. onSent may be nil. Without a socket, the message may only have First.
+func (c *Conn) Send(m Message, onSent func()) (int, error) {
+	if c.Socket == nil {
+		return c.Conn.Write(m.First)
 	}
-	return c.run(&c.out, "write", c.socket.Write, p)
+	c.out.mu.Lock()
+	defer c.out.mu.Unlock()
+	c.out.bytes, c.out.onSent = m, onSent
+	return c.end(&c.out, "write", c.Socket.Write(c.out.onReady))
 }
 
-// run lets the poller call t.onReady until that returns true.
-func (c *Conn) run(t *transfer, op string, poll func(func(uintptr) bool) error, p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.buffer, t.done, t.failed = p, 0, nil
-	err := poll(t.onReady)
-	if t.buffer = nil; t.failed != nil {
+// end returns the result of a transfer, and clears its state. err is the poller's error.
+func (c *Conn) end(t *transfer, op string, err error) (int, error) {
+	if err == nil && t.failed != nil {
 		failed := os.NewSyscallError(op, t.failed)
 		err = &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: failed}
 	}
-	return t.done, err
+	n := t.done
+	t.bytes, t.read, t.onSent, t.done = Message{}, nil, nil, 0
+	return n, err
 }
 
-func (t *transfer) read(fd uintptr) bool {
+func (t *transfer) receive(fd uintptr) bool {
 	for {
-		if n, err := Read(fd, t.buffer); !errors.Is(err, syscall.EINTR) {
-			t.done = max(n, 0)
-			return t.endsWith(err)
+		if n, err := t.read(fd, t.bytes.First); !errors.Is(err, syscall.EINTR) {
+			t.done, t.failed = max(n, 0), err
+			return !errors.Is(err, syscall.EAGAIN)
 		}
 	}
 }
 
-func (c *Conn) write(fd uintptr) bool {
-	for t := &c.out; t.done < len(t.buffer); {
-		n, err := Write(fd, t.buffer[t.done:])
-		if n > 0 && c.OnSent != nil {
-			c.OnSent()
-		}
-		if t.done += max(n, 0); err != nil && !errors.Is(err, syscall.EINTR) {
-			return t.endsWith(err)
-		}
+func (t *transfer) send(fd uintptr) bool {
+	n, err := t.bytes.Send(fd)
+	if n > 0 && t.onSent != nil {
+		t.onSent()
 	}
-	return true
-}
-
-// endsWith records the result of a system call, and returns false if the transfer must wait for the socket.
-func (t *transfer) endsWith(err error) bool {
-	if errors.Is(err, syscall.EAGAIN) {
-		return false
-	}
-	t.failed = err
-	return true
+	t.done, t.failed = t.done+int(n), err
+	return !errors.Is(err, syscall.EAGAIN)
 }

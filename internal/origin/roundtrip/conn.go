@@ -41,7 +41,7 @@ type conn struct {
 
 func newConn(p *Pool, to endpoint, top net.Conn) *conn {
 	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), dialed: dialer.ConnOf(top)}
-	c.socket, c.limited.R = socketOf(c.tcp), top
+	c.socket, c.limited.R = sockets.Of(c.tcp), top
 	c.in = bufio.NewReaderSize(&c.limited, bufferBytes)
 	return c
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 	"net/url"
-	"syscall"
 )
 
 // dial opens a connection as a Transport would.
@@ -23,14 +22,4 @@ func lowest(c net.Conn) net.Conn {
 		return lowest(wrapper.NetConn())
 	}
 	return c
-}
-
-// socketOf returns a connection's socket, or nil if it has none.
-func socketOf(c net.Conn) syscall.RawConn {
-	if tcp, ok := c.(syscall.Conn); ok {
-		if socket, err := tcp.SyscallConn(); err == nil {
-			return socket
-		}
-	}
-	return nil
 }

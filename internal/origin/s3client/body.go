@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http/httptrace"
-	"syscall"
 	"time"
 
 	"rookery/internal/lib/sockets"
@@ -27,14 +26,9 @@ func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = lenientOf(info.Con
 
 // Unread implements object.Socket.
 func (b *body) Unread() (bytes int64) {
-	if b.conn == nil {
-		return 0
-	}
-	if tcp, ok := b.conn.Conn.(syscall.Conn); ok {
-		if socket, err := tcp.SyscallConn(); err == nil {
-			// Control fails if the socket is closed, and the result then stays 0.
-			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) })
-		}
+	if b.conn != nil && b.conn.Socket != nil {
+		// Control fails if the socket is closed, and the result then stays 0.
+		_ = b.conn.Socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) })
 	}
 	return bytes
 }

@@ -18,8 +18,8 @@ const earlyAnswer = time.Second
 // it would report that error instead of S3's response. So a failed Write delays its error until Transport closes the
 // connection. Transport closes it after reading the response, or after failing to read one.
 type lenientConn struct {
-	net.Conn
-	fast    *sockets.Conn // reads and writes Conn
+	*sockets.Conn
+	onSent  func() // the method value c.restartTimeout, allocated once
 	closing sync.Once
 	closed  chan struct{}
 	large   largeUploads            // limits the large upload buffers; shared by all the Client's connections
@@ -41,8 +41,8 @@ func lenient(plain dial) dial {
 		if err != nil {
 			return nil, err
 		}
-		c := &lenientConn{Conn: conn, fast: sockets.NewConn(conn), closed: make(chan struct{}), large: large}
-		c.fast.OnSent = c.restartTimeout
+		c := &lenientConn{Conn: sockets.NewConn(conn), closed: make(chan struct{}), large: large}
+		c.onSent = c.restartTimeout
 		return c, nil
 	}
 }
@@ -55,10 +55,8 @@ func (c *lenientConn) restartTimeout() {
 	}
 }
 
-func (c *lenientConn) Read(p []byte) (int, error) { return c.fast.Read(p) }
-
 func (c *lenientConn) Write(p []byte) (int, error) {
-	n, err := c.fast.Write(p)
+	n, err := c.Send(sockets.Message{First: p}, c.onSent)
 	if err != nil {
 		late := time.NewTimer(earlyAnswer)
 		defer late.Stop()
@@ -71,7 +69,7 @@ func (c *lenientConn) Write(p []byte) (int, error) {
 }
 
 // NetConn returns the wrapped connection.
-func (c *lenientConn) NetConn() net.Conn { return c.Conn }
+func (c *lenientConn) NetConn() net.Conn { return c.Conn.Conn }
 
 func (c *lenientConn) Close() error {
 	c.closing.Do(func() { close(c.closed) })
@@ -119,7 +117,7 @@ func (c *lenientConn) countUploads(change int) {
 	if c.uploads += change; c.uploads > 0 {
 		limit = 0
 	}
-	if socket := sockets.Of(c.Conn); socket != nil {
-		_ = limitAcks(socket, limit) // fails only on a closed connection
+	if c.Socket != nil {
+		_ = limitAcks(c.Socket, limit) // fails only on a closed connection
 	}
 }

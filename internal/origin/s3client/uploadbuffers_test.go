@@ -66,7 +66,7 @@ func TestAcceptedBytesRestartTheTimeoutWithinOnePiece(t *testing.T) {
 	// The sockets hold far less than a step, so each step needs further bytes of the one Write.
 	const step = 1 << 20
 	near := lenientOf(conn)
-	err = errors.Join(near.Conn.(*net.TCPConn).SetWriteBuffer(step/8), s3.(*net.TCPConn).SetReadBuffer(step/8))
+	err = errors.Join(near.NetConn().(*net.TCPConn).SetWriteBuffer(step/8), s3.(*net.TCPConn).SetReadBuffer(step/8))
 	if err != nil {
 		t.Fatal(err)
 	}
