@@ -157,7 +157,7 @@ func (c *Client) openInBatch(node string, q *batcher, b *batch, index int) *obje
 	}
 	defer close(b.done)
 	runtime.Gosched()
-	if !q.seal(b) || c.buffers.areShort(c.opts.BufferBytes) {
+	if !q.seal(b) || c.isShortOfBuffers() {
 		return nil
 	}
 	conn := c.pool.getIdle(node)
@@ -202,8 +202,8 @@ func (c *Client) exchangeBatch(conn *conn, b *batch) error {
 
 // sendBatch sends as many of the requests as fit into a frame, and returns their number.
 func (c *Client) sendBatch(conn *conn, requests []*object.ReadRequest) (sent int, err error) {
-	buf := c.buffers.get()
-	defer c.buffers.put(buf)
+	buf := c.buffers.Large()
+	defer c.buffers.Put(buf)
 	frame, fits := beginFrame(buf[:0], frameBatch), true
 	for sent < len(requests) && fits {
 		if frame, fits = appendToBatch(frame, requests[sent]); fits {

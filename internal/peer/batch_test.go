@@ -59,7 +59,7 @@ func batchPair(t *testing.T, o ServerOptions) *Client {
 	res.CloseBody()
 	t.Cleanup(func() {
 		_, _ = c.Close(), s.Close()
-		if client, server := c.buffers.used.Load(), s.buffers.used.Load(); client != 0 || server != 0 {
+		if client, server := c.buffers.Used.Load(), s.buffers.Used.Load(); client != 0 || server != 0 {
 			t.Errorf("the client holds %d bytes of buffers and the server %d, want none", client, server)
 		}
 	})

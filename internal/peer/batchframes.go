@@ -89,8 +89,8 @@ func decodeHit(b []byte, req *object.ReadRequest) (h head, body []byte, err erro
 // respondToBatch answers the requests of a batch in their order, with as few writes as the buffer allows. It returns
 // false if the connection must be closed.
 func (s *session) respondToBatch(batch []*object.ReadRequest) bool {
-	buf := s.server.buffers.get()
-	defer s.server.buffers.put(buf)
+	buf := s.server.buffers.Large()
+	defer s.server.buffers.Put(buf)
 	out := buf[:0]
 	for _, req := range batch {
 		req.Asker = s.peer

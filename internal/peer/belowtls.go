@@ -19,9 +19,9 @@ type recordReader struct {
 	seen   int                     // how many bytes of header have been read
 	left   int                     // bytes of the record that are still to be read
 
-	kept     *smallBuffer // bytes that were received but not yet passed on; nil if there are none
-	from, to int          // range of the unread bytes in kept
-	off      bool         // the connection carries only TLS, so record boundaries are ignored
+	kept     *[smallBufferBytes]byte // bytes that were received but not yet passed on; nil if there are none
+	from, to int                     // range of the unread bytes in kept
+	off      bool                    // the connection carries only TLS, so record boundaries are ignored
 	// sparing stops Read from taking bytes beyond the current TLS record from the socket. Body bytes that bypass TLS
 	// then stay in the socket, from where the kernel can move them on with splice(2).
 	sparing bool
@@ -31,7 +31,7 @@ type recordReader struct {
 // type and tag.
 const headerRecordBytes = recordHeaderBytes + headerBytes + 1 + 16
 
-var keptBuffers = sync.Pool{New: func() any { return new(smallBuffer) }}
+var keptBuffers = sync.Pool{New: func() any { return new([smallBufferBytes]byte) }}
 
 // Read returns the next bytes for TLS.
 func (r *recordReader) Read(p []byte) (int, error) {
@@ -53,7 +53,7 @@ func (r *recordReader) Read(p []byte) (int, error) {
 	n, err := r.Conn.Read(p[:min(len(p), most)])
 	own := r.ofRecord(p[:n])
 	if own < n {
-		r.kept = keptBuffers.Get().(*smallBuffer)
+		r.kept = keptBuffers.Get().(*[smallBufferBytes]byte)
 		r.from, r.to = 0, copy(r.kept[:], p[own:n])
 		return own, nil // err can be dropped: the next read from the socket returns it again
 	}

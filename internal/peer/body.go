@@ -166,9 +166,9 @@ func (b *body) nextFrame(deadline time.Time) error {
 		}
 		return b.fill(sums, inTLS, deadline)
 	}
-	buf := b.client.buffers.get()
-	defer b.client.buffers.put(buf)
-	payload, err := b.payload(frameEnd, t, length, buf[:], deadline)
+	buf := b.client.buffers.Large()
+	defer b.client.buffers.Put(buf)
+	payload, err := b.payload(frameEnd, t, length, buf, deadline)
 	if err != nil {
 		return err
 	}
@@ -205,11 +205,11 @@ func (b *body) readData(p []byte, deadline time.Time) error {
 // open verifies and decrypts p in place. p holds whole pieces of a frameSealed, which the owner has encrypted outside
 // of TLS.
 func (b *body) open(p []byte) error {
-	spare := b.client.buffers.get()
-	defer b.client.buffers.put(spare)
+	spare := b.client.buffers.Large()
+	defer b.client.buffers.Put(spare)
 	first := b.data.piece
 	b.data.left, b.data.piece = b.data.left-len(p), first+len(p)/pieceBytes
-	return b.conn.sealer.open(p, first, spare[:])
+	return b.conn.sealer.open(p, first, spare)
 }
 
 // fail ends the exchange with an error. It returns the error that every further Read will return.
@@ -258,9 +258,9 @@ func (b *body) finish(whole bool) {
 func (b *body) room(bytes int) []byte {
 	b.release()
 	if bytes > smallBufferBytes {
-		b.buf = b.client.buffers.lease()
+		b.buf = b.client.buffers.Lease()
 	} else {
-		b.buf = b.client.buffers.leaseSmall()
+		b.buf = b.client.buffers.Small()
 	}
 	return b.buf
 }
@@ -275,7 +275,7 @@ func (b *body) consume(n int) {
 // release returns the buffer to its pool and drops the pending bytes.
 func (b *body) release() {
 	if b.buf != nil {
-		b.client.buffers.giveBack(b.buf)
+		b.client.buffers.Put(b.buf)
 		b.buf, b.pending = nil, nil
 	}
 }

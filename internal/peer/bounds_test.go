@@ -89,15 +89,15 @@ func TestSlowReadersHoldSmallBuffers(t *testing.T) {
 				if each == bufferBytes {
 					gathered = bufferBytes // of one send, under TLS
 				}
-				if got := s.buffers.used.Load(); got != each+gathered {
+				if got := s.buffers.Used.Load(); got != each+gathered {
 					t.Errorf("the owner holds %d bytes, want %d", got, each+gathered)
 				}
-				if got := c.buffers.used.Load(); got != 0 {
+				if got := c.buffers.Used.Load(); got != 0 {
 					t.Errorf("the client holds %d bytes", got)
 				}
 				checkResult(t, a, o, 0, o.Size)
 				synctest.Wait()
-				if got := s.buffers.used.Load() + c.buffers.used.Load(); got != 0 {
+				if got := s.buffers.Used.Load() + c.buffers.Used.Load(); got != 0 {
 					t.Errorf("%d bytes are still held at the end", got)
 				}
 			})
@@ -127,7 +127,7 @@ func TestWaitingRequestsHoldNoBuffer(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if got := s.buffers.used.Load() + client.buffers.used.Load(); got != 0 {
+		if got := s.buffers.Used.Load() + client.buffers.Used.Load(); got != 0 {
 			t.Errorf("%d bytes held", got)
 		}
 		close(release)
@@ -147,12 +147,12 @@ func TestSlowReadersOfOtherNodesHoldSmallBuffers(t *testing.T) {
 			t.Fatal(err)
 		}
 		took, err := a.Body.Read(make([]byte, c.takes))
-		if got := client.buffers.used.Load(); err != nil || got != c.holds {
+		if got := client.buffers.Used.Load(); err != nil || got != c.holds {
 			t.Errorf("after %d bytes were read, %d are held, want %d: %v", took, got, c.holds, err)
 		}
 		a.Offset, a.Length = int64(took), o.Size-int64(took)
 		checkResult(t, a, o, int64(took), o.Size)
-		if got := client.buffers.used.Load(); got != 0 {
+		if got := client.buffers.Used.Load(); got != 0 {
 			t.Errorf("%d bytes are still held at the end", got)
 		}
 	}

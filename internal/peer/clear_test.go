@@ -289,7 +289,7 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
 	var results []*object.Result
-	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*smallBufferBytes} {
+	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*[smallBufferBytes]byteBytes} {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
@@ -297,7 +297,7 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 		if _, err := a.Body.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
-		if got := client.buffers.used.Load(); got != held {
+		if got := client.buffers.Used.Load(); got != held {
 			t.Errorf("%d readers hold %d bytes, want %d", len(results)+1, got, held)
 		}
 		results = append(results, a)
@@ -305,7 +305,7 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 	for _, a := range results {
 		a.Body.Close()
 	}
-	if held, readers := client.buffers.used.Load(), client.blockReaders.Load(); held != 0 || readers != 0 {
+	if held, readers := client.buffers.Used.Load(), client.blockReaders.Load(); held != 0 || readers != 0 {
 		t.Errorf("at the end %d bytes are held, and %d readers accept blocks", held, readers)
 	}
 }

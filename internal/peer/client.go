@@ -17,6 +17,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
@@ -78,7 +79,7 @@ type Client struct {
 	pool     *pool
 	refusals *refusals
 	liveness *liveness
-	buffers  *buffers
+	buffers  *bufferpool.Pool
 	pipes    *pipePool
 	batchers sync.Map    // maps a node's name to its *batcher
 	pings    chan string // the nodes whose round trips are to be measured
@@ -290,9 +291,9 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req call) (head, error)
 	if err != nil {
 		return head{}, silence(err)
 	}
-	buf := c.buffers.get()
-	defer c.buffers.put(buf)
-	payload, err := b.payload(frameHead, t, length, buf[:], time.Time{})
+	buf := c.buffers.Large()
+	defer c.buffers.Put(buf)
+	payload, err := b.payload(frameHead, t, length, buf, time.Time{})
 	if err != nil {
 		return head{}, err
 	}
@@ -309,8 +310,8 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req call) (head, error)
 // sendRequest sends a request. A short request is only buffered here: conn.link writes it when the client starts to
 // read the response.
 func (c *Client) sendRequest(b *body, r request) error {
-	buf := c.buffers.get()
-	defer c.buffers.put(buf)
+	buf := c.buffers.Large()
+	defer c.buffers.Put(buf)
 	frame, err := appendRequest(beginFrame(buf[:0], frameRequest), r)
 	if err != nil {
 		return err

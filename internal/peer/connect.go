@@ -89,8 +89,8 @@ func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, e
 
 // sayHello sends the client's hello and checks the server's response.
 func (c *Client) sayHello(conn *conn) error {
-	buf := c.buffers.get()
-	defer c.buffers.put(buf)
+	buf := c.buffers.Large()
+	defer c.buffers.Put(buf)
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: c.opts.CouncilID(),
 		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies,

@@ -89,9 +89,9 @@ func (w *reply) appendSpan(left int64) {
 // for authentication tags before the data.
 func (w *reply) appendBulk(body io.Reader, left int64, t frameType, tags int) (int64, error) {
 	if left > maxDataBytes && w.session.link.Socket != nil {
-		w.out = w.session.server.buffers.enlarge(w.out)
+		w.out = enlarge(w.session.server.buffers, w.out)
 	}
-	// If w.out is not a bulkBuffer, read at most one block. Filling the rest of the buffer would read only a part of
+	// If w.out is not a bulk buffer, read at most one block. Filling the rest of the buffer would read only a part of
 	// the next block, and the store reads whole blocks more cheaply than parts.
 	if cap(w.out) < bulkBufferBytes {
 		left = min(left, maxDataBytes)

@@ -160,7 +160,7 @@ func FuzzBody(f *testing.F) {
 			t.Errorf("%d bytes of %d, then %v", got, length, err)
 		}
 		b.Close()
-		if used := client.buffers.used.Load(); used != 0 {
+		if used := client.buffers.Used.Load(); used != 0 {
 			t.Errorf("%d bytes of buffers held", used)
 		}
 	})
@@ -206,7 +206,7 @@ func FuzzSession(f *testing.F) {
 		session.serve()
 		raw.mu.Lock()
 		defer raw.mu.Unlock()
-		if used := s.buffers.used.Load(); used != 0 {
+		if used := s.buffers.Used.Load(); used != 0 {
 			t.Errorf("%d bytes of buffers held", used)
 		}
 		out := raw.out.Bytes()

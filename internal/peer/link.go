@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/lib/sockets"
 )
 
@@ -23,7 +24,7 @@ const maxHeldBytes = smallBufferBytes - 64
 // One goroutine may read while another one writes, except while the link is holding a message back.
 type link struct {
 	*sockets.Conn // without a socket, the link writes every message at once
-	buffers       *buffers
+	buffers       *bufferpool.Pool
 	stall         time.Duration // time limit for writing a message that was held back
 	// slow is notified when an exchange turns out to be slow, and may be nil. The link calls slow.watch when a Read
 	// reaches its deadline, or when the socket's send buffer is full. The watch method must set a new read deadline,
@@ -38,7 +39,7 @@ type link struct {
 	onReady func(fd uintptr, p []byte) (int, error) // the method value l.transfer, allocated once
 }
 
-func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
+func newLink(raw net.Conn, b *bufferpool.Pool, stall time.Duration) *link {
 	l := &link{Conn: sockets.NewConn(raw), buffers: b, stall: stall}
 	l.onReady = l.transfer
 	return l
@@ -50,7 +51,7 @@ func (l *link) hold(length int) bool {
 	if l.Socket == nil || length > maxHeldBytes {
 		return false
 	}
-	l.held = l.buffers.leaseSmall()[:0]
+	l.held = l.buffers.Small()[:0]
 	return true
 }
 
@@ -79,7 +80,7 @@ func (l *link) flush() {
 }
 
 func (l *link) release() {
-	l.buffers.giveBack(l.held)
+	l.buffers.Put(l.held)
 	l.held, l.heldSent = nil, 0
 }
 

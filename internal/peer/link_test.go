@@ -174,7 +174,7 @@ func TestAHeldMessageWaitsForRoomInTheSendBuffer(t *testing.T) {
 	if err := <-received; err != nil {
 		t.Error(err)
 	}
-	if used := l.buffers.used.Load(); used != 0 {
+	if used := l.buffers.Used.Load(); used != 0 {
 		t.Errorf("%d bytes of buffers held", used)
 	}
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"sync"
 
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/lib/sockets"
 )
 
@@ -14,7 +15,7 @@ const (
 
 // pipePool is a bounded pool of empty pipes. Pipes in use count as buffer memory. It is safe for concurrent use.
 type pipePool struct {
-	buffers *buffers
+	buffers *bufferpool.Pool
 
 	mu   sync.Mutex
 	idle []*sockets.Pipe
@@ -24,7 +25,7 @@ type pipePool struct {
 
 // newPipePool returns a pool whose pipes together use at most half of the memory limit bufferBytes. If bufferBytes is
 // 0, only maxPipes limits the number of pipes.
-func newPipePool(b *buffers, bufferBytes int64) *pipePool {
+func newPipePool(b *bufferpool.Pool, bufferBytes int64) *pipePool {
 	p := &pipePool{buffers: b, most: maxPipes}
 	if bufferBytes > 0 {
 		p.most = int(min(maxPipes, bufferBytes/2/pipeBytes))
@@ -44,14 +45,14 @@ func (p *pipePool) get() (pipe *sockets.Pipe) {
 		}
 	}
 	if pipe != nil {
-		p.buffers.used.Add(pipeBytes)
+		p.buffers.Used.Add(pipeBytes)
 	}
 	return pipe
 }
 
 // put returns a pipe to the pool, or closes the pipe if it still holds bytes.
 func (p *pipePool) put(pipe *sockets.Pipe, isEmpty bool) {
-	p.buffers.used.Add(-pipeBytes)
+	p.buffers.Used.Add(-pipeBytes)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if isEmpty && p.most > 0 {

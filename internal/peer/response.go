@@ -105,13 +105,13 @@ type reply struct {
 // begin takes a buffer for w.out from the pool, unless the reply already has one.
 func (w *reply) begin() {
 	if w.out == nil {
-		w.out = w.session.server.buffers.lease()[:0]
+		w.out = w.session.server.buffers.Lease()[:0]
 	}
 }
 
 func (w *reply) release() {
 	if w.out != nil {
-		w.session.server.buffers.giveBack(w.out)
+		w.session.server.buffers.Put(w.out)
 		w.out = nil
 	}
 }
@@ -168,8 +168,8 @@ func (w *reply) send(a *object.Result, r *request) bool {
 // w.out, so it is sent at once instead. sent is false if the connection must be closed.
 func (w *reply) head(a *object.Result) (sent bool, err error) {
 	w.begin()
-	buf := w.session.server.buffers.get()
-	defer w.session.server.buffers.put(buf)
+	buf := w.session.server.buffers.Large()
+	defer w.session.server.buffers.Put(buf)
 	var waited *waits
 	if w.times != nil {
 		waited = new(waitsOf(w.times))

@@ -54,9 +54,9 @@ func (s *session) send(p parcel) (err error) {
 // sendGathered sends frames that fit into a large buffer. It copies both the TLS records and the bytes that bypass TLS
 // into that buffer, and then writes the buffer at once.
 func (s *session) sendGathered(p parcel, within time.Duration) error {
-	buf := s.server.buffers.get()
-	defer s.server.buffers.put(buf)
-	s.below.Gather(buf[:])
+	buf := s.server.buffers.Large()
+	defer s.server.buffers.Put(buf)
+	s.below.Gather(buf)
 	err := s.frameConn.send(p.frames[:p.clearFrom], within)
 	if err == nil && p.clearTo > 0 {
 		_, err = s.below.Write(p.frames[p.clearFrom:p.clearTo])
@@ -75,8 +75,8 @@ func (s *session) sendGathered(p parcel, within time.Duration) error {
 
 // sendBulk sends frames with a large amount of data outside of TLS, without copying that data.
 func (s *session) sendBulk(p parcel, within time.Duration) error {
-	buf := s.server.buffers.leaseSmall()
-	defer s.server.buffers.giveBack(buf)
+	buf := s.server.buffers.Small()
+	defer s.server.buffers.Put(buf)
 	s.below.Gather(buf)
 	err := s.frameConn.send(p.frames[:p.clearFrom], within)
 	err = errors.Join(err, s.flushWith(p.frames[p.clearFrom:p.clearTo], object.Span{}, within))

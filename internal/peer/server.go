@@ -12,6 +12,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
@@ -84,7 +85,7 @@ const keepaliveInterval = 250 * time.Millisecond
 type Server struct {
 	opts      ServerOptions
 	refusals  *refusals
-	buffers   *buffers
+	buffers   *bufferpool.Pool
 	responses atomic.Int64 // number of responses in progress
 	// maxConns and maxResponses are the current limits on connections and on concurrent responses. Bound changes them.
 	maxConns, maxResponses atomic.Int64

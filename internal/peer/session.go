@@ -170,8 +170,8 @@ func (s *session) readRequest(r *request) bool {
 // decodeRequest reads and decodes the payload of a request. The session takes a buffer only at this point, so that idle
 // connections hold none.
 func (s *session) decodeRequest(t frameType, length int) (request, error) {
-	buf := s.server.buffers.get()
-	defer s.server.buffers.put(buf)
+	buf := s.server.buffers.Large()
+	defer s.server.buffers.Put(buf)
 	if t == frameBatch && s.server.opts.Hit != nil {
 		payload, err := s.frameConn.readPayload(frameBatch, t, length, buf[:])
 		if err != nil {
@@ -210,8 +210,8 @@ func (s *session) handshake() error {
 
 // greet reads the client's hello and answers it.
 func (s *session) greet() error {
-	buf := s.server.buffers.get()
-	defer s.server.buffers.put(buf)
+	buf := s.server.buffers.Large()
+	defer s.server.buffers.Put(buf)
 	payload, err := s.frameConn.readFrame(frameHello, buf[:])
 	if err != nil {
 		return err

@@ -92,7 +92,7 @@ func (h *head) newResult(req *object.ReadRequest, isInMemory bool) (res *object.
 // is no memory for the frame.
 func (b *body) receiveWhole() []byte {
 	c := b.client
-	lacksBuffer := b.length > smallBufferBytes && c.buffers.areShort(c.opts.BufferBytes)
+	lacksBuffer := b.length > smallBufferBytes && c.isShortOfBuffers()
 	if b.length > maxDataBytes || lacksBuffer {
 		return nil
 	}

@@ -47,7 +47,7 @@ func TestAWholeAnswerFreesItsConnection(t *testing.T) {
 		checkResult(t, a, o, int64(i), int64(i)+a.Length)
 		a.Body.Close() // a second Close must have no effect
 	}
-	if used, readers := client.buffers.used.Load(), client.blockReaders.Load(); used != 0 || readers != 0 {
+	if used, readers := client.buffers.Used.Load(), client.blockReaders.Load(); used != 0 || readers != 0 {
 		t.Errorf("%d bytes of buffers held, %d readers of blocks", used, readers)
 	}
 }
@@ -64,7 +64,7 @@ func TestWholeAnswersStayWithinTheMemory(t *testing.T) {
 		}
 		results = append(results, a)
 	}
-	if used := client.buffers.used.Load(); used != 2*bufferBytes {
+	if used := client.buffers.Used.Load(); used != 2*bufferBytes {
 		t.Errorf("%d bytes of buffers held, want %d", used, 2*bufferBytes)
 	}
 	for _, a := range results {
@@ -99,7 +99,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 			t.Errorf("%s: %d bytes and %v, want %v", name, len(got), err, c.want)
 		}
 		a.Body.Close()
-		if used := client.buffers.used.Load(); used != 0 {
+		if used := client.buffers.Used.Load(); used != 0 {
 			t.Errorf("%s: %d bytes of buffers held", name, used)
 		}
 	}

@@ -208,7 +208,7 @@ func TestAnOwnerIsLostWithinAnUncheckedBody(t *testing.T) {
 		t.Errorf("%d more bytes, then %v", n, err)
 	}
 	a.Body.Close()
-	if held := client.buffers.used.Load(); held != 0 {
+	if held := client.buffers.Used.Load(); held != 0 {
 		t.Errorf("%d bytes are still held", held)
 	}
 }
@@ -233,7 +233,7 @@ func TestPipesAreBoundedByMemory(t *testing.T) {
 	for _, a := range paused {
 		a.Body.Close()
 	}
-	if held := client.buffers.used.Load(); held != 0 {
+	if held := client.buffers.Used.Load(); held != 0 {
 		t.Errorf("%d bytes are still held", held)
 	}
 	for _, pipe := range client.pipes.idle {

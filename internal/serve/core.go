@@ -13,6 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/auth/authn"
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
@@ -90,7 +91,7 @@ type Core struct {
 	policy    atomic.Pointer[policy]
 	inFlight  atomic.Int64
 	overLimit *metrics.Counter
-	buffers   *buffers
+	buffers   *bufferpool.Pool
 	slow      *SlowReaders
 	memory    *memory
 	hinted    everyMinute // the log's hint at a refused write
@@ -99,7 +100,9 @@ type Core struct {
 // New returns a Core without a policy. The caller must call Use or SetPolicy before Serve.
 func New(o Options) *Core {
 	o.setDefaults()
-	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: NewSlowReaders(o.Now)}
+	buffers := bufferpool.New(SmallBufferBytes, BufferBytes, bulkBufferBytes, o.BufferBytes)
+	o.Metrics.NewGauge(`rookery_buffer_bytes{for="clients"}`, func() float64 { return float64(buffers.Used.Load()) })
+	c := &Core{options: o, buffers: buffers, slow: NewSlowReaders(o.Now)}
 	c.memory = newMemory(o.MemoryBytes, c.slow, o.Metrics)
 	c.overLimit = o.Metrics.GetOrCreateCounter(`rookery_limits_hit_total{limit="client_requests"}`)
 	o.Metrics.NewGauge("rookery_requests_in_flight", func() float64 { return float64(c.inFlight.Load()) })

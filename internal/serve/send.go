@@ -8,7 +8,17 @@ import (
 	"strings"
 	"time"
 
+	"rookery/internal/lib/bufferpool"
 	"rookery/internal/object"
+)
+
+// Bodies that cannot write themselves are copied through buffers: large ones normally, small
+// ones when the large ones have used up the configured memory.
+const (
+	BufferBytes      = 128 << 10
+	SmallBufferBytes = 16 << 10
+	// bulkBufferBytes is for long bodies, while half of the memory is free. It holds a frame from another node.
+	bulkBufferBytes = 256 << 10
 )
 
 // errClientGone says that the connection failed while the body was complete.
@@ -50,7 +60,7 @@ type bodySender struct {
 	body    io.ReadCloser // nil if text is the body
 	text    string
 	length  int64
-	buffers *buffers
+	buffers *bufferpool.Pool
 	timing  *Timing // nil if the waits for the body are not measured
 }
 
@@ -109,8 +119,8 @@ func (s *bodySender) copyBody(w io.Writer) (sent int64, err error) {
 // copyPieces copies the body from byte from to its end. If spans is not nil, it copies one piece, because
 // the next one may be in a file.
 func (s *bodySender) copyPieces(w io.Writer, from int64, spans *spanSender) (sent int64, err error) {
-	buffer := s.buffers.get(s.length - from)
-	defer s.buffers.put(buffer)
+	buffer := s.buffer(s.length - from)
+	defer s.buffers.Put(buffer)
 	flush, _ := w.(flusher)
 	for left := s.length - from; sent < left; {
 		piece := buffer[:min(int64(len(buffer)), left-sent)]
@@ -140,8 +150,8 @@ func (s *bodySender) copyPieces(w io.Writer, from int64, spans *spanSender) (sen
 
 // copyToEnd copies a body of unknown length, and flushes each piece.
 func (s *bodySender) copyToEnd(w io.Writer) (sent int64, err error) {
-	buffer := s.buffers.get(BufferBytes)
-	defer s.buffers.put(buffer)
+	buffer := s.buffers.Lease()
+	defer s.buffers.Put(buffer)
 	for {
 		n, readErr := s.readBody(buffer)
 		wrote, err := w.Write(buffer[:n])
@@ -194,4 +204,14 @@ func failureOf(ctx context.Context, err error) string {
 		return AbortClient
 	}
 	return AbortSource
+}
+
+// buffer returns a buffer for copying so many bytes. The caller gives it back to s.buffers.
+func (s *bodySender) buffer(length int64) []byte {
+	if length > BufferBytes {
+		if bulk := s.buffers.Bulk(); bulk != nil {
+			return bulk
+		}
+	}
+	return s.buffers.Lease()
 }
