@@ -2,7 +2,6 @@ package object
 
 import (
 	"iter"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -50,14 +49,8 @@ const maxDelta = 1<<31 - 1
 
 // DeltaSeconds parses delta-seconds (RFC 9111 §1.2.2); false if s is invalid.
 func DeltaSeconds(s string) (time.Duration, bool) {
-	if s == "" || strings.Trim(s, "0123456789") != "" {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || n > maxDelta {
-		n = maxDelta
-	}
-	return time.Duration(n) * time.Second, true
+	n, ok := parsePosition(s)
+	return time.Duration(min(n, maxDelta)) * time.Second, ok
 }
 
 // directives are the directives of all caching fields of a response together. Times that were not given are

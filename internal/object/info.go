@@ -75,10 +75,11 @@ func StrongETag(etag string) bool {
 		!strings.Contains(etag[1:len(etag)-1], `"`)
 }
 
-// Get returns the first value of the named header field, whose name must be in
-// canonical form, or "".
-func (i *Info) Get(name string) string {
-	for _, f := range i.Header {
+// Get returns the first value of the named header field, whose name must be in canonical form, or "".
+func (i *Info) Get(name string) string { return valueOf(i.Header, name) }
+
+func valueOf(header []Field, name string) string {
+	for _, f := range header {
 		if f.Name == name {
 			return f.Value
 		}

@@ -141,3 +141,6 @@ type Written struct {
 	// content.
 	Pending bool
 }
+
+// Get returns the first value of the named header field, whose name must be in canonical form, or "".
+func (w *Written) Get(name string) string { return valueOf(w.Header, name) }

@@ -67,6 +67,24 @@ func EncodeQuery(parameters []object.Field) string {
 // Escape escapes every byte except the unreserved ones of RFC 3986 §2.3.
 func Escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
 
+// IsUnreserved reports whether a byte is one of the unreserved characters of RFC 3986 §2.3.
+func IsUnreserved(c byte) bool {
+	return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
+}
+
+// AppendPath appends a path with AWS's UriEncode. It encodes the path once and does not clean it, like S3.
+func AppendPath(b []byte, decoded string) []byte {
+	const hexDigits = "0123456789ABCDEF"
+	for i := range len(decoded) {
+		if c := decoded[i]; IsUnreserved(c) || c == '/' {
+			b = append(b, c)
+		} else {
+			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
+		}
+	}
+	return b
+}
+
 // unescapeForm is unescape for text in which a plus is a space.
 func unescapeForm(s string) (string, bool) { return unescape(strings.ReplaceAll(s, "+", " ")) }
 

@@ -13,31 +13,13 @@ import (
 	"rookery/internal/s3api"
 )
 
-// isUnreserved reports whether a byte is one of the unreserved characters of RFC 3986 §2.3.
-func isUnreserved(c byte) bool {
-	return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
-}
-
 func allUnreserved(s string) bool {
 	for i := range len(s) {
-		if !isUnreserved(s[i]) {
+		if !s3api.IsUnreserved(s[i]) {
 			return false
 		}
 	}
 	return true
-}
-
-// appendPath appends a path with AWS's UriEncode. It encodes the path once and does not clean it, like S3.
-func appendPath(b []byte, decoded string) []byte {
-	const hexDigits = "0123456789ABCDEF"
-	for i := range len(decoded) {
-		if c := decoded[i]; isUnreserved(c) || c == '/' {
-			b = append(b, c)
-		} else {
-			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
-		}
-	}
-	return b
 }
 
 // isCanonical reports whether a query is empty or one parameter without escapes, as in the reads of most SDKs.

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/auth/authn"
 	"rookery/internal/lib/cache"
+	"rookery/internal/s3api"
 )
 
 const (
@@ -86,7 +87,7 @@ func (k *signingKey) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (
 	if pathAsSent {
 		text = append(text, q.rawPath...)
 	} else {
-		text = appendPath(text, q.path)
+		text = s3api.AppendPath(text, q.path)
 	}
 	if h.text, err = q.appendRequest(text, r.Header); err != nil {
 		return signature, err

@@ -137,7 +137,7 @@ func (l *linkV2) text(r *authn.Request) string {
 			text = appendLines(text, name+":"+l.header[name])
 		}
 	}
-	text = appendPath(text, "/"+r.Routed.Bucket+"/"+r.Routed.Name)
+	text = s3api.AppendPath(text, "/"+r.Routed.Bucket+"/"+r.Routed.Name)
 	separator := "?"
 	for _, name := range slices.Sorted(maps.Keys(l.resource)) {
 		text, separator = append(text, separator+name...), "&"

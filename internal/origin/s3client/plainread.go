@@ -12,6 +12,7 @@ import (
 	"uuid"
 
 	"rookery/internal/obs/trace"
+	"rookery/internal/s3api"
 )
 
 // This file is the fast path for plain reads. A read is plain if it names neither a version nor a part, and all its
@@ -115,7 +116,7 @@ func (d *direct) appendPlain(ctx context.Context, head []byte, r *request, at *t
 	read := plainRead{method: r.method, payloadHash: d.plainForm.payloadHash}
 	head = appendAll(head, r.method, " ")
 	start := len(head)
-	head = appendEscaped(append(head, at.request.URL.RawPath...), r.Key.Name)
+	head = s3api.AppendPath(append(head, at.request.URL.RawPath...), r.Key.Name)
 	read.path = head[start:]
 	head = append(head, " HTTP/1.1\r\n"...)
 
@@ -155,20 +156,4 @@ func appendFields(head []byte, fields []signedField) []byte {
 		head = appendAll(head, ": ", f.value, "\r\n")
 	}
 	return head
-}
-
-// appendEscaped appends an object's name to a URL path. It percent-encodes every byte except "/" and the unreserved
-// characters of RFC 3986.
-func appendEscaped(path []byte, name string) []byte {
-	const digits = "0123456789ABCDEF"
-	for i := range len(name) {
-		c := name[i]
-		isUnreserved := (isInName[c] && c != ':') || c == '~'
-		if isUnreserved || c == '/' {
-			path = append(path, c)
-		} else {
-			path = append(path, '%', digits[c>>4], digits[c&15])
-		}
-	}
-	return path
 }

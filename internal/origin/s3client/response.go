@@ -135,13 +135,10 @@ func parseContentRange(s string) (from, to, size int64, ok bool) {
 	return from, to + 1, size, ok
 }
 
-// parseDigits parses 1*DIGIT. Unlike strconv it accepts no sign.
+// parseDigits parses 1*DIGIT. Unlike strconv.ParseInt it accepts no sign.
 func parseDigits(s string) (int64, bool) {
-	if s == "" || strings.Trim(s, "0123456789") != "" {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	return n, err == nil
+	n, err := strconv.ParseUint(s, 10, 63)
+	return int64(n), err == nil
 }
 
 func describeFetch(f object.Fetch) string {

@@ -255,15 +255,7 @@ func withBody(w *object.Write, body string) *object.Write {
 	return w
 }
 
-// versionOf returns the id of the version or the delete marker that a write has created; "" if S3 names none.
-func versionOf(w *object.Written) string {
-	for _, f := range w.Header {
-		if f.Name == "X-Amz-Version-Id" {
-			return f.Value
-		}
-	}
-	return ""
-}
+func versionOf(w *object.Written) string { return w.Get("X-Amz-Version-Id") }
 
 func hasStatus(err error, status int) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)

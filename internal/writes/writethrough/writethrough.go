@@ -50,9 +50,9 @@ func (c Writer) Write(ctx context.Context, w *object.Write) (*object.Written, er
 	ctx, cancel := context.WithTimeout(ctx, cacheUploadFor)
 	defer cancel()
 	if isLazy {
-		err = c.Node.KeepUpload(ctx, w.Key, etagOf(written), w.Header, body.Bytes())
+		err = c.Node.KeepUpload(ctx, w.Key, written.Get("Etag"), w.Header, body.Bytes())
 	} else {
-		err = c.Node.StoreUpload(ctx, w.Key, etagOf(written), body.Bytes())
+		err = c.Node.StoreUpload(ctx, w.Key, written.Get("Etag"), body.Bytes())
 	}
 	if err != nil {
 		c.Log.Debug("cannot cache an upload", "key", w.Key.String(), "error", err)
@@ -73,13 +73,4 @@ func (c Writer) writeAndWarm(ctx context.Context, w *object.Write) (*object.Writ
 func isSmallPut(w *object.Write) bool {
 	isPut := w.Method == http.MethodPut && w.Query == "" && len(w.Changes) == 1 && w.Source == nil
 	return isPut && w.Signed == nil && w.Length <= node.MaxUpload
-}
-
-func etagOf(w *object.Written) string {
-	for _, f := range w.Header {
-		if f.Name == "Etag" {
-			return f.Value
-		}
-	}
-	return ""
 }
