@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -84,30 +85,14 @@ func newConfirmation(source object.Key) *confirmation {
 	return &confirmation{source: source, turn: make(chan struct{}, 1)}
 }
 
-// awaitTurn waits until no other read uses the confirmation. It calls ctx.Done only if it must wait, because that call
-// starts the request's timers.
-func (k *confirmation) awaitTurn(ctx context.Context) error {
-	select {
-	case k.turn <- struct{}{}:
-		return nil
-	default:
-	}
-	select {
-	case k.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // Open implements Reader.
 func (c *confirmer) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	if !c.covers(req.Key) || hasOwnTerms(req) {
 		return c.Reader.Open(ctx, req)
 	}
 	known := c.confirmationOf(req.Key)
-	if err := known.awaitTurn(ctx); err != nil {
-		return nil, err
+	if !lazyctx.Acquire(ctx, known.turn) {
+		return nil, ctx.Err()
 	}
 	defer func() { <-known.turn }()
 	var res *object.Result

@@ -138,3 +138,18 @@ func (h *Hook) Stop() bool {
 }
 
 func (h *Hook) claim() bool { return !h.isOver.Swap(true) }
+
+// Acquire takes a place in a semaphore, and returns false if ctx ends first. It calls ctx.Done only if it must wait.
+func Acquire(ctx context.Context, semaphore chan<- struct{}) bool {
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -47,6 +47,16 @@ func Of(conn net.Conn) syscall.RawConn {
 	return nil
 }
 
+// Find returns the outermost connection of type T in conn, or T's zero value. It looks below all wrappers that have a
+// NetConn method, such as TLS.
+func Find[T any](conn net.Conn) T {
+	found, ok := conn.(T)
+	if wrapper, isWrapper := conn.(interface{ NetConn() net.Conn }); isWrapper && !ok {
+		return Find[T](wrapper.NetConn())
+	}
+	return found
+}
+
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.Socket == nil || len(p) == 0 {
 		return c.Conn.Read(p)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 const (
@@ -42,15 +44,8 @@ func (d *Dialer) newConn(conn net.Conn, address string, family []string) *Conn {
 	}
 }
 
-// ConnOf unwraps conn and returns the Conn inside, or nil if there is none. It removes all wrappers that have a NetConn
-// method, such as TLS.
-func ConnOf(conn net.Conn) *Conn {
-	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		return ConnOf(wrapper.NetConn())
-	}
-	c, _ := conn.(*Conn)
-	return c
-}
+// ConnOf returns the Conn below wrappers such as TLS, or nil if there is none.
+func ConnOf(conn net.Conn) *Conn { return sockets.Find[*Conn](conn) }
 
 // IsRetired reports whether the connection should get no further requests. A connection is retired when it is old or
 // has failed. It is also retired when its address has failed since the connection was opened, provided that the host

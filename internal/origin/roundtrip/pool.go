@@ -18,6 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/lib/lazyctx"
+
 	"golang.org/x/net/http/httpguts"
 )
 
@@ -114,20 +116,10 @@ func (p *Pool) IsDirect(r *http.Request) bool {
 
 // enter waits until the Pool's limit on concurrent requests allows one more.
 func (p *Pool) enter(ctx context.Context) error {
-	if p.slots == nil || ctx.Err() != nil {
+	if p.slots == nil || ctx.Err() != nil || !lazyctx.Acquire(ctx, p.slots) {
 		return context.Cause(ctx)
 	}
-	select { // a free slot needs no Done channel, which the context would have to create
-	case p.slots <- struct{}{}:
-		return nil
-	default:
-	}
-	select {
-	case p.slots <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return nil
 }
 
 func (p *Pool) leave() {

@@ -7,6 +7,8 @@ import (
 	"net/http/httptrace"
 	"sync/atomic"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 var errAttemptEnded = errors.New("the connection to S3 has ended")
@@ -63,7 +65,7 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	if a.upload.w.Length == 0 {
 		return
 	}
-	if a.conn, a.reused = lenientOf(info.Conn), info.Reused; a.conn != nil {
+	if a.conn, a.reused = sockets.Find[*lenientConn](info.Conn), info.Reused; a.conn != nil {
 		a.conn.beginUpload(a)
 	}
 }

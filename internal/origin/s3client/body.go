@@ -22,7 +22,7 @@ type body struct {
 	isGathered bool
 }
 
-func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = lenientOf(info.Conn) }
+func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = sockets.Find[*lenientConn](info.Conn) }
 
 // Unread implements object.Socket.
 func (b *body) Unread() (bytes int64) {

@@ -76,18 +76,6 @@ func (c *lenientConn) Close() error {
 	return c.Conn.Close()
 }
 
-// lenientOf unwraps a connection from http.Transport, and returns the lenientConn inside it, or nil if there is none.
-// Up to two layers of TLS may wrap the lenientConn.
-func lenientOf(conn net.Conn) *lenientConn {
-	switch conn := conn.(type) {
-	case *lenientConn:
-		return conn
-	case interface{ NetConn() net.Conn }:
-		return lenientOf(conn.NetConn())
-	}
-	return nil
-}
-
 func (c *lenientConn) isClosed() bool {
 	select {
 	case <-c.closed:

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 func TestUploadsMoveInLargePiecesWhileTheClientIsFast(t *testing.T) {
@@ -65,7 +67,7 @@ func TestAcceptedBytesRestartTheTimeoutWithinOnePiece(t *testing.T) {
 	defer s3.Close()
 	// The sockets hold far less than a step, so each step needs further bytes of the one Write.
 	const step = 1 << 20
-	near := lenientOf(conn)
+	near := sockets.Find[*lenientConn](conn)
 	err = errors.Join(near.NetConn().(*net.TCPConn).SetWriteBuffer(step/8), s3.(*net.TCPConn).SetReadBuffer(step/8))
 	if err != nil {
 		t.Fatal(err)
