@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rookery/internal/auth/certs"
+	"rookery/internal/lib/cafile"
 )
 
 // The files of the clients' CA.
@@ -65,7 +66,7 @@ func (c *certsCmd) serialsToRevoke() (serials []*big.Int, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the certificates to revoke: %w", err)
 	}
-	issued, err := certs.ParseAll(text)
+	issued, err := cafile.ParseAll(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path(clientRecord), err)
 	}
@@ -120,6 +121,6 @@ func (c *certsCmd) issueClient(ca *certs.Issued, name string, now time.Time) err
 // isOfNode reports whether a file has a certificate with DNS names, which those of clients never have.
 func isOfNode(path string) bool {
 	text, _ := os.ReadFile(path) // a missing or damaged file may be replaced
-	all, err := certs.ParseAll(text)
+	all, err := cafile.ParseAll(text)
 	return err == nil && len(all[0].DNSNames) > 0
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"rookery/internal/auth/authn"
-	"rookery/internal/auth/certs"
 	"rookery/internal/auth/clientcert"
+	"rookery/internal/lib/cafile"
 	"rookery/internal/peer"
 )
 
@@ -31,7 +31,7 @@ func mustIssue(t *testing.T, dir, arguments string) {
 
 func chainIn(t *testing.T, dir, name string) []*x509.Certificate {
 	t.Helper()
-	chain, err := certs.ParseAll([]byte(read(t, dir, name+".crt")))
+	chain, err := cafile.ParseAll([]byte(read(t, dir, name+".crt")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,6 +73,3 @@ func readList(text []byte, ca *x509.Certificate) (*x509.RevocationList, error) {
 	}
 	return list, list.CheckSignatureFrom(ca)
 }
-
-// ParseAll returns the certificates of a PEM file, at least one.
-func ParseAll(text []byte) ([]*x509.Certificate, error) { return readCAs(savedtext.PEM(text)) }

@@ -3,11 +3,10 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"time"
 
+	"rookery/internal/lib/cafile"
 	"rookery/internal/lib/savedtext"
 )
 
@@ -73,7 +72,7 @@ func (f Files) parse(contents [][]byte) (*Material, error) {
 	if f.CA == "" {
 		return m, nil
 	}
-	if m.CAs, err = readCAs(contents[2]); err != nil {
+	if m.CAs, err = cafile.ParseAll(contents[2]); err != nil {
 		return nil, fmt.Errorf("%s: %w", f.CA, err)
 	}
 	m.Roots = x509.NewCertPool()
@@ -81,27 +80,4 @@ func (f Files) parse(contents [][]byte) (*Material, error) {
 		m.Roots.AddCert(ca)
 	}
 	return m, nil
-}
-
-// readCAs parses all certificates of a file. An invalid one is an error; x509's own
-// function would skip it, and so trust fewer CAs than the file lists.
-func readCAs(text []byte) (all []*x509.Certificate, err error) {
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			break
-		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		ca, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, ca)
-	}
-	if len(all) == 0 {
-		return nil, errors.New("no certificate found")
-	}
-	return all, nil
 }

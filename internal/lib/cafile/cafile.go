@@ -1,9 +1,10 @@
 // Package cafile reads the PEM files of CAs with which a client checks a server. It accepts a file as editors save it
-// (see package savedtext), and skips invalid certificates as crypto/x509 does.
+// (see package savedtext), and, except for ParseAll, skips invalid certificates as crypto/x509 does.
 package cafile
 
 import (
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -37,4 +38,23 @@ func Parse(text []byte) (*x509.CertPool, error) {
 		return nil, ErrEmpty
 	}
 	return pool, nil
+}
+
+// ParseAll returns the certificates in the text of a file, at least one. An invalid one is an error, because skipping it
+// would trust fewer CAs than the file lists.
+func ParseAll(text []byte) (all []*x509.Certificate, err error) {
+	for block, rest := pem.Decode(savedtext.PEM(text)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		ca, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ca)
+	}
+	if len(all) == 0 {
+		return nil, errors.New("no certificate found")
+	}
+	return all, nil
 }

@@ -3,13 +3,12 @@ package s3client
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"sync"
 
+	"rookery/internal/lib/cafile"
 	"rookery/internal/lib/savedtext"
 	"rookery/internal/lib/wholefile"
 )
@@ -59,29 +58,13 @@ func (a *authorities) latest() *x509.CertPool {
 	return a.pool
 }
 
-// parseAuthorities parses all certificates in a file. An invalid certificate is an error, whereas the standard library
-// would silently skip it.
 func parseAuthorities(text []byte) (*x509.CertPool, error) {
-	pool, found := x509.NewCertPool(), false
-	for rest := savedtext.PEM(text); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		authority, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
+	all, err := cafile.ParseAll(text)
+	pool := x509.NewCertPool()
+	for _, authority := range all {
 		pool.AddCert(authority)
-		found = true
 	}
-	if !found {
-		return nil, errors.New("holds no certificate (PEM)")
-	}
-	return pool, nil
+	return pool, err
 }
 
 // bundle returns the contents of the file that AWS_CA_BUNDLE names, or nil if there is no readable file. bundle ignores
