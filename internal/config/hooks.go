@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"rookery/internal/serve/hooks/expr"
 )
 
@@ -152,32 +150,16 @@ func checkResponseHook(h *ResponseHook, s *section) {
 
 // headerMap is a map from the names of headers that hooks may set to values of a kind.
 func headerMap(to *map[string]string, kind string, valueOf func(to *string) value) value {
-	return value{
-		field: to, kind: "map of header names to " + kind, initial: "none",
-		schema: schema{"type": []string{"object", "null"}, "additionalProperties": schema{"type": "string"}},
-		read: func(s *section, key string) {
-			s = s.section(key)
-			for _, name := range s.order {
-				if problem := expr.CheckSet(name); problem != "" && !s.off {
-					s.doc.fail(s.keyAt(name), "%s: %s %s", s.name(), strconv.Quote(name), problem)
-				}
-				var text string
-				valueOf(&text).read(s, name)
-				if *to == nil {
-					*to = map[string]string{}
-				}
-				(*to)[name] = text
-			}
-		},
-		shown: func() any {
-			if len(*to) == 0 {
-				return nil
-			}
-			var all yaml.MapSlice
-			for _, name := range slices.Sorted(maps.Keys(*to)) {
-				all = append(all, yaml.MapItem{Key: name, Value: escape((*to)[name])})
-			}
-			return all
-		},
+	check := func(s *section, name string) {
+		if problem := expr.CheckSet(name); problem != "" && !s.off {
+			s.doc.fail(s.keyAt(name), "%s: %s %s", s.name(), strconv.Quote(name), problem)
+		}
 	}
+	read := func(s *section, name string) (text string) {
+		valueOf(&text).read(s, name)
+		return text
+	}
+	v := mapOf(to, check, read, func(text string) any { return escape(text) })
+	v.kind, v.schema["additionalProperties"] = "map of header names to "+kind, schema{"type": "string"}
+	return v
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"rookery/internal/derive/image/spec"
 )
 
@@ -16,35 +14,16 @@ var presetName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // presetMap is a section whose keys are names that the file chooses.
 func presetMap(to *map[string]string) value {
-	return value{
-		field: to, kind: "map of names", initial: "none",
-		schema: schema{"type": []string{"object", "null"}, "additionalProperties": schema{
-			"type": []string{"string", "object"},
-		}},
-		read: func(s *section, key string) {
-			s = s.section(key)
-			for _, name := range s.order {
-				if !presetName.MatchString(name) {
-					s.doc.fail(s.keyAt(name), "%s: want a name of 1 to 64 letters, digits, dots, dashes or underscores",
-						s.key(name))
-				}
-				if *to == nil {
-					*to = map[string]string{}
-				}
-				(*to)[name] = readPreset(s, name).Encode()
-			}
-		},
-		shown: func() any {
-			if len(*to) == 0 {
-				return nil
-			}
-			var all yaml.MapSlice
-			for _, name := range slices.Sorted(maps.Keys(*to)) {
-				all = append(all, yaml.MapItem{Key: name, Value: (*to)[name]})
-			}
-			return all
-		},
+	check := func(s *section, name string) {
+		if !presetName.MatchString(name) {
+			s.doc.fail(s.keyAt(name), "%s: want a name of 1 to 64 letters, digits, dots, dashes or underscores",
+				s.key(name))
+		}
 	}
+	read := func(s *section, name string) string { return readPreset(s, name).Encode() }
+	v := mapOf(to, check, read, func(query string) any { return query })
+	v.kind, v.schema["additionalProperties"] = "map of names", schema{"type": []string{"string", "object"}}
+	return v
 }
 
 // readPreset reads a map of parameters or a query.

@@ -1,13 +1,10 @@
 package config
 
 import (
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"time"
-
-	"github.com/goccy/go-yaml"
 
 	"rookery/internal/s3api"
 )
@@ -32,7 +29,7 @@ func (t *Transform) keys() keys {
 			"The [service](../features/hooks.md#transforms) that gets each object"),
 		key("version", text(&t.Version, named, "1"), `"3"`,
 			"Changing this or `url` invalidates cached results"),
-		key("params", mapOf(&t.Params, readParam, showParam).described("map of lists",
+		key("params", mapOf(&t.Params, checkName, readParam, showParam).described("map of lists",
 			schema{"additionalProperties": listOf(schema{"type": "string"})}).after(t.checkParams), "{lang: [en, de]}",
 			"Up to 8 query parameters with their allowed values, the default first"),
 		key("max_input", size(&t.MaxInput, 64*mib, 1, 64*gib), "1GiB", "Larger objects get 413"),
@@ -46,39 +43,16 @@ func (t *Transform) keys() keys {
 }
 
 func transformMap(to *map[string]Transform) value {
-	v := mapOf(to,
+	v := mapOf(to, checkName,
 		func(s *section, name string) Transform { return *readNew(s.section(name), (*Transform).keys) },
 		func(t Transform) any { return t.keys().shown() })
 	v.keys, v.isMap = new(Transform).keys(), true
 	return v
 }
 
-// mapOf is a section whose keys are names that the file chooses.
-func mapOf[T any](to *map[string]T, read func(s *section, name string) T, show func(T) any) value {
-	return value{
-		field: to, initial: "none", schema: schema{"type": []string{"object", "null"}},
-		read: func(s *section, key string) {
-			s = s.section(key)
-			for _, name := range s.order {
-				if _, problem := named.check(name); problem != "" {
-					s.doc.fail(s.keyAt(name), "%s: %s", s.name(), problem)
-				}
-				if *to == nil {
-					*to = map[string]T{}
-				}
-				(*to)[name] = read(s, name)
-			}
-		},
-		shown: func() any {
-			if len(*to) == 0 {
-				return nil
-			}
-			var all yaml.MapSlice
-			for _, name := range slices.Sorted(maps.Keys(*to)) {
-				all = append(all, yaml.MapItem{Key: name, Value: show((*to)[name])})
-			}
-			return all
-		},
+func checkName(s *section, name string) {
+	if _, problem := named.check(name); problem != "" {
+		s.doc.fail(s.keyAt(name), "%s: %s", s.name(), problem)
 	}
 }
 
