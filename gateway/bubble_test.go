@@ -59,7 +59,7 @@ func simulate(t *testing.T, protocol string, change func(*gatewaytest.Options)) 
 	}
 	server, listener := gateway.NewServer(core.Handler(), options), network.Listen(address)
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = gateway.Serve(server, listener) })
+	serving.Go(func() { _ = gatewaytest.ServeNetHTTP(server, listener) })
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		server.Close()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -109,14 +108,6 @@ func byteTimeout(p *Timeouts) time.Duration {
 		return 0
 	}
 	return p.Stall
-}
-
-// Serve runs a server of NewServer until it is shut down.
-func Serve(s *http.Server, ln net.Listener) error {
-	if s.TLSConfig != nil {
-		return s.ServeTLS(ln, "", "")
-	}
-	return s.Serve(ln)
 }
 
 // Handler returns the net/http engine. It reads the raw RequestURI and must not be behind a

@@ -34,7 +34,7 @@ func behindProxies(t *testing.T, from string, timeout time.Duration, o gateway.S
 	proxied := gateway.ProxyListener(ln,
 		gateway.ProxyOptions{From: auth.NewNetworks([]netip.Prefix{netip.MustParsePrefix(from)}), Timeout: timeout, Metrics: set})
 	done := make(chan struct{})
-	go func() { defer close(done); _ = gateway.Serve(server, gateway.Listener(proxied)) }()
+	go func() { defer close(done); _ = gatewaytest.ServeNetHTTP(server, gateway.Listener(proxied)) }()
 	t.Cleanup(func() { server.Close(); <-done })
 	return ln.Addr().String(), set
 }

@@ -289,7 +289,7 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
 	var results []*object.Result
-	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*[smallBufferBytes]byteBytes} {
+	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*smallBufferBytes} {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)

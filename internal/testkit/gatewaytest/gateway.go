@@ -131,7 +131,7 @@ func Listen(t testing.TB) net.Listener {
 // ServeOn runs a server with its Core on ln, on the selected engine, until it is closed.
 func ServeOn(core *Core, s *http.Server, ln net.Listener) error {
 	if OnNetHTTP {
-		return gateway.Serve(s, gateway.Listener(ln))
+		return ServeNetHTTP(s, gateway.Listener(ln))
 	}
 	return gateway.NewFront(core.Gateway, s, ln).Serve()
 }
@@ -142,4 +142,12 @@ func Certified(t *testing.T, files *certtest.Files) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 	testkit.Must(t, err)
 	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}
+}
+
+// ServeNetHTTP runs a server of gateway.NewServer on net/http alone, until it is closed.
+func ServeNetHTTP(s *http.Server, ln net.Listener) error {
+	if s.TLSConfig != nil {
+		return s.ServeTLS(ln, "", "")
+	}
+	return s.Serve(ln)
 }
