@@ -66,8 +66,7 @@ func (o *ServerOptions) windows() (stream, connection int) {
 	return stream, max(stream, cmp.Or(o.ConnectionWindow, maxStreams*stream))
 }
 
-// NewServer returns a net/http server for a Gateway's Handler. The caller runs it with Serve on a
-// listener of Listener, and shuts it down.
+// NewServer returns a net/http server for a Gateway's Handler. The caller runs it with a Front, and shuts it down.
 func NewServer(h http.Handler, o ServerOptions) *http.Server {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

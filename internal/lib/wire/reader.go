@@ -74,15 +74,10 @@ func (r *Reader) UpTo(limit uint64) uint64 {
 	return n
 }
 
-// Varint reads a signed varint.
+// Varint reads a signed varint, which has its sign in the lowest bit.
 func (r *Reader) Varint() int64 {
-	n, width := binary.Varint(r.rest)
-	if width <= 0 {
-		r.Fail()
-		return 0
-	}
-	r.rest = r.rest[width:]
-	return n
+	n := r.Uvarint()
+	return int64(n>>1) ^ -int64(n&1)
 }
 
 // Count reads the number of the elements that follow. Each takes at least one byte, so the count
