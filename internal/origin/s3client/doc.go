@@ -4,9 +4,9 @@
 // contradicts its request becomes object.ErrBroken or object.ErrGone, and its bytes never reach a caller.
 //
 // The SDK chooses the endpoint and manages the credentials. It also signs all requests except the most common reads,
-// which this package signs itself (plainread.go). Requests for objects bypass the SDK's client (direct.go). The SDK's
-// client sends all other requests, and all requests to buckets with special signing, such as directory buckets. This
-// package parses the responses itself, because an object.Info keeps every header as S3 sent it.
+// which this package signs itself (plainread.go). Reads, queries and writes bypass the SDK's client (direct.go). The
+// SDK's client sends all other requests, and all requests to buckets with special signing, such as directory buckets.
+// This package parses the responses itself, because an object.Info keeps every header as S3 sent it.
 //
 // If the origin does not have the S3 API, a Dialect sends the requests for objects.
 //
