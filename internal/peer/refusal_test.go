@@ -99,7 +99,7 @@ func TestHellosOfOtherProtocols(t *testing.T) {
 			if err := w.send(frame, time.Minute); err != nil {
 				t.Fatal(err)
 			}
-			payload, err := w.readFrame(frameWelcome, new(buffer)[:])
+			payload, err := w.readFrame(frameWelcome, new([bufferBytes]byte)[:])
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -138,7 +138,7 @@ func TestHelloWithoutARequiredBitIsRefusedWithTheWayToUpgrade(t *testing.T) {
 		s := startServer(t, ServerOptions{Handler: holder(testObject(1)), Log: slog.New(slog.NewTextHandler(&log, nil))})
 		w := hand(t, s)
 		testkit.Must(t, w.send(endFrame(append(beginFrame(nil, frameHello), payload...), 0), time.Minute))
-		welcome, err := w.readFrame(frameWelcome, new(buffer)[:])
+		welcome, err := w.readFrame(frameWelcome, new([bufferBytes]byte)[:])
 		testkit.Must(t, err)
 		s.Close()
 		why, _, err := decodeWelcome(welcome)

@@ -200,7 +200,7 @@ func TestMalformedRequestsCloseTheConnection(t *testing.T) {
 			if err := w.send(endFrame(self.append(beginFrame(nil, frameHello)), 0), time.Minute); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := w.readFrame(frameWelcome, new(buffer)[:]); err != nil {
+			if _, err := w.readFrame(frameWelcome, new([bufferBytes]byte)[:]); err != nil {
 				t.Fatal(err)
 			}
 			if err := w.send(frame, time.Minute); err != nil {
