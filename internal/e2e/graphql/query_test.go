@@ -23,6 +23,9 @@ func TestWarmGalleryCostsS3OneList(t *testing.T) {
 	if got := len(w.S3.Requests()); got != 101 {
 		t.Errorf("the cold gallery took %d requests", got)
 	}
+	for i := range 100 { // without the bytes, a HEAD is a hit only in the first second
+		w.Do("GET", fmt.Sprintf("/photos/g/%04d.png", i)).RequireStatus(200)
+	}
 	w.S3.Forget()
 	a := resultOf(w.query(gallery).RequireStatus(200).RequireInBody(`"HIT"`).HeaderIs("Cache-Control", "private, no-store"))
 	if requests := w.S3.Requests(); len(requests) != 1 || requests[0].Query != "list" {
