@@ -54,7 +54,7 @@ func ParseAll(text []byte) (all []*x509.Certificate, err error) {
 		all = append(all, ca)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no certificate found")
+		return nil, errors.New("no certificate found (PEM)")
 	}
 	return all, nil
 }
