@@ -49,6 +49,36 @@ func TestErrorOfASessionMeansTheSameAsForAGet(t *testing.T) {
 	}
 }
 
+// The SDK would invent a code for such an error, and read all of its body.
+func TestErrorWithoutACodeMeansTheSameWithASession(t *testing.T) {
+	for _, status := range []int{400, 401, 403, 404, 409, 503} {
+		for name, write := range map[string]func(http.ResponseWriter){
+			"no body": func(http.ResponseWriter) {},
+			"a page":  func(w http.ResponseWriter) { fmt.Fprint(w, "<html><body>Refused</body></html>") },
+			"a body without an end": func(w http.ResponseWriter) {
+				for err := error(nil); err == nil; {
+					_, err = fmt.Fprint(w, strings.Repeat(" ", 1<<10))
+				}
+			},
+		} {
+			endpoint := serving(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Query().Has("session") {
+					giveSession(w, "token", time.Hour)
+					return
+				}
+				w.WriteHeader(status)
+				if r.Method != http.MethodHead {
+					write(w)
+				}
+			})
+			got, want := outcomesOfReads(t, connect(t, endpoint, directoryBucket)), outcomesOfReads(t, connect(t, endpoint, nil))
+			if got != want {
+				t.Fatalf("%d with %s:\n got %s\nwant %s", status, name, got, want)
+			}
+		}
+	}
+}
+
 func TestSessionWithoutCredentialsNamesThem(t *testing.T) {
 	sts := serving(t, storeError{403, "AccessDenied", "no role"}.handler())
 	withAWSFile(t, "[default]\nrole_arn = arn:aws:iam::1:role/r\nsource_profile = default\n"+

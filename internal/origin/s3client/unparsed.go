@@ -2,6 +2,7 @@ package s3client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -11,14 +12,14 @@ import (
 
 // unparsed calls an operation of the SDK, and returns S3's response as it is. The caller closes its body.
 //
-// The SDK's parser fails on malformed headers, and reads error documents of any length. For the same reasons, unparsed
-// removes the SDK's check for an error document in a 200; checkQuery makes that check instead.
+// The SDK's handlers of responses fail on malformed headers, read error documents of any length, and invent codes for
+// errors that have none. So unparsed keeps only the one that corrects the clock for signatures.
 func unparsed[In, Out any](
 	ctx context.Context, operation func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In,
 	with ...func(*s3.Options),
 ) (res *http.Response, err error) {
 	defer noPanic(&err)
-	keep := middleware.DeserializeMiddlewareFunc("OperationDeserializer", func(
+	keep := middleware.DeserializeMiddlewareFunc("Unparsed", func(
 		ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler,
 	) (middleware.DeserializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleDeserialize(ctx, in)
@@ -28,9 +29,9 @@ func unparsed[In, Out any](
 		return out, metadata, err
 	})
 	with = append(with, s3.WithAPIOptions(func(stack *middleware.Stack) error {
-		_, _ = stack.Deserialize.Remove("S3:ProcessResponseFor200Error") // it fails if the operation has no such check
-		_, err := stack.Deserialize.Swap(keep.ID(), keep)
-		return err
+		timing, _ := stack.Deserialize.Get("RecordResponseTiming")
+		stack.Deserialize.Clear()
+		return errors.Join(stack.Deserialize.Add(keep, middleware.After), stack.Deserialize.Add(timing, middleware.After))
 	}))
 	if _, err := operation(ctx, in, with...); err != nil {
 		return sessionRefusal(err)
