@@ -47,6 +47,8 @@ func TestDaemonSet(t *testing.T) {
 	w := newWorld(ctx, t, "daemonset")
 	w.do(ctx, t, createSecret)
 	writeValues(t, w, 1)
+	// The client pod is an S3 client, so without a lifetime S3 would confirm each of its reads.
+	w.replace(t, "my-values.yaml", "\nconfig:", "\nconfig:\n  cache: {freshness: {default: 1h}}")
 	w.do(ctx, t, install, rollout)
 	w.client.find(ctx, t, w)
 	objects := w.fill(ctx, t, "owned")

@@ -12,7 +12,7 @@ func TestNewChartAndLabels(t *testing.T) {
 	writeValues(t, w, 0)
 	w.replace(t, "my-values.yaml", "config:\n", "replicas: 1\nconfig:\n")
 	w.do(ctx, t, createSecret)
-	if notes := w.must(ctx, t, install); !strings.Contains(notes, "have no auth") {
+	if notes := w.must(ctx, t, install); !strings.Contains(notes, "are public: still, purged") {
 		t.Errorf("helm install printed\n%s\nwant a warning of buckets without auth", notes)
 	}
 	w.do(ctx, t, rollout)
