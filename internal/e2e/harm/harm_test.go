@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rookery/internal/run"
+	"rookery/internal/testkit"
 )
 
 var (
@@ -24,8 +25,13 @@ var (
 	logFlag      = flag.Bool("log", false, "print the nodes' logs")
 )
 
-// stuckAfter is about a hundred times the real time that a world takes.
-const stuckAfter = 8 * time.Minute
+// stuckAfter returns many times the real time that a world takes. The race detector makes a world far slower.
+func stuckAfter() time.Duration {
+	if testkit.RaceEnabled {
+		return 35 * time.Minute
+	}
+	return 8 * time.Minute
+}
 
 func TestMain(m *testing.M) {
 	run.ServeIfWorker()
@@ -77,7 +83,7 @@ func TestSeedsCoverEachStoreWithEachClient(t *testing.T) {
 // judge runs a world straight, and compares each way through nodes with that run in a subtest. command repeats the world.
 func judge(t *testing.T, w *world, command string, check func(*comparison)) {
 	t.Helper()
-	defer time.AfterFunc(stuckAfter, func() {
+	defer time.AfterFunc(stuckAfter(), func() {
 		debug.SetTraceback("all")
 		panic(w.name + " does not end. Look for a goroutine that spins, or waits for a mutex")
 	}).Stop()
