@@ -1,8 +1,6 @@
 package peer
 
 import (
-	"fmt"
-
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/lib/bufferpool"
@@ -26,9 +24,7 @@ const (
 // is using the buffer.
 func newBuffers(maxBytes int64, role string, set *metrics.Set) *bufferpool.Pool {
 	b := bufferpool.New(smallBufferBytes, bufferBytes, bulkBufferBytes, maxBytes)
-	set.NewGauge(fmt.Sprintf(`rookery_buffer_bytes{for="peer_%s"}`, role), func() float64 {
-		return float64(b.Used.Load())
-	})
+	set.NewGauge(`rookery_buffer_bytes{for="peer_`+role+`"}`, func() float64 { return float64(b.Used.Load()) })
 	return b
 }
 

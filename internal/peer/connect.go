@@ -101,7 +101,7 @@ func (c *Client) sayHello(conn *conn) error {
 	if _, err := conn.Write(frame); err != nil {
 		return err
 	}
-	payload, err := conn.readFrame(frameWelcome, buf[:])
+	payload, err := conn.readFrame(frameWelcome, buf)
 	if err != nil {
 		return err
 	}

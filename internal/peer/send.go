@@ -87,8 +87,8 @@ func (s *session) sendBulk(p parcel, within time.Duration) error {
 }
 
 // flushWith writes the bytes that s.below has buffered, followed by either the bytes in the argument more or the file
-// range in span. Afterwards the caller may reuse the buffer that it passed to s.below.Gather. The timeout within applies
-// to each wait for the other side to accept more bytes.
+// range in span. Afterwards the caller may reuse the buffer that it passed to s.below.Gather. The timeout within
+// applies to each wait for the other side to accept more bytes.
 func (s *session) flushWith(more []byte, span object.Span, within time.Duration) error {
 	extend := func() { _ = s.link.SetWriteDeadline(time.Now().Add(within)) } // it fails only on a closed connection
 	return s.below.FlushBy(func(waiting []byte) error {

@@ -173,13 +173,13 @@ func (s *session) decodeRequest(t frameType, length int) (request, error) {
 	buf := s.server.buffers.Large()
 	defer s.server.buffers.Put(buf)
 	if t == frameBatch && s.server.opts.Hit != nil {
-		payload, err := s.frameConn.readPayload(frameBatch, t, length, buf[:])
+		payload, err := s.frameConn.readPayload(frameBatch, t, length, buf)
 		if err != nil {
 			return request{}, err
 		}
 		return decodeBatch(payload)
 	}
-	payload, err := s.frameConn.readPayload(frameRequest, t, length, buf[:])
+	payload, err := s.frameConn.readPayload(frameRequest, t, length, buf)
 	if err != nil {
 		return request{}, err
 	}
@@ -212,7 +212,7 @@ func (s *session) handshake() error {
 func (s *session) greet() error {
 	buf := s.server.buffers.Large()
 	defer s.server.buffers.Put(buf)
-	payload, err := s.frameConn.readFrame(frameHello, buf[:])
+	payload, err := s.frameConn.readFrame(frameHello, buf)
 	if err != nil {
 		return err
 	}

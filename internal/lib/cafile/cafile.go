@@ -40,8 +40,8 @@ func Parse(text []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// ParseAll returns the certificates in the text of a file, at least one. An invalid one is an error, because skipping it
-// would trust fewer CAs than the file lists.
+// ParseAll returns the certificates in the text of a file, at least one. An invalid one is an error, because skipping
+// it would trust fewer CAs than the file lists.
 func ParseAll(text []byte) (all []*x509.Certificate, err error) {
 	for block, rest := pem.Decode(savedtext.PEM(text)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {

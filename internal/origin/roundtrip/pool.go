@@ -18,9 +18,9 @@ import (
 	"sync"
 	"time"
 
-	"rookery/internal/lib/lazyctx"
-
 	"golang.org/x/net/http/httpguts"
+
+	"rookery/internal/lib/lazyctx"
 )
 
 // Pool is an http.RoundTripper for GET and HEAD. It is safe for concurrent use.

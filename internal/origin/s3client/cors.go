@@ -193,10 +193,10 @@ func (c *Client) sendPreflight(ctx context.Context, q object.CORSQuery, _ string
 
 // readAsPage sends a signed read of an object, with the web page's origin in the Origin header.
 func (c *Client) readAsPage(ctx context.Context, q object.CORSQuery, name string) (*http.Response, error) {
-	from := s3.WithAPIOptions(smithyhttp.SetHeaderValue("Origin", q.Origin))
+	bucket, from := &c.view.Bucket, s3.WithAPIOptions(smithyhttp.SetHeaderValue("Origin", q.Origin))
 	if q.Method == http.MethodHead {
-		return unparsed(ctx, c.sdk.HeadObject, &s3.HeadObjectInput{Bucket: &c.view.Bucket, Key: &name}, c.inRegion, from)
+		return unparsed(ctx, c.sdk.HeadObject, &s3.HeadObjectInput{Bucket: bucket, Key: &name}, c.inRegion, from)
 	}
-	in := &s3.GetObjectInput{Bucket: &c.view.Bucket, Key: &name, Range: aws.String("bytes=0-0")}
+	in := &s3.GetObjectInput{Bucket: bucket, Key: &name, Range: aws.String("bytes=0-0")}
 	return unparsed(ctx, c.sdk.GetObject, in, c.inRegion, from)
 }

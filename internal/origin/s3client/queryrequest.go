@@ -95,7 +95,7 @@ func (d *direct) getURL(ctx context.Context, target *url.URL, header http.Header
 	}
 	res, err := d.http.Do(q)
 	if err != nil {
-		return nil, fmt.Errorf("GET bucket: %w", err)
+		return nil, fmt.Errorf("GET: %w", err)
 	}
 	d.correct(res.Header, sent)
 	return res, nil

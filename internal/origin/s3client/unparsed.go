@@ -28,12 +28,13 @@ func unparsed[In, Out any](
 		}
 		return out, metadata, err
 	})
-	with = append(with, s3.WithAPIOptions(func(stack *middleware.Stack) error {
-		timing, _ := stack.Deserialize.Get("RecordResponseTiming")
-		stack.Deserialize.Clear()
-		return errors.Join(stack.Deserialize.Add(keep, middleware.After), stack.Deserialize.Add(timing, middleware.After))
-	}))
-	if _, err := operation(ctx, in, with...); err != nil {
+	replace := s3.WithAPIOptions(func(stack *middleware.Stack) error {
+		step := stack.Deserialize
+		timing, _ := step.Get("RecordResponseTiming")
+		step.Clear()
+		return errors.Join(step.Add(keep, middleware.After), step.Add(timing, middleware.After))
+	})
+	if _, err := operation(ctx, in, append(with, replace)...); err != nil {
 		return sessionRefusal(err)
 	}
 	return res, nil
