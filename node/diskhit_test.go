@@ -135,17 +135,19 @@ func TestABatchGetsOnlyShortHits(t *testing.T) {
 }
 
 // openInFile reads an object like a server that sends from files, until the node leaves its bytes in the file.
-func openInFile(t *testing.T, c *purgedCluster, n *testNode, o pattern.Object) (res *object.Result, at object.Span) {
+func openInFile(
+	t *testing.T, c *purgedCluster, n *testNode, o pattern.Object, r object.Range,
+) (res *object.Result, at object.Span) {
 	t.Helper()
 	testkit.Until(t, "a hit is left in its file", func() bool {
 		c.clock.pass(10 * time.Millisecond) // so that the file settles
 		req := lending(get(o.Key))
-		req.Relayed = true
+		req.Relayed, req.Range = true, r
 		var err error
 		res, err = n.Open(t.Context(), req)
 		testkit.Must(t, err)
 		if body, ok := res.Body.(object.SpanReader); ok && res == req.Lent {
-			if at = body.Span(o.Size); at.Length == o.Size {
+			if at = body.Span(o.Size); at.Length == res.Length {
 				return true
 			}
 		}
@@ -158,7 +160,10 @@ func openInFile(t *testing.T, c *purgedCluster, n *testNode, o pattern.Object) (
 // The kernel sends the beginning of a hit, and then the file changes.
 func TestASmallHitFromItsFileAlwaysEnds(t *testing.T) {
 	const sent = 1000
-	for _, size := range []int64{object.BlockBytes, 200_000, store.HotMax} {
+	for size, r := range map[int64]object.Range{
+		object.BlockBytes: {}, 200_000: {}, store.HotMax: {},
+		2 * mib: {Kind: object.FromTo, First: mib + object.BlockBytes - 7000, Last: mib + object.BlockBytes + 13_000},
+	} {
 		for name, change := range map[string]struct {
 			damage func(file *os.File, at object.Span) error
 			gets   int
@@ -172,17 +177,17 @@ func TestASmallHitFromItsFileAlwaysEnds(t *testing.T) {
 		} {
 			runInBubble(t, fmt.Sprint(name, " ", size), func(t *testing.T) {
 				c, n, o := onDisk(t, size)
-				res, at := openInFile(t, c, n, o)
+				res, at := openInFile(t, c, n, o, r)
 				defer res.Body.Close()
 				file, err := os.OpenFile(fmt.Sprint("/dev/fd/", at.FD), os.O_RDWR, 0)
 				if err != nil {
 					t.Skip("the segment's file cannot be opened again:", err)
 				}
 				defer file.Close()
-				_, err = o.CheckReader(io.NewSectionReader(file, at.Offset, at.Length), 0, size)
+				_, err = o.CheckReader(io.NewSectionReader(file, at.Offset, at.Length), r.First, r.First+res.Length)
 				testkit.Must(t, errors.Join(err, change.damage(file, at)))
 				res.Body.(object.SpanReader).Skip(sent)
-				_, err = o.CheckReader(res.Body, sent, size)
+				_, err = o.CheckReader(res.Body, r.First+sent, r.First+res.Length)
 				testkit.Must(t, err)
 				c.expectRequests("k", 0, change.gets)
 			})

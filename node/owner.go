@@ -186,16 +186,16 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 	return res, nil
 }
 
-// Resume implements entries.Resumer. It opens the rest of the object, starting at the offset in the parameter from. The
-// read uses the node's context and not the client's, because the gateway reuses the client's request after a hit.
-func (o *owner) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
+// Resume implements entries.Resumer. The read uses the node's context and not the client's, because the gateway reuses
+// the client's request after a hit.
+func (o *owner) Resume(key object.Key, info *object.Info, from, to int64) (io.ReadCloser, error) {
 	b := o.validity.MatchingBucket(key)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	res, err := o.readUntraced(o.Tasks.Context, b, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), PurgeMark: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
-		Range: object.Range{Kind: object.FromTo, First: from, Last: info.Size - 1},
+		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	})
 	if err != nil {
 		return nil, err

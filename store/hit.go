@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"sync"
 
 	"rookery/internal/object"
@@ -13,10 +14,11 @@ type Hit struct {
 	PurgeIndex object.PurgeIndex // the purge index that the bytes were stored with
 	Offset     int64             // the offset of Body in the object
 	Body       []byte
-	// File is the open chunk. It is set instead of Body if OpenSmall found that the kernel may send the bytes directly
-	// from the segment's file. Release closes the chunk.
+	// File is the open chunk. It is set instead of Body if OpenSmall or OpenShortRange found that the kernel may send
+	// the bytes directly from the segment's file. Release closes the chunk.
 	File *Chunk
 
+	length int64 // the length of a short range; 0 for a small object
 	buffer []byte
 }
 
@@ -37,8 +39,8 @@ func newHit(n int64) *Hit {
 
 // Load reads and verifies the bytes of File into Body, and closes File. Every error is ErrMiss.
 func (o *Hit) Load() error {
-	body := o.buffer[:o.File.Len()]
-	_, err := o.File.ReadAt(body, 0)
+	body := o.buffer[:cmp.Or(o.length, int64(o.File.Len()))]
+	_, err := o.File.ReadAt(body, o.Offset%object.ChunkBytes)
 	if o.closeFile(); err == nil {
 		o.Body = body
 	}

@@ -2,9 +2,12 @@ package store
 
 import "rookery/internal/object"
 
-// shortRangeBytes is the longest range that ReadShortRange reads. Longer ranges are cheaper if the kernel sends them
-// from the file.
-const shortRangeBytes = 32 << 10
+const (
+	// shortRangeBytes is the longest range that ReadShortRange reads.
+	shortRangeBytes = 32 << 10
+	// openRangeBytes is the shortest range that OpenShortRange leaves in its file.
+	openRangeBytes = 16 << 10
+)
 
 // ReadShortRange reads the info and a short range of a large object in one call. The range must lie within one extent
 // (see object.ExtentBytes), and the object must have a strong ETag. ReadShortRange calls accept with the hit before it
@@ -16,15 +19,25 @@ const shortRangeBytes = 32 << 10
 // read recently, and a sequential client has not read the following chunk yet. The following chunk is checked only if
 // it lies in the same extent.
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
+	return s.shortRange(key, r, false, accept)
+}
+
+// OpenShortRange is like ReadShortRange, but may set Hit.File instead of Hit.Body, so that the kernel can send the
+// bytes. It does so only for recently verified bytes of one chunk.
+func (s *Store) OpenShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
+	return s.shortRange(key, r, true, accept)
+}
+
+func (s *Store) shortRange(key object.Key, r object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
 	}
-	return s.reader.readShortRange(key, r, accept)
+	return s.reader.readShortRange(key, r, mayOpen, accept)
 }
 
 // readShortRange implements ReadShortRange. It returns a hit only if accept returns true, and if the cache of record
 // headers (see heads) has both the info and the chunks. Otherwise it returns nil.
-func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
+func (r *reader) readShortRange(key object.Key, want object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {
 		return nil
@@ -45,9 +58,13 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 	}
 	split := max(0, object.ChunkOf(to-1)*object.ChunkBytes-from) // the bytes in the chunk before
 	o := newHit(to - from)
-	o.Info, o.PurgeIndex, o.Offset, o.Body = *info, h.purgeIndex, from, o.buffer[:to-from]
-	if !accept(o) || !r.countInfo(known) || !r.readFrom(ix, before, o.Body[:split], from) ||
-		!r.readFrom(ix, h, o.Body[split:], from+split) {
+	o.Info, o.PurgeIndex, o.Offset, o.length = *info, h.purgeIndex, from, to-from
+	isWanted := accept(o) && r.countInfo(known)
+	if isWanted && mayOpen && split == 0 && r.openVerified(ix, h, o) {
+		return o
+	}
+	o.Body = o.buffer[:o.length]
+	if !isWanted || !r.readFrom(ix, before, o.Body[:split], from) || !r.readFrom(ix, h, o.Body[split:], from+split) {
 		o.Release()
 		return nil
 	}
@@ -79,6 +96,26 @@ func (ix *index) headsOfRange(key object.Key, hash object.Hash, info *object.Inf
 		return nil, nil
 	}
 	return before, h
+}
+
+// openVerified sets o.File to the chunk that h describes, and counts the request. It returns false and does nothing if
+// the range is too short, or was not verified recently. It makes no system call, so the later Span may still be empty.
+func (r *reader) openVerified(ix *index, h *head, o *Hit) bool {
+	if o.length < openRangeBytes {
+		return false
+	}
+	seg := r.segments.acquire(h.at.segment)
+	if seg == nil {
+		return false
+	}
+	c, v := Chunk{reader: r, ix: ix, seg: seg, head: h}, seg.verified.Load()
+	if v == nil || v.file != seg.state.Load() || c.verifiedBytes(v, o.Offset%object.ChunkBytes, o.length) < o.length {
+		r.segments.release(seg)
+		return false
+	}
+	o.File = new(c)
+	r.popularity.countRead(seg, h.at, h.entry[:chunkKeyBytes])
+	return true
 }
 
 // strongInfo returns the cached head (the location and header) of a key's info. It returns nil if the head is not

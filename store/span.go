@@ -34,16 +34,21 @@ func (c *Chunk) Span(off, max int64) object.Span {
 // result is at most max. The bytes must be in the page cache, and the table v must show that they were verified
 // recently.
 func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
+	n := c.verifiedBytes(v, off, max)
+	if n <= 0 || !inPageCache(c.seg.file.Fd(), c.start+off, n) {
+		return 0
+	}
+	return n
+}
+
+// verifiedBytes is like trustedBytes, but ignores the page cache. The result may be negative.
+func (c *Chunk) verifiedBytes(v *verified, off, max int64) int64 {
 	now, length := minuteOf(c.reader.verifier.now()), int64(c.at.payload)
 	end := off - off%object.BlockBytes
 	for end < min(off+max, length) && v.holds(c.start+end, now) {
 		end += object.BlockBytes
 	}
-	n := min(end, off+max, length) - off
-	if n <= 0 || !inPageCache(c.seg.file.Fd(), c.start+off, n) {
-		return 0
-	}
-	return n
+	return min(end, off+max, length) - off
 }
 
 // readTrusted reads recently verified bytes at off into p, without verifying them again, and returns their number. It

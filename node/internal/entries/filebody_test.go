@@ -46,13 +46,13 @@ func newFileFixture(t *testing.T, steps ...step) *fileFixture {
 	return f
 }
 
-func (f *fileFixture) Resume(key object.Key, info *object.Info, from int64) (io.ReadCloser, error) {
+func (f *fileFixture) Resume(key object.Key, info *object.Info, from, to int64) (io.ReadCloser, error) {
 	expect(f.t, "resumed key", key, f.key)
 	expect(f.t, "resumed version", info.Version, f.info.Version)
 	if f.resumes++; f.resumeErr != nil {
 		return nil, f.resumeErr
 	}
-	f.resumed = &streamed{Reader: io.NewSectionReader(f.content().Reader(), from, info.Size-from)}
+	f.resumed = &streamed{Reader: io.NewSectionReader(f.content().Reader(), from, to-from)}
 	return f.resumed, nil
 }
 

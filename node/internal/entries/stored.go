@@ -17,9 +17,9 @@ import (
 func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result { return e.OpenDiskHit(req, nil) }
 
 // OpenDiskHit is like ReadDiskHit, but may leave the bytes in their file for the kernel to send. It does so only for a
-// whole object of at least one block, and only if the server that handles the request can send from files. If reading
-// the file fails, the Resumer rest supplies the remaining bytes. With a nil Resumer, the bytes are always read into
-// memory.
+// whole object of at least one block or a short range, and only if the server that handles the request can send from
+// files. If reading the file fails, the Resumer rest supplies the remaining bytes. With a nil Resumer, the bytes are
+// always read into memory.
 func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Result {
 	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // check the lease before any purges; see IsLeased
 		return nil
@@ -33,11 +33,14 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 		return err == nil && from < to && ttl > 0 && e.validity.IsUnpurged(req.Key, o)
 	}
 	var o *store.Hit
-	if req.Range.Kind != object.Whole {
+	mayOpen, isWhole := rest != nil && req.Relayed, req.Range.Kind == object.Whole
+	if !isWhole && mayOpen {
+		o = e.Store.OpenShortRange(req.Key, req.Range, accept)
+	} else if !isWhole {
 		o = e.Store.ReadShortRange(req.Key, req.Range, accept)
 	}
 	if o == nil {
-		o = e.readSmall(req.Key, rest != nil && req.Relayed && req.Range.Kind == object.Whole, accept)
+		o = e.readSmall(req.Key, mayOpen && isWhole, accept)
 	}
 	if o == nil {
 		return nil
@@ -45,7 +48,8 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	res := req.NewAnswer()
 	res.Info, res.Source, res.Outcome, res.TTL = o.Info, object.SourceDisk, object.Hit, ttl
 	if o.File != nil {
-		res.Length, res.Body = to, &fileBody{key: req.Key, hit: o, rest: rest}
+		res.Offset, res.Length = from, to-from
+		res.Body = &fileBody{key: req.Key, hit: o, rest: rest, pos: from, end: to}
 	} else {
 		res.SetBorrowedBytes(from, o.Body[from-o.Offset:to-o.Offset], o)
 	}
