@@ -22,7 +22,7 @@ type lenientConn struct {
 	onSent  func() // the method value c.restartTimeout, allocated once
 	closing sync.Once
 	closed  chan struct{}
-	large   largeUploads            // limits the large upload buffers; shared by all the Client's connections
+	pieces  *pieces                 // shared by all the Client's connections
 	sender  atomic.Pointer[attempt] // the upload that has begun last; nil when it has ended
 
 	mu sync.Mutex
@@ -35,13 +35,13 @@ type dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // lenient wraps a dial function so that it returns lenientConns.
 func lenient(plain dial) dial {
-	large := make(largeUploads, maxLargeUploads)
+	sizes := newPieces(maxLargeUploads, maxHugeUploads)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := plain(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		c := &lenientConn{Conn: sockets.NewConn(conn), closed: make(chan struct{}), large: large}
+		c := &lenientConn{Conn: sockets.NewConn(conn), closed: make(chan struct{}), pieces: sizes}
 		c.onSent = c.restartTimeout
 		return c, nil
 	}

@@ -99,7 +99,7 @@ func dialTLS(t *http.Transport, trusted *authorities) dial {
 			raw.Close()
 			return nil, err
 		}
-		return &secureConn{conn, below, sockets.Find[*lenientConn](raw).large}, nil
+		return &secureConn{conn, below, sockets.Find[*lenientConn](raw).pieces}, nil
 	}
 }
 

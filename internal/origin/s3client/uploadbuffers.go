@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 
 	"rookery/internal/lib/sockets"
@@ -15,57 +16,71 @@ import (
 const (
 	smallPiece = 32 << 10
 	largePiece = 256 << 10
+	hugePiece  = 1 << 20
 	// largePieceRecords is a buffer size that holds largePiece bytes after TLS encryption, which adds a header and an
 	// authentication tag to each record.
 	largePieceRecords = largePiece + 4<<10
-	// maxLargeUploads limits how many uploads of one Client use large buffers at once. With TLS, the limit keeps the
-	// large buffers at about 8 MiB in total. Further uploads use small buffers.
+	// maxLargeUploads and maxHugeUploads limit how many uploads of one Client use such pieces at once. With TLS, their
+	// buffers then take about 12 MiB in total. Further uploads use smaller pieces.
 	maxLargeUploads = 16
+	maxHugeUploads  = 4
 )
 
 var (
-	smallPieces = sync.Pool{New: func() any { return new([smallPiece]byte) }}
-	largePieces = sync.Pool{New: func() any { return new([largePieceRecords]byte) }}
+	smallPieces = sync.Pool{New: func() any { return new(make([]byte, smallPiece)) }}
+	largePieces = sync.Pool{New: func() any { return new(make([]byte, largePieceRecords)) }}
+	hugePieces  = sync.Pool{New: func() any { return new(make([]byte, hugePiece)) }}
 )
 
-// largeUploads is a semaphore for the uploads that use a large buffer.
-type largeUploads chan struct{}
+// pieces is one size of the pieces in which a Client copies bodies. Safe for concurrent use.
+type pieces struct {
+	bytes   int
+	buffers *sync.Pool    // of *[]byte
+	larger  *pieces       // nil for the largest size
+	uploads chan struct{} // a semaphore for the uploads that use this size; nil for the smallest size
+}
 
-// copy copies a body. It uses a large buffer only while the client sends fast enough to fill a small buffer with each
+// newPieces returns the smallest size. The arguments limit the uploads that use the other two.
+func newPieces(largeUploads, hugeUploads int) *pieces {
+	huge := &pieces{bytes: hugePiece, buffers: &hugePieces, uploads: make(chan struct{}, hugeUploads)}
+	large := &pieces{bytes: largePiece, buffers: &largePieces, larger: huge, uploads: make(chan struct{}, largeUploads)}
+	return &pieces{bytes: smallPiece, buffers: &smallPieces, larger: large}
+}
+
+// copy copies a body. It uses larger pieces only while the client sends fast enough to fill a smaller one with each
 // read.
-func (l largeUploads) copy(write func([]byte) error, from io.Reader) (written int64, err error) {
-	small := smallPieces.Get().(*[smallPiece]byte)
-	defer smallPieces.Put(small)
-	for err == nil {
-		var n int
-		n, err = copyPiece(write, from, small[:])
-		if written += int64(n); n == smallPiece && err == nil {
-			var more int64
-			more, err = l.copyFast(write, from)
-			written += more
-		}
-	}
+func (s *pieces) copy(write func([]byte) error, from io.Reader) (int64, error) {
+	written, err := s.copyWhile(0, write, from)
 	if err == io.EOF { //nolint:errorlint // an error that wraps io.EOF is a failure, not the end
 		err = nil
 	}
 	return written, err
 }
 
-// copyFast copies with a large buffer until a read returns less than smallPiece. It copies nothing if maxLargeUploads
-// other uploads already have a large buffer.
-func (l largeUploads) copyFast(write func([]byte) error, from io.Reader) (written int64, err error) {
+// copyWhile copies until a read fails, or returns less than least bytes.
+func (s *pieces) copyWhile(least int, write func([]byte) error, from io.Reader) (written int64, err error) {
+	buffer := s.buffers.Get().(*[]byte)
+	defer s.buffers.Put(buffer)
+	for n := least; n >= least && err == nil; {
+		n, err = copyPiece(write, from, (*buffer)[:s.bytes])
+		if written += int64(n); n == s.bytes && err == nil && s.larger != nil {
+			var more int64
+			more, err = s.larger.copyIfFree(s.bytes, write, from)
+			written += more
+		}
+	}
+	return written, err
+}
+
+// copyIfFree calls copyWhile, unless too many other uploads use this size.
+func (s *pieces) copyIfFree(least int, write func([]byte) error, from io.Reader) (int64, error) {
 	select {
-	case l <- struct{}{}:
-		defer func() { <-l }()
+	case s.uploads <- struct{}{}:
+		defer func() { <-s.uploads }()
+		return s.copyWhile(least, write, from)
 	default:
 		return 0, nil
 	}
-	large := largePieces.Get().(*[largePieceRecords]byte)
-	defer largePieces.Put(large)
-	for n := largePiece; n >= smallPiece && err == nil; written += int64(n) {
-		n, err = copyPiece(write, from, large[:largePiece])
-	}
-	return written, err
 }
 
 // copyPiece reads once into buf, writes the bytes that it has read, and returns their number.
@@ -81,31 +96,36 @@ func copyPiece(write func([]byte) error, from io.Reader, buf []byte) (int, error
 
 // ReadFrom implements io.ReaderFrom.
 func (c *lenientConn) ReadFrom(r io.Reader) (int64, error) {
-	return c.large.copy(func(p []byte) error {
+	return c.pieces.copy(func(p []byte) error {
 		_, err := c.Write(p)
 		return err
 	}, r)
 }
 
-// secureConn is a TLS connection that speeds up uploads. It collects all the TLS records for one large buffer, and
+// secureConn is a TLS connection that speeds up uploads. It collects all the TLS records for one large piece, and
 // writes them with a single system call.
 type secureConn struct {
 	*tls.Conn
-	below *sockets.Gatherer
-	large largeUploads
+	below  *sockets.Gatherer
+	pieces *pieces
 }
 
 // ReadFrom implements io.ReaderFrom.
-func (c *secureConn) ReadFrom(r io.Reader) (int64, error) { return c.large.copy(c.writePiece, r) }
+func (c *secureConn) ReadFrom(r io.Reader) (int64, error) { return c.pieces.copy(c.writePiece, r) }
 
 func (c *secureConn) writePiece(p []byte) error {
 	if len(p) <= smallPiece {
 		_, err := c.Write(p)
 		return err
 	}
-	records := largePieces.Get().(*[largePieceRecords]byte)
+	records := largePieces.Get().(*[]byte)
 	defer largePieces.Put(records)
-	c.below.Gather(records[:])
-	_, err := c.Write(p)
-	return errors.Join(err, c.below.Flush())
+	for part := range slices.Chunk(p, largePiece) {
+		c.below.Gather(*records)
+		_, err := c.Write(part)
+		if err = errors.Join(err, c.below.Flush()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
