@@ -5,7 +5,7 @@ import "rookery/internal/object"
 const (
 	// shortRangeBytes is the longest range that ReadShortRange reads.
 	shortRangeBytes = 32 << 10
-	// openRangeBytes is the shortest range that OpenShortRange leaves in its file.
+	// openRangeBytes is the shortest range that ReadShortRange leaves in its file.
 	openRangeBytes = 16 << 10
 )
 
@@ -18,17 +18,10 @@ const (
 // read path, which can read ahead. It serves the range only if the info, its chunks and the following chunk were all
 // read recently, and a sequential client has not read the following chunk yet. The following chunk is checked only if
 // it lies in the same extent.
-func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
-	return s.shortRange(key, r, false, accept)
-}
-
-// OpenShortRange is like ReadShortRange, but may set Hit.File instead of Hit.Body, so that the kernel can send the
-// bytes. It does so only for recently verified bytes of one chunk.
-func (s *Store) OpenShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
-	return s.shortRange(key, r, true, accept)
-}
-
-func (s *Store) shortRange(key object.Key, r object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
+//
+// With mayOpen, ReadShortRange may set Hit.File instead of Hit.Body, so that the kernel can send the bytes. It does so
+// only for recently verified bytes of one chunk.
+func (s *Store) ReadShortRange(key object.Key, r object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 // hasShortRange reports whether ReadShortRange returns n bytes at from, and checks them.
 func (o thing) hasShortRange(t *testing.T, s *Store, from, n int64) bool {
 	t.Helper()
-	got := s.ReadShortRange(o.key(), object.Range{Kind: object.FromTo, First: from, Last: from + n - 1}, acceptAll)
+	got := s.ReadShortRange(o.key(), object.Range{Kind: object.FromTo, First: from, Last: from + n - 1}, false, acceptAll)
 	if got == nil {
 		return false
 	}

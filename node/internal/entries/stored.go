@@ -34,10 +34,8 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 	}
 	var o *store.Hit
 	mayOpen, isWhole := rest != nil && req.Relayed, req.Range.Kind == object.Whole
-	if !isWhole && mayOpen {
-		o = e.Store.OpenShortRange(req.Key, req.Range, accept)
-	} else if !isWhole {
-		o = e.Store.ReadShortRange(req.Key, req.Range, accept)
+	if !isWhole {
+		o = e.Store.ReadShortRange(req.Key, req.Range, mayOpen, accept)
 	}
 	if o == nil {
 		o = e.readSmall(req.Key, mayOpen && isWhole, accept)
