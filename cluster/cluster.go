@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/ring"
 )
 
@@ -250,8 +251,5 @@ func (c *Cluster) contactLost(changes []change) {
 	if !slices.ContainsFunc(changes, failed) || rand.IntN(len(*c.members.Load())) > tellDirectly {
 		return
 	}
-	select {
-	case c.lost <- struct{}{}:
-	default:
-	}
+	wakeup.Send(c.lost)
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // introduction returns this node's first metadata.
@@ -130,12 +132,7 @@ func (c *Cluster) update(edit func(*meta) error) error {
 // Exchange makes this node exchange its list of members with a few live nodes soon, and returns at once.
 // A node that has restarted before its failure was noticed, and whose join entries lead to no other
 // member, would otherwise wait for gossip's next full exchange.
-func (c *Cluster) Exchange() {
-	select {
-	case c.news <- struct{}{}:
-	default:
-	}
-}
+func (c *Cluster) Exchange() { wakeup.Send(c.news) }
 
 // maxUpdates is how often a change is tried. After a Leave memberlist applies none.
 const maxUpdates = 10

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/memberlist"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // sighting is the latest gossip about a node.
@@ -75,12 +77,7 @@ func (b *inbox) takeForgotten() []string {
 }
 
 // nudge wakes the run goroutine, even if there are no events.
-func (b *inbox) nudge() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *inbox) nudge() { wakeup.Send(b.wake) }
 
 // drain returns and removes all events.
 func (b *inbox) drain() (map[string]sighting, map[string]conflict) {

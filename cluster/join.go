@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // joiner contacts nodes that are missing: those that the join entries name, and members
@@ -178,10 +180,7 @@ func (j *joiner) exchange(a *audience, address string) error {
 		return err
 	}
 	a.add(address)
-	select {
-	case j.exchanged <- struct{}{}:
-	default:
-	}
+	wakeup.Send(j.exchanged)
 	return nil
 }
 

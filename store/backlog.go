@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/object"
 )
 
@@ -78,12 +79,7 @@ func (q *writeQueue) add(job func()) {
 	q.signal()
 }
 
-func (q *writeQueue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *writeQueue) signal() { wakeup.Send(q.wake) }
 
 // run runs a queue's jobs until it is closed and empty.
 func (b *backlog) run(q *writeQueue) {

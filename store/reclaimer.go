@@ -3,6 +3,8 @@ package store
 import (
 	"log/slog"
 	"time"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // reclaimer frees space by evicting segments. It keeps room for one more segment, so that a stream whose segment is
@@ -61,12 +63,7 @@ func (r *reclaimer) run(stop <-chan struct{}) {
 }
 
 // wake tells the reclaimer's goroutine to check whether it must evict a segment or delete index entries.
-func (r *reclaimer) wake() {
-	select {
-	case r.wanted <- struct{}{}:
-	default:
-	}
-}
+func (r *reclaimer) wake() { wakeup.Send(r.wanted) }
 
 // makeRoom reclaims segments until there is room for a new one. It reports whether there is room
 // now.

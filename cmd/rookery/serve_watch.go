@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // settleTime is how long a file must be unchanged before it is read, because editors and copy programs
@@ -86,10 +88,7 @@ func (f watcher) run(ctx context.Context, was state) {
 				continue // the file has not changed, or it is being replaced and missing for a moment
 			}
 			was = is
-			select {
-			case f.changed <- struct{}{}:
-			default:
-			}
+			wakeup.Send(f.changed)
 		case <-ctx.Done():
 			return
 		}

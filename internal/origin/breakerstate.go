@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/origin/s3client"
 )
 
@@ -19,12 +20,7 @@ func (b *breaker) fail(name string, v healthSignal) {
 }
 
 // requestProbe wakes the goroutine that probes the origin.
-func (b *breaker) requestProbe() {
-	select {
-	case b.doubt <- struct{}{}:
-	default:
-	}
-}
+func (b *breaker) requestProbe() { wakeup.Send(b.doubt) }
 
 // trial counts the result of a trial request or a probe while the breaker is half open. The caller holds mu.
 func (b *breaker) trial(v healthSignal) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/lib/wakeup"
 )
 
 const (
@@ -151,12 +153,7 @@ func (b *Buffer) wait(ready func() bool) bool {
 	return true
 }
 
-func (b *Buffer) wakeWriter() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *Buffer) wakeWriter() { wakeup.Send(b.wake) }
 
 // flush makes the writer write the current piece now.
 func (b *Buffer) flush() {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/lib/wakeup"
 )
 
 const (
@@ -71,10 +73,7 @@ func (q *queue) add(line []byte) bool {
 		if len(q.pending)+len(line) <= q.limit {
 			q.pending = append(q.pending, line...)
 			q.mu.Unlock()
-			select {
-			case q.wake <- struct{}{}:
-			default:
-			}
+			wakeup.Send(q.wake)
 			return true
 		}
 		room, failing := q.room, q.failing

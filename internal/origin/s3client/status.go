@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/object"
 )
 
@@ -105,12 +106,7 @@ func (s *standing) doubt(cause Cause) {
 	}
 }
 
-func (s *standing) requestCheck() {
-	select {
-	case s.doubts <- struct{}{}:
-	default:
-	}
-}
+func (s *standing) requestCheck() { wakeup.Send(s.doubts) }
 
 // checked records the result of a check, and logs any change.
 func (s *standing) checked(c Checked) {

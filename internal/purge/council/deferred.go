@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // maxDeferredBytes limits the total size of the log entries that wait for a background write. Once the limit is
@@ -53,10 +55,7 @@ func (d *deferringDisk) tryDefer(set [][2][]byte) bool {
 	for _, one := range set {
 		d.waiting, d.bytes = append(d.waiting, one), d.bytes+len(one[0])+len(one[1])
 	}
-	select {
-	case d.added <- struct{}{}:
-	default:
-	}
+	wakeup.Send(d.added)
 	return true
 }
 

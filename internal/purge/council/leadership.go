@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // leadership is one period in which this node is the leader. It records the leases that were granted during the period.
@@ -47,10 +49,7 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 			if before := s.leadership.Swap(now); before != nil {
 				before.end()
 			}
-			select {
-			case s.elected <- struct{}{}:
-			default:
-			}
+			wakeup.Send(s.elected)
 		case <-s.down:
 			return
 		}

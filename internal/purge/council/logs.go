@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // logs stores raft's log, term and vote on the node's disk. raft panics when certain disk operations fail, so logs
@@ -157,10 +159,7 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 	}
 	l.last, l.edge = to, to
 	if l.grown += size; l.grown >= l.enough {
-		select {
-		case l.long <- struct{}{}:
-		default:
-		}
+		wakeup.Send(l.long)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"rookery/internal/lib/pause"
+	"rookery/internal/lib/wakeup"
 )
 
 // ticks proposes ticks: log entries whose commit proves that this node was still the
@@ -38,10 +39,7 @@ func (t *ticks) next(ctx context.Context) tick {
 	t.mu.Lock()
 	t.waiting = append(t.waiting, done)
 	t.mu.Unlock()
-	select {
-	case t.kick <- struct{}{}:
-	default:
-	}
+	wakeup.Send(t.kick)
 	select {
 	case got := <-done:
 		return got

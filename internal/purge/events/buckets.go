@@ -3,6 +3,7 @@ package events
 import (
 	"strings"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
@@ -52,7 +53,7 @@ func (f *Feed) Show(buckets Buckets) {
 	defer f.mu.Unlock()
 	f.buckets.Store(&buckets)
 	f.renewBeginnings()
-	signal(f.begun)
+	wakeup.Send(f.begun)
 }
 
 // renewBeginnings brings the journal's beginnings up to date with the buckets. The caller holds mu.
@@ -68,7 +69,7 @@ func (f *Feed) renewBeginnings() {
 		b, old := now.of(r.filter.Bucket), before.of(r.filter.Bucket)
 		if isSame := b.origin == old.origin && b.at == old.at; b.origin != 0 && !isSame {
 			r.needsReset, r.idle = true, false
-			signal(r.ready)
+			wakeup.Send(r.ready)
 		}
 	}
 }
@@ -77,6 +78,6 @@ func (f *Feed) renewBeginnings() {
 func (f *Feed) settleBeginnings(j *journal) {
 	if all := j.beginnings.Load(); all.hasPending && f.o.State.Leased(f.o.Now()) {
 		j.beginnings.Store(all.settled(j.extent().through))
-		signal(f.begun)
+		wakeup.Send(f.begun)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
@@ -200,7 +201,7 @@ func (f *Feed) Record(step *purge.Step) {
 	if gap {
 		f.counts.gaps.Inc()
 	}
-	signal(f.advanced)
+	wakeup.Send(f.advanced)
 }
 
 // journalOf returns the journal of the node's new council, or nil if the feed has stopped.
@@ -225,14 +226,6 @@ func (f *Feed) replaceJournal(j *journal, err error) {
 func (f *Feed) endReaders(err error) {
 	for r := range f.readers {
 		r.end(err)
-	}
-}
-
-// signal wakes the receiver of a channel with room for one.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

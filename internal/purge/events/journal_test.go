@@ -9,6 +9,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/purge"
 )
 
@@ -36,7 +37,7 @@ func TestGapGivesAResetWhenItsPurgesAreComplete(t *testing.T) {
 		start, complete := r.Cursor(), w.hold()
 		w.state.Pass(10) // by a snapshot
 		w.apply()
-		signal(r.ready)
+		wakeup.Send(r.ready)
 		w.expect(r)
 		complete()
 		w.expect(r, reset)

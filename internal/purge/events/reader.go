@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // maxBatch bounds the events of one Read, and so the memory of a stream whose client is slow.
@@ -52,7 +54,7 @@ func (f *Feed) Open(ctx context.Context, filter Filter, after Cursor) (*Reader, 
 			return nil, err
 		}
 		if released >= now {
-			signal(r.ready)
+			wakeup.Send(r.ready)
 			return r, nil
 		}
 		select {
@@ -175,7 +177,7 @@ func (r *Reader) moveTo(after position) {
 	defer r.feed.mu.Unlock()
 	r.after = after
 	if r.idle = r.err == nil && !r.needsReset && !after.before(endOf(r.feed.released)); !r.idle {
-		signal(r.ready)
+		wakeup.Send(r.ready)
 	}
 }
 
@@ -184,7 +186,7 @@ func (r *Reader) end(err error) {
 	if r.err == nil {
 		r.err, r.idle = err, false
 		delete(r.feed.readers, r)
-		signal(r.ready)
+		wakeup.Send(r.ready)
 	}
 }
 

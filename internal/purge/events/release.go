@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"rookery/internal/lib/wakeup"
 	"rookery/internal/object"
 )
 
@@ -71,7 +72,7 @@ func (f *Feed) release(j *journal, upTo uint64) {
 			r.idle, r.after = false, later(r.after, from)
 		}
 		if !r.idle {
-			signal(r.ready)
+			wakeup.Send(r.ready)
 		}
 	}
 }
