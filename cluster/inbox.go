@@ -58,7 +58,7 @@ func (b *inbox) put(name string, s sighting) {
 	b.mu.Lock()
 	b.sightings[name] = s
 	b.mu.Unlock()
-	b.nudge()
+	wakeup.Send(b.wake)
 }
 
 func (b *inbox) putForgotten(name string) {
@@ -75,9 +75,6 @@ func (b *inbox) takeForgotten() []string {
 	b.forgotten = nil
 	return names
 }
-
-// nudge wakes the run goroutine, even if there are no events.
-func (b *inbox) nudge() { wakeup.Send(b.wake) }
 
 // drain returns and removes all events.
 func (b *inbox) drain() (map[string]sighting, map[string]conflict) {
@@ -125,7 +122,7 @@ func (b *inbox) putConflict(name string, c conflict) {
 	c.alive = c.alive || b.conflicts[name].alive
 	b.conflicts[name] = c
 	b.mu.Unlock()
-	b.nudge()
+	wakeup.Send(b.wake)
 }
 
 // NotifyMerge implements memberlist.MergeDelegate. It receives the list of another node, and

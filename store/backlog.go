@@ -76,10 +76,8 @@ func (q *writeQueue) add(job func()) {
 	q.completeGroup()
 	q.jobs = append(q.jobs, job)
 	q.mu.Unlock()
-	q.signal()
+	wakeup.Send(q.wake)
 }
-
-func (q *writeQueue) signal() { wakeup.Send(q.wake) }
 
 // run runs a queue's jobs until it is closed and empty.
 func (b *backlog) run(q *writeQueue) {
@@ -160,7 +158,7 @@ func (b *backlog) close() {
 		q.completeGroup()
 		q.isClosed = true
 		q.mu.Unlock()
-		q.signal()
+		wakeup.Send(q.wake)
 	}
 	b.workers.Wait()
 }

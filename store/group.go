@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"time"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // This file gathers the writes of infos and small objects into groups. The records of a group share their system calls
@@ -59,7 +61,7 @@ func (q *writeQueue) completeGroup() {
 	}
 	q.group = openGroup{write: write}
 	q.jobs = append(q.jobs, func() { write(members) })
-	q.signal()
+	wakeup.Send(q.wake)
 }
 
 // putGroup writes the records of a group, and ends its members.

@@ -38,7 +38,7 @@ func TestSmallObjectsOfAGroupShareWritesAndTakeOneRead(t *testing.T) {
 				t.Errorf("got %d writes for %d objects of %d bytes, want at most %d", got, len(all), size, mostWrites)
 			}
 			for _, o := range all {
-				hit := d.ReadSmall(o.key(), func(*Hit) bool { return true })
+				hit := d.ReadSmall(o.key(), false, func(*Hit) bool { return true })
 				if hit == nil {
 					t.Fatalf("got no hit with one read for %s of %d bytes, want one", o.Key, size)
 				}

@@ -14,7 +14,7 @@ type Hit struct {
 	PurgeIndex object.PurgeIndex // the purge index that the bytes were stored with
 	Offset     int64             // the offset of Body in the object
 	Body       []byte
-	// File is the open chunk. It is set instead of Body if OpenSmall or ReadShortRange found that the kernel may send
+	// File is the open chunk. It is set instead of Body if ReadSmall or ReadShortRange found that the kernel may send
 	// the bytes directly from the segment's file. Release closes the chunk.
 	File *Chunk
 

@@ -15,25 +15,17 @@ const nearBytes = 4 << 10
 //
 // A nil result does not mean that the object is not stored. The object's location may not be in memory, or its records
 // may be far apart or damaged. The caller must then use Info and Chunk to find out whether the object is stored.
-func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
+//
+// mayOpen is for callers that can send bytes directly from a file. If the kernel may send the whole object (see
+// Chunk.Span), ReadSmall then sets the hit's File instead of its Body, and may call accept before the bytes are read.
+func (s *Store) ReadSmall(key object.Key, mayOpen bool, accept func(*Hit) bool) *Hit {
 	if s.tiers.isOffDisk(key) {
 		return nil
 	}
-	return s.reader.readSmall(key, false, accept)
+	return s.reader.readSmall(key, mayOpen, accept)
 }
 
-// OpenSmall works like ReadSmall, for callers that can send bytes directly from a file. If the kernel may send the
-// whole object (see Chunk.Span), OpenSmall does not read the bytes, and sets the hit's File instead of its Body. accept
-// may be called before the bytes are read.
-func (s *Store) OpenSmall(key object.Key, accept func(*Hit) bool) *Hit {
-	if s.tiers.isOffDisk(key) {
-		return nil
-	}
-	return s.reader.readSmall(key, true, accept)
-}
-
-// readSmall implements ReadSmall and OpenSmall. It returns a hit only if the object's location is cached and accept
-// returns true.
+// readSmall implements ReadSmall. It returns a hit only if the object's location is cached and accept returns true.
 func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool) *Hit {
 	ix := r.db.readable()
 	if ix == nil {

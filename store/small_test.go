@@ -23,7 +23,7 @@ func acceptAll(*Hit) bool { return true }
 // mustReadSmall checks that ReadSmall returns the object's info and bytes.
 func (o thing) mustReadSmall(t *testing.T, s *Store) {
 	t.Helper()
-	got := s.ReadSmall(o.key(), acceptAll)
+	got := s.ReadSmall(o.key(), false, acceptAll)
 	if got == nil {
 		t.Fatalf("%s of %d bytes cannot be read at once", o.Key, o.Size)
 	}
@@ -114,7 +114,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	old, o := newThing("k", "old", 1000), newThing("k", "new", 1000)
 	mustRefuse := func(what string) {
 		t.Helper()
-		if got := s.ReadSmall(o.key(), acceptAll); got != nil {
+		if got := s.ReadSmall(o.key(), false, acceptAll); got != nil {
 			t.Fatalf("%s: %+v", what, got.Info)
 		}
 	}
@@ -132,7 +132,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	}
 	check := func(what string) {
 		t.Helper()
-		if got := s.ReadSmall(o.key(), acceptAll); got == nil || !got.Info.Validated.Equal(validated) ||
+		if got := s.ReadSmall(o.key(), false, acceptAll); got == nil || !got.Info.Validated.Equal(validated) ||
 			got.Info.PurgeIndex != purgeIndex || got.PurgeIndex != o.purgeIndex() {
 			t.Fatalf("%s: %+v", what, got)
 		}
@@ -162,7 +162,7 @@ func TestReadSmallChecksEveryByte(t *testing.T) {
 	seg := s.writer.active().seg
 	for off := range seg.size.Load() {
 		flip(t, seg.path, off)
-		if s.ReadSmall(o.key(), acceptAll) != nil {
+		if s.ReadSmall(o.key(), false, acceptAll) != nil {
 			t.Errorf("byte %d is wrong, and the object was returned", off)
 		}
 		flip(t, seg.path, off)
@@ -171,7 +171,7 @@ func TestReadSmallChecksEveryByte(t *testing.T) {
 	if err := os.Truncate(seg.path, seg.size.Load()-1); err != nil {
 		t.Fatal(err)
 	}
-	if s.ReadSmall(o.key(), acceptAll) != nil {
+	if s.ReadSmall(o.key(), false, acceptAll) != nil {
 		t.Error("a truncated object was returned")
 	}
 }
@@ -186,7 +186,7 @@ func TestReadSmallComparesTheKey(t *testing.T) {
 	at, _, _ := l.get(infoKey(nil, o.key().Hash()))
 	l.set(infoKey(nil, other.key().Hash()), &at.info)
 	l.set(chunkKey(nil, other.key().Hash(), other.version(), 0), &infoEntry{location: at.chunk})
-	if s.ReadSmall(other.key(), acceptAll) != nil {
+	if s.ReadSmall(other.key(), false, acceptAll) != nil {
 		t.Error("another key's object was returned")
 	}
 }
@@ -200,7 +200,7 @@ func TestOnlyAcceptedSmallReadsCount(t *testing.T) {
 	o := newThing("k", "v", 1001)
 	o.put(t, s)
 	reads = nil
-	if s.ReadSmall(o.key(), func(*Hit) bool { return false }) != nil || reads != nil {
+	if s.ReadSmall(o.key(), false, func(*Hit) bool { return false }) != nil || reads != nil {
 		t.Errorf("a refused object was returned or counted: %v", reads)
 	}
 	o.mustReadSmall(t, s)
@@ -240,7 +240,7 @@ func TestOpenSmallLeavesOnlyVerifiedBytesInTheFile(t *testing.T) {
 	settleFile(t, c, clock)
 	expect := func(when, want string) {
 		t.Helper()
-		got, hit := "nothing", s.OpenSmall(o.key(), acceptAll)
+		got, hit := "nothing", s.ReadSmall(o.key(), true, acceptAll)
 		if hit != nil {
 			defer hit.Release()
 			if got = "bytes"; hit.File != nil {

@@ -166,7 +166,7 @@ func TestRecordsFromBeforeTheDiskWasRemoved(t *testing.T) {
 	_, hasInfo := s.Info(read.key())
 	hasChunk, _ := read.checkChunk(s, 0)
 	isHot, _ := checkHot(s, read)
-	hit := s.ReadSmall(unread.key(), func(*Hit) bool { return true })
+	hit := s.ReadSmall(unread.key(), false, func(*Hit) bool { return true })
 	if records := slices.Collect(s.Records(t.Context())); hasInfo || hasChunk || isHot || hit != nil || len(records) > 0 {
 		t.Errorf("info %v, chunk %v, hot %v, hit %v, records %v", hasInfo, hasChunk, isHot, hit != nil, records)
 	}

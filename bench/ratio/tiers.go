@@ -177,7 +177,7 @@ func newInfo(id int, size int64) object.Info {
 
 // read reads an object from the disk as a node does: at once if it can, and otherwise its info and then its chunk.
 func (t *storedObjects) read(s *store.Store, id int) bool {
-	if hit := s.ReadSmall(t.keys[id], func(*store.Hit) bool { return true }); hit != nil {
+	if hit := s.ReadSmall(t.keys[id], false, func(*store.Hit) bool { return true }); hit != nil {
 		hit.Release()
 		return true
 	}

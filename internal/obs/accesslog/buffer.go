@@ -76,7 +76,7 @@ func (b *Buffer) Write(line []byte) (int, error) {
 	if b.append(line) {
 		number := b.current.number
 		b.due = true
-		b.wakeWriter()
+		wakeup.Send(b.wake)
 		b.wait(func() bool { return b.written > number })
 	}
 	return len(line), nil
@@ -112,7 +112,7 @@ func (b *Buffer) fits(n int) bool {
 	}
 	b.full = append(b.full, b.current)
 	b.renew()
-	b.wakeWriter()
+	wakeup.Send(b.wake)
 	return true
 }
 
@@ -153,14 +153,12 @@ func (b *Buffer) wait(ready func() bool) bool {
 	return true
 }
 
-func (b *Buffer) wakeWriter() { wakeup.Send(b.wake) }
-
 // flush makes the writer write the current piece now.
 func (b *Buffer) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.due = true
-	b.wakeWriter()
+	wakeup.Send(b.wake)
 }
 
 // Hurry shortens the delay of lines to a millisecond. Call it when the process may be killed soon.

@@ -105,12 +105,9 @@ func (h *Hub) repoOf(u *url.URL) (hubname.Repo, bool) {
 }
 
 func isRedirect(status int) bool {
-	switch status {
-	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect,
-		http.StatusPermanentRedirect:
-		return true
-	}
-	return false
+	isPermanent := status == http.StatusMovedPermanently || status == http.StatusPermanentRedirect
+	return isPermanent || status == http.StatusFound || status == http.StatusSeeOther ||
+		status == http.StatusTemporaryRedirect
 }
 
 // targetOf returns the URL to which a redirect leads. If the URL belongs to another repository, targetOf returns a

@@ -53,11 +53,8 @@ func (d *direct) redirected(ctx context.Context, res *http.Response, name string
 }
 
 func isRedirect(status int) bool {
-	switch status {
-	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		return true
-	}
-	return false
+	isPermanent := status == http.StatusMovedPermanently || status == http.StatusPermanentRedirect
+	return isPermanent || status == http.StatusFound || status == http.StatusTemporaryRedirect
 }
 
 // moved handles a response in which AWS says that the bucket is in another region. It returns the target in that

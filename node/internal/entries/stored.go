@@ -60,12 +60,7 @@ func (e *Cache) OpenDiskHit(req *object.ReadRequest, rest Resumer) *object.Resul
 // also passes a copy to the hot set.
 func (e *Cache) readSmall(key object.Key, mayOpen bool, accept func(*store.Hit) bool) (o *store.Hit) {
 	changes := e.Changes(key)
-	if mayOpen {
-		o = e.Store.OpenSmall(key, accept)
-	} else {
-		o = e.Store.ReadSmall(key, accept)
-	}
-	if o == nil {
+	if o = e.Store.ReadSmall(key, mayOpen, accept); o == nil {
 		return nil
 	}
 	isForHot := e.Store.IsWorthHot(key, &o.Info) && e.Rings.Stores(key, o.Info.Size)
