@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rookery/internal/lib/wakeup"
 )
 
 // location holds the addresses at which this node gossips.
@@ -122,7 +124,7 @@ func (c *Cluster) joiner(entries []endpoint, at location) *joiner {
 		former: c.inbox.takeFormer, replace: c.replaceFormer,
 		interval: interval{alone: time.Second, company: 15 * time.Second, soon: 2 * time.Second},
 		log:      c.opts.Log, failures: c.counters.joinFailures,
-		alone: &c.alone, after: c.inbox.nudge,
+		alone: &c.alone, after: func() { wakeup.Send(c.inbox.wake) },
 	}
 	if c.opts.Profile == Loopback {
 		j.interval = interval{alone: 200 * time.Millisecond, company: 2 * time.Second, soon: 500 * time.Millisecond}

@@ -21,18 +21,10 @@ const (
 //
 // With mayOpen, ReadShortRange may set Hit.File instead of Hit.Body, so that the kernel can send the bytes. It does so
 // only for recently verified bytes of one chunk.
-func (s *Store) ReadShortRange(key object.Key, r object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
-	if s.tiers.isOffDisk(key) {
-		return nil
-	}
-	return s.reader.readShortRange(key, r, mayOpen, accept)
-}
-
-// readShortRange implements ReadShortRange. It returns a hit only if accept returns true, and if the cache of record
-// headers (see heads) has both the info and the chunks. Otherwise it returns nil.
-func (r *reader) readShortRange(key object.Key, want object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
+func (s *Store) ReadShortRange(key object.Key, want object.Range, mayOpen bool, accept func(*Hit) bool) *Hit {
+	r := s.reader
 	ix := r.db.readable()
-	if ix == nil {
+	if ix == nil || s.tiers.isOffDisk(key) {
 		return nil
 	}
 	hash := key.Hash()

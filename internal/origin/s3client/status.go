@@ -53,7 +53,7 @@ func (s *standing) refuse(f *Fault, code string) error {
 	s.recordRefusal(f)
 	// Request a check, which will detect when S3 accepts the credentials again. A health probe may not detect that: the
 	// probe is a HEAD, and a 404 to a HEAD has no error code to prove that the signature was accepted.
-	s.requestCheck()
+	wakeup.Send(s.doubts)
 	return fmt.Errorf("%w: %w: %s", &object.OriginError{
 		Status: http.StatusBadGateway, Code: code, Message: "The origin refuses the credentials of this node.",
 	}, ErrCredentials, f.Detail)
@@ -102,11 +102,9 @@ func (s *standing) works() {
 // response alone does not prove a wrong setting, because it may be about the source bucket of a copy.
 func (s *standing) doubt(cause Cause) {
 	if cause != WrongBucket || s.advisor.o.Bucket != object.Every { // with object.Every, a missing bucket is normal
-		s.requestCheck()
+		wakeup.Send(s.doubts)
 	}
 }
-
-func (s *standing) requestCheck() { wakeup.Send(s.doubts) }
 
 // checked records the result of a check, and logs any change.
 func (s *standing) checked(c Checked) {
