@@ -79,8 +79,8 @@ func (c *Conn) Receive(p []byte, read func(fd uintptr, p []byte) (int, error)) (
 
 func (c *Conn) Write(p []byte) (int, error) { return c.Send(Message{First: p}, nil) }
 
-// Send writes a message, and returns the number of bytes sent. It calls onSent whenever the socket has accepted bytes,
-// so that a long write can show its progress. onSent may be nil. Without a socket, the message may only have First.
+// Send writes a message, and returns the number of bytes sent. It calls onSent whenever it has filled the socket and
+// must wait, and after the last byte. onSent may be nil. Without a socket, the message may only have First.
 func (c *Conn) Send(m Message, onSent func()) (int, error) {
 	if c.Socket == nil {
 		return c.Conn.Write(m.First)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/sockets"
+	"rookery/internal/testkit"
 )
 
 func TestUploadsMoveInLargePiecesWhileTheClientIsFast(t *testing.T) {
@@ -81,8 +82,9 @@ func TestAcceptedBytesRestartTheTimeoutWithinOnePiece(t *testing.T) {
 	writer.Go(func() { _, _ = conn.Write(make([]byte, 8*step)) }) // it fails when the test closes the connection
 	for n := range 3 {
 		timer.Stop()
-		if _, err := io.CopyN(io.Discard, s3, 2*step); err != nil || !timer.Stop() {
-			t.Errorf("step %d: got a stopped timeout and the error %v, want a restarted one", n, err)
-		}
+		_, err := io.CopyN(io.Discard, s3, 2*step)
+		testkit.Must(t, err)
+		// The writer may report its progress only when the socket is full again.
+		testkit.Until(t, fmt.Sprint("step ", n, " restarts the timeout"), timer.Stop)
 	}
 }
